@@ -236,11 +236,11 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
         explained
     };
     warn(args, &explained);
-    tell(args, &explained, &inputs)?;
+    print(args, &explained, &inputs)?;
     Ok(code)
 }
 
-fn tell(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
+fn print(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
     let has_logs = logs::are_read(explained);
     let has_reads = explained.reads.count() > 0;
     match args.format() {
@@ -277,7 +277,7 @@ fn has_requests(explained: &Explained) -> bool {
     explained.paths.reasons().requests > 0
 }
 
-/// Prints the report on a store and the one on other requests. A store without slow reads comes last.
+/// Prints the report on a store and the one on other requests. A store without findings comes last.
 fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
     let has_logs = logs::are_read(explained);
     let print_store = || match has_logs {
@@ -290,7 +290,7 @@ fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
         print_requests();
     } else if !has_requests(explained) {
         print_store();
-    } else if explained.reads.judged() + explained.writes.judged() > 0 {
+    } else if !explained.reads.findings().is_empty() || explained.writes.judged() > 0 {
         print_store();
         say!("");
         print_requests();

@@ -25,6 +25,7 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
             "name": name,
             "count": group.count,
             "total_ns": group.total_ns,
+            "stands_out": group.stands_out(),
             "verdicts": counted("verdict", group.sentences()),
             "places": counted("place", group.places()),
             "slowest": group.slowest.iter().take(top).map(read).collect::<Vec<_>>(),

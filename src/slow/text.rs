@@ -33,8 +33,10 @@ pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_tota
     if reads.judged() == 0 {
         report.paragraph("no slow or failed reads");
     }
-    let groups = reads.groups();
+    let (groups, tail): (Vec<_>, Vec<_>) =
+        reads.groups().into_iter().partition(|(_, group)| is_verbose() || group.stands_out());
     report.table(causes(&groups, if is_verbose() { top } else { top.min(BRIEF_ROWS) }));
+    ordinary_tail(&mut report, &tail, !groups.is_empty());
     for (name, group) in groups.iter().take(if is_verbose() { top } else { top.min(BRIEF_BLOCKS) })
     {
         cause(&mut report, name, group, inputs);
@@ -53,6 +55,19 @@ pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_tota
     }
     warnings::clock_skew(&mut report, &explained.clocks);
     report.print();
+}
+
+/// Adds one line for the groups that do not stand out.
+fn ordinary_tail(report: &mut Report, tail: &[(&str, &Group)], has_findings: bool) {
+    let slowest = tail.iter().filter_map(|(_, group)| group.slowest.first());
+    let Some(max_ns) = slowest.map(|slowest| slowest.read.duration_ns).max() else { return };
+    let reads: usize = tail.iter().map(|(_, group)| group.count).sum();
+    if !has_findings {
+        report.paragraph("no statistically significant cause of slow reads");
+    }
+    let (reads, max) = (count(reads, "slow read"), duration(max_ns));
+    report
+        .detail(format!("ordinary latency tail: {reads}, max {max}; --verbose lists their causes"));
 }
 
 /// The fields of the summary line. Figures that are not known for all requests are omitted.

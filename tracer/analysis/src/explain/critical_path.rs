@@ -34,7 +34,7 @@ use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::assemble::{Assembly, HandOver};
 use raftlens_model::sorting::Order as _;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::view::{Key, SpanSet, SpanView};
 
 /// A root span that lasted at most 1/N of the work it caused only triggered that work.
 const BEGAN_PARTS: u64 = 100;
@@ -168,7 +168,10 @@ pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (Cri
         return (CriticalPath { root, steps: Vec::new() }, 0);
     };
     let end_ns = span.end_ns().max(span.start_ns());
-    let last_ns = last_end_ns(assembly, root).max(end_ns);
+    // A voter that the quorum did not need acks after the response; that is no work of the request.
+    let last = assembly.traces().view(last_caused(assembly, root));
+    let last = last.filter(|last| !(last.has(Key::Store) && last.has(Key::MessageType)));
+    let last_ns = last.map_or(0, SpanView::end_ns).max(end_ns);
     let is_waited_for = matches!(span.kind(), SpanKind::Server | SpanKind::Client);
     let began = span.duration_ns().saturating_mul(BEGAN_PARTS) <= last_ns - span.start_ns();
     if last_ns > end_ns && began && !is_waited_for {

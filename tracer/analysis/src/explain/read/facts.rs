@@ -9,7 +9,7 @@ use crate::explain::read::roles::{MessageKind, Role, neutral_role};
 use crate::explain::read::stages::{Stages, Step};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{ArcStr, SpanId, TraceId};
+use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId};
 
 /// The kind of read that the caller requested, however it was served. Each has its own baseline.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -88,6 +88,16 @@ impl Stay {
             poller_ns: span.nanoseconds(Key::MessageKeptPoller),
             region: None,
             with_sender: true,
+        })
+    }
+
+    /// Returns the duration of a server span: the handler of an RPC responds when it ends.
+    fn in_handler<'a>(span: impl SpanView<'a>) -> Option<Stay> {
+        (span.kind() == SpanKind::Server).then(|| Stay {
+            store: span.number(Key::Store),
+            wait_ns: span.duration_ns(),
+            with_sender: true,
+            ..Stay::default()
         })
     }
 
@@ -335,12 +345,29 @@ pub(crate) fn acks<'a, S: SpanSet>(
             asked_ns: heartbeat.map(|it| it.start_ns()),
             kept_by_leader: heartbeat.and_then(Stay::on_sender),
             at_voter: heartbeat.and_then(Stay::in_mailbox),
-            kept_by_voter: Stay::on_sender(*span),
+            kept_by_voter: Stay::on_sender(*span).or_else(|| Stay::in_handler(heartbeat?)),
             at_ns: span.start_ns(),
             at_leader: Stay::in_mailbox(*span),
         })
     };
-    responses.take(MAX_ACKS).filter_map(ack).collect()
+    let mut acks: Vec<Ack> = responses.take(MAX_ACKS).filter_map(ack).collect();
+    // The ack of another round may have confirmed the read, which then names only its voter.
+    if let Some(attempt) = stages.phase(Role::ReadIndex)
+        && let Some(store) = attempt.number(Key::MessageFrom)
+    {
+        let at_ns = attempt.end_ns();
+        let ack = Ack {
+            store,
+            asked_ns: None,
+            kept_by_leader: None,
+            at_voter: None,
+            kept_by_voter: None,
+            at_ns,
+            at_leader: None,
+        };
+        acks.insert(acks.partition_point(|earlier| earlier.at_ns <= at_ns), ack);
+    }
+    acks
 }
 
 /// Maximum number of heartbeats searched for that of a voter: several rounds of any real group.

@@ -46,3 +46,5 @@ pub(crate) use select::slow::Thresholds;
 pub(crate) use single::findings_of_slowest;
 pub use single::{TimeReason, time_reasons};
 pub use statistics::Counts;
+pub(crate) use statistics::ln_binomial_tail;
+pub(crate) use tuning::TUNING;

@@ -19,8 +19,10 @@ use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::facts::Asked;
 use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
 use crate::explain::read::{Cause, SpanContext};
+use crate::explain::requests::TUNING;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
+use crate::explain::totals::tail::Runs;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
@@ -156,6 +158,9 @@ impl JudgeReads {
         self.set_limits(&block);
         usual.around.spans = mem::take(&mut self.spans);
         let first = self.totals.count() - block.len();
+        let mut runs = Runs::default();
+        // Too few reads show no tail.
+        let has_tail = self.threshold_ns.is_none() && self.count() >= TUNING.min_median_requests;
         for (place, read) in block.drain(..).enumerate() {
             // Retried reads can be most of their kind, as in an election, and so their own median.
             let is_retried = read.facts.mode.as_deref() == Some(RETRIED);
@@ -166,7 +171,8 @@ impl JudgeReads {
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
             let told = stored.remove(&place);
             // A flight recorder stored its verdict knowing only one process and a few kept reads.
-            let is_sampled = usual.around.spans.selection(&read).is_some();
+            let selection = usual.around.spans.selection(&read);
+            let is_sampled = selection.is_some();
             let is_slow = match &told {
                 Some(told) if self.threshold_ns.is_none() && !is_sampled => told.is_slow,
                 _ => is_logged || read.duration_ns >= limit_ns,
@@ -181,13 +187,20 @@ impl JudgeReads {
                     None => judged,
                 };
                 usual.around.spans.forget(&read);
-                self.totals.add_slow(first + place, Told { read, verdict });
+                runs.add(&read, Some(verdict.cause));
+                let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);
+                let has_other_reason =
+                    is_logged || is_retried || is_kept_as_slow || read.facts.error.is_some();
+                let threshold_ns = (has_tail && !has_other_reason).then_some(limit_ns);
+                self.totals.add_slow(first + place, Told { read, verdict }, threshold_ns);
             } else {
+                runs.add(&read, None);
                 usual.around.spans.forget(&read);
                 usual.around.logs.details.take(read.trace_id);
                 self.totals.add_ordinary(&read);
             }
         }
+        self.totals.add_runs(runs);
         self.totals.logs = mem::take(&mut usual.around.logs);
         self.spans = mem::take(&mut usual.around.spans);
         self.usual = Some(usual);

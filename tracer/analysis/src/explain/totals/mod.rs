@@ -8,6 +8,7 @@ pub mod path_totals;
 pub mod read_totals;
 mod slack;
 mod stacks;
+pub(crate) mod tail;
 pub(crate) mod walked;
 pub mod what_if;
 mod worse;

@@ -10,6 +10,7 @@ use crate::explain::read::facts::{Asked, Facts};
 use crate::explain::read::verdict::Verdict;
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
+use crate::explain::totals::tail::{Runs, TailTest};
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use crate::explain::totals::{Went, WorseThan, extend_range};
 use raftlens_model::sorting::Order as _;
@@ -66,6 +67,7 @@ pub struct Group {
     /// The number of reads per region and store.
     places: BTreeMap<String, usize>,
     ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
+    tail: TailTest,
 }
 
 /// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
@@ -152,9 +154,25 @@ impl ReadTotals {
     }
 
     /// Adds a slow or failed read to its group. `number` is its position in the input.
-    pub(crate) fn add_slow(&mut self, number: usize, told: Told) {
+    /// `threshold_ns` is the automatic threshold, if nothing but that made the read slow.
+    pub(crate) fn add_slow(&mut self, number: usize, told: Told, threshold_ns: Option<u64>) {
         self.slow.add(&told.read);
-        self.group(number, told);
+        let threshold_ns = threshold_ns.filter(|_| self.group_by == GroupBy::Cause);
+        let keep = self.keep;
+        if let Some(group) = self.group(&told) {
+            group.tail.add(told.verdict.cause, told.read.duration_ns, threshold_ns);
+            group.count_kinds(&told);
+            group.add(number, told, keep);
+        }
+    }
+
+    /// Marks the causes that persist in `runs` as findings.
+    pub(crate) fn add_runs(&mut self, runs: Runs) {
+        for cause in runs.persistent_causes() {
+            if let Some(group) = self.groups.get_mut(cause.as_str()) {
+                group.tail.decide();
+            }
+        }
     }
 
     /// Whether a slow read would be reported as one of the slowest of its group.
@@ -174,7 +192,8 @@ impl ReadTotals {
         &self.logs
     }
 
-    fn group(&mut self, number: usize, told: Told) {
+    /// Returns the group of a read, or counts the read as ungrouped.
+    fn group(&mut self, told: &Told) -> Option<&mut Group> {
         let facts = &told.read.facts;
         let numbered = |name: &str, value: Option<i64>| {
             value.map_or_else(|| format!("no {name}"), |it| format!("{name} {it}"))
@@ -187,11 +206,9 @@ impl ReadTotals {
         };
         if self.groups.len() >= MAX_GROUPS && !self.groups.contains_key(&name) {
             self.ungrouped += 1;
-            return;
+            return None;
         }
-        let group = self.groups.entry(name).or_default();
-        group.count_kinds(&told);
-        group.add(number, told, self.keep);
+        Some(self.groups.entry(name).or_default())
     }
 
     /// Returns the number of reads.
@@ -224,6 +241,11 @@ impl ReadTotals {
         let mut groups: Vec<_> = self.groups.iter().map(|(name, it)| (&**name, it)).collect();
         groups.order_by_key(|(_, group)| Reverse(group.total_ns));
         groups
+    }
+
+    /// Returns the [groups](Self::groups) that [stand out](Group::stands_out).
+    pub fn findings(&self) -> Vec<(&str, &Group)> {
+        self.groups().into_iter().filter(|(_, group)| group.stands_out()).collect()
     }
 
     /// Returns the number of slow and failed reads beyond the group limit.
@@ -269,6 +291,13 @@ impl ReadTotals {
 }
 
 impl Group {
+    /// Whether its reads are more than the ordinary latency tail that CPU scheduling produces
+    /// (`docs/reads.md` has the tests). Always true with an explicit threshold or another grouping
+    /// than by cause.
+    pub fn stands_out(&self) -> bool {
+        self.tail.stands_out()
+    }
+
     /// Returns the verdict sentences with their read counts, most frequent first.
     pub fn sentences(&self) -> Vec<(&str, usize)> {
         by_count(&self.sentences)
