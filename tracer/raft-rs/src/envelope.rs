@@ -70,7 +70,7 @@ impl Envelope {
 
     fn encode(&self) -> Vec<u8> {
         let (trace, span, flags) =
-            self.context.map_or((0, 0, 0), |it| (it.trace_id.0, it.span_id.0, it.flags));
+            self.context.map_or((0, 0, 0), |span| (span.trace_id.0, span.span_id.0, span.flags));
         let mut bytes = Vec::with_capacity(HEADER_BYTES + size_of_val(&self.kept[..]));
         bytes.extend(MAGIC);
         bytes.extend(trace.to_be_bytes());

@@ -133,8 +133,14 @@ impl<T: Storage> TracedNode<T> {
     /// Those of [`RawNode::step`].
     pub fn step(&mut self, mut message: Message) -> raft::Result<()> {
         let now = self.enter();
-        let _span = Envelope::detach(&mut message).map(|it| self.receive(&message, it, now));
+        let _span =
+            Envelope::detach(&mut message).map(|envelope| self.receive(&message, envelope, now));
+        let ack = (message.get_msg_type() == MessageType::MsgHeartbeatResponse)
+            .then(|| (message.from, self.node.raft.read_states.len()));
         let result = self.node.step(message);
+        if let Some((voter, confirmed_before)) = ack {
+            self.record_completing_voter(voter, confirmed_before);
+        }
         self.fail_reads_on_election();
         result
     }
@@ -144,7 +150,8 @@ impl<T: Storage> TracedNode<T> {
         let ready = self.node.ready();
         for state in ready.read_states() {
             let read = self.reads.remove(&self.key(&state.request_ctx));
-            if let (Some(attempt), Some(applier)) = (read.and_then(|it| it.attempt), &self.applier)
+            if let (Some(attempt), Some(applier)) =
+                (read.and_then(|read| read.attempt), &self.applier)
             {
                 drop(attempt.span);
                 applier.wait_for(&attempt.read, state.index);
@@ -255,6 +262,18 @@ impl<T: Storage> TracedNode<T> {
             None => {}
         }
         span
+    }
+
+    /// Names `voter` on the reads that its ack has confirmed together with a later one. That ack is in
+    /// the trace of the later read, which a flight recorder drops if it was fast.
+    fn record_completing_voter(&self, voter: u64, confirmed_before: usize) {
+        let confirmed = self.node.raft.read_states.get(confirmed_before..).unwrap_or_default();
+        for state in confirmed.split_last().map_or(&[][..], |(_, earlier)| earlier) {
+            let read = self.reads.get(&self.key(&state.request_ctx));
+            if let Some(attempt) = read.and_then(|read| read.attempt.as_ref()) {
+                attempt.span.record("message.from_store", attribute(voter));
+            }
+        }
     }
 
     /// Ends the attempts that raft-rs has discarded because the term or the leader changed.

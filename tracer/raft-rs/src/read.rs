@@ -24,6 +24,7 @@ impl ReadAttempt {
             raft.region_id = Empty,
             raft.role = Empty,
             wait.mailbox_ns = Empty,
+            message.from_store = Empty,
             "error.type" = Empty,
         );
         ReadAttempt { read: Span::current(), span, started: Instant::now() }

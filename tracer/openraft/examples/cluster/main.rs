@@ -17,6 +17,9 @@ mod fault;
 #[path = "../../../raft-rs/examples/cluster/harness.rs"]
 mod harness;
 mod node;
+#[cfg(test)]
+#[path = "../../../raft-rs/examples/cluster/scoring.rs"]
+mod scoring;
 mod storage;
 
 fn main() -> anyhow::Result<()> {
@@ -28,7 +31,7 @@ mod tests {
     use raftlens_tracer::explain::Cause;
 
     use crate::fault::Fault;
-    use crate::harness::tests::assert_verdict;
+    use crate::scoring::{assert_no_finding, assert_verdict};
 
     #[test]
     #[ignore = "the other tests run it in their child processes"]
@@ -38,38 +41,38 @@ mod tests {
 
     #[test]
     fn no_fault() {
-        assert_verdict(Fault::None, None);
+        assert_no_finding();
     }
 
     #[test]
     fn slow_link() {
-        assert_verdict(Fault::SlowLink, Some((Cause::QuorumNetwork, "store 1 <-> store 2")));
+        assert_verdict(Fault::SlowLink, Cause::QuorumNetwork, "store 1 -> store 2");
     }
 
     #[test]
     fn slow_disk() {
-        assert_verdict(Fault::SlowDisk, Some((Cause::DiskSync, "store 2")));
+        assert_verdict(Fault::SlowDisk, Cause::DiskSync, "store 2");
     }
 
     #[test]
     fn slow_apply() {
-        assert_verdict(Fault::SlowApply, Some((Cause::ApplyLagLeader, "store 1")));
+        assert_verdict(Fault::SlowApply, Cause::ApplyLagLeader, "store 1");
     }
 
     #[test]
     fn blocked_leader() {
         let sentence = "store 1 blocked by `expire_sessions`";
-        assert_verdict(Fault::BlockedLeader, Some((Cause::RuntimeStall, sentence)));
+        assert_verdict(Fault::BlockedLeader, Cause::RuntimeStall, sentence);
     }
 
     #[test]
     fn blocked_voter() {
         let sentence = "store 2 blocked by `expire_sessions`";
-        assert_verdict(Fault::BlockedVoter, Some((Cause::RuntimeStall, sentence)));
+        assert_verdict(Fault::BlockedVoter, Cause::RuntimeStall, sentence);
     }
 
     #[test]
     fn election() {
-        assert_verdict(Fault::Election, Some((Cause::LeaderChange, "leader")));
+        assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
     }
 }

@@ -76,7 +76,9 @@ impl Injector {
             (Fault::Election, 1, _) if phase.is_some() => None,
             (Fault::Election, ..) => Some(Duration::ZERO),
             (_, 3, _) | (_, _, 3) => Some(DISTANT),
-            (Fault::SlowLink, 1, 2) if phase.is_some_and(|it| it < DELAY.as_nanos()) => Some(DELAY),
+            (Fault::SlowLink, 1, 2) if phase.is_some_and(|phase| phase < DELAY.as_nanos()) => {
+                Some(DELAY)
+            }
             _ => Some(Duration::ZERO),
         }
     }

@@ -3,6 +3,7 @@
 //! The processes exchange UDP datagrams on the loopback interface, and find each other's ports in
 //! files. A datagram is a tag byte and a body.
 
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -12,6 +13,7 @@ use std::{env, fs, io, thread};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_tracer::format::Format;
+use raftlens_tracer::model::TraceId;
 use raftlens_tracer::recorder::FlightRecorder;
 use raftlens_tracer::{Guard, TraceContext};
 use tokio::net::UdpSocket;
@@ -35,6 +37,10 @@ const START: u8 = b'S';
 /// The id of the client process; the stores are 1 to 3.
 const CLIENT: u64 = 0;
 const LOAD_TIME: Duration = Duration::from_millis(4_500);
+/// The flight recorders keep traces from this latency on.
+const KEPT: Duration = Duration::from_millis(100);
+/// A read counts as affected by the fault from this latency on, as its client measures it.
+pub(crate) const AFFECTED: Duration = Duration::from_millis(120);
 /// The limit for anything that should take moments.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The variable that tells a child process its id and the parent's arguments.
@@ -111,7 +117,11 @@ impl Network {
 pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()> {
     let Ok(role) = env::var(ROLE_VARIABLE) else {
         let arguments: Vec<String> = env::args().skip(1).collect();
-        return Run::parse(&arguments.iter().map(String::as_str).collect::<Vec<_>>())?.start(&[]);
+        let run = Run::parse(&arguments.iter().map(String::as_str).collect::<Vec<_>>())?;
+        let latencies = run.start(&[])?;
+        let affected = latencies.iter().filter(|(_, latency)| *latency >= AFFECTED).count();
+        let reads = latencies.len();
+        return Ok(writeln!(io::stdout(), "{reads} reads, {affected} of {AFFECTED:?} or more")?);
     };
     let lines: Vec<&str> = role.lines().collect();
     let (id, arguments) = lines.split_first().context(ROLE_VARIABLE)?;
@@ -149,21 +159,25 @@ impl Run {
     }
 
     /// Starts the processes with `arguments`, and waits until they have written their traces.
-    pub(crate) fn start(&self, arguments: &[&str]) -> Result<()> {
+    /// Returns the latency of each read, as the client measured it.
+    pub(crate) fn start(&self, arguments: &[&str]) -> Result<Vec<(TraceId, Duration)>> {
         fs::create_dir_all(&self.directory)?;
         let remove_ports = || (1..=3).for_each(|id| drop(fs::remove_file(self.port_file(id))));
         remove_ports();
-        let (fault, _) = FAULTS.into_iter().find(|(_, it)| *it == self.fault).context("no name")?;
+        let (fault, _) =
+            FAULTS.into_iter().find(|(_, fault)| *fault == self.fault).context("no name")?;
         let mode = if self.has_recorder { "recorder" } else { "" };
         let spawn = |id| -> Result<Child> {
             let role = format!("{id}\n{fault}\n{}\n{mode}", self.directory.display());
             let mut command = Command::new(env::current_exe()?);
             command.args(arguments).env(ROLE_VARIABLE, role);
-            Ok(command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?)
+            let stdout = if id == CLIENT { Stdio::piped() } else { Stdio::null() };
+            Ok(command.stdin(Stdio::piped()).stdout(stdout).spawn()?)
         };
         let mut children = (0..=3).map(spawn).collect::<Result<Vec<_>>>()?;
         // `wait` closes stdin, which would stop the client early.
         let client_stdin = children[0].stdin.take();
+        let report = io::read_to_string(children[0].stdout.take().context("no pipe")?)?;
         let mut has_succeeded = children[0].wait()?.success();
         drop(client_stdin);
         children.iter_mut().for_each(|child| drop(child.stdin.take()));
@@ -172,7 +186,13 @@ impl Run {
         }
         remove_ports();
         ensure!(has_succeeded, "a process of the cluster failed");
-        Ok(())
+        // In a test, the test harness prints lines too.
+        let latency = |line: &str| {
+            let (trace, micros) = line.rsplit_once("latency ")?.1.split_once(' ')?;
+            let trace = TraceId(u128::from_str_radix(trace, 16).ok()?);
+            Some((trace, Duration::from_micros(micros.parse().ok()?)))
+        };
+        Ok(report.lines().filter_map(latency).collect())
     }
 
     fn port_file(&self, id: u64) -> PathBuf {
@@ -186,7 +206,7 @@ impl Run {
         if !self.has_recorder {
             return Ok(init.install()?);
         }
-        Ok(init.recorder(FlightRecorder::builder().keep_all_slower_than(DELAY / 6)).install()?.1)
+        Ok(init.recorder(FlightRecorder::builder().keep_all_slower_than(KEPT)).install()?.1)
     }
 
     /// Binds a port, publishes it, and waits for those of all stores.
@@ -207,7 +227,8 @@ impl Run {
     }
 }
 
-/// Sends reads and writes at a fixed rate, whether or not earlier ones have finished.
+/// Sends reads and writes at a fixed rate, whether or not earlier ones have finished. Prints the
+/// trace id and the latency of each read, in microseconds.
 async fn load(network: Network, reader: usize) -> Result<()> {
     let store = network.stores[reader - 1];
     // Untraced reads wait for the first election.
@@ -221,14 +242,20 @@ async fn load(network: Network, reader: usize) -> Result<()> {
     }
     let (end, mut reads) = (Instant::now() + LOAD_TIME, Vec::new());
     while Instant::now() < end {
-        reads.push(tokio::spawn(get(store, info_span!("kv_get", otel.kind = "client"))));
+        let span = info_span!("kv_get", otel.kind = "client");
+        let trace = TraceContext::of(&span).context("the read is not traced")?.trace_id;
+        let started = Instant::now();
+        reads.push(tokio::spawn(async move {
+            get(store, span).await.map(|_| (trace, started.elapsed()))
+        }));
         if reads.len() % 3 == 0 {
             network.socket.send_to(&[PUT], store).await?;
         }
         sleep(Duration::from_millis(30)).await;
     }
     for read in reads {
-        read.await??;
+        let (trace, latency) = read.await??;
+        writeln!(io::stdout(), "latency {trace} {}", latency.as_micros())?;
     }
     // Let the last heartbeats and kept trace ids arrive.
     sleep(DELAY).await;
@@ -243,61 +270,4 @@ async fn get(store: SocketAddr, span: Span) -> Result<bool> {
     let mut response = [0];
     timeout(PATIENCE, socket.recv(&mut response)).await.context("a read got no response")??;
     Ok(response == [1])
-}
-
-#[cfg(test)]
-pub(crate) mod tests {
-    use std::collections::BTreeSet;
-
-    use raftlens_tracer::explain::{Cause, Explainer, Settings, Told};
-    use raftlens_tracer::model::TraceSet;
-
-    use super::*;
-
-    /// Runs a cluster, and returns its spans and the reads that waited for at least half the
-    /// injected delay, as judged without a threshold.
-    fn affected_reads(fault: Fault, has_recorder: bool) -> (TraceSet, Vec<Told>) {
-        let directory = tempfile::tempdir().unwrap();
-        let run = Run { fault, directory: directory.path().to_owned(), has_recorder };
-        run.start(&["--exact", "tests::process", "--ignored", "--nocapture"]).unwrap();
-        let mut traces = TraceSet::default();
-        for file in fs::read_dir(directory.path()).unwrap() {
-            let bytes = fs::read(file.unwrap().path()).unwrap();
-            if !bytes.is_empty() {
-                traces.append(raftlens_tracer::format::read(&bytes[..]).unwrap().traces);
-            }
-        }
-        let mut explainer = Explainer::new(Settings { keep: 1_000, ..Settings::default() });
-        explainer.add(traces.clone());
-        let reads = explainer.finish().reads;
-        assert!(has_recorder || reads.count() >= 20, "only {} reads", reads.count());
-        let slow = reads.groups().into_iter().flat_map(|(_, group)| group.slowest.clone());
-        let is_affected = |it: &Told| u128::from(it.read.duration_ns) >= DELAY.as_nanos() / 2;
-        let affected = slow.filter(is_affected).collect();
-        (traces, affected)
-    }
-
-    /// Asserts the cause and a part of the sentence for most affected reads, with both kinds of
-    /// recording. A busy machine stalls a few reads by itself, and those get their own verdict.
-    pub(crate) fn assert_verdict(fault: Fault, expected: Option<(Cause, &str)>) {
-        let runs = [false, true].map(|it| (it, thread::spawn(move || affected_reads(fault, it))));
-        for (has_recorder, run) in runs {
-            let (traces, affected) = run.join().unwrap();
-            let verdicts: Vec<_> =
-                affected.iter().map(|it| (it.verdict.cause, &it.verdict.sentence)).collect();
-            let context = format!("{fault:?}, recorder: {has_recorder}: {verdicts:#?}");
-            let Some((cause, part)) = expected else {
-                let is_fault = |cause| matches!(cause, Cause::LeaderChange | Cause::NoLeader);
-                assert!(!verdicts.iter().any(|(cause, _)| is_fault(*cause)), "{context}");
-                assert!(verdicts.len() < 40, "{context}");
-                continue;
-            };
-            let right = verdicts.iter().filter(|it| it.0 == cause && it.1.contains(part)).count();
-            assert!(right >= 3 && right * 2 > verdicts.len(), "{context}");
-            let trace = affected[0].read.trace_id;
-            let spans = traces.spans.iter().filter(|span| span.trace_id == trace);
-            let processes: BTreeSet<_> = spans.map(|span| span.resource).collect();
-            assert!(processes.len() >= 2, "the trace stays in one process: {context}");
-        }
-    }
 }
