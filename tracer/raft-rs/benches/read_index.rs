@@ -10,7 +10,7 @@
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a benchmark prints and may panic")]
 
 use std::collections::VecDeque;
-use std::net::UdpSocket;
+use std::net::{SocketAddr, UdpSocket};
 use std::time::Instant;
 
 use prost::Message as _;
@@ -18,7 +18,7 @@ use raft::eraftpb::Message;
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
 use raftlens_raft_rs::{ReadAttempt, TracedNode};
-use raftlens_tracer::recorder::FlightRecorder;
+use raftlens_record::recorder::FlightRecorder;
 
 const ROUNDS: usize = 21;
 const READS_PER_ROUND: u64 = if cfg!(debug_assertions) { 100 } else { 5_000 };
@@ -27,22 +27,30 @@ struct Group {
     nodes: Vec<TracedNode<MemStorage>>,
     /// If false, only the wrapped `RawNode`s are called.
     is_traced: bool,
-    sockets: Option<Vec<UdpSocket>>,
+    /// One in this many reads is traced.
+    sampling: u64,
+    sockets: Option<Vec<(UdpSocket, SocketAddr)>>,
     in_flight: VecDeque<(usize, Vec<u8>)>,
     confirmed: u64,
 }
 
 impl Group {
-    fn new(is_traced: bool, has_sockets: bool) -> Group {
+    fn new(sampling: Option<u64>, has_sockets: bool) -> Group {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let node = |id| {
             let storage = MemStorage::new_with_conf_state((vec![1, 2, 3], vec![]));
             TracedNode::new(RawNode::new(&Config::new(id), storage, &logger).unwrap())
         };
-        let sockets = || (0..3).map(|_| UdpSocket::bind("127.0.0.1:0").unwrap()).collect();
+        let bind = |_| {
+            let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+            let address = socket.local_addr().unwrap();
+            (socket, address)
+        };
+        let sockets = || (0..3).map(bind).collect();
         let mut group = Group {
             nodes: (1..=3).map(node).collect(),
-            is_traced,
+            is_traced: sampling.is_some(),
+            sampling: sampling.unwrap_or(1),
             sockets: has_sockets.then(sockets),
             in_flight: VecDeque::new(),
             confirmed: 0,
@@ -74,8 +82,8 @@ impl Group {
         self.handle_ready(0);
         while let Some((to, mut bytes)) = self.in_flight.pop_front() {
             if let Some(sockets) = &self.sockets {
-                sockets[0].send_to(&bytes, sockets[to].local_addr().unwrap()).unwrap();
-                sockets[to].recv(&mut bytes).unwrap();
+                sockets[0].0.send_to(&bytes, sockets[to].1).unwrap();
+                sockets[to].0.recv(&mut bytes).unwrap();
             }
             let (node, message) = (&mut self.nodes[to], Message::decode(&bytes[..]).unwrap());
             if self.is_traced { node.step(message) } else { RawNode::step(node, message) }.unwrap();
@@ -89,7 +97,10 @@ impl Group {
         for _ in 0..READS_PER_ROUND {
             let context = self.confirmed.to_be_bytes().to_vec();
             if self.is_traced {
-                let attempt = tracing::info_span!("raft.read").in_scope(ReadAttempt::start);
+                let attempt = match self.confirmed % self.sampling {
+                    0 => tracing::info_span!("raft.read").in_scope(ReadAttempt::start),
+                    _ => ReadAttempt::untraced(),
+                };
                 self.nodes[0].read_index(context, attempt);
             } else {
                 RawNode::read_index(&mut self.nodes[0], context);
@@ -103,15 +114,16 @@ impl Group {
 
 fn main() {
     tracing::subscriber::set_global_default(FlightRecorder::builder().build()).unwrap();
-    for (transport, has_sockets) in [("loopback UDP", true), ("memory", false)] {
+    let cases = [("loopback UDP", true, 1), ("loopback UDP", true, 32), ("memory", false, 1)];
+    for (transport, has_sockets, sampling) in cases {
         let (mut plain, mut traced) =
-            (Group::new(false, has_sockets), Group::new(true, has_sockets));
+            (Group::new(None, has_sockets), Group::new(Some(sampling), has_sockets));
         let mut rounds: Vec<_> = (0..ROUNDS).map(|_| (plain.round(), traced.round())).collect();
         rounds.sort_by(|a, b| (a.0 / a.1).total_cmp(&(b.0 / b.1)));
         let (plain_ns, traced_ns) = rounds[ROUNDS / 2];
         let ratio = plain_ns / traced_ns;
         println!(
-            "{transport}: {plain_ns:.0} ns -> {traced_ns:.0} ns per read, throughput ratio {ratio:.3}"
+            "{transport}, 1 in {sampling} traced: {plain_ns:.0} ns -> {traced_ns:.0} ns per read, throughput ratio {ratio:.3}"
         );
     }
 }

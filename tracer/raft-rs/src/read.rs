@@ -30,6 +30,12 @@ impl ReadAttempt {
         ReadAttempt { read: Span::current(), span, started: Instant::now() }
     }
 
+    /// Returns an attempt that records nothing on any node, for a store that traces only a sample of
+    /// its reads.
+    pub fn untraced() -> ReadAttempt {
+        ReadAttempt { read: Span::none(), span: Span::none(), started: Instant::now() }
+    }
+
     /// Marks the attempt as failed, with an `error.type` of the span convention.
     pub(crate) fn fail(&self, error_type: &'static str) {
         self.span.record("error.type", error_type);
