@@ -127,6 +127,79 @@ fn a_slow_link_and_apply_lag_are_named() {
     cluster.assert_verdict(Cause::ApplyLagLeader, "apply lag on store 1");
 }
 
+fn findings(cluster: &Cluster, threshold_ns: Option<u64>) -> Vec<String> {
+    let mut explainer = Explainer::new(Settings { threshold_ns, ..Settings::default() });
+    explainer.add(cluster.traces());
+    explainer.finish().reads.findings().iter().map(|(name, _)| (*name).to_owned()).collect()
+}
+
+#[test]
+fn scattered_short_delays_are_the_ordinary_tail_and_a_run_of_them_is_a_finding() {
+    let with_delays = |is_delayed: fn(u64) -> bool| {
+        let mut cluster = Cluster::new();
+        for number in 0..100 {
+            let ms = if is_delayed(number) { 12 } else { 2 };
+            cluster.read(T + number * 20, &[(2, ms - 1, ms)], 0);
+        }
+        cluster
+    };
+    let scattered = with_delays(|number| number % 10 == 0);
+    assert_eq!(scattered.verdicts().len(), 10);
+    assert_eq!(findings(&scattered, None), [""; 0]);
+    assert_eq!(findings(&scattered, Some(10 * MS)), ["quorum_network"]);
+    assert_eq!(findings(&with_delays(|number| number / 10 == 5), None), ["quorum_network"]);
+    assert_eq!(findings(&Cluster::new().with_slow_quorum(), None), ["quorum_network"]);
+}
+
+#[test]
+fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() {
+    let mut cluster = Cluster::new();
+    cluster.read(T, &[(2, 599, 600)], 0);
+    for span in cluster.spans.iter_mut().filter(|span| span.start_ns >= T * MS) {
+        match &*span.name {
+            "raft.read" | "raft.read_index" => span.end_ns = (T + 300) * MS,
+            "raft.apply_wait" => (span.start_ns, span.end_ns) = ((T + 300) * MS, (T + 300) * MS),
+            _ => {}
+        }
+    }
+    cluster.assert_verdict(Cause::QuorumSlow, "slow quorum on store 1 (voter not recorded)");
+    let attempt = cluster.spans.iter_mut().rfind(|span| &*span.name == "raft.read_index").unwrap();
+    attempt.attributes.push(Attribute { key: "message.from_store".into(), value: Value::Int(2) });
+    cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+}
+
+#[test]
+fn the_duration_of_an_rpc_handler_tells_a_slow_voter_from_a_slow_return_link() {
+    for (handler_ms, cause, sentence) in [
+        (0, Cause::QuorumNetwork, "network delay store 2 -> store 1"),
+        (298, Cause::QuorumVoter, "Raft thread on store 2 slow to ack"),
+    ] {
+        let mut cluster = Cluster::new();
+        cluster.read(T, &[(2, 1, 300)], 0);
+        let handler = cluster.spans.iter_mut().rfind(|span| span.resource == 2).unwrap();
+        (handler.kind, handler.end_ns) = (SpanKind::Server, handler.start_ns + handler_ms * MS);
+        cluster.assert_verdict(cause, sentence);
+    }
+}
+
+#[test]
+fn a_finding_says_whether_self_time_was_busy_or_idle() {
+    for (slow_key, other_key) in [("busy_ns", "idle_ns"), ("idle_ns", "busy_ns")] {
+        let mut service = Cluster { spans: Vec::new(), trace: 0 };
+        for number in 0..200 {
+            let ms = if number % 10 == 0 { 200 + number } else { 2 };
+            service.background("render", 0, number * T..number * T + ms);
+            service.set(slow_key, Value::Int((ms * MS) as i64 - 5_000));
+            service.set(other_key, Value::Int(5_000));
+        }
+        let mut explainer = Explainer::new(Settings::default());
+        explainer.add(service.traces());
+        let explained = explainer.finish();
+        let evidence = &explained.paths.reasons().findings[0].evidence;
+        assert!(evidence.iter().any(|line| line.starts_with(slow_key)), "{evidence:?}");
+    }
+}
+
 #[test]
 fn the_activity_of_the_completing_voter_replaces_the_link() {
     for (span, cause, sentence) in [

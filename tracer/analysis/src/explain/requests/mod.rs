@@ -13,7 +13,6 @@
 
 mod analyzer;
 mod backend_finding;
-mod busy_time;
 mod compare;
 mod detect;
 mod diff;

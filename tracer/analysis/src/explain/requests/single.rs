@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 use serde::Serialize;
 
-use super::busy_time::SelfTime;
 use super::detect::{self, timers::timeout_of};
+use super::extract::busy_time::SelfTime;
 use super::extract::row::{Detail, Label, Row};
 use super::extract::tree::{Request, operation_of, service_of};
 use super::finding::{Component, Finding, Part, Pattern, ReasonKind};

@@ -10,7 +10,7 @@ const DOMINANT: f64 = 0.8;
 
 /// How a span spent its self time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SelfTime {
+pub(crate) enum SelfTime {
     Busy,
     Idle,
 }
@@ -18,15 +18,16 @@ pub(super) enum SelfTime {
 impl SelfTime {
     /// Classifies `self_ns` nanoseconds of self time. Returns `None` if busy time is not recorded, if
     /// neither kind dominates, or for a client span that waits, as expected.
-    pub(super) fn new<S: SpanSet>(
+    pub(crate) fn new<S: SpanSet>(
         assembly: &Assembly<'_, S>,
         span: usize,
         self_ns: u64,
     ) -> Option<SelfTime> {
         let spans = assembly.traces();
         let view = spans.view(span)?;
-        let busy_ns =
-            |it: S::View<'_>| Some(it.duration_ns() as f64 * f64::from(it.busy_percent()?) / 100.0);
+        let busy_ns = |span: S::View<'_>| {
+            Some(span.duration_ns() as f64 * f64::from(span.busy_percent()?) / 100.0)
+        };
         // A span is also entered while it polls its children.
         let children = assembly.children(span).iter().filter_map(|child| spans.view(*child));
         let local = children.filter(|child| child.resource() == view.resource());
@@ -40,7 +41,7 @@ impl SelfTime {
     }
 
     /// Returns the clause for the headline.
-    pub(super) fn clause(self) -> &'static str {
+    pub(crate) fn clause(self) -> &'static str {
         match self {
             SelfTime::Busy => ", busy on its thread",
             SelfTime::Idle => ", idle",
@@ -48,7 +49,7 @@ impl SelfTime {
     }
 
     /// Returns the evidence line.
-    pub(super) fn evidence(self) -> &'static str {
+    pub(crate) fn evidence(self) -> &'static str {
         match self {
             SelfTime::Busy => {
                 "busy_ns: it computes or blocks; on an async worker, use spawn_blocking"

@@ -2,6 +2,7 @@
 //! the calls into one series per component.
 
 pub(crate) mod attributes;
+pub(super) mod busy_time;
 pub(super) mod called_systems;
 pub(super) mod dataset;
 pub(super) mod delayed_ack;

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::attributes::NONE;
+use super::busy_time::SelfTime;
 use super::delayed_ack::{DELAY_NS, is_delayed};
 use super::tree::{Request, running_ns, service_of};
 use crate::explain::critical_path::CriticalPath;
@@ -28,6 +29,8 @@ pub(crate) struct Call {
     pub(crate) has_failed: bool,
     /// Whether a descendant failed.
     has_failed_below: bool,
+    /// Whether its self time was busy or idle, if it is recorded and a notable part of the request.
+    pub(crate) self_time: Option<SelfTime>,
     /// Indices into [`Row::calls`]; [`NONE`] where there is none.
     pub(crate) parent: u32,
     pub(crate) children: Range<u32>,
@@ -161,6 +164,9 @@ impl Row {
                 kind: span.kind(),
                 has_failed: span.has_failed(),
                 has_failed_below: false,
+                self_time: (callee.is_none() && node.own_ns >= row.least_label_ns())
+                    .then(|| SelfTime::new(assembly, node.span, node.own_ns))
+                    .flatten(),
                 parent: node.parent,
                 children: node.first_child..node.first_child + node.child_count,
                 callee: callee.map_or(NONE, |callee| callee as u32),

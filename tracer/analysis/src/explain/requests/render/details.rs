@@ -6,6 +6,7 @@ use crate::explain::requests::compare::candidate::{Basis, Candidate, Context};
 use crate::explain::requests::compare::effect::Claim;
 use crate::explain::requests::detect::timers::common_timeout;
 use crate::explain::requests::extract::attributes::{FAILURE, NONE};
+use crate::explain::requests::extract::busy_time::SelfTime;
 use crate::explain::requests::extract::row::{Detail, Label, Row};
 use crate::explain::requests::extract::series::{ComponentKey, Observation};
 use crate::explain::requests::finding::{Part, Pattern, ReasonKind};
@@ -24,6 +25,8 @@ pub(super) struct Details {
     /// The most frequent error message.
     pub(super) error: Option<String>,
     pub(super) timeout_ns: Option<u64>,
+    /// Whether most of the excess time was busy or idle.
+    pub(super) self_time: Option<SelfTime>,
     /// Whether the other requests mostly do not call the component.
     pub(super) is_extra_call: bool,
 }
@@ -54,13 +57,15 @@ impl Details {
                 let [others, affected] = effect.latency.map(|it| it.count as f64);
                 callers - affected < others * TUNING.label_share
             });
+        let self_time = common_self_time(cx, own()).filter(|_| key.part == Part::SelfTime);
         Details {
             key,
             pattern: median.map(|(_, label)| label.pattern).or(of_part),
             label: median.map(|(_, label)| (*label).clone()),
             running: running_operation(cx, &labels),
             error: common_error(cx, own()),
-            timeout_ns: common_timeout(waits_ns),
+            timeout_ns: common_timeout(waits_ns).filter(|_| self_time != Some(SelfTime::Busy)),
+            self_time,
             is_extra_call,
         }
     }
@@ -182,6 +187,19 @@ fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32>
             && calls as f64 <= of_operation.len() as f64 * TUNING.novelty_ratio
     };
     pairs.chunk_by(|a, b| a.0 == b.0).filter(is_cause).max_by_key(|it| it.len()).map(|it| it[0].0)
+}
+
+/// Returns the kind of self time that most of the claimed time has.
+fn common_self_time<'a>(
+    cx: &Context<'_>,
+    claims: impl Iterator<Item = &'a Claim> + Clone,
+) -> Option<SelfTime> {
+    let kind_of = |claim: &Claim| cx.data.row(claim.row).call(claim.call)?.self_time;
+    let total_ns: f64 = claims.clone().map(|claim| claim.ns).sum();
+    [SelfTime::Busy, SelfTime::Idle].into_iter().find(|kind| {
+        let of_kind = claims.clone().filter(|claim| kind_of(claim) == Some(*kind));
+        of_kind.map(|claim| claim.ns).sum::<f64>() > total_ns * TUNING.agreement
+    })
 }
 
 /// Returns the most frequent error message, if most of the calls failed.

@@ -451,6 +451,9 @@ impl Text<'_> {
             lines.extend(gap.holder().map(|holder| format!("held by {holder}")));
         }
         if !candidate.is_outcome() {
+            // A stall or a lock explains the time of the span that happened to be waiting.
+            let self_time = details.self_time.filter(|_| details.label.is_none());
+            lines.extend(self_time.map(|kind| kind.evidence().to_owned()));
             lines.extend(details.error.as_ref().map(|message| format!("error: {message}")));
             let timeout = details.timeout_ns.map(write_duration);
             lines.extend(timeout.map(|time| {
