@@ -82,8 +82,8 @@ miri: setup
 	miri() { CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/miri" MIRIFLAGS=-Zmiri-disable-isolation \
 		$(CARGO) +nightly miri test --locked --no-default-features "$$@"; }; \
 	miri -p raftlens-record --features recorder --lib recorder:: && \
-	miri -p raftlens-tracer --features recorder --test recording -- flight_recorder::threads_and flight_recorder::calls_without \
-		flight_recorder::hand_overs flight_recorder::open_traces && \
+	miri -p raftlens-tracer --features recorder --test recording -- flight_recorder::threads_and flight_recorder::direct_api \
+		flight_recorder::handoffs flight_recorder::open_traces && \
 	miri -p raftlens-tracer --features otel,recorder --test recording -- in_a_tee contexts_come
 
 ## The flight recorder at full load for ten minutes, and as long real stores whose process is killed at

@@ -28,7 +28,7 @@ fn main() {
     let as_json = std::env::args().any(|arg| arg == "--json");
     // Memory that is full after the first moments: what is measured is making spans, through the
     // whole of tracing-opentelemetry, not keeping them.
-    let guard = init().service_name("bench").memory().most_spans(10_000).install().expect("once");
+    let guard = init().service_name("bench").memory().max_spans(10_000).install().expect("once");
     let runtime = tokio::runtime::Runtime::new().expect("threads");
     let rates = runtime.block_on(measure(&guard));
     let off = median(&rates[0]);

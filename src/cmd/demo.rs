@@ -118,9 +118,9 @@ fn drive(
     let recording = init()
         .service_name("raftlens")
         .level(LevelFilter::TRACE)
-        .most_spans(SPANS_MAX)
+        .max_spans(SPANS_MAX)
         .memory()
-        .stays_here();
+        .local_only();
     let guard = recording.install().context("tracing cannot be set up")?;
     let finished = runtime.block_on(Drive::run(data, args.seed, progress, interrupt));
     // Stop all tasks so that no more spans are recorded.

@@ -32,7 +32,7 @@ pub(crate) struct Run {
 pub(crate) fn simulate(seed: u64, plant: &Plant) -> Result<Run> {
     let watch = Watch::default();
     let time = watch.time.clone();
-    let recorder = Recorder::of_level(move || time.now_ns(), RECORDED_NS, LevelFilter::INFO);
+    let recorder = Recorder::with_level(move || time.now_ns(), RECORDED_NS, LevelFilter::INFO);
     let tracer = Tracer::new(RecordedPropagator);
     let planted = recorder.record(|| run_planted(seed, plant, tracer, watch))?;
     Ok(Run { planted, traces: recorder.take("raftlens sim"), real_way: None })

@@ -45,7 +45,7 @@ pub(crate) fn check(plant: &Plant) -> Result<(), NotForStores> {
 /// # Errors
 /// If tracing is already set up in this process.
 pub(crate) fn record() -> Result<Guard> {
-    let recording = init().service_name("raftlens").level(LevelFilter::INFO).most_spans(SPANS_MAX);
+    let recording = init().service_name("raftlens").level(LevelFilter::INFO).max_spans(SPANS_MAX);
     recording.memory().install().context("tracing cannot be set up")
 }
 

@@ -8,14 +8,14 @@
 //! # #[cfg(feature = "otel")]
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! use raftlens_tracer::{TraceContext, assemble::Assembly, format::Format, init};
-//! # let folder = tempfile::tempdir()?;
-//! # let path = folder.path().join("read.jaeger.json");
+//! # let directory = tempfile::tempdir()?;
+//! # let path = directory.path().join("read.jaeger.json");
 //!
 //! let guard = init().service_name("store-1").memory().file(path, Format::JaegerJson).install()?;
 //! let read = tracing::info_span!("read", key = "k1", deadline_ms = 50_u64);
-//! let context = TraceContext::of(&read).ok_or("spans are switched off")?;
+//! let context = TraceContext::of(&read).ok_or("spans are disabled")?;
 //! read.in_scope(|| tracing::info!(name: "case", title = "LeaseState::Expired"));
-//! // The answer comes by a callback, when `read` no longer runs: no child, a hand-over.
+//! // The response arrives in a callback after `read` has returned: a handoff, not a child.
 //! let callback = tracing::info_span!(parent: None, "callback");
 //! TraceContext::follow(&callback, context, "callback");
 //! drop((read, callback));

@@ -1,4 +1,4 @@
-//! Recording installed for the whole program, and what the environment says of it.
+//! The global subscriber, and its configuration through environment variables.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 #![cfg(feature = "otel")]
 
@@ -9,10 +9,10 @@ use std::thread;
 use raftlens_tracer::{InitError, TraceContext, init};
 use tracing::level_filters::LevelFilter;
 
-/// Set in the copies of this program that a test starts.
+/// Set in the child processes that a test starts.
 const CHILD: &str = "RAFTLENS_TEST_CHILD";
 
-/// The one test of this program that installs: a program can do so only once.
+/// The only test here that installs a subscriber, which a process can do only once.
 #[test]
 fn every_thread_records_and_any_thread_sets_the_level() {
     let guard = init().memory().install().unwrap();

@@ -1,8 +1,7 @@
-//! The hot path takes nothing from the heap: not for spans, fields, events, links or records, not
-//! through any front end that is the recorder's own, and not when there is no room.
+//! The recorder's hot path does not allocate: for spans, fields, events or links, with the subscriber
+//! or the direct API, or when the pool is exhausted.
 
-// Helpers of tests may fail as tests do.
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -16,28 +15,28 @@ thread_local! {
     static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Counts what a thread takes from the heap.
-struct Counting;
+/// Counts the allocations of each thread.
+struct CountingAllocator;
 
-// SAFETY: everything is the system allocator's; counting takes no memory of its own.
+// SAFETY: it delegates to the system allocator, and counting does not allocate.
 #[allow(unsafe_code)]
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         ALLOCATIONS.with(|count| count.set(count.get() + 1));
-        // SAFETY: passed on as it came.
+        // SAFETY: the arguments are passed on unchanged.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        // SAFETY: passed on as it came.
+        // SAFETY: the arguments are passed on unchanged.
         unsafe { System.dealloc(pointer, layout) }
     }
 }
 
 #[global_allocator]
-static HEAP: Counting = Counting;
+static HEAP: CountingAllocator = CountingAllocator;
 
-/// How often `act` takes from the heap, once everything that is made at first is made.
+/// Returns the number of allocations in 1,000 calls of `act`, after a warm-up.
 fn allocations(mut act: impl FnMut()) -> u64 {
     (0..200).for_each(|_| act());
     let before = ALLOCATIONS.with(Cell::get);
@@ -63,8 +62,8 @@ fn read(number: u64) {
 }
 
 #[test]
-fn a_read_takes_nothing_from_the_heap() {
-    let recorder = FlightRecorder::builder().normal_per_second(0).no_percentile().build();
+fn recording_a_read_does_not_allocate() {
+    let recorder = FlightRecorder::builder().baseline_per_second(0).no_percentile().build();
     tracing::subscriber::with_default(recorder.clone(), || {
         assert_eq!(allocations(|| read(7)), 0);
     });
@@ -83,7 +82,7 @@ fn a_read_takes_nothing_from_the_heap() {
 }
 
 #[test]
-fn no_room_takes_nothing_either() {
+fn an_exhausted_pool_does_not_allocate() {
     let recorder = FlightRecorder::builder().memory_bytes(0).build();
     tracing::subscriber::with_default(recorder.clone(), || {
         let _open: Vec<_> = (0..64).map(|_| info_span!("open")).collect();
@@ -93,7 +92,7 @@ fn no_room_takes_nothing_either() {
 }
 
 #[test]
-fn the_test_would_notice() {
+fn the_allocator_counts_allocations() {
     let recorder = FlightRecorder::builder().build();
     recorder.keep_all_for(Duration::from_secs(60));
     let taken = allocations(|| drop(std::hint::black_box(Box::new(5))));

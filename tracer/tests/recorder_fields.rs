@@ -1,8 +1,7 @@
-//! Fields of all sizes, some of which record something themselves while they are written down. A program
-//! of its own, since `tracing` lets a value do that only under a subscriber that is the program's.
+//! Fields of all sizes, including values that record spans while being formatted. This is a separate
+//! binary, because `tracing` allows such re-entry only under the global subscriber.
 
-// Helpers of tests may fail as tests do.
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use raftlens_tracer::model::{Span, Value};
 use raftlens_tracer::recorder::FlightRecorder;
 use tracing::info_span;
 
-/// A value that records while it is shown.
+/// A value that records a span while it is formatted.
 struct Recording(usize);
 
 impl std::fmt::Debug for Recording {
@@ -22,9 +21,9 @@ impl std::fmt::Debug for Recording {
     }
 }
 
-/// Within a span, fields are written where they stay as far as they fit, and go on elsewhere.
+/// Inside a span, fields are written in place while they fit, then spill to the scratch buffer.
 #[test]
-fn fields_come_back_wherever_they_were_written() {
+fn fields_round_trip_in_place_and_through_the_scratch_buffer() {
     let long = "0123456789abcdef".repeat(64);
     let lengths = [0, 3, 8, 12, 13, 40, 200, 500, 800];
     let recorder = FlightRecorder::builder().poll_every(None).build();

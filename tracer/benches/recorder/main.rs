@@ -1,12 +1,12 @@
-//! What a span costs: the flight recorder against its peers, in nanoseconds of processor time.
+//! Benchmarks the cost of a span, in nanoseconds of CPU time: the flight recorder against its peers.
 //!
 //! `cargo bench -p raftlens-tracer --bench recorder -- [--json] [--quick]`: a table, or one row a
 //! line.
 //!
-//! The work is a read as a store has it: a root and six spans nested in it, three fields each. Every
-//! measurement is a process of its own, since a program has one subscriber; the variants take turns,
-//! round after round, so that what else the machine does meets all of them. A row is the median of
-//! its rounds, less what the same work takes without any recording.
+//! The workload is a store's read: a root span and six nested spans, with three fields each. Every
+//! measurement is a separate process, because a process has one global subscriber. The variants are
+//! interleaved in rounds, so that machine noise affects all alike. A row is the median of its rounds,
+//! minus the time of the same workload without recording.
 //!
 //! *Cold* rounds sweep a megabyte through the cache before each read, as the work of a real store
 //! does.

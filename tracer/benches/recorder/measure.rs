@@ -9,7 +9,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::variants::{SPANS, Variant};
 
-/// How the work is done.
+/// The thread count and cache state of a measurement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Setting {
     pub(crate) threads: usize,
@@ -41,7 +41,7 @@ const CHUNKS: usize = 20;
 const COLD_READS: usize = 2_000;
 const SWEPT_BYTES: usize = 1 << 20;
 
-/// Nanoseconds of processor time a span.
+/// Returns the CPU time per span, in nanoseconds.
 pub(crate) fn measure(variant: Variant, setting: Setting) -> f64 {
     let recording = variant.install();
     let per_thread: Vec<f64> = std::thread::scope(|threads| {
@@ -58,16 +58,16 @@ pub(crate) fn measure(variant: Variant, setting: Setting) -> f64 {
     per_thread.iter().sum::<f64>() / per_thread.len() as f64 / SPANS as f64
 }
 
-/// The fastest of a few chunks: whatever else the machine did makes the others slower.
+/// The fastest of a few chunks: machine noise only adds time.
 fn warm(read: impl Fn()) -> f64 {
     let start = Instant::now();
     while start.elapsed() < WARM_UP {
         read();
     }
     let chunks = (0..CHUNKS).map(|_| {
-        let before = processor_time();
+        let before = cpu_time();
         (0..CHUNK).for_each(|_| read());
-        (processor_time() - before).as_nanos() as f64 / CHUNK as f64
+        (cpu_time() - before).as_nanos() as f64 / CHUNK as f64
     });
     chunks.fold(f64::INFINITY, f64::min)
 }
@@ -91,7 +91,7 @@ fn cold(read: impl Fn()) -> f64 {
     reads[reads.len() / 2]
 }
 
-fn processor_time() -> Duration {
+fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
@@ -109,7 +109,7 @@ impl Measured {
         self.0.values().map(Vec::len).max().unwrap_or(0)
     }
 
-    /// What recording takes, round by round: less what the same round took without.
+    /// Returns the overhead in each round: its time minus that of the same round without recording.
     pub(crate) fn net(&self, variant: Variant, setting: Setting) -> Vec<f64> {
         let without = &self.0[&(Variant::Nothing, setting)];
         let with = &self.0[&(variant, setting)];

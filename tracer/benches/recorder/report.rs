@@ -18,7 +18,7 @@ pub(crate) fn print(measured: &Measured, as_json: bool) {
 
 fn row(measured: &Measured, ours: Variant, peer: Variant, setting: Setting, as_json: bool) {
     let (our_ns, peer_ns) = (measured.net(ours, setting), measured.net(peer, setting));
-    // Ratios of each round: both sides of one had the same neighbours.
+    // Take the ratio within each round, where both sides had the same machine noise.
     let ratios: Vec<f64> = our_ns.iter().zip(&peer_ns).map(|(ours, peer)| ours / peer).collect();
     let (low, ratio, high) = spread(&ratios);
     let ((_, ours_ns, _), (_, theirs_ns, _)) = (spread(&our_ns), spread(&peer_ns));
@@ -37,7 +37,7 @@ fn row(measured: &Measured, ours: Variant, peer: Variant, setting: Setting, as_j
     }
 }
 
-/// The least, the median and the most.
+/// Returns the minimum, median and maximum.
 fn spread(values: &[f64]) -> (f64, f64, f64) {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);

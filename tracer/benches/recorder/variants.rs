@@ -19,12 +19,12 @@ use tracing_subscriber::layer::SubscriberExt as _;
 /// The spans of one read.
 pub(crate) const SPANS: usize = 7;
 
-/// Who records.
+/// The tracer under test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Variant {
-    /// Nobody: the macros are there, and switched off.
+    /// No subscriber: the macros are compiled in, but disabled.
     Nothing,
-    /// The least that recording a span can take: two readings of the clock and a cache line.
+    /// The lower bound for a span: two clock reads and one cache line.
     Floor,
     /// `tracing-opentelemetry`, every span sampled, a batch processor that throws them away.
     OpenTelemetry,
@@ -96,7 +96,7 @@ impl Variant {
             }
             Variant::OpenTelemetry => {
                 let made = SdkTracerProvider::builder()
-                    .with_span_processor(BatchSpanProcessor::builder(Nowhere).build())
+                    .with_span_processor(BatchSpanProcessor::builder(NoopExporter).build())
                     .build();
                 let layer = tracing_opentelemetry::layer().with_tracer(made.tracer("bench"));
                 let subscriber = tracing_subscriber::registry().with(layer);
@@ -104,7 +104,7 @@ impl Variant {
                 provider = Some(made);
             }
             Variant::Fastrace => {
-                fastrace::set_reporter(ToNowhere, fastrace::collector::Config::default());
+                fastrace::set_reporter(NoopReporter, fastrace::collector::Config::default());
             }
             Variant::Nothing | Variant::Floor | Variant::Calls | Variant::Marks => {}
         }
@@ -124,14 +124,14 @@ impl Variant {
     }
 }
 
-/// What has to live as long as the measurement.
+/// The state that must outlive the measurement.
 pub(crate) struct Recording {
     recorder: FlightRecorder,
     lines: Lines,
     _provider: Option<SdkTracerProvider>,
 }
 
-/// Is told everything, and remembers nothing.
+/// A subscriber that visits every span and field, and stores nothing.
 struct Listener;
 
 impl Subscriber for Listener {
@@ -144,7 +144,7 @@ impl Subscriber for Listener {
     }
 
     fn new_span(&self, attributes: &Attributes<'_>) -> Id {
-        attributes.record(&mut Heard);
+        attributes.record(&mut NoopVisitor);
         Id::from_u64(1)
     }
 
@@ -163,9 +163,9 @@ impl Subscriber for Listener {
     }
 }
 
-struct Heard;
+struct NoopVisitor;
 
-impl Visit for Heard {
+impl Visit for NoopVisitor {
     fn record_u64(&mut self, _: &Field, value: u64) {
         black_box(value);
     }
@@ -182,18 +182,18 @@ impl Visit for Heard {
 }
 
 #[derive(Debug)]
-struct Nowhere;
+struct NoopExporter;
 
-impl SpanExporter for Nowhere {
+impl SpanExporter for NoopExporter {
     async fn export(&self, spans: Vec<SpanData>) -> OTelSdkResult {
         black_box(spans);
         Ok(())
     }
 }
 
-struct ToNowhere;
+struct NoopReporter;
 
-impl fastrace::collector::Reporter for ToNowhere {
+impl fastrace::collector::Reporter for NoopReporter {
     fn report(&mut self, spans: Vec<fastrace::collector::SpanRecord>) {
         black_box(spans);
     }
@@ -309,7 +309,7 @@ fn marks_read(recorder: &FlightRecorder) {
     stages!(marked);
 }
 
-/// A ring of cache lines: a mebibyte, as a recorder without any sense would have it.
+/// A 1 MiB ring of cache lines, the storage of a minimal recorder.
 struct Lines {
     lines: Box<[[AtomicU64; 8]]>,
     next: AtomicU64,

@@ -1,11 +1,11 @@
-//! What threads do to the blocks of the flight recorder, in every order that the memory model
-//! allows: `make loom`.
+//! Model-checks the flight recorder's block protocol with loom, in every interleaving that the memory
+//! model allows: `make loom`.
 //!
-//! The blocks here are the files of `tracer/record/src/recorder` themselves, made small. Each model says
-//! what must hold; each that is about an order has a twin in which the order is wrong, and the twin
-//! must be found out, or the model shows nothing.
+//! It compiles the source files of `tracer/record/src/recorder` with tiny blocks. Each model asserts an
+//! invariant. Ordering models have a deliberately broken variant that must fail, which shows that the
+//! model can detect the bug.
 
-// Each file is used here in part.
+// Only part of each included file is used.
 #![allow(dead_code, unused_imports, unused_macros)]
 
 #[cfg(loom)]

@@ -1,4 +1,4 @@
-//! The models, and a line about each: how many interleavings it has, and whether it held.
+//! The loom models, and a runner that prints the interleaving count and result of each.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
@@ -11,43 +11,43 @@ use loom::thread;
 
 use super::memory::address::SpanRef;
 use super::memory::block::{Block, CELL_WORDS, Cells, HEAD_ROOT, HEAD_STATE, State};
-use super::memory::claim::{NoPlace, Place};
-use super::memory::copy::{Copied, CopiedBlock, copy, copy_open};
+use super::memory::claim::{ClaimError, Claim};
+use super::memory::copy::{TraceCopy, BlockCopy, copy, copy_open};
 use super::memory::entry::{Kind, Tag};
 use super::rules::parked::Parked;
-use super::memory::pool::{OnEnd, Pool};
+use super::memory::pool::{TraceEndHandler, Pool};
 use super::memory::thread::Thread;
 
-/// What must come of a model.
+/// The expected result of a model.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Expected {
     Holds,
-    /// Its order is wrong on purpose.
-    IsFoundOut,
+    /// The model has a deliberate bug, which loom must find.
+    Fails,
 }
 
 pub(crate) fn run() -> ExitCode {
     let models: [(&str, Expected, fn()); 12] = [
-        ("a trace ends once, with all that was written", Expected::Holds, child_against_end),
-        ("  if the count is read and written apart", Expected::IsFoundOut, counted_apart),
-        ("who comes late writes to no other trace", Expected::Holds, late_against_next),
-        ("  if the generation is not looked at again", Expected::IsFoundOut, late_unchecked),
+        ("a trace ends once, with all its entries", Expected::Holds, child_against_end),
+        ("  with a non-atomic release", Expected::Fails, non_atomic_release),
+        ("a late writer never writes to another trace", Expected::Holds, late_writer_against_reuse),
+        ("  without the generation recheck", Expected::Fails, late_writer_without_recheck),
         ("two threads get different cells", Expected::Holds, two_claims),
-        ("a trace goes on in one further block", Expected::Holds, two_further),
-        ("a lease keeps the trace alive, and gives back", Expected::Holds, lease_against_end),
-        ("a free block is taken by one", Expected::Holds, two_takers),
-        ("a finished trace is kept or leaves, not both", Expected::Holds, parked_once),
-        ("a copy of an open trace is of that trace alone", Expected::Holds, copied_until_it_ends),
-        ("  if the generation is not compared afterwards", Expected::IsFoundOut, copied_unchecked),
+        ("racing writers add one continuation block", Expected::Holds, concurrent_continuation),
+        ("a lease keeps the trace alive, and is returned", Expected::Holds, lease_against_end),
+        ("a free block is allocated once", Expected::Holds, concurrent_allocation),
+        ("a finished trace is kept or evicted, not both", Expected::Holds, parked_once),
+        ("a copy of an open trace is never torn", Expected::Holds, copied_until_it_ends),
+        ("  without validation after the copy", Expected::Fails, copied_unchecked),
         (
-            "a copy has what is written of a trace, and whole",
+            "a copy has only complete entries",
             Expected::Holds,
             copied_while_it_grows,
         ),
     ];
     let mut is_sound = true;
     let only = std::env::args().nth(1).unwrap_or_default();
-    // The models that must fail say so themselves.
+    // Silence the panics of the models that must fail.
     if std::env::var_os("RAFTLENS_LOOM_LOUD").is_none() {
         std::panic::set_hook(Box::new(|_| {}));
     }
@@ -56,8 +56,8 @@ pub(crate) fn run() -> ExitCode {
         let counter = StdArc::clone(&count);
         let ended = catch_unwind(AssertUnwindSafe(|| {
             let mut builder = loom::model::Builder::new();
-            // Threads are stopped against their will at most so often; what goes wrong in such
-            // small pieces of code goes wrong with fewer (Musuvathi and Qadeer, PLDI 2007).
+            // Bound the preemptions. Most concurrency bugs need fewer than three
+            // (Musuvathi and Qadeer, PLDI 2007).
             builder.preemption_bound = Some(3);
             builder.check(move || {
                 counter.fetch_add(1, StdOrdering::Relaxed);
@@ -67,9 +67,9 @@ pub(crate) fn run() -> ExitCode {
         let count = count.load(StdOrdering::Relaxed);
         let words = match (expected, &ended) {
             (Expected::Holds, Ok(())) => "holds",
-            (Expected::IsFoundOut, Err(_)) => "is found out",
+            (Expected::Fails, Err(_)) => "fails as expected",
             (Expected::Holds, Err(_)) => "DOES NOT HOLD",
-            (Expected::IsFoundOut, Ok(())) => "WAS NOT FOUND OUT",
+            (Expected::Fails, Ok(())) => "DID NOT FAIL",
         };
         println!("{name:<48} {count:>8} interleavings: {words}");
         is_sound &= (expected == Expected::Holds) == ended.is_ok();
@@ -77,25 +77,25 @@ pub(crate) fn run() -> ExitCode {
     if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// What the entries of a trace say, and those of one that comes after it.
+/// The payload of the entries of a trace, and of the next trace in its block.
 const VALUE: u64 = 7;
 const LATER_VALUE: u64 = 9;
 
-/// Counts the traces that end, looks at what was written, and gives the blocks back.
-struct Ends<'a> {
+/// Counts finished traces, checks their entries, and frees their blocks.
+struct EndChecker<'a> {
     pool: &'a Pool,
     ended: LoomUsize,
-    /// Entries that were whole when their trace ended.
+    /// Entries that were complete when their trace ended.
     entries: LoomUsize,
 }
 
-impl<'a> Ends<'a> {
+impl<'a> EndChecker<'a> {
     fn new(pool: &'a Pool) -> Self {
-        Ends { pool, ended: LoomUsize::new(0), entries: LoomUsize::new(0) }
+        EndChecker { pool, ended: LoomUsize::new(0), entries: LoomUsize::new(0) }
     }
 }
 
-impl OnEnd for Ends<'_> {
+impl TraceEndHandler for EndChecker<'_> {
     fn ended(&self, root: u32, state: State) {
         self.ended.fetch_add(1, Ordering::Relaxed);
         let mut blocks = 0;
@@ -109,7 +109,7 @@ impl OnEnd for Ends<'_> {
             let mut cell = super::memory::block::FIRST_CELL;
             while cell < used.min(super::memory::block::CELLS) {
                 let tag = Tag(block.get(cell * CELL_WORDS));
-                assert_eq!(tag.generation(), generation, "a cell that nobody has filled");
+                assert_eq!(tag.generation(), generation, "an unwritten cell");
                 if tag.kind() == Some(Kind::Span) {
                     assert_eq!(block.get(cell * CELL_WORDS + 1), VALUE, "a tag before its entry");
                     self.entries.fetch_add(1, Ordering::Relaxed);
@@ -148,42 +148,41 @@ fn open(pool: &Pool) -> SpanRef {
     root
 }
 
-/// One entry under `within`; whether the trace was still there.
-fn child(pool: &Pool, within: SpanRef, thread: &Thread, ends: &Ends<'_>) -> bool {
+/// Adds an entry under `within`. Returns whether the trace was still live.
+fn child(pool: &Pool, within: SpanRef, thread: &Thread, ends: &EndChecker<'_>) -> bool {
     match pool.claim(within, 1, thread, ends) {
-        Ok(Place { root, at }) => {
+        Ok(Claim { root, at }) => {
             write(pool, at.block(), at.cell());
             pool.release(root, thread, ends);
             true
         }
-        Err(NoPlace::Over) => false,
-        Err(why) => panic!("{why:?}"),
+        Err(ClaimError::Finished) => false,
+        Err(reason) => panic!("{reason:?}"),
     }
 }
 
-/// One entry under `within`, whose words are written before the cell is taken; whether the trace was
-/// still there.
-fn child_in_place(pool: &Pool, within: SpanRef, thread: &Thread, ends: &Ends<'_>) -> bool {
+/// Like `child`, but writes in place, before the leased cell is taken.
+fn child_in_place(pool: &Pool, within: SpanRef, thread: &Thread, ends: &EndChecker<'_>) -> bool {
     if pool.lease(within, thread, ends).is_err() {
         return false;
     }
-    let room = thread.lease.room(pool, within).expect("a lease has cells, and is of this trace");
-    room.words_after(1)[0].store(VALUE, Ordering::Relaxed);
-    let at = thread.lease.take(&room, 1);
+    let leased = thread.lease.leased_cells(pool, within).expect("a lease has cells, and is of this trace");
+    leased.words_after(1)[0].store(VALUE, Ordering::Relaxed);
+    let at = thread.lease.take(&leased, 1);
     let tag = Tag::new(at.generation(), Kind::Span, 1, 0);
-    room.block.cell(at.cell())[0].store(tag.0, Ordering::Release);
+    leased.block.cell(at.cell())[0].store(tag.0, Ordering::Release);
     thread.lease.give_back();
     true
 }
 
-/// A thread that adds one entry: whether the trace was still there, and the traces that ended there
-/// with their entries.
+/// Spawns a thread that adds one entry. It returns whether the trace was still live, and the numbers of
+/// traces and entries that it finished.
 fn late_child(world: &Arc<World>, root: SpanRef) -> thread::JoinHandle<(bool, usize, usize)> {
     let world = Arc::clone(world);
     thread::spawn(move || {
-        let ends = Ends::new(&world.pool);
-        let was_there = child(&world.pool, root, &Thread::new(), &ends);
-        (was_there, ends.ended.load(Ordering::Relaxed), ends.entries.load(Ordering::Relaxed))
+        let ends = EndChecker::new(&world.pool);
+        let was_live = child(&world.pool, root, &Thread::new(), &ends);
+        (was_live, ends.ended.load(Ordering::Relaxed), ends.entries.load(Ordering::Relaxed))
     })
 }
 
@@ -191,17 +190,17 @@ fn child_against_end() {
     let world = world(1);
     let root = open(&world.pool);
     let late = late_child(&world, root);
-    let ends = Ends::new(&world.pool);
+    let ends = EndChecker::new(&world.pool);
     world.pool.release(root.block(), &Thread::new(), &ends);
-    let (was_there, ended, entries) = late.join().expect("no panic");
+    let (was_live, ended, entries) = late.join().expect("no panic");
     assert_eq!(ends.ended.load(Ordering::Relaxed) + ended, 1, "a trace ends once");
     let entries = ends.entries.load(Ordering::Relaxed) + entries;
-    assert_eq!(entries, 1 + usize::from(was_there), "what was written is there");
+    assert_eq!(entries, 1 + usize::from(was_live), "no entry is lost");
     assert_eq!(world.pool.in_use(), 0);
 }
 
-/// As above, with a release that looks first and acts afterwards.
-fn counted_apart() {
+/// As above, with a check-then-act release.
+fn non_atomic_release() {
     let world = world(1);
     let root = open(&world.pool);
     let release = move |pool: &Pool| {
@@ -221,30 +220,30 @@ fn counted_apart() {
     assert!(ended != other_ended, "a trace ends once");
 }
 
-fn late_against_next() {
+fn late_writer_against_reuse() {
     let world = world(1);
     let root = open(&world.pool);
     let late = late_child(&world, root);
-    let ends = Ends::new(&world.pool);
+    let ends = EndChecker::new(&world.pool);
     let thread = Thread::new();
     world.pool.release(root.block(), &thread, &ends);
-    // The latecomer may still have the block; then there is none for the next trace.
+    // The late writer may still hold the only block.
     let next = world.pool.open(0, 1);
     if let Some(next) = next {
         assert_ne!(next, root);
         write(&world.pool, next.block(), next.cell());
         world.pool.release(next.block(), &thread, &ends);
     }
-    let (was_there, ended, entries) = late.join().expect("no panic");
+    let (was_live, ended, entries) = late.join().expect("no panic");
     let traces = 1 + usize::from(next.is_some());
     assert_eq!(ends.ended.load(Ordering::Relaxed) + ended, traces);
     let entries = ends.entries.load(Ordering::Relaxed) + entries;
-    assert_eq!(entries, traces + usize::from(was_there), "nothing of one trace is in the other");
+    assert_eq!(entries, traces + usize::from(was_live), "nothing of one trace is in the other");
     assert_eq!(world.pool.in_use(), 0);
 }
 
-/// As above, with a claim that looks at the generation only before it counts.
-fn late_unchecked() {
+/// As above, with a claim that checks the generation only before its increment.
+fn late_writer_without_recheck() {
     let world = world(1);
     let root = open(&world.pool);
     let other = Arc::clone(&world);
@@ -259,7 +258,7 @@ fn late_unchecked() {
             }
         }
     });
-    let ends = Ends::new(&world.pool);
+    let ends = EndChecker::new(&world.pool);
     let thread = Thread::new();
     world.pool.release(root.block(), &thread, &ends);
     if let Some(next) = world.pool.open(0, 1) {
@@ -274,30 +273,30 @@ fn two_claims() {
     let root = open(&world.pool);
     let other = Arc::clone(&world);
     let first = thread::spawn(move || {
-        let ends = Ends::new(&other.pool);
+        let ends = EndChecker::new(&other.pool);
         let place = other.pool.claim(root, 1, &Thread::new(), &ends).expect("the trace is alive");
         (place.at.block(), place.at.cell())
     });
-    let ends = Ends::new(&world.pool);
+    let ends = EndChecker::new(&world.pool);
     let place = world.pool.claim(root, 1, &Thread::new(), &ends).expect("the trace is alive");
     let other_place = first.join().expect("no panic");
     assert_ne!((place.at.block(), place.at.cell()), other_place);
 }
 
-/// The root's block has room for one more; both threads want two.
-fn two_further() {
+/// The root block has one free cell, and two threads add three entries.
+fn concurrent_continuation() {
     let world = world(3);
     let root = open(&world.pool);
     let other = Arc::clone(&world);
     let work = move |world: &World| {
-        let ends = Ends::new(&world.pool);
+        let ends = EndChecker::new(&world.pool);
         assert!(child(&world.pool, root, &Thread::new(), &ends));
         assert!(child(&world.pool, root, &Thread::new(), &ends));
         assert_eq!(ends.ended.load(Ordering::Relaxed), 0);
     };
     let first = thread::spawn(move || work(&other));
-    // Three of the four find room: one in the root's block, two in the further one.
-    let ends = Ends::new(&world.pool);
+    // One entry fits in the root block, and two in the continuation block.
+    let ends = EndChecker::new(&world.pool);
     assert!(child(&world.pool, root, &Thread::new(), &ends));
     first.join().expect("no panic");
     world.pool.release(root.block(), &Thread::new(), &ends);
@@ -311,16 +310,16 @@ fn lease_against_end() {
     let other = Arc::clone(&world);
     // Another handle to the root, dropped elsewhere while this thread is inside.
     let released = thread::spawn(move || {
-        let ends = Ends::new(&other.pool);
+        let ends = EndChecker::new(&other.pool);
         other.pool.release(root.block(), &Thread::new(), &ends);
         (ends.ended.load(Ordering::Relaxed), ends.entries.load(Ordering::Relaxed))
     });
-    let ends = Ends::new(&world.pool);
+    let ends = EndChecker::new(&world.pool);
     let thread = Thread::new();
     thread.enter(0, root);
-    let was_there = child_in_place(&world.pool, root, &thread, &ends);
-    let was_there_too = was_there && child(&world.pool, root, &thread, &ends);
-    assert_eq!(was_there_too, was_there, "a lease keeps the trace alive");
+    let was_live = child_in_place(&world.pool, root, &thread, &ends);
+    let second_was_live = was_live && child(&world.pool, root, &thread, &ends);
+    assert_eq!(second_was_live, was_live, "a lease keeps the trace alive");
     assert!(thread.exit(0, root));
     if thread.lease.is_over(&world.pool, thread.depth()) {
         world.pool.end_lease(&thread, &ends);
@@ -328,14 +327,14 @@ fn lease_against_end() {
     let (ended, entries) = released.join().expect("no panic");
     assert_eq!(ends.ended.load(Ordering::Relaxed) + ended, 1, "a trace ends once");
     let entries = ends.entries.load(Ordering::Relaxed) + entries;
-    assert_eq!(entries, if was_there { 3 } else { 1 });
+    assert_eq!(entries, if was_live { 3 } else { 1 });
     assert_eq!(world.pool.in_use(), 0);
 }
 
-fn two_takers() {
+fn concurrent_allocation() {
     let world = world(2);
     let other = Arc::clone(&world);
-    let take_and_give = |pool: &Pool, taken: &AtomicU64| {
+    let allocate_and_free = |pool: &Pool, taken: &AtomicU64| {
         if let Some(number) = pool.take(0) {
             let bit = 1 << number;
             assert_eq!(taken.fetch_or(bit, Ordering::AcqRel) & bit, 0, "taken twice");
@@ -346,10 +345,10 @@ fn two_takers() {
     let taken = Arc::new(AtomicU64::new(0));
     let shared = Arc::clone(&taken);
     let first = thread::spawn(move || {
-        take_and_give(&other.pool, &shared);
+        allocate_and_free(&other.pool, &shared);
     });
-    take_and_give(&world.pool, &taken);
-    take_and_give(&world.pool, &taken);
+    allocate_and_free(&world.pool, &taken);
+    allocate_and_free(&world.pool, &taken);
     first.join().expect("no panic");
     assert_eq!(world.pool.in_use(), 0);
 }
@@ -361,7 +360,7 @@ fn parked_once() {
     assert!(world.pool.block(root.block()).release(1, Cells::NONE).is_some());
     assert_eq!(parked.put(&world.pool, root), None);
     let (other, shared) = (Arc::clone(&world), Arc::clone(&parked));
-    // A read that is kept wants the round, while the next finished trace wants its place.
+    // A kept read takes the parked round, while the next finished trace evicts it.
     let reader = thread::spawn(move || shared.take_trace_of(&other.pool, root));
     let next = open(&world.pool);
     assert!(world.pool.block(next.block()).release(1, Cells::NONE).is_some());
@@ -389,14 +388,14 @@ fn copied_until_it_ends() {
     reader.join().expect("no panic");
 }
 
-/// As above, without a look at the generation after the copy.
+/// As above, without checking the generation after the copy.
 fn copied_unchecked() {
     let world = world(1);
     let root = open(&world.pool);
     let copy = move |pool: &Pool| {
         let before = pool.block(root.block()).state();
-        let is_it = before.is_open() && before.generation() == root.generation();
-        is_it.then(|| copy(pool, root, before.next()))
+        let matches = before.is_open() && before.generation() == root.generation();
+        matches.then(|| copy(pool, root, before.next()))
     };
     let reader = reader(&world, copy, root);
     end_and_reuse(&world.pool, root);
@@ -407,16 +406,16 @@ fn copied_while_it_grows() {
     let world = world(1);
     let root = open(&world.pool);
     let reader = reader(&world, move |pool| copy_open(pool, root.block()), root);
-    let was_there = child(&world.pool, root, &Thread::new(), &Ends::new(&world.pool));
+    let was_live = child(&world.pool, root, &Thread::new(), &EndChecker::new(&world.pool));
     let entries = reader.join().expect("no panic");
-    assert!(was_there && entries.is_some_and(|entries| entries >= 1), "the trace goes on");
+    assert!(was_live && entries.is_some_and(|entries| entries >= 1), "the trace is still open");
 }
 
-/// A thread that copies and looks at the entries: how many there are, if there is a copy. The other
-/// thread is the first one of its model: what loom tries begins with one that writes.
+/// Spawns a thread that copies the trace, checks the entries and returns their number. The writer is the
+/// main thread, so that loom starts its search with a write.
 fn reader(
     world: &Arc<World>,
-    copy: impl FnOnce(&Pool) -> Option<Copied> + Send + 'static,
+    copy: impl FnOnce(&Pool) -> Option<TraceCopy> + Send + 'static,
     root: SpanRef,
 ) -> thread::JoinHandle<Option<usize>> {
     let world = Arc::clone(world);
@@ -424,7 +423,7 @@ fn reader(
         let copied = copy(&world.pool)?;
         // Every entry belongs to the trace that it is a copy of, which began at `root` or later.
         let value = if copied.root == root { VALUE } else { LATER_VALUE };
-        let entries = copied.blocks.iter().flat_map(CopiedBlock::entries);
+        let entries = copied.blocks.iter().flat_map(BlockCopy::entries);
         let right = entries.inspect(|(.., words)| {
             assert_eq!(words[1], value, "an entry of another trace, or one that is not written");
         });

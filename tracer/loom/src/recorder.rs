@@ -1,4 +1,4 @@
-//! The files of the recorder that touch blocks, as they are.
+//! Includes the recorder's source files that access blocks, unchanged.
 
 #[path = "../../record/src/recorder/memory/mod.rs"]
 mod memory;

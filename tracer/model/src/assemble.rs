@@ -141,7 +141,7 @@ impl<T: Copy> AdjacencyLists<T> {
         AdjacencyLists { starts, items: sorted }
     }
 
-    fn of(&self, span: usize) -> &[T] {
+    fn get(&self, span: usize) -> &[T] {
         &self.items[self.starts[span]..self.starts[span + 1]]
     }
 }
@@ -291,7 +291,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
 
     /// The children of `span`, by start time.
     pub fn children(&self, span: usize) -> &[usize] {
-        self.children.of(span)
+        self.children.get(span)
     }
 
     /// Returns all spans without a parent in the set, by start time: root spans, orphans, spans at
@@ -331,12 +331,12 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
 
     /// Returns the handoffs from `span` to the spans that link to it.
     pub fn followers(&self, span: usize) -> &[HandOver<'a>] {
-        self.followers.of(span)
+        self.followers.get(span)
     }
 
     /// Returns the handoffs to `span`, in the order of its links.
     pub fn follows(&self, span: usize) -> &[HandOver<'a>] {
-        self.follows.of(span)
+        self.follows.get(span)
     }
 
     /// Returns `span` and its descendants in pre-order, siblings by start time.

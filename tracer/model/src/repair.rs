@@ -17,7 +17,7 @@ const MIN_KEPT_OPEN_NS: u64 = 1_000_000_000;
 /// Minimum number of requests for "every request has a missing parent" to be no coincidence.
 const MIN_REQUESTS: usize = 5;
 
-/// What [`repair`] changed.
+/// The changes that [`repair`] made.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Repairs {
     /// By service: the number of spans whose trace id was truncated to its lower 64 bits.

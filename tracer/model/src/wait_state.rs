@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_distinct() {
+    fn labels_are_distinct() {
         let words: std::collections::BTreeSet<_> =
             WaitState::ALL.iter().map(|state| state.as_str()).collect();
         assert_eq!(words.len(), WaitState::ALL.len());

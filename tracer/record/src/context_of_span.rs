@@ -21,7 +21,7 @@ impl TraceContext {
             return Some(context);
         }
         #[cfg(feature = "otel")]
-        return otel::of(span);
+        return otel::context_of(span);
         #[cfg(not(feature = "otel"))]
         None
     }

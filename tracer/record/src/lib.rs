@@ -52,6 +52,7 @@ pub(crate) mod otel;
 mod otel_ids;
 #[cfg(feature = "recorder")]
 pub mod recorder;
+mod renamed;
 #[cfg(feature = "simulated")]
 pub mod simulated;
 #[cfg(feature = "tower")]

@@ -84,7 +84,8 @@ fn server_span<B>(request: &Request<B>) -> Span {
 fn client_span<B>(request: &mut Request<B>) -> Span {
     let span = http_span!(Span::current().id(), "call", "client", request);
     let context = TraceContext::of(&span);
-    if let Some(value) = context.and_then(|it| HeaderValue::try_from(it.to_string()).ok()) {
+    if let Some(value) = context.and_then(|context| HeaderValue::try_from(context.to_string()).ok())
+    {
         request.headers_mut().insert(TRACEPARENT, value);
     }
     span
@@ -98,7 +99,8 @@ fn record_status<B>(span: &Span, response: &Response<B>) -> bool {
     if let Some(code) = grpc_status {
         span.record("rpc.grpc.status_code", code);
     }
-    response.status().is_server_error() || grpc_status.is_some_and(|it| GRPC_ERRORS.contains(&it))
+    response.status().is_server_error()
+        || grpc_status.is_some_and(|code| GRPC_ERRORS.contains(&code))
 }
 
 impl<S, RequestBody, ResponseBody> Service<Request<RequestBody>> for Traced<S>

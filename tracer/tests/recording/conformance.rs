@@ -1,4 +1,4 @@
-//! The recorder does what `tracing` promises: the same program, run under it and under
+//! Conformance with `tracing`: the same program, run under it and under
 //! `tracing-subscriber`'s registry, gives the same trees of spans, fields and events.
 
 use std::collections::{BTreeMap, HashMap};
@@ -17,7 +17,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::registry::LookupSpan;
 
-/// A span with what was said of it, and what happened in it.
+/// A span with its fields and events.
 #[derive(Clone, Debug, Default)]
 struct Node {
     name: String,
@@ -26,7 +26,7 @@ struct Node {
     events: Vec<String>,
 }
 
-/// A tree as text; children in any order, since threads have none.
+/// Renders the span trees as text, with children sorted, because thread order varies.
 fn trees(nodes: &HashMap<u64, Node>) -> Vec<String> {
     fn tree(id: u64, nodes: &HashMap<u64, Node>) -> String {
         let node = &nodes[&id];
@@ -43,13 +43,13 @@ fn trees(nodes: &HashMap<u64, Node>) -> Vec<String> {
     trees
 }
 
-/// A layer that writes down what the registry makes of a program.
+/// A layer that collects the span trees as the registry sees them.
 #[derive(Clone, Default)]
-struct Witness(Arc<Mutex<Seen>>);
+struct ReferenceLayer(Arc<Mutex<Seen>>);
 
 #[derive(Default)]
 struct Seen {
-    /// The registry uses ids again; each span gets a number.
+    /// A unique number for each span, because the registry reuses ids.
     numbers: HashMap<u64, u64>,
     nodes: HashMap<u64, Node>,
 }
@@ -66,7 +66,7 @@ impl Visit for Fields<'_> {
     }
 }
 
-impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Witness {
+impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for ReferenceLayer {
     fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
         let mut seen = self.0.lock().unwrap();
         let parent =
@@ -96,12 +96,12 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Witness {
     }
 }
 
-/// What the recorder made of it, in the same form.
+/// Converts the recorder's spans to the same form.
 fn recorded(traces: &TraceSet) -> HashMap<u64, Node> {
     let text = |value: &Value| match value {
         Value::Str(text) => text.to_string(),
         Value::Int(number) => number.to_string(),
-        Value::Bool(truth) => truth.to_string(),
+        Value::Bool(flag) => flag.to_string(),
         Value::Double(number) => format!("{number:?}"),
         other => panic!("{other:?}"),
     };
@@ -140,13 +140,13 @@ fn compare(program: impl Fn(&Dispatch)) {
     let run = |dispatch: Dispatch| {
         tracing::dispatcher::with_default(&dispatch, || program(&dispatch));
     };
-    let witness = Witness::default();
+    let reference = ReferenceLayer::default();
     run(Dispatch::new(
         tracing_subscriber::registry()
-            .with(witness.clone())
+            .with(reference.clone())
             .with(tracing::level_filters::LevelFilter::INFO),
     ));
-    let expected = trees(&witness.0.lock().unwrap().nodes);
+    let expected = trees(&reference.0.lock().unwrap().nodes);
     assert!(!expected.is_empty());
 
     let check = |what: &str, recorder: &FlightRecorder| {
@@ -159,13 +159,13 @@ fn compare(program: impl Fn(&Dispatch)) {
     run(Dispatch::new(alone.clone()));
     check("the recorder alone", &alone);
 
-    let (beside, witness) = (recorder(), Witness::default());
+    let (beside, reference) = (recorder(), ReferenceLayer::default());
     let other = tracing_subscriber::registry()
-        .with(witness.clone())
+        .with(reference.clone())
         .with(tracing::level_filters::LevelFilter::INFO);
     run(Dispatch::new(beside.tee(other)));
     check("the recorder in a tee", &beside);
-    assert_eq!(trees(&witness.0.lock().unwrap().nodes), expected, "the other in a tee");
+    assert_eq!(trees(&reference.0.lock().unwrap().nodes), expected, "the other in a tee");
 
     let layered = recorder();
     run(Dispatch::new(tracing_subscriber::registry().with(layered.layer())));
@@ -211,13 +211,13 @@ fn nesting_fields_and_events() {
 }
 
 #[test]
-fn spans_are_entered_again_and_left_in_any_order() {
+fn spans_are_reentered_and_exited_in_any_order() {
     compare(|_| {
         let (one, two) = (info_span!("one"), info_span!("two"));
         let first = one.enter();
         let second = two.enter();
         let again = one.enter();
-        // Entered again, it is not current again.
+        // Re-entering does not make a span current.
         drop(info_span!("in two"));
         drop(first);
         drop(info_span!("still in two"));
@@ -265,7 +265,7 @@ fn spans_cross_threads() {
 }
 
 #[test]
-fn a_span_ends_in_another_thread_than_it_began() {
+fn a_span_ends_on_another_thread() {
     compare(|dispatch| {
         for number in 0..50_u64 {
             let request = info_span!("request", number);
@@ -323,7 +323,7 @@ fn tasks_keep_their_spans_across_threads_and_awaits() {
 }
 
 #[test]
-fn recursion_has_no_end() {
+fn deep_recursion() {
     #[instrument]
     fn down(depth: u64) {
         if depth > 0 {

@@ -1,10 +1,10 @@
-//! The flight recorder: what is recorded comes back, and the right traces are kept.
+//! The flight recorder: spans round-trip, and the sampling rules keep the right traces.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::given_time::{named, recorded, recorder};
+use crate::manual_clock::{named, recorded, recorder};
 use raftlens_tracer::model::{SpanKind, Status, Value};
 use raftlens_tracer::recorder::Reason;
 use raftlens_tracer::{TraceContext, kind};
@@ -13,7 +13,7 @@ use tracing::{Level, info_span};
 #[test]
 fn spans_have_their_fields_times_parents_and_events() {
     let traces = recorded(|time| {
-        time.pass_us(5);
+        time.advance_us(5);
         let read = info_span!(
             "read",
             key = "a key that is longer than a slot of any size",
@@ -27,8 +27,8 @@ fn spans_have_their_fields_times_parents_and_events() {
             later = tracing::field::Empty,
         );
         read.in_scope(|| {
-            time.pass_us(10);
-            info_span!("inspect", lease = "valid").in_scope(|| time.pass_us(3));
+            time.advance_us(10);
+            info_span!("inspect", lease = "valid").in_scope(|| time.advance_us(3));
             tracing::info!(title = "Expired", "case");
             tracing::info!("a message");
         });
@@ -67,7 +67,7 @@ fn spans_have_their_fields_times_parents_and_events() {
 }
 
 #[test]
-fn the_names_of_opentelemetry_have_their_meaning() {
+fn otel_fields_set_name_kind_and_status() {
     let traces = recorded(|_| {
         let span = info_span!(
             "span",
@@ -83,7 +83,7 @@ fn the_names_of_opentelemetry_have_their_meaning() {
 }
 
 #[test]
-fn threads_and_handles_may_come_and_go() {
+fn threads_and_handles_share_one_trace() {
     let (recorder, _) = recorder(|builder| builder);
     recorder.keep_all_for(Duration::from_secs(1 << 20));
     tracing::subscriber::with_default(recorder.clone(), || {
@@ -107,34 +107,34 @@ fn threads_and_handles_may_come_and_go() {
     let kept = recorder.kept();
     assert_eq!(kept.spans.len(), 17, "{:?}", recorder.counts());
     assert!(kept.spans.iter().all(|span| span.trace_id == kept.spans[0].trace_id));
-    assert_eq!(recorder.counts().traces, 1, "a trace is over when all of its spans are");
+    assert_eq!(recorder.counts().traces, 1, "a trace ends when all its spans have closed");
     assert_eq!(recorder.memory().blocks_in_use, 0);
 }
 
 #[test]
-fn hand_overs_are_links_and_share_the_fate_of_where_they_came_from() {
+fn handoffs_are_links_and_share_the_sampling_decision_of_their_origin() {
     let (recorder, time) =
         recorder(|builder| builder.keep_slower_than("read", Duration::from_micros(50)));
     let read = |length_us: u64| {
         let read = info_span!("read", length_us);
         let context = TraceContext::of(&read).unwrap();
-        // The raft thread: a trace of its own, over before the read is.
+        // The Raft thread: a separate fragment, which ends before the read.
         let propose = info_span!(parent: None, "propose");
         assert!(TraceContext::follow(&propose, context, "mailbox"));
         let proposed = TraceContext::of(&propose).unwrap();
         drop(propose);
-        // Handed over once more, when its origin is over already.
+        // A second handoff, after its origin has ended.
         let apply = info_span!(parent: None, "apply");
         assert!(TraceContext::follow(&apply, proposed, "apply"));
         drop(apply);
-        // A round that others share, linked to.
+        // A link to a shared ReadIndex round.
         let round = info_span!(parent: None, "round");
         let round_context = TraceContext::of(&round).unwrap();
         drop(round);
         TraceContext::link(&read, round_context, "read_index_round");
-        time.pass_us(length_us);
+        time.advance_us(length_us);
         drop(read);
-        // The callback comes too late for the read to wait for it.
+        // The callback runs after the read has ended.
         let late = info_span!(parent: None, "late");
         assert!(TraceContext::follow(&late, context, "callback"));
         drop(late);
@@ -173,7 +173,7 @@ fn a_round_that_is_still_open_is_kept_when_it_ends() {
         let context = TraceContext::of(&round).unwrap();
         let read = info_span!("read");
         TraceContext::link(&read, context, "read_index_round");
-        time.pass_us(100);
+        time.advance_us(100);
         drop(read);
         assert_eq!(recorder.kept().spans.len(), 1);
         drop(round);
@@ -182,7 +182,7 @@ fn a_round_that_is_still_open_is_kept_when_it_ends() {
 }
 
 #[test]
-fn each_reason_keeps_what_it_should() {
+fn each_rule_keeps_its_traces() {
     let (recorder, time) = recorder(|builder| {
         builder
             .keep_slower_than("inspect", Duration::from_micros(20))
@@ -195,13 +195,13 @@ fn each_reason_keeps_what_it_should() {
         kept.spans.first().and_then(|span| span.text("raftlens.kept").map(str::to_owned))
     };
     assert_eq!(reasons(&|| drop(info_span!("read"))), None);
-    let slow = || info_span!("read").in_scope(|| time.pass_us(101));
+    let slow = || info_span!("read").in_scope(|| time.advance_us(101));
     assert_eq!(reasons(&slow).as_deref(), Some("slow"));
     let stage =
-        || info_span!("read").in_scope(|| info_span!("inspect").in_scope(|| time.pass_us(21)));
+        || info_span!("read").in_scope(|| info_span!("inspect").in_scope(|| time.advance_us(21)));
     assert_eq!(reasons(&stage).as_deref(), Some("stage"));
     let stage =
-        || info_span!("read").in_scope(|| info_span!("inspect").in_scope(|| time.pass_us(20)));
+        || info_span!("read").in_scope(|| info_span!("inspect").in_scope(|| time.advance_us(20)));
     assert_eq!(reasons(&stage), None);
     let error = || info_span!("read").in_scope(|| tracing::error!("it broke"));
     assert_eq!(reasons(&error).as_deref(), Some("error"));
@@ -214,13 +214,13 @@ fn each_reason_keeps_what_it_should() {
         assert!(recorder.keep(&read));
     };
     assert_eq!(reasons(&asked).as_deref(), Some("manual"));
-    let both = || info_span!("read", retried = true).in_scope(|| time.pass_us(200));
+    let both = || info_span!("read", retried = true).in_scope(|| time.advance_us(200));
     assert_eq!(reasons(&both).as_deref(), Some("flagged,slow"));
     assert_eq!(recorder.counts().kept_for(Reason::Error), 2);
 }
 
 #[test]
-fn quotas_leave_room_for_other_reasons() {
+fn an_exhausted_quota_does_not_affect_other_reasons() {
     let (recorder, time) = recorder(|builder| {
         builder
             .keep_all_slower_than(Duration::from_micros(10))
@@ -228,31 +228,31 @@ fn quotas_leave_room_for_other_reasons() {
     });
     tracing::subscriber::with_default(recorder.clone(), || {
         for _ in 0..100 {
-            info_span!("read").in_scope(|| time.pass_us(11));
+            info_span!("read").in_scope(|| time.advance_us(11));
         }
-        info_span!("failed", error = true).in_scope(|| time.pass_us(11));
+        info_span!("failed", error = true).in_scope(|| time.advance_us(11));
     });
     let counts = recorder.counts();
     assert_eq!((counts.kept_for(Reason::Slow), counts.kept_for(Reason::Error)), (5, 1));
     assert_eq!(counts.over_quota, [(Reason::Slow, 95)]);
     assert_eq!(
-        (counts.traces, recorder.latencies().iter().map(|one| one.count).max()),
+        (counts.traces, recorder.latencies().iter().map(|span| span.count).max()),
         (101, Some(100))
     );
 }
 
 #[test]
-fn what_waits_shows_up_while_it_waits() {
+fn an_open_trace_is_reported_with_its_current_stage() {
     let (recorder, time) =
         recorder(|builder| builder.show_open_after(Some(Duration::from_millis(1))));
     tracing::subscriber::with_default(recorder.clone(), || {
         let read = info_span!("read", key = "k");
         let quorum = read.in_scope(|| {
-            info_span!("inspect").in_scope(|| time.pass_us(10));
+            info_span!("inspect").in_scope(|| time.advance_us(10));
             info_span!("quorum")
         });
         assert!(recorder.kept().spans.is_empty());
-        time.pass_us(2_000);
+        time.advance_us(2_000);
         let open = recorder.kept();
         let root = named(&open, "read");
         assert_eq!(root.text("raftlens.waits_in"), Some("quorum"));
@@ -261,29 +261,30 @@ fn what_waits_shows_up_while_it_waits() {
         assert_eq!(named(&open, "inspect").duration_ns(), 10_000);
         assert_eq!(recorder.open_traces(Duration::from_secs(1)).spans.len(), 0);
         assert_eq!(recorder.open_traces(Duration::ZERO).spans.len(), 3);
-        time.pass_us(1_000);
+        time.advance_us(1_000);
         drop(quorum);
-        // Left for the last time, so that the span ends here.
+        // The last exit sets the end time.
         read.in_scope(|| {});
     });
-    // The whole trace takes the place of what was said before.
+    // The finished trace replaces its open snapshot.
     let kept = recorder.kept();
     assert_eq!(named(&kept, "read").duration_ns(), 3_010_000);
     assert!(kept.spans.iter().all(|span| span.attribute("raftlens.open").is_none()));
 }
 
-/// What is copied while it changes is thrown away, or whole.
+/// A snapshot that races with writers is either consistent or discarded.
 #[test]
-fn open_traces_may_be_looked_at_while_they_change() {
+fn open_traces_are_copied_consistently_under_concurrent_writes() {
     let (recorder, _) = recorder(|builder| builder.memory_bytes(2 * 64 * 2048));
     let traces = if cfg!(miri) { 30 } else { 20_000 };
-    let (is_over, seen) = (AtomicBool::new(false), AtomicU64::new(0));
+    let (is_done, seen) = (AtomicBool::new(false), AtomicU64::new(0));
     std::thread::scope(|threads| {
         threads.spawn(|| {
             tracing::subscriber::with_default(recorder.clone(), || {
-                // On a machine that is busy elsewhere the other thread may not run for long.
-                let goes_on = |number: &i32| *number < traces || seen.load(Ordering::Relaxed) == 0;
-                for number in (0..100 * traces).take_while(goes_on) {
+                // On a busy machine, the reader may not be scheduled for a long time.
+                let continues =
+                    |number: &i32| *number < traces || seen.load(Ordering::Relaxed) == 0;
+                for number in (0..100 * traces).take_while(continues) {
                     let _read = info_span!("read", number, again = number).entered();
                     (0..5).for_each(|_| drop(info_span!("inspect", number, again = number)));
                     if number > traces {
@@ -291,26 +292,26 @@ fn open_traces_may_be_looked_at_while_they_change() {
                     }
                 }
             });
-            is_over.store(true, Ordering::Release);
+            is_done.store(true, Ordering::Release);
         });
-        while !is_over.load(Ordering::Acquire) {
-            let mut of_trace = HashMap::new();
+        while !is_done.load(Ordering::Acquire) {
+            let mut by_trace = HashMap::new();
             for span in recorder.open_traces(Duration::ZERO).spans {
                 let number = span.attribute("number").unwrap();
                 assert_eq!(span.attribute("again"), Some(number), "{span:?}");
-                let first = of_trace.entry(span.trace_id).or_insert_with(|| number.clone());
+                let first = by_trace.entry(span.trace_id).or_insert_with(|| number.clone());
                 assert_eq!(first, number, "{span:?}");
                 seen.fetch_add(1, Ordering::Relaxed);
             }
             std::thread::yield_now();
         }
     });
-    assert!(cfg!(miri) || seen.into_inner() > 0, "nothing was looked at");
+    assert!(cfg!(miri) || seen.into_inner() > 0, "no open trace was seen");
     assert_eq!(recorder.memory().blocks_in_use, 0);
 }
 
 #[test]
-fn calls_without_tracing_give_the_same_spans() {
+fn direct_api_records_spans_fields_and_stages() {
     static READ: raftlens_tracer::recorder::Kind = kind!("read", "key", "region", "retries");
     static INSPECT: raftlens_tracer::recorder::Kind = kind!("inspect", "lease");
     static FIRST: raftlens_tracer::recorder::Kind = kind!("first");
@@ -321,17 +322,17 @@ fn calls_without_tracing_give_the_same_spans() {
     let context = read.context();
     std::thread::scope(|threads| {
         threads.spawn(|| {
-            let inspect = recorder.start_under(context, &INSPECT, |values| values.truth(0, true));
-            time.pass_us(5);
+            let inspect = recorder.start_under(context, &INSPECT, |values| values.boolean(0, true));
+            time.advance_us(5);
             drop(inspect);
         });
     });
     read.set(|values| values.int(2, 3));
     for _ in 0..20 {
         read.mark(&FIRST);
-        time.pass_us(1);
+        time.advance_us(1);
         read.mark(&SECOND);
-        time.pass_us(2);
+        time.advance_us(2);
     }
     drop(read);
     let kept = recorder.kept();

@@ -5,18 +5,18 @@
 mod conformance;
 #[cfg(feature = "recorder")]
 mod flight_recorder;
+#[cfg(feature = "otel")]
+mod handoffs;
 #[cfg(feature = "recorder")]
-mod given_time;
+mod manual_clock;
 #[cfg(feature = "otel")]
-mod hand_overs;
-#[cfg(feature = "otel")]
-mod recorded;
+mod otel_capture;
 #[cfg(feature = "recorder")]
 mod recorder_bursts;
+#[cfg(feature = "recorder")]
+mod recorder_capacity;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_front_ends;
-#[cfg(feature = "recorder")]
-mod recorder_room;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_with_otel;
 #[cfg(feature = "simulated")]

@@ -1,5 +1,4 @@
-//! The recorder beside others: what a tee gives to the other subscriber, what goes to OpenTelemetry,
-//! and what is dumped.
+//! The recorder with other components: tees and layers, OpenTelemetry sinks, dumps, and other processes.
 
 use std::io::BufReader;
 use std::sync::{Arc, Mutex};
@@ -18,7 +17,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 fn recorder() -> FlightRecorder {
     let builder = FlightRecorder::builder().service_name("test").poll_every(None);
-    // Miri takes a thousand times as long, also for making room.
+    // Miri is about 1,000 times slower, also at allocating the pool.
     let recorder = if cfg!(miri) { builder.memory_bytes(1 << 18) } else { builder }.build();
     recorder.keep_all_for(Duration::from_secs(3600));
     recorder
@@ -39,7 +38,7 @@ impl<S: Subscriber> Layer<S> for Names {
 }
 
 #[test]
-fn in_a_tee_each_gets_what_it_wants() {
+fn in_a_tee_each_side_has_its_own_level() {
     let (recorder, names) = (recorder(), Names::default());
     let other = tracing_subscriber::registry().with(names.clone()).with(LevelFilter::WARN);
     tracing::subscriber::with_default(recorder.tee(other), || {
@@ -60,7 +59,7 @@ fn in_a_tee_each_gets_what_it_wants() {
         .collect();
     assert_eq!(parents, [("info", None), ("warn", Some("info")), ("inner", Some("warn"))]);
 
-    // And the other way round: the other one wants more than the recorder.
+    // The reverse: the other subscriber has the more verbose level.
     let (recorder, names) = (self::recorder(), Names::default());
     let other = tracing_subscriber::registry().with(names.clone()).with(LevelFilter::TRACE);
     tracing::subscriber::with_default(recorder.tee(other), || {
@@ -78,7 +77,7 @@ fn in_a_tee_each_gets_what_it_wants() {
     assert_eq!(recorder.counts().lost(), 0, "{:?}", recorder.counts());
 }
 
-/// Counts the spans that are closed.
+/// Collects the names of closed spans.
 #[derive(Clone, Default)]
 struct Closed(Arc<Mutex<Vec<String>>>);
 
@@ -91,10 +90,10 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Closed {
 
 const TIMES: usize = if cfg!(miri) { 20 } else { 1000 };
 
-/// The registry closes a parent by the thread's subscriber and its own id of it, which must not meet
-/// the tee: the parent would stay open, and one of the recorder's spans could end too early.
+/// The registry releases a parent by passing its own id to the thread's default subscriber. If the tee
+/// took that for a recorder id, the parent would stay open and an unrelated span could close early.
 #[test]
-fn in_a_tee_the_other_one_closes_its_spans() {
+fn in_a_tee_the_other_subscriber_closes_its_spans() {
     let (recorder, closed) = (recorder(), Closed::default());
     let other = tracing_subscriber::registry().with(closed.clone());
     tracing::subscriber::with_default(recorder.tee(other), || {
@@ -113,7 +112,7 @@ fn in_a_tee_the_other_one_closes_its_spans() {
 
 #[test]
 fn contexts_come_from_every_front_end() {
-    let tries = |dispatch: tracing::Dispatch, recorder: &FlightRecorder| {
+    let check = |dispatch: tracing::Dispatch, recorder: &FlightRecorder| {
         tracing::dispatcher::with_default(&dispatch, || {
             let read = info_span!("read");
             let context = TraceContext::of(&read).unwrap();
@@ -128,15 +127,15 @@ fn contexts_come_from_every_front_end() {
         assert_eq!(linked.links[0].span_id, read.span_id);
     };
     let one = recorder();
-    tries(tracing::Dispatch::new(one.clone()), &one);
+    check(tracing::Dispatch::new(one.clone()), &one);
     let two = recorder();
-    tries(tracing::Dispatch::new(two.tee(tracing_subscriber::registry())), &two);
+    check(tracing::Dispatch::new(two.tee(tracing_subscriber::registry())), &two);
     let three = recorder();
-    tries(tracing::Dispatch::new(tracing_subscriber::registry().with(three.layer())), &three);
+    check(tracing::Dispatch::new(tracing_subscriber::registry().with(three.layer())), &three);
 }
 
 #[test]
-fn opentelemetry_gets_what_was_kept() {
+fn kept_traces_reach_opentelemetry_sinks() {
     let (by_processor, by_exporter) =
         (InMemorySpanExporter::default(), InMemorySpanExporter::default());
     let recorder = recorder();
@@ -175,9 +174,10 @@ fn opentelemetry_gets_what_was_kept() {
 }
 
 #[test]
-fn dumps_hold_what_was_kept_and_what_is_open() {
-    let folder = tempfile::tempdir().unwrap();
-    let to = DumpTo { path: folder.path().join("dump.otlp.jsonl"), format: Format::OtlpJsonLines };
+fn dumps_contain_kept_and_open_traces() {
+    let directory = tempfile::tempdir().unwrap();
+    let to =
+        DumpTo { path: directory.path().join("dump.otlp.jsonl"), format: Format::OtlpJsonLines };
     let names = || {
         let traces = read(BufReader::new(std::fs::File::open(&to.path).unwrap())).unwrap().traces;
         let mut names: Vec<_> = traces.spans.iter().map(|span| span.name.to_string()).collect();
@@ -217,8 +217,8 @@ fn dumps_hold_what_was_kept_and_what_is_open() {
 }
 
 #[test]
-fn one_builder_sets_up_the_recorder_and_where_its_traces_go() {
-    let rules = FlightRecorder::builder().flag_on("retry").normal_per_second(0).poll_every(None);
+fn init_configures_the_recorder_and_its_destinations() {
+    let rules = FlightRecorder::builder().flag_on("retry").baseline_per_second(0).poll_every(None);
     let init = raftlens_tracer::init().service_name("shop").level(LevelFilter::DEBUG).memory();
     let (recorder, guard) = init.recorder(rules).build().unwrap();
     tracing::subscriber::with_default(recorder.clone(), || {
@@ -243,9 +243,9 @@ fn names(traces: &TraceSet) -> Vec<&str> {
     names
 }
 
-/// A recorder that keeps only what it is told to.
+/// Returns a builder without percentile or baseline sampling.
 fn selective() -> Builder {
-    let builder = FlightRecorder::builder().no_percentile().normal_per_second(0);
+    let builder = FlightRecorder::builder().no_percentile().baseline_per_second(0);
     builder.memory_bytes(1 << 20).poll_every(None)
 }
 
@@ -354,7 +354,7 @@ fn requests_under_an_accept_loop_are_kept() {
         (selective().request_span("request"), 0),
         (selective().keep_slower_than("request", hour), 100),
     ] {
-        let recorder = builder.most_blocks_per_trace(2).build();
+        let recorder = builder.max_blocks_per_trace(2).build();
         tracing::subscriber::with_default(recorder.clone(), || {
             let _accept = info_span!("accept").entered();
             for number in 0..first + 50 {
@@ -365,7 +365,7 @@ fn requests_under_an_accept_loop_are_kept() {
                 }
             }
             let kept =
-                recorder.kept_traces().into_iter().filter(|it| it.reasons.has(Reason::Error));
+                recorder.kept_traces().into_iter().filter(|trace| trace.reasons.has(Reason::Error));
             assert_eq!(kept.map(|trace| trace.spans.len()).collect::<Vec<_>>(), [2; 5]);
         });
     }

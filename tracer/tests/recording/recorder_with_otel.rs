@@ -36,7 +36,7 @@ struct Recorded {
 }
 
 fn record_with(setup: Setup, builder: Builder, program: impl FnOnce(&FlightRecorder)) -> Recorded {
-    let builder = builder.no_percentile().normal_per_second(0).memory_bytes(1 << 20);
+    let builder = builder.no_percentile().baseline_per_second(0).memory_bytes(1 << 20);
     let (recorder, exporter) = (builder.poll_every(None).build(), InMemorySpanExporter::default());
     let provider = SdkTracerProvider::builder().with_simple_exporter(exporter.clone()).build();
     let tracer = provider.tracer("test");

@@ -1,4 +1,4 @@
-//! The recorder for simulations: what it gives is what happened, by the time it was given.
+//! The deterministic recorder for simulations, with an injected clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,44 +6,44 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use raftlens_tracer::model::{TraceSet, Value};
 use raftlens_tracer::simulated::{self, Recorder};
 
-struct Time(Arc<AtomicU64>);
+struct ManualClock(Arc<AtomicU64>);
 
-impl Time {
-    fn pass(&self, by_ns: u64) {
+impl ManualClock {
+    fn advance(&self, by_ns: u64) {
         self.0.fetch_add(by_ns, Ordering::Relaxed);
     }
 }
 
-fn recorded(span: std::ops::Range<u64>, act: impl FnOnce(&Time)) -> TraceSet {
+fn recorded(span: std::ops::Range<u64>, act: impl FnOnce(&ManualClock)) -> TraceSet {
     let now = Arc::new(AtomicU64::new(0));
-    let time = Time(Arc::clone(&now));
+    let time = ManualClock(Arc::clone(&now));
     let recorder = Recorder::new(move || now.load(Ordering::Relaxed), span);
     recorder.record(|| act(&time));
     recorder.take("simulated")
 }
 
-fn a_read_that_is_handed_over(time: &Time) {
+fn read_with_handoff(time: &ManualClock) {
     let read = tracing::info_span!(parent: None, "read", key = "k", count = 7_u64);
     let context = simulated::context_of(&read);
     read.in_scope(|| {
-        time.pass(10);
+        time.advance(10);
         tracing::info!(title = "Expired", "case");
         let _inner = tracing::trace_span!("inspect").entered();
-        time.pass(5);
+        time.advance(5);
     });
     read.record("key", "other");
-    time.pass(100);
+    time.advance(100);
     let answer = tracing::info_span!(parent: None, "answer");
     if let Some(context) = context {
         simulated::follow(&answer, context, "callback");
     }
-    time.pass(1);
+    time.advance(1);
     drop(answer);
 }
 
 #[test]
 fn spans_have_their_times_parents_events_and_links() {
-    let traces = recorded(0..1000, a_read_that_is_handed_over);
+    let traces = recorded(0..1000, read_with_handoff);
     let [read, inspect, answer] = &traces.spans[..] else { panic!("{traces:?}") };
     assert_eq!((read.start_ns, read.end_ns), (0, 15));
     assert_eq!((inspect.start_ns, inspect.end_ns), (10, 15));
@@ -60,15 +60,15 @@ fn spans_have_their_times_parents_events_and_links() {
 
 #[test]
 fn the_same_run_gives_the_same_spans() {
-    let run = || recorded(0..1000, a_read_that_is_handed_over);
+    let run = || recorded(0..1000, read_with_handoff);
     assert_eq!(run(), run());
 }
 
 #[test]
-fn only_what_begins_in_the_span_of_time_is_recorded() {
+fn only_spans_that_start_in_the_window_are_recorded() {
     let traces = recorded(20..30, |time| {
         for _ in 0..5 {
-            tracing::info_span!("work").in_scope(|| time.pass(10));
+            tracing::info_span!("work").in_scope(|| time.advance(10));
         }
     });
     let starts: Vec<u64> = traces.spans.iter().map(|span| span.start_ns).collect();

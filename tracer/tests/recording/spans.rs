@@ -8,7 +8,7 @@ use raftlens_tracer::{Counts, ExportError, InitError, TraceContext, init};
 use tracing::dispatcher;
 use tracing::level_filters::LevelFilter;
 
-use crate::recorded::{named, record, start};
+use crate::otel_capture::{named, record, start};
 
 #[test]
 fn integers_stay_integers() {
@@ -43,7 +43,7 @@ fn integers_stay_integers() {
     assert_eq!(span.text("becomes_text"), Some("two"));
     assert_eq!(span.attribute("float"), Some(&Value::Double(0.5)));
     assert_eq!(span.attribute("truth"), Some(&Value::Bool(true)));
-    assert_eq!(span.text("text"), Some("12"), "digits in a text are no integer");
+    assert_eq!(span.text("text"), Some("12"), "a string of digits stays a string");
     let keys: Vec<_> = span.attributes.iter().map(|attribute| &*attribute.key).collect();
     let mut once = keys.clone();
     once.sort();
@@ -73,7 +73,7 @@ fn events_arrive_named_and_typed() {
     let events = &named(&traces, "inspect").events;
     let names: Vec<_> = events.iter().map(|event| &*event.name).collect();
     assert_eq!(names[..3], ["case", "a message of words", "struct"]);
-    assert!(names[3].starts_with("event "), "without a name and message: its place");
+    assert!(names[3].starts_with("event "), "without a name or message: its source location");
     assert_eq!(events.len(), 4, "the bridge's copies are gone");
     let pairs = |index: usize| {
         let attributes = &events[index].attributes;
@@ -126,8 +126,8 @@ fn the_level_changes_while_the_program_runs() {
 }
 
 #[test]
-fn what_finds_no_room_is_counted() {
-    let (dispatch, guard) = start(init().most_spans(10));
+fn spans_beyond_the_limit_are_dropped_and_counted() {
+    let (dispatch, guard) = start(init().max_spans(10));
     dispatcher::with_default(&dispatch, || {
         for _ in 0..25 {
             tracing::info_span!("read").in_scope(|| {});
@@ -137,11 +137,11 @@ fn what_finds_no_room_is_counted() {
     assert_eq!((memory.len(), memory.dropped()), (10, 15));
     assert_eq!(guard.counts(), Counts { started: 25, ended: 25, dropped: 15 });
     assert_eq!(memory.take().spans.len(), 10);
-    assert!(memory.is_empty(), "and there is room again");
+    assert!(memory.is_empty(), "taking the spans frees the store");
 }
 
 #[test]
-fn a_burst_of_many_threads_is_kept_whole() {
+fn a_concurrent_burst_loses_no_span() {
     let (dispatch, guard) = start(init());
     let threads: Vec<_> = (0..4)
         .map(|_| {
@@ -161,7 +161,7 @@ fn a_burst_of_many_threads_is_kept_whole() {
 }
 
 #[test]
-fn a_span_is_not_over_before_its_last_event() {
+fn a_span_does_not_end_before_its_last_event() {
     let traces = record(|| {
         let span = tracing::info_span!("round");
         span.in_scope(|| {});
@@ -172,9 +172,9 @@ fn a_span_is_not_over_before_its_last_event() {
 }
 
 #[test]
-fn a_dropped_guard_delivers_and_spans_after_it_do_no_harm() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("t.json");
+fn dropping_the_guard_flushes_and_later_spans_are_ignored() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("t.json");
     let (dispatch, guard) = start(init().file(&path, Format::OtlpJson));
     dispatcher::with_default(&dispatch, || {
         let open = tracing::info_span!("still open");
@@ -189,18 +189,18 @@ fn a_dropped_guard_delivers_and_spans_after_it_do_no_harm() {
 }
 
 #[test]
-fn unusable_destinations_are_refused_and_faults_told() {
-    let folder = tempfile::tempdir().unwrap();
-    let missing = folder.path().join("no/such/folder/t.json");
+fn unusable_destinations_and_write_errors_are_reported() {
+    let directory = tempfile::tempdir().unwrap();
+    let missing = directory.path().join("no/such/folder/t.json");
     let error = init().file(missing, Format::OtlpJson).build().err().unwrap();
     assert!(matches!(error, InitError::NoFolder(_)), "{error}");
-    // The folder vanishes while the program runs.
-    let inner = folder.path().join("inner");
+    // The directory is removed while the program runs.
+    let inner = directory.path().join("inner");
     std::fs::create_dir(&inner).unwrap();
     let (dispatch, guard) = start(init().file(inner.join("t.json"), Format::OtlpJson));
     dispatcher::with_default(&dispatch, || tracing::info_span!("read").in_scope(|| {}));
     std::fs::remove_dir(&inner).unwrap();
     let error = guard.flush().unwrap_err();
     assert!(matches!(error, ExportError::File(_)), "{error}");
-    assert_eq!(guard.memory().len(), 1, "the other destination is not harmed");
+    assert_eq!(guard.memory().len(), 1, "the other destination is unaffected");
 }

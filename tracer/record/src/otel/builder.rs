@@ -40,8 +40,8 @@ const MAX_ATTRIBUTES: u32 = 256;
 ///
 /// ```
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let folder = tempfile::tempdir()?;
-/// # let path = folder.path().join("traces.otlp.jsonl");
+/// # let directory = tempfile::tempdir()?;
+/// # let path = directory.path().join("traces.otlp.jsonl");
 /// use raftlens_record::{Format, init};
 ///
 /// let guard = init().service_name("shop").file(path, Format::OtlpJsonLines).install()?;
@@ -54,13 +54,13 @@ pub fn init() -> Init {
     Init {
         service_name: None,
         level: LevelFilter::INFO,
-        most_spans: DEFAULT_MAX_SPANS,
+        max_spans: DEFAULT_MAX_SPANS,
         files: Vec::new(),
         memory: false,
         #[cfg(feature = "otlp")]
         otlp: None,
         #[cfg(feature = "otlp")]
-        stays_here: false,
+        is_local_only: false,
     }
 }
 
@@ -70,13 +70,13 @@ pub fn init() -> Init {
 pub struct Init {
     service_name: Option<String>,
     pub(super) level: LevelFilter,
-    pub(super) most_spans: usize,
+    pub(super) max_spans: usize,
     files: Vec<(PathBuf, Format)>,
     memory: bool,
     #[cfg(feature = "otlp")]
     pub(super) otlp: Option<(Protocol, String)>,
     #[cfg(feature = "otlp")]
-    pub(super) stays_here: bool,
+    pub(super) is_local_only: bool,
 }
 
 impl Init {
@@ -108,8 +108,8 @@ impl Init {
 
     /// Sets the span limit for memory and for each file (200,000 by default). Further spans are
     /// dropped and counted.
-    pub fn most_spans(mut self, most_spans: usize) -> Self {
-        self.most_spans = most_spans;
+    pub fn max_spans(mut self, max_spans: usize) -> Self {
+        self.max_spans = max_spans;
         self
     }
 
@@ -141,8 +141,8 @@ impl Init {
     /// Disables OTLP export regardless of the environment, for programs that send whole traces
     /// through a [`Destination`](super::Destination).
     #[cfg(feature = "otlp")]
-    pub fn stays_here(mut self) -> Self {
-        self.stays_here = true;
+    pub fn local_only(mut self) -> Self {
+        self.is_local_only = true;
         self
     }
 
@@ -150,7 +150,7 @@ impl Init {
     ///
     /// # Errors
     ///
-    /// [`InitError`] when spans would go nowhere or a destination is unusable.
+    /// [`InitError`] if there is no destination or a destination is unusable.
     pub fn build(
         self,
     ) -> Result<(impl Subscriber + for<'a> LookupSpan<'a> + Send + Sync, Guard), InitError> {
@@ -178,7 +178,7 @@ impl Init {
         S: Subscriber + for<'a> LookupSpan<'a> + Send + Sync,
     {
         let resource = self.resource();
-        let memory = Arc::new(Store::new(self.most_spans, resource.clone()));
+        let memory = Arc::new(Store::new(self.max_spans, resource.clone()));
         let sinks = self.sinks(&resource, &memory)?;
         // Without a sink, do not create spans at all.
         let level = LevelLayer::new(if sinks.is_empty() { LevelFilter::OFF } else { self.level });
@@ -224,7 +224,7 @@ impl Init {
         #[cfg_attr(not(feature = "otlp"), expect(unused_mut))]
         let mut sinks = self.local_sinks(resource, memory)?;
         #[cfg(feature = "otlp")]
-        if self.sends() {
+        if self.exports() {
             sinks.extend(super::otlp::sink(self.otlp.as_ref(), resource)?);
         }
         if sinks.is_empty() && self.needs_destination() {
@@ -235,14 +235,14 @@ impl Init {
 
     /// Whether spans may leave the process.
     #[cfg(feature = "otlp")]
-    pub(super) fn sends(&self) -> bool {
-        !self.stays_here && !super::otlp::is_off(self.otlp.as_ref())
+    pub(super) fn exports(&self) -> bool {
+        !self.is_local_only && !super::otlp::is_off(self.otlp.as_ref())
     }
 
     /// Whether having no destination is an error, and not something that the environment requested.
     pub(super) fn needs_destination(&self) -> bool {
         #[cfg(feature = "otlp")]
-        let is_off = !self.stays_here && !self.sends();
+        let is_off = !self.is_local_only && !self.exports();
         #[cfg(not(feature = "otlp"))]
         let is_off = false;
         !is_off
@@ -259,12 +259,12 @@ impl Init {
             sinks.push(Arc::clone(memory) as Arc<dyn Sink>);
         }
         for (path, format) in &self.files {
-            let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+            let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
             // Fail now, not after an hour of recording.
-            if folder.is_some_and(|folder| !folder.is_dir()) {
+            if directory.is_some_and(|directory| !directory.is_dir()) {
                 return Err(InitError::NoFolder(path.clone()));
             }
-            let store = Store::new(self.most_spans, resource.clone());
+            let store = Store::new(self.max_spans, resource.clone());
             sinks.push(Arc::new(FileSink { store, path: path.clone(), format: *format }));
         }
         Ok(sinks)
@@ -297,17 +297,17 @@ fn executable_name() -> String {
 
 /// Raises OpenTelemetry's limits of 128, except where the environment sets them.
 fn limits(provider: TracerProviderBuilder) -> TracerProviderBuilder {
-    let is_free = |name: &str| env::var_os(name).is_none();
+    let is_unset = |name: &str| env::var_os(name).is_none();
     let mut provider = provider
         .with_max_attributes_per_event(MAX_ATTRIBUTES)
         .with_max_attributes_per_link(MAX_ATTRIBUTES);
-    if is_free("OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT") {
+    if is_unset("OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT") {
         provider = provider.with_max_attributes_per_span(MAX_ATTRIBUTES);
     }
-    if is_free("OTEL_SPAN_EVENT_COUNT_LIMIT") {
+    if is_unset("OTEL_SPAN_EVENT_COUNT_LIMIT") {
         provider = provider.with_max_events_per_span(MAX_PER_SPAN);
     }
-    if is_free("OTEL_SPAN_LINK_COUNT_LIMIT") {
+    if is_unset("OTEL_SPAN_LINK_COUNT_LIMIT") {
         provider = provider.with_max_links_per_span(MAX_PER_SPAN);
     }
     provider

@@ -18,7 +18,7 @@ use raftlens_model::{SpanId, TraceId};
 pub(super) const FOLLOWS_AS: &str = "raftlens.follows_as";
 
 /// Returns the context of `span`; see [`TraceContext::of`].
-pub(crate) fn of(span: &Span) -> Option<TraceContext> {
+pub(crate) fn context_of(span: &Span) -> Option<TraceContext> {
     let context = span.context();
     let span_ref = context.span();
     let span_context = span_ref.span_context();

@@ -5,18 +5,18 @@
 
 use std::time::Duration;
 
-use super::environment::{self, Queueing};
+use super::environment::{self, BatchConfig};
 use super::error::{ExportError, InitError};
 use super::otlp::Protocol;
 use super::pipeline::Sink as _;
-use super::services::ServiceQueues;
+use super::service_queues::ServiceQueues;
 use raftlens_analysis::show::viewer::mended;
 use raftlens_model::TraceSet;
 
 /// Timeout for a slow receiver.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of spans queued between flushes.
-const QUEUED_MAX: usize = 16_384;
+const MAX_QUEUED: usize = 16_384;
 
 /// An OTLP endpoint for whole traces.
 ///
@@ -56,9 +56,11 @@ impl Destination {
     pub fn send(self, traces: &TraceSet) -> Result<(), ExportError> {
         let traces = mended(traces);
         // Stay within the configured queue size, so that no span is dropped.
-        let queued_max = Queueing::of(&environment::process_variable).queue_max.min(QUEUED_MAX);
-        let sent = traces.spans.chunks(queued_max).try_for_each(|spans| {
-            self.0.accept_of(&traces, spans.iter());
+        let max_queued = BatchConfig::from_variables(&environment::process_variable)
+            .max_queue_size
+            .min(MAX_QUEUED);
+        let sent = traces.spans.chunks(max_queued).try_for_each(|spans| {
+            self.0.enqueue(&traces, spans.iter());
             self.0.flush(TIMEOUT)
         });
         sent.and(self.0.shutdown(TIMEOUT))

@@ -66,25 +66,25 @@ pub(super) fn exporter(variables: Variables<'_>) -> Exporter {
 
 /// The batching settings of the export queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Queueing {
+pub(super) struct BatchConfig {
     /// The queue capacity, in spans.
-    pub(super) queue_max: usize,
+    pub(super) max_queue_size: usize,
     /// The maximum number of spans per request.
-    pub(super) batch_max: usize,
+    pub(super) max_batch_size: usize,
     /// The maximum wait for a batch to fill.
     pub(super) delay: Duration,
 }
 
-impl Default for Queueing {
+impl Default for BatchConfig {
     fn default() -> Self {
-        Queueing { queue_max: 65_536, batch_max: 512, delay: Duration::from_secs(1) }
+        BatchConfig { max_queue_size: 65_536, max_batch_size: 512, delay: Duration::from_secs(1) }
     }
 }
 
-impl Queueing {
+impl BatchConfig {
     /// Reads the batch span processor variables (`OTEL_BSP_*`), with defaults for those unset.
-    pub(super) fn of(variables: Variables<'_>) -> Self {
-        let unset = Queueing::default();
+    pub(super) fn from_variables(variables: Variables<'_>) -> Self {
+        let unset = BatchConfig::default();
         let count = |name: &str| {
             let found = number(variables, name)?;
             if found == 0 {
@@ -92,12 +92,13 @@ impl Queueing {
             }
             usize::try_from(found).ok().filter(|found| *found > 0)
         };
-        let queue_max = count("OTEL_BSP_MAX_QUEUE_SIZE").unwrap_or(unset.queue_max);
-        let batch_max = count("OTEL_BSP_MAX_EXPORT_BATCH_SIZE").unwrap_or(unset.batch_max);
+        let max_queue_size = count("OTEL_BSP_MAX_QUEUE_SIZE").unwrap_or(unset.max_queue_size);
+        let max_batch_size =
+            count("OTEL_BSP_MAX_EXPORT_BATCH_SIZE").unwrap_or(unset.max_batch_size);
         let delay = number(variables, "OTEL_BSP_SCHEDULE_DELAY").map(Duration::from_millis);
-        Queueing {
-            queue_max,
-            batch_max: batch_max.min(queue_max),
+        BatchConfig {
+            max_queue_size,
+            max_batch_size: max_batch_size.min(max_queue_size),
             delay: delay.unwrap_or(unset.delay),
         }
     }
@@ -134,17 +135,24 @@ mod tests {
 
     #[test]
     fn the_queue_follows_the_batch_processors_variables() {
-        assert_eq!(with(&[], Queueing::of), Queueing::default());
+        assert_eq!(with(&[], BatchConfig::from_variables), BatchConfig::default());
         let given = [
             ("OTEL_BSP_MAX_QUEUE_SIZE", "100"),
             ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "500"),
             ("OTEL_BSP_SCHEDULE_DELAY", "20"),
         ];
-        let expected =
-            Queueing { queue_max: 100, batch_max: 100, delay: Duration::from_millis(20) };
-        assert_eq!(with(&given, Queueing::of), expected, "a batch is no larger than the queue");
+        let expected = BatchConfig {
+            max_queue_size: 100,
+            max_batch_size: 100,
+            delay: Duration::from_millis(20),
+        };
+        assert_eq!(
+            with(&given, BatchConfig::from_variables),
+            expected,
+            "a batch is no larger than the queue"
+        );
         let wrong = [("OTEL_BSP_MAX_QUEUE_SIZE", "0"), ("OTEL_BSP_SCHEDULE_DELAY", "soon")];
-        assert_eq!(with(&wrong, Queueing::of), Queueing::default());
+        assert_eq!(with(&wrong, BatchConfig::from_variables), BatchConfig::default());
     }
 
     #[test]

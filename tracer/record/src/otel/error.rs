@@ -15,7 +15,7 @@ pub enum InitError {
     )]
     NoDestination,
     /// The directory of a trace file does not exist.
-    #[error("the trace file {} cannot be written: its folder does not exist; create it first", .0.display())]
+    #[error("the trace file {} cannot be written: its directory does not exist; create it first", .0.display())]
     NoFolder(PathBuf),
     /// The program has a global subscriber already.
     #[error("a global subscriber is installed already; install one only, or use .build()")]
@@ -30,7 +30,7 @@ pub enum InitError {
     },
 }
 
-/// Spans could not be delivered. The instrumented program goes on in any case.
+/// Spans could not be delivered. The instrumented program is not affected.
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     /// A trace file could not be written.
@@ -47,7 +47,7 @@ pub enum ExportError {
         reason: String,
     },
     /// The receiver is too slow.
-    #[error("{endpoint} did not take all spans within {waited:?}; {spans} are still waiting")]
+    #[error("{endpoint} did not accept all spans within {waited:?}; {spans} are still queued")]
     Timeout {
         /// The OTLP endpoint.
         endpoint: String,

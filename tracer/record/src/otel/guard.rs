@@ -91,7 +91,7 @@ impl Guard {
     ///
     /// # Errors
     ///
-    /// [`ExportError`] of the first destination that failed; the others were served all the same.
+    /// [`ExportError`] of the first destination that failed; the others are still flushed.
     pub fn flush(&self) -> Result<(), ExportError> {
         self.collect();
         self.pipeline.flush(FLUSH_TIMEOUT)

@@ -3,10 +3,9 @@
 //! ```text
 //! tracing macros -> level.rs -> typed.rs -> tracing-opentelemetry -> tracer.rs (OpenTelemetry SDK)
 //!                                                                        |
-//!                            file, memory (store.rs), OTLP (queue.rs) <- pipeline.rs (amend.rs)
+//!                            file, memory (store.rs), OTLP (queue.rs) <- pipeline.rs (normalize.rs)
 //! ```
 
-mod amend;
 mod builder;
 pub(crate) mod context;
 mod convert;
@@ -15,14 +14,15 @@ mod destination;
 #[cfg(feature = "otlp")]
 mod environment;
 mod error;
-mod guard;
 #[cfg(feature = "otlp")]
-mod heard;
+mod exporter_logs;
+mod guard;
 #[cfg(feature = "recorder")]
-mod kept;
+mod kept_sinks;
 mod level;
 #[cfg(feature = "otlp")]
-mod mending;
+mod link_filter;
+mod normalize;
 #[cfg(feature = "otlp")]
 mod otlp;
 #[cfg(feature = "otlp-grpc")]
@@ -33,7 +33,7 @@ mod pipeline;
 #[cfg(feature = "otlp")]
 mod queue;
 #[cfg(feature = "otlp")]
-mod services;
+mod service_queues;
 mod span_data;
 mod store;
 mod tracer;
@@ -47,7 +47,7 @@ pub use destination::Destination;
 pub use error::{ExportError, InitError};
 pub use guard::{Counts, Guard};
 #[cfg(feature = "recorder")]
-pub use kept::{ToExporter, ToProcessor};
+pub use kept_sinks::{ToExporter, ToProcessor};
 pub use span_data::{resource as otel_resource, span_data};
 pub use store::MemoryHandle;
 #[cfg(feature = "recorder")]

@@ -11,9 +11,9 @@ use opentelemetry_otlp::{
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanExporter as _;
 
-use super::environment::{self, Exporter, Queueing, Variables, warn};
+use super::environment::{self, BatchConfig, Exporter, Variables, warn};
 use super::error::InitError;
-use super::mending::LinkFilter;
+use super::link_filter::LinkFilter;
 use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
 use super::queue::ExportQueue;
@@ -53,25 +53,25 @@ pub(super) fn sink(
 ) -> Result<Option<Arc<dyn Sink>>, InitError> {
     let variables: Variables<'_> = &environment::process_variable;
     let Some((protocol, endpoint)) = destination(argument, variables) else { return Ok(None) };
-    let queueing = Queueing::of(variables);
+    let config = BatchConfig::from_variables(variables);
     let timeout = environment::export_timeout(variables);
-    let shown = redact::endpoint(&endpoint);
-    let fault = |reason: String| InitError::Otlp {
-        endpoint: shown.clone(),
-        reason: reason.replace(&endpoint, &shown),
+    let redacted = redact::endpoint(&endpoint);
+    let to_error = |reason: String| InitError::Otlp {
+        endpoint: redacted.clone(),
+        reason: reason.replace(&endpoint, &redacted),
     };
-    check(&endpoint, protocol).map_err(fault)?;
+    check(&endpoint, protocol).map_err(to_error)?;
     let certificates = endpoint
         .starts_with("https://")
         .then(|| Certificates::from_variables(PREFIX, |name| option(variables, name)))
         .transpose()
-        .map_err(|error| fault(error.to_string()))?;
+        .map_err(|error| to_error(error.to_string()))?;
     let resource = resource.clone();
     let target = endpoint.clone();
     // Headers and compression are read from the environment by the exporters themselves.
-    let own = shown.clone();
+    let own = redacted.clone();
     let queue = match protocol {
-        Protocol::Http => ExportQueue::start(own, queueing, move || {
+        Protocol::Http => ExportQueue::start(own, config, move || {
             let exporter = SpanExporter::builder()
                 .with_http()
                 .with_http_client(CheckedClient::new(certificates, timeout)?)
@@ -84,7 +84,7 @@ pub(super) fn sink(
             Ok(LinkFilter::new(exporter, &resource))
         }),
         #[cfg(feature = "otlp-grpc")]
-        Protocol::Grpc => ExportQueue::start(own, queueing, move || {
+        Protocol::Grpc => ExportQueue::start(own, config, move || {
             let exporter =
                 super::otlp_grpc::GrpcExporter::new(&target, certificates, timeout, &resource)?;
             Ok(LinkFilter::new(exporter, &resource))
@@ -92,7 +92,7 @@ pub(super) fn sink(
         #[cfg(not(feature = "otlp-grpc"))]
         Protocol::Grpc => Err("this build has no gRPC (feature `otlp-grpc`)".to_owned()),
     };
-    Ok(Some(Arc::new(queue.map_err(fault)?)))
+    Ok(Some(Arc::new(queue.map_err(to_error)?)))
 }
 
 /// Resolves the protocol and URL as the specification requires.
@@ -190,7 +190,7 @@ fn with_scheme(url: &str, scheme: &str) -> String {
 fn check(endpoint: &str, protocol: Protocol) -> Result<(), String> {
     if !endpoint.starts_with("http://") && !endpoint.starts_with("https://") {
         let example = if protocol == Protocol::Http { "4318" } else { "4317" };
-        return Err(format!("expected an address like http://127.0.0.1:{example}"));
+        return Err(format!("expected a URL such as http://127.0.0.1:{example}"));
     }
     Ok(())
 }
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[track_caller]
-    fn assert_leads(variables: &[(&str, &str)], expected: Option<(Protocol, &str)>) {
+    fn assert_resolves(variables: &[(&str, &str)], expected: Option<(Protocol, &str)>) {
         let found = resolve(None, variables);
         let found = found.as_ref().map(|(protocol, endpoint)| (*protocol, endpoint.as_str()));
         assert_eq!(found, expected, "{variables:?}");
@@ -223,15 +223,15 @@ mod tests {
     #[test]
     fn the_endpoint_follows_the_specification() {
         let http = |endpoint| Some((Protocol::Http, endpoint));
-        assert_leads(&[], None);
-        assert_leads(&[(PROTOCOL, "http/protobuf")], None);
-        assert_leads(&[(ENDPOINT, "http://a:1/")], http("http://a:1/v1/traces"));
-        assert_leads(&[(TRACES_ENDPOINT, "http://a:1/x")], http("http://a:1/x"));
+        assert_resolves(&[], None);
+        assert_resolves(&[(PROTOCOL, "http/protobuf")], None);
+        assert_resolves(&[(ENDPOINT, "http://a:1/")], http("http://a:1/v1/traces"));
+        assert_resolves(&[(TRACES_ENDPOINT, "http://a:1/x")], http("http://a:1/x"));
         let both = [(ENDPOINT, "http://a:1"), (TRACES_ENDPOINT, "http://b:2/own")];
-        assert_leads(&both, http("http://b:2/own"));
-        assert_leads(&[(ENDPOINT, "http://a:1"), (EXPORTER, "none")], None);
-        assert_leads(&[(EXPORTER, "otlp")], http("http://localhost:4318/v1/traces"));
-        assert_leads(&[(EXPORTER, "otlp"), ("OTEL_SDK_DISABLED", "true")], None);
+        assert_resolves(&both, http("http://b:2/own"));
+        assert_resolves(&[(ENDPOINT, "http://a:1"), (EXPORTER, "none")], None);
+        assert_resolves(&[(EXPORTER, "otlp")], http("http://localhost:4318/v1/traces"));
+        assert_resolves(&[(EXPORTER, "otlp"), ("OTEL_SDK_DISABLED", "true")], None);
         for (url, expected) in
             [("http://c:3", "http://c:3/v1/traces"), ("http://c:3/own", "http://c:3/own")]
         {
@@ -245,17 +245,17 @@ mod tests {
     fn the_protocol_follows_the_specification() {
         let grpc = |endpoint| Some((Protocol::Grpc, endpoint));
         let by_grpc = (PROTOCOL, "grpc");
-        assert_leads(&[by_grpc], None);
-        assert_leads(&[by_grpc, (EXPORTER, "otlp")], grpc("http://localhost:4317"));
-        assert_leads(&[by_grpc, (ENDPOINT, "http://a:1/")], grpc("http://a:1"));
-        assert_leads(&[by_grpc, (ENDPOINT, "a:1")], grpc("https://a:1"));
+        assert_resolves(&[by_grpc], None);
+        assert_resolves(&[by_grpc, (EXPORTER, "otlp")], grpc("http://localhost:4317"));
+        assert_resolves(&[by_grpc, (ENDPOINT, "http://a:1/")], grpc("http://a:1"));
+        assert_resolves(&[by_grpc, (ENDPOINT, "a:1")], grpc("https://a:1"));
         let insecure = ("OTEL_EXPORTER_OTLP_INSECURE", "true");
-        assert_leads(&[by_grpc, (ENDPOINT, "a:1"), insecure], grpc("http://a:1"));
-        assert_leads(&[by_grpc, (ENDPOINT, "https://a:1"), insecure], grpc("https://a:1"));
-        assert_leads(&[(PROTOCOL, "GRPC"), (ENDPOINT, "http://a:1")], grpc("http://a:1"));
+        assert_resolves(&[by_grpc, (ENDPOINT, "a:1"), insecure], grpc("http://a:1"));
+        assert_resolves(&[by_grpc, (ENDPOINT, "https://a:1"), insecure], grpc("https://a:1"));
+        assert_resolves(&[(PROTOCOL, "GRPC"), (ENDPOINT, "http://a:1")], grpc("http://a:1"));
         let own = (TRACES_PROTOCOL, "http/protobuf");
         let expected = Some((Protocol::Http, "http://a:1/v1/traces"));
-        assert_leads(&[by_grpc, own, (ENDPOINT, "http://a:1")], expected);
+        assert_resolves(&[by_grpc, own, (ENDPOINT, "http://a:1")], expected);
         let argument = resolve(Some((Protocol::Grpc, "c:3")), &[own]);
         assert_eq!(argument, Some((Protocol::Grpc, "http://c:3".to_owned())));
         let key = ("OTEL_EXPORTER_OTLP_HEADERS", "x-api-key=k");
@@ -275,7 +275,7 @@ mod tests {
     fn an_unknown_protocol_does_not_stop_the_service() {
         for unknown in ["http/json", "carrier pigeon"] {
             let expected = Some((Protocol::Http, "http://a:1/v1/traces"));
-            assert_leads(&[(PROTOCOL, unknown), (ENDPOINT, "http://a:1")], expected);
+            assert_resolves(&[(PROTOCOL, unknown), (ENDPOINT, "http://a:1")], expected);
         }
     }
 }

@@ -41,7 +41,7 @@ impl HttpClient for CheckedClient {
             let mut bytes = Vec::new();
             body.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes)?;
             let response = Response::from_parts(head, Bytes::from(bytes));
-            match is_page(&response) {
+            match is_html_response(&response) {
                 true => Err(
                     "the response is a web page, not OTLP; Jaeger and collectors receive OTLP/HTTP \
                      on port 4318, and 16686 is the Jaeger UI"
@@ -53,7 +53,7 @@ impl HttpClient for CheckedClient {
     }
 }
 
-fn is_page(response: &Response<Bytes>) -> bool {
+fn is_html_response(response: &Response<Bytes>) -> bool {
     let kind = response.headers().get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
     let is_html = kind.is_some_and(|kind| kind.trim_start().starts_with("text/html"));
     response.status().is_success() && (is_html || response.body().starts_with(b"<"))
@@ -70,9 +70,9 @@ mod tests {
 
     #[test]
     fn html_responses_are_detected() {
-        assert!(is_page(&response_with("text/html; charset=utf-8", b"")));
-        assert!(is_page(&response_with("application/octet-stream", b"<!doctype html>")));
-        assert!(!is_page(&response_with("application/x-protobuf", b"")));
-        assert!(!is_page(&response_with("application/json", b"{}")));
+        assert!(is_html_response(&response_with("text/html; charset=utf-8", b"")));
+        assert!(is_html_response(&response_with("application/octet-stream", b"<!doctype html>")));
+        assert!(!is_html_response(&response_with("application/x-protobuf", b"")));
+        assert!(!is_html_response(&response_with("application/json", b"{}")));
     }
 }

@@ -10,8 +10,8 @@ use opentelemetry::Context;
 use opentelemetry_sdk::error::{OTelSdkError, OTelSdkResult};
 use opentelemetry_sdk::trace::{Span, SpanData, SpanProcessor};
 
-use super::amend::amend;
 use super::error::ExportError;
+use super::normalize::normalize;
 
 /// A destination for finished spans.
 pub(super) trait Sink: Debug + Send + Sync {
@@ -85,7 +85,7 @@ impl SpanProcessor for Processor {
         if !span.span_context.is_sampled() {
             return;
         }
-        let span = amend(span);
+        let span = normalize(span);
         if let Some((last, others)) = self.0.sinks.split_last() {
             others.iter().for_each(|sink| sink.accept(span.clone()));
             last.accept(span);

@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 
-use super::environment::{Queueing, warn};
+use super::environment::{BatchConfig, warn};
 use super::error::ExportError;
-use super::heard::{CapturedResponse, Listener, PartialSuccess};
+use super::exporter_logs::{CapturedResponse, LogCapture, PartialSuccess};
 use super::pipeline::Sink;
 use raftlens_model::redact::Redaction;
 
@@ -23,7 +23,7 @@ const ADVICE: &str = "check that a collector or Jaeger listens there for OTLP ov
 #[derive(Debug)]
 pub(super) struct ExportQueue {
     endpoint: String,
-    queueing: Queueing,
+    config: BatchConfig,
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -65,34 +65,34 @@ impl ExportQueue {
     /// created, used or dropped inside an async runtime, which the caller may be in.
     pub(super) fn start<E: SpanExporter + 'static>(
         endpoint: String,
-        queueing: Queueing,
+        config: BatchConfig,
         make: impl FnOnce() -> Result<E, String> + Send + 'static,
     ) -> Result<ExportQueue, String> {
         let shared = Arc::new(Shared::default());
-        let (made, outcome) = mpsc::sync_channel(1);
-        let theirs = Arc::clone(&shared);
+        let (started, outcome) = mpsc::sync_channel(1);
+        let thread_shared = Arc::clone(&shared);
         let receiver = endpoint.clone();
         let run = move || {
-            let heard = CapturedResponse::default();
-            tracing::subscriber::with_default(Listener(heard.clone()), || match make() {
+            let captured = CapturedResponse::default();
+            tracing::subscriber::with_default(LogCapture(captured.clone()), || match make() {
                 Ok(exporter) => {
-                    let _ = made.send(Ok(()));
-                    send_all(&theirs, queueing, &exporter, &heard, &receiver);
+                    let _ = started.send(Ok(()));
+                    send_all(&thread_shared, config, &exporter, &captured, &receiver);
                     let _ = exporter.shutdown();
                 }
                 Err(reason) => {
-                    let _ = made.send(Err(reason));
+                    let _ = started.send(Err(reason));
                 }
             });
-            theirs.lock().has_stopped = true;
-            theirs.progress.notify_all();
+            thread_shared.lock().has_stopped = true;
+            thread_shared.progress.notify_all();
         };
         let thread = thread::Builder::new()
             .name("raftlens-otlp".to_owned())
             .spawn(run)
             .map_err(|error| format!("no thread could be started: {error}"))?;
         outcome.recv().unwrap_or_else(|_| Err("the exporter panicked".to_owned()))?;
-        Ok(ExportQueue { endpoint, queueing, shared, thread: Mutex::new(Some(thread)) })
+        Ok(ExportQueue { endpoint, config, shared, thread: Mutex::new(Some(thread)) })
     }
 
     /// Waits until no span is queued or in flight, and reports the losses since the last call.
@@ -126,13 +126,13 @@ impl ExportQueue {
 impl Sink for ExportQueue {
     fn accept(&self, span: SpanData) {
         let mut state = self.shared.lock();
-        if state.waiting.len() >= self.queueing.queue_max || state.is_stopping {
+        if state.waiting.len() >= self.config.max_queue_size || state.is_stopping {
             state.overflow += 1;
             return;
         }
         state.waiting.push_back(span);
         // The first span starts the batch delay, and a full batch ends it.
-        if [1, self.queueing.batch_max].contains(&state.waiting.len()) {
+        if [1, self.config.max_batch_size].contains(&state.waiting.len()) {
             self.shared.work.notify_all();
         }
     }
@@ -160,28 +160,29 @@ impl Sink for ExportQueue {
     }
 }
 
-/// Exports batches until stopped. A successful request may still have rejected spans, which `heard`
+/// Exports batches until stopped. A successful request may still have rejected spans, which `captured`
 /// captures.
 fn send_all(
     shared: &Shared,
-    queueing: Queueing,
+    config: BatchConfig,
     exporter: &impl SpanExporter,
-    heard: &CapturedResponse,
+    captured: &CapturedResponse,
     receiver: &str,
 ) {
     let mut has_warned = false;
-    while let Some(batch) = next_batch(shared, queueing) {
+    while let Some(batch) = next_batch(shared, config) {
         let sent = batch.len() as u64;
         let (lost, reason) = match futures_executor::block_on(exporter.export(batch)) {
             Ok(()) => {
-                let answer = heard.take();
+                let response = captured.take();
                 // Warn immediately, because a service may run for weeks without a flush, but only
                 // once, because every response may be the same.
-                if answer != PartialSuccess::default() && !std::mem::replace(&mut has_warned, true)
+                if response != PartialSuccess::default()
+                    && !std::mem::replace(&mut has_warned, true)
                 {
-                    warn(&format!("{receiver} {answer}"));
+                    warn(&format!("{receiver} {response}"));
                 }
-                (answer.rejected.min(sent), format!("it {answer}"))
+                (response.rejected.min(sent), format!("it {response}"))
             }
             Err(error) => (sent, format!("{error}; {ADVICE}")),
         };
@@ -197,18 +198,19 @@ fn send_all(
 }
 
 /// Waits for a full batch, the batch delay or a flush. Returns `None` on shutdown.
-fn next_batch(shared: &Shared, queueing: Queueing) -> Option<Vec<SpanData>> {
-    let Queueing { batch_max, delay, .. } = queueing;
+fn next_batch(shared: &Shared, config: BatchConfig) -> Option<Vec<SpanData>> {
+    let BatchConfig { max_batch_size, delay, .. } = config;
     let mut state = shared.lock();
     let mut deadline = None;
     loop {
         if state.is_stopping && state.waiting.is_empty() {
             return None;
         }
-        let is_urgent = state.is_urgent || state.is_stopping || state.waiting.len() >= batch_max;
+        let is_urgent =
+            state.is_urgent || state.is_stopping || state.waiting.len() >= max_batch_size;
         let now = Instant::now();
         if !state.waiting.is_empty() && (is_urgent || deadline.is_some_and(|due| due <= now)) {
-            let count = state.waiting.len().min(batch_max);
+            let count = state.waiting.len().min(max_batch_size);
             state.in_flight = count;
             return Some(state.waiting.drain(..count).collect());
         }
@@ -270,23 +272,23 @@ mod tests {
 
     #[test]
     fn a_slow_receiver_fills_the_queue_and_the_rest_is_counted() {
-        let queueing = Queueing::default();
-        let Queueing { queue_max, batch_max, .. } = queueing;
+        let config = BatchConfig::default();
+        let BatchConfig { max_queue_size, max_batch_size, .. } = config;
         let (entered, batches) = mpsc::channel();
         let (release, leave) = mpsc::channel();
         let gate = Gate { entered, leave: Mutex::new(leave) };
-        let queue = ExportQueue::start("http://slow".to_owned(), queueing, || Ok(gate)).unwrap();
-        (0..batch_max).for_each(|_| queue.accept(span()));
-        assert_eq!(batches.recv(), Ok(batch_max), "the receiver has the first batch and keeps it");
-        (0..queue_max + 10).for_each(|_| queue.accept(span()));
+        let queue = ExportQueue::start("http://slow".to_owned(), config, || Ok(gate)).unwrap();
+        (0..max_batch_size).for_each(|_| queue.accept(span()));
+        assert_eq!(batches.recv(), Ok(max_batch_size), "the exporter blocks on the first batch");
+        (0..max_queue_size + 10).for_each(|_| queue.accept(span()));
         assert_eq!(queue.dropped(), 10);
         let error = queue.flush(Duration::ZERO).unwrap_err();
-        let waiting = (queue_max + batch_max) as u64;
+        let waiting = (max_queue_size + max_batch_size) as u64;
         assert!(matches!(error, ExportError::Timeout { spans, .. } if spans == waiting), "{error}");
         drop(release);
         queue.shutdown(Duration::from_secs(60)).unwrap();
-        assert_eq!(batches.iter().sum::<usize>(), queue_max, "the queue was delivered whole");
+        assert_eq!(batches.iter().sum::<usize>(), max_queue_size, "the whole queue was delivered");
         queue.accept(span());
-        assert_eq!(queue.dropped(), 11, "nothing is taken after the end");
+        assert_eq!(queue.dropped(), 11, "spans are dropped after shutdown");
     }
 }

@@ -24,14 +24,14 @@ const CHUNK: usize = 1024;
 #[derive(Debug)]
 pub(super) struct Store {
     chunks: Mutex<Vec<Vec<SpanData>>>,
-    most_spans: usize,
+    max_spans: usize,
     dropped: AtomicU64,
     resource: Resource,
 }
 
 impl Store {
-    pub(super) fn new(most_spans: usize, resource: Resource) -> Self {
-        Store { chunks: Mutex::default(), most_spans, dropped: AtomicU64::new(0), resource }
+    pub(super) fn new(max_spans: usize, resource: Resource) -> Self {
+        Store { chunks: Mutex::default(), max_spans, dropped: AtomicU64::new(0), resource }
     }
 
     fn chunks(&self) -> MutexGuard<'_, Vec<Vec<SpanData>>> {
@@ -41,7 +41,7 @@ impl Store {
 
     fn push(&self, span: SpanData) {
         let mut chunks = self.chunks();
-        if length(&chunks) >= self.most_spans {
+        if length(&chunks) >= self.max_spans {
             drop(chunks);
             self.dropped.fetch_add(1, Ordering::Relaxed);
             return;

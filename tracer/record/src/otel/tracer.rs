@@ -9,7 +9,7 @@ use opentelemetry::trace::{Span, SpanBuilder, SpanContext, SpanRef, Status, Trac
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_sdk::trace::SdkTracer;
 
-/// Starts spans.
+/// The SDK's tracer, producing [`TypedSpan`]s.
 #[derive(Debug)]
 pub(super) struct TypedTracer(pub(super) SdkTracer);
 
@@ -34,7 +34,7 @@ pub(super) fn add_typed_event(span: &SpanRef<'_>, name: String, attributes: Vec<
     IGNORES_COPY.set(true);
 }
 
-/// A span of OpenTelemetry's SDK, less the copies of events.
+/// A span of OpenTelemetry's SDK, without the bridge's copies of events.
 #[derive(Debug)]
 pub(super) struct TypedSpan(opentelemetry_sdk::trace::Span);
 

@@ -91,14 +91,14 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for TypedLayer {
 struct Integers(Vec<(&'static str, i64)>);
 
 impl Integers {
-    fn forget(&mut self, field: &Field) {
+    fn remove(&mut self, field: &Field) {
         self.0.retain(|(key, _)| *key != field.name());
     }
 }
 
 impl Visit for Integers {
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.forget(field);
+        self.remove(field);
         if let Ok(value) = i64::try_from(value) {
             self.0.push((field.name(), value));
         }
@@ -106,7 +106,7 @@ impl Visit for Integers {
 
     // A value of another type for the same field replaces the integer.
     fn record_debug(&mut self, field: &Field, _: &dyn fmt::Debug) {
-        self.forget(field);
+        self.remove(field);
     }
 }
 
@@ -115,7 +115,7 @@ struct EventFields {
     /// The name that the macro was given, if any.
     given_name: Option<&'static str>,
     /// The name that `tracing` gives an unnamed event: its source location.
-    place: &'static str,
+    location: &'static str,
     message: Option<String>,
     attributes: Vec<KeyValue>,
 }
@@ -123,7 +123,7 @@ struct EventFields {
 impl EventFields {
     fn new(name: &'static str) -> Self {
         let given_name = (!name.starts_with("event ")).then_some(name);
-        EventFields { given_name, place: name, message: None, attributes: Vec::new() }
+        EventFields { given_name, location: name, message: None, attributes: Vec::new() }
     }
 
     /// Returns the explicit name, else the message, else `exception` for a bare error, else the
@@ -135,7 +135,7 @@ impl EventFields {
                 name.to_owned()
             }
             (None, Some(message)) => message,
-            (None, None) => self.exception().unwrap_or_else(|| self.place.to_owned()),
+            (None, None) => self.exception().unwrap_or_else(|| self.location.to_owned()),
         }
     }
 

@@ -1,8 +1,8 @@
 //! Connects a flight recorder to the destinations configured with `init`.
 //!
 //! ```text
-//! tracing macros -> FlightRecorder -> kept traces -> kept.rs -> pipeline.rs -> file, memory
-//!                                                 -> the reader's view -> services.rs -> OTLP
+//! tracing macros -> FlightRecorder -> kept traces -> kept_sinks.rs -> pipeline.rs -> file, memory
+//!                                                 -> the reader's view -> service_queues.rs -> OTLP
 //! ```
 
 use std::sync::Arc;
@@ -10,12 +10,12 @@ use std::sync::Arc;
 use super::builder::Init;
 use super::error::InitError;
 use super::guard::{Guard, SpanSource};
-use super::kept::ToProcessor;
+use super::kept_sinks::ToProcessor;
 #[cfg(feature = "otlp")]
 use super::pipeline::Sink;
 use super::pipeline::{Pipeline, Processor};
 #[cfg(feature = "otlp")]
-use super::services::ServiceQueues;
+use super::service_queues::ServiceQueues;
 use super::store::{MemoryHandle, Store};
 #[cfg(feature = "otlp")]
 use crate::recorder::KeptSink;
@@ -33,8 +33,8 @@ impl Init {
     ///
     /// ```
     /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let folder = tempfile::tempdir()?;
-    /// # let path = folder.path().join("slow.jaeger.json");
+    /// # let directory = tempfile::tempdir()?;
+    /// # let path = directory.path().join("slow.jaeger.json");
     /// use std::time::Duration;
     ///
     /// use raftlens_record::recorder::FlightRecorder;
@@ -66,20 +66,20 @@ pub struct InitRecorder {
 }
 
 impl InitRecorder {
-    /// Makes the recorder, for programs that install it themselves: as it is, in a
+    /// Builds the recorder, for programs that install it themselves: alone, in a
     /// [`tee`](FlightRecorder::tee) with another subscriber, or as a
     /// [`layer`](FlightRecorder::layer).
     ///
     /// # Errors
     ///
-    /// [`InitError`] when kept traces would go nowhere or a destination is unusable.
+    /// [`InitError`] if there is no destination or a destination is unusable.
     pub fn build(self) -> Result<(FlightRecorder, Guard), InitError> {
         let InitRecorder { init, recorder } = self;
         let resource = init.resource();
-        let memory = Arc::new(Store::new(init.most_spans, resource.clone()));
+        let memory = Arc::new(Store::new(init.max_spans, resource.clone()));
         let mut sinks = init.local_sinks(&resource, &memory)?;
         #[cfg(feature = "otlp")]
-        let viewers = match init.sends() {
+        let viewers = match init.exports() {
             true => ServiceQueues::find(init.otlp.clone())?.map(Arc::new),
             false => None,
         };
@@ -94,7 +94,7 @@ impl InitRecorder {
         recorder.add_sink(ToProcessor::new(Processor(Arc::clone(&pipeline))));
         #[cfg(feature = "otlp")]
         if let Some(viewers) = viewers {
-            recorder.add_sink(ToViewers(viewers));
+            recorder.add_sink(ViewerSink(viewers));
         }
         let span_source = SpanSource::Recorder(recorder.clone());
         let memory = MemoryHandle(memory);
@@ -116,13 +116,13 @@ impl InitRecorder {
 
 /// A sink that exports kept traces in the reader's view.
 #[cfg(feature = "otlp")]
-struct ToViewers(Arc<ServiceQueues>);
+struct ViewerSink(Arc<ServiceQueues>);
 
 #[cfg(feature = "otlp")]
-impl KeptSink for ToViewers {
+impl KeptSink for ViewerSink {
     fn accept(&mut self, traces: &TraceSet) {
         let view = mended(&reader_view(traces).traces);
-        self.0.accept_of(&view, view.spans.iter());
+        self.0.enqueue(&view, view.spans.iter());
     }
 
     fn flush(&mut self) {

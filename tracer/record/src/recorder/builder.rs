@@ -14,17 +14,17 @@ use crate::level::LevelSwitch;
 use crate::recorder::collect::collector::Collector;
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
-use crate::recorder::memory::address::{MAX_BLOCKS, Mixer};
+use crate::recorder::memory::address::{IdMixer, MAX_BLOCKS};
 use crate::recorder::memory::block::BLOCK_BYTES;
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::recording::Recording;
-use crate::recorder::rules::kept::{KeptList, Store};
+use crate::recorder::rules::kept::{KeptQueue, Store};
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::Reason;
 use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{Limits, Rules};
-use crate::recorder::ticks::{Clock, Timer};
+use crate::recorder::timer::{Clock, Timer};
 use crate::recorder::{Filter, FlightRecorder, Shared};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Resource, Value};
@@ -41,15 +41,15 @@ const DEFAULT_POLL: Duration = Duration::from_millis(20);
 
 /// A builder for a flight recorder.
 ///
-/// By default it keeps failed traces, traces above the p99.9 of their kind, two baseline traces per
+/// By default it keeps failed traces, traces above the p99.9 of their callsite, two baseline traces per
 /// second, and traces that have been open for one second.
 #[must_use = "nothing is recorded before .build()"]
 pub struct Builder {
     bytes: usize,
-    most_blocks: usize,
+    max_blocks: usize,
     rules: Rules,
     quotas: HashMap<Reason, Option<u32>>,
-    normal_per_second: u32,
+    baseline_per_second: u32,
     open_after: Option<Duration>,
     level: LevelFilter,
     filter: Option<Filter>,
@@ -63,7 +63,7 @@ impl Default for Builder {
     fn default() -> Self {
         let rules = Rules {
             limits: HashMap::new(),
-            longest: None,
+            root_threshold: None,
             percentile: Some((0.999, 1.0)),
             stage_percentile: None,
             flags: Vec::new(),
@@ -72,10 +72,10 @@ impl Default for Builder {
         };
         Builder {
             bytes: DEFAULT_BYTES,
-            most_blocks: DEFAULT_MAX_BLOCKS,
+            max_blocks: DEFAULT_MAX_BLOCKS,
             rules,
             quotas: HashMap::new(),
-            normal_per_second: 2,
+            baseline_per_second: 2,
             open_after: Some(Duration::from_secs(1)),
             level: LevelFilter::INFO,
             filter: None,
@@ -96,8 +96,8 @@ impl Builder {
     }
 
     /// Sets the maximum number of 2 KiB blocks per trace. The default is 64, about 1,000 spans.
-    pub fn most_blocks_per_trace(mut self, blocks: usize) -> Self {
-        self.most_blocks = blocks.max(1);
+    pub fn max_blocks_per_trace(mut self, blocks: usize) -> Self {
+        self.max_blocks = blocks.max(1);
         self
     }
 
@@ -131,15 +131,15 @@ impl Builder {
 
     /// Keeps a trace if its root span takes longer than `limit`, regardless of its name.
     pub fn keep_all_slower_than(mut self, limit: Duration) -> Self {
-        self.rules.longest = Some(limit);
+        self.rules.root_threshold = Some(limit);
         self
     }
 
-    /// Keeps a trace that takes longer than `times` the recent `share` quantile of its kind.
+    /// Keeps a trace that takes longer than `factor` times the recent `quantile` (0 to 1) of its callsite.
     ///
     /// For example, `(0.99, 1.5)` keeps traces above 1.5 × p99. The default is `(0.999, 1.0)`.
-    pub fn keep_beyond_percentile(mut self, share: f64, times: f64) -> Self {
-        self.rules.percentile = Some((share, times));
+    pub fn keep_beyond_percentile(mut self, quantile: f64, factor: f64) -> Self {
+        self.rules.percentile = Some((quantile, factor));
         self
     }
 
@@ -151,8 +151,8 @@ impl Builder {
 
     /// Like [`keep_beyond_percentile`](Self::keep_beyond_percentile), but for non-root spans. Off
     /// by default.
-    pub fn keep_stages_beyond_percentile(mut self, share: f64, times: f64) -> Self {
-        self.rules.stage_percentile = Some((share, times));
+    pub fn keep_stages_beyond_percentile(mut self, quantile: f64, factor: f64) -> Self {
+        self.rules.stage_percentile = Some((quantile, factor));
         self
     }
 
@@ -171,8 +171,8 @@ impl Builder {
     }
 
     /// Sets the maximum number of baseline traces kept per second. The default is 2.
-    pub fn normal_per_second(mut self, traces: u32) -> Self {
-        self.normal_per_second = traces;
+    pub fn baseline_per_second(mut self, traces: u32) -> Self {
+        self.baseline_per_second = traces;
         self
     }
 
@@ -185,10 +185,10 @@ impl Builder {
         self
     }
 
-    /// Reports unfinished traces once they have been open for `length`; `None` disables this. The
+    /// Reports unfinished traces once they have been open for `duration`; `None` disables this. The
     /// default is one second.
-    pub fn show_open_after(mut self, length: Option<Duration>) -> Self {
-        self.open_after = length;
+    pub fn show_open_after(mut self, duration: Option<Duration>) -> Self {
+        self.open_after = duration;
         self
     }
 
@@ -210,7 +210,7 @@ impl Builder {
 
     /// Uses `time` instead of the system clock.
     pub fn time(mut self, time: impl TimeSource) -> Self {
-        self.clock = Some(Clock::Given(Box::new(time)));
+        self.clock = Some(Clock::Injected(Box::new(time)));
         self
     }
 
@@ -240,35 +240,35 @@ impl Builder {
             Some(seed) => seed.rotate_left(32),
             None => RandomState::new().hash_one("trace ids"),
         };
-        let (quotas, normal_per_second) = (self.quotas, self.normal_per_second);
+        let (quotas, baseline_per_second) = (self.quotas, self.baseline_per_second);
         let quota = |reason| match quotas.get(&reason) {
             Some(quota) => *quota,
             None => match reason {
                 Reason::Manual | Reason::Linked | Reason::Open => None,
                 // The baseline sampling interval follows the last second's rate. After an idle
                 // period it selects every trace, so a burst needs this cap.
-                Reason::Baseline => Some(normal_per_second),
+                Reason::Baseline => Some(baseline_per_second),
                 _ => Some(DEFAULT_QUOTA),
             },
         };
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let recording = Recording {
             number,
-            pool: Pool::new(number, blocks, self.most_blocks.min(blocks)),
-            mixer: Mixer::new(key, trace_high),
+            pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
+            mixer: IdMixer::new(key, trace_high),
             timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
             rules: self.rules,
             limits: Limits::new(),
             quotas: Quotas::new(quota),
             histograms: Histograms::new(self.bytes / 8),
             parked: Parked::new(blocks / 8),
-            kept: KeptList::new(blocks / 2),
+            kept: KeptQueue::new(blocks / 2),
             counters: Counters::new(),
             kept_ids: KeptIds::default(),
         };
         let store = Store::new(self.bytes / 8 * 3);
         let resource = Resource { attributes: self.resource };
-        let collector = Collector::new(store, resource, self.open_after, self.normal_per_second);
+        let collector = Collector::new(store, resource, self.open_after, self.baseline_per_second);
         let shared = Arc::new(Shared {
             recording,
             level: LevelSwitch::new(self.level),
@@ -301,7 +301,7 @@ fn collect_every(interval: Duration, recorder: Weak<Shared>) {
         loop {
             std::thread::sleep(interval);
             let Some(recorder) = recorder.upgrade() else { return };
-            recorder.poll_often();
+            recorder.poll_periodic();
         }
     });
 }

@@ -35,7 +35,7 @@ impl<T> ByCallsite<T> {
         let all: Box<[T]> = (0..MAX_CALLSITES).map(|_| make()).collect();
         match all.try_into() {
             Ok(all) => ByCallsite(all),
-            Err(_) => unreachable!("as many were made"),
+            Err(_) => unreachable!("the length is MAX_CALLSITES"),
         }
     }
 
@@ -100,24 +100,24 @@ fn number_slow(metadata: &'static Metadata<'static>, address: u64) -> u32 {
     let known = all().find(|(_, callsite)| is_same(*callsite));
     let number =
         known.map_or_else(|| add(&mut count, Callsite::Tracing(metadata)), |known| known.0);
-    let has_room = address >> (64 - NUMBER_BITS) == 0;
-    if number != UNKNOWN && has_room {
-        let free = places(address).find(|place| place.load(Ordering::Relaxed) == 0);
-        if let Some(place) = free {
-            place.store(address << NUMBER_BITS | u64::from(number), Ordering::Relaxed);
+    let fits_in_slot = address >> (64 - NUMBER_BITS) == 0;
+    if number != UNKNOWN && fits_in_slot {
+        let free = probe_sequence(address).find(|slot| slot.load(Ordering::Relaxed) == 0);
+        if let Some(slot) = free {
+            slot.store(address << NUMBER_BITS | u64::from(number), Ordering::Relaxed);
         }
     }
     number
 }
 
 /// Returns the probe sequence of an address.
-fn places(address: u64) -> impl Iterator<Item = &'static AtomicU64> {
+fn probe_sequence(address: u64) -> impl Iterator<Item = &'static AtomicU64> {
     let first = home_slot(address);
     (0..SLOTS).map(move |step| &SLOTS_BY_ADDRESS[(first + step) % SLOTS])
 }
 
 fn probe(address: u64) -> Option<u32> {
-    let words = places(address).map(|place| place.load(Ordering::Relaxed));
+    let words = probe_sequence(address).map(|slot| slot.load(Ordering::Relaxed));
     let found = words.take_while(|word| *word != 0).find(|word| word >> NUMBER_BITS == address);
     found.map(number_of)
 }
@@ -132,8 +132,8 @@ pub(super) fn register(kind: &'static Kind) -> u32 {
 }
 
 fn add(count: &mut u32, callsite: Callsite) -> u32 {
-    let Some(place) = CALLSITES.get(*count as usize) else { return UNKNOWN };
-    let _ = place.set(callsite);
+    let Some(slot) = CALLSITES.get(*count as usize) else { return UNKNOWN };
+    let _ = slot.set(callsite);
     *count += 1;
     *count - 1
 }
@@ -176,7 +176,7 @@ impl Callsite {
     }
 
     /// Returns the source file and line.
-    pub(super) fn place(self) -> (Option<&'static str>, Option<u32>) {
+    pub(super) fn source_location(self) -> (Option<&'static str>, Option<u32>) {
         match self {
             Callsite::Tracing(metadata) => (metadata.file(), metadata.line()),
             Callsite::Kind(kind) => (Some(kind.file), Some(kind.line)),

@@ -22,7 +22,7 @@ impl Recording {
             root.set(HEAD_TRACE_HIGH, (ids.trace_id.0 >> 64) as u64);
             root.set(HEAD_TRACE_LOW, ids.trace_id.0 as u64);
         }
-        self.link_here(span, ids, ADOPTED_ID);
+        self.link_on_this_thread(span, ids, ADOPTED_ID);
     }
 
     /// Returns the context of a span, and marks its trace as a possible link target.

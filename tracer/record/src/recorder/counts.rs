@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::recorder::memory::thread::{OWN_NUMBERS, SHARED_NUMBER};
+use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
 
 /// A rarely updated counter.
 #[derive(Default)]
@@ -50,7 +50,7 @@ pub(super) struct Counters {
 impl Counters {
     pub(super) fn new() -> Self {
         Counters {
-            threads: (0..=OWN_NUMBERS).map(|_| PerThread::default()).collect(),
+            threads: (0..=EXCLUSIVE_NUMBERS).map(|_| PerThread::default()).collect(),
             sample_every: AtomicU64::new(0),
             keep_all_until: AtomicU64::new(0),
             traces_without_room: Counter::default(),
@@ -66,7 +66,7 @@ impl Counters {
     #[inline(always)]
     pub(super) fn count_trace(&self, thread: usize) {
         let traces = &self.threads[thread.min(SHARED_NUMBER)].traces;
-        if thread < OWN_NUMBERS {
+        if thread < EXCLUSIVE_NUMBERS {
             traces.store(traces.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
         } else {
             traces.fetch_add(1, Ordering::Relaxed);
@@ -80,7 +80,7 @@ impl Counters {
 
     /// Whether to keep this trace as a baseline sample.
     #[inline(always)]
-    pub(super) fn is_normal_sample(&self, thread: usize) -> bool {
+    pub(super) fn is_baseline_sample(&self, thread: usize) -> bool {
         let every = self.sample_every.load(Ordering::Relaxed);
         if every == 0 {
             return false;

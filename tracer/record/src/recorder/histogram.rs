@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::callsites::{ByCallsite, MAX_CALLSITES};
-use crate::recorder::memory::thread::{OWN_NUMBERS, SHARED_NUMBER};
+use crate::recorder::memory::thread::{EXCLUSIVE_NUMBERS, SHARED_NUMBER};
 use raftlens_model::histogram::{Histogram, nearest_rank};
 
 const PRECISION_BITS: u32 = 4;
@@ -32,7 +32,7 @@ struct PerThread(ByCallsite<OnceLock<Box<Counts>>>);
 pub(super) struct Histograms {
     threads: Box<[OnceLock<PerThread>]>,
     /// The number of tables that may still be allocated.
-    room: AtomicU64,
+    tables_left: AtomicU64,
     /// Spans of callsites for which there was no table.
     uncounted: AtomicU64,
 }
@@ -41,33 +41,32 @@ impl Histograms {
     /// Creates histograms limited to about `max_bytes`.
     pub(super) fn new(max_bytes: usize) -> Self {
         Histograms {
-            threads: (0..=OWN_NUMBERS).map(|_| OnceLock::new()).collect(),
-            room: AtomicU64::new((max_bytes / size_of::<Counts>()) as u64),
+            threads: (0..=EXCLUSIVE_NUMBERS).map(|_| OnceLock::new()).collect(),
+            tables_left: AtomicU64::new((max_bytes / size_of::<Counts>()) as u64),
             uncounted: AtomicU64::new(0),
         }
     }
 
     /// The tables of one thread.
     #[inline(always)]
-    pub(super) fn of_thread(&self, thread: usize) -> Counting<'_> {
+    pub(super) fn for_thread(&self, thread: usize) -> ThreadHistograms<'_> {
         let thread = thread.min(SHARED_NUMBER);
-        Counting { all: self, thread, tables: self.threads[thread].get() }
+        ThreadHistograms { all: self, thread, tables: self.threads[thread].get() }
     }
 
     /// Allocates a table, if the budget allows.
     #[cold]
-    fn make(&self, thread: usize, callsite: u32) -> Option<&Counts> {
-        let made = self.threads[thread].get().and_then(|tables| tables.0.at(callsite).get());
-        if let Some(counts) = made {
-            // Allocated after this thread's `Counting` was created.
+    fn allocate(&self, thread: usize, callsite: u32) -> Option<&Counts> {
+        let existing = self.threads[thread].get().and_then(|tables| tables.0.at(callsite).get());
+        if let Some(counts) = existing {
+            // Allocated after this thread's `ThreadHistograms` was created.
             return Some(counts);
         }
-        let take = |room: u64| room.checked_sub(1);
-        self.room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
-        let of_thread =
-            self.threads[thread].get_or_init(|| PerThread(ByCallsite::new(OnceLock::new)));
+        let take = |tables_left: u64| tables_left.checked_sub(1);
+        self.tables_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
+        let tables = self.threads[thread].get_or_init(|| PerThread(ByCallsite::new(OnceLock::new)));
         let new = || Box::new(Counts(std::array::from_fn(|_| AtomicU64::new(0))));
-        Some(of_thread.0.at(callsite).get_or_init(new))
+        Some(tables.0.at(callsite).get_or_init(new))
     }
 
     /// Returns the number of spans not counted because no table could be allocated.
@@ -76,10 +75,10 @@ impl Histograms {
     }
 
     /// Returns the distribution of a callsite, summed over all threads.
-    pub(super) fn of(&self, callsite: u32) -> Distribution {
+    pub(super) fn distribution(&self, callsite: u32) -> Distribution {
         let mut total = Distribution::default();
-        for of_thread in self.threads.iter().filter_map(OnceLock::get) {
-            if let Some(counts) = of_thread.0.at(callsite).get() {
+        for tables in self.threads.iter().filter_map(OnceLock::get) {
+            if let Some(counts) = tables.0.at(callsite).get() {
                 for (bucket, count) in counts.0.iter().enumerate() {
                     total.0.add_to_bucket(bucket, count.load(Ordering::Relaxed));
                 }
@@ -91,9 +90,9 @@ impl Histograms {
     /// The memory that the tables take now, in bytes.
     pub(super) fn bytes(&self) -> usize {
         let tables = self.threads.iter().filter_map(OnceLock::get);
-        let bytes = tables.map(|of_thread| {
-            let made = of_thread.0.all().iter().filter(|counts| counts.get().is_some()).count();
-            made * size_of::<Counts>() + MAX_CALLSITES * size_of::<OnceLock<Box<Counts>>>()
+        let bytes = tables.map(|tables| {
+            let existing = tables.0.all().iter().filter(|counts| counts.get().is_some()).count();
+            existing * size_of::<Counts>() + MAX_CALLSITES * size_of::<OnceLock<Box<Counts>>>()
         });
         bytes.sum()
     }
@@ -101,20 +100,20 @@ impl Histograms {
 
 /// One thread's handle for updating the histograms.
 #[derive(Clone, Copy)]
-pub(super) struct Counting<'a> {
+pub(super) struct ThreadHistograms<'a> {
     all: &'a Histograms,
     thread: usize,
     tables: Option<&'a PerThread>,
 }
 
-impl Counting<'_> {
+impl ThreadHistograms<'_> {
     /// Counts a span.
     #[inline(always)]
     pub(super) fn count(&self, callsite: u32, ticks: u64) {
         let counts = self.tables.and_then(|tables| tables.0.at(callsite).get());
         let counts = match counts {
             Some(counts) => counts,
-            None => match self.all.make(self.thread, callsite) {
+            None => match self.all.allocate(self.thread, callsite) {
                 Some(counts) => counts,
                 None => {
                     self.all.uncounted.fetch_add(1, Ordering::Relaxed);
@@ -123,7 +122,7 @@ impl Counting<'_> {
             },
         };
         let count = &counts.0[bucket(ticks)];
-        if self.thread < OWN_NUMBERS {
+        if self.thread < EXCLUSIVE_NUMBERS {
             // This thread is the only writer, so no update is lost.
             count.store(count.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
         } else {
@@ -179,19 +178,19 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(miri, ignore = "takes minutes there, and only counts")]
+    #[cfg_attr(miri, ignore = "takes minutes in Miri, and has no unsafe code or races")]
     fn quantiles_are_within_the_error_bound() {
         let histograms = Histograms::new(1 << 20);
         for ticks in 1..=10_000 {
-            histograms.of_thread(ticks as usize % (OWN_NUMBERS + 2)).count(3, ticks);
+            histograms.for_thread(ticks as usize % (EXCLUSIVE_NUMBERS + 2)).count(3, ticks);
         }
-        let all = histograms.of(3);
-        assert_eq!((all.count(), histograms.of(4).count()), (10_000, 0));
+        let all = histograms.distribution(3);
+        assert_eq!((all.count(), histograms.distribution(4).count()), (10_000, 0));
         for (share, exact) in [(0.5, 5_000), (0.99, 9_900), (1.0, 10_000)] {
             let found = all.quantile(share).unwrap_or(0);
             assert!(found >= exact && found <= exact + exact / 16, "{share}: {found}");
         }
-        assert_eq!(histograms.of(4).quantile(0.5), None);
+        assert_eq!(histograms.distribution(4).quantile(0.5), None);
         assert_eq!(all.since(&all).count(), 0);
         assert_eq!(histograms.uncounted(), 0);
     }
@@ -200,9 +199,10 @@ mod tests {
     fn spans_without_a_table_are_reported_as_uncounted() {
         let histograms = Histograms::new(2 * size_of::<Counts>());
         for callsite in 1..=3 {
-            histograms.of_thread(0).count(callsite, 5);
+            histograms.for_thread(0).count(callsite, 5);
         }
-        let counted: Vec<_> = (1..=3).map(|callsite| histograms.of(callsite).count()).collect();
-        assert_eq!((counted, histograms.uncounted()), (vec![1, 1, 0], 1));
+        let read_tsc: Vec<_> =
+            (1..=3).map(|callsite| histograms.distribution(callsite).count()).collect();
+        assert_eq!((read_tsc, histograms.uncounted()), (vec![1, 1, 0], 1));
     }
 }

@@ -23,9 +23,9 @@
 //! # How it works
 //!
 //! ```text
-//! frontend/               beginning.rs     trace over
-//! macros, calls   ->      recording.rs ->  ending.rs  ->  rules/  ->  collect/  ->  KeptSink
-//!                         memory/
+//! frontend/           span_start.rs
+//! macros, calls  ->   recording.rs  ->  trace_end.rs  ->  rules/  ->  collect/  ->  KeptSink
+//!                     memory/
 //! ```
 //!
 //! A trace is written into a fixed-size **block** from a preallocated pool. A span's id is its
@@ -55,20 +55,20 @@
 //! span than `tracing-opentelemetry`. As a [layer](FlightRecorder::layer) it also pays for the
 //! registry, which alone costs three times as much as the recorder.
 
-mod beginning;
 mod builder;
 mod callsites;
 mod collect;
 mod contexts;
 mod counts;
-mod ending;
 mod frontend;
 mod histogram;
 mod kind;
 mod memory;
 mod recording;
 mod rules;
-mod ticks;
+mod span_start;
+mod timer;
+mod trace_end;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -121,8 +121,8 @@ impl Shared {
     }
 
     /// Runs one iteration of the collector thread.
-    fn poll_often(&self) {
-        self.collector().poll_often(&self.recording);
+    fn poll_periodic(&self) {
+        self.collector().poll_periodic(&self.recording);
         self.handle_signals();
     }
 
@@ -227,18 +227,21 @@ impl FlightRecorder {
     pub fn latencies(&self) -> Vec<Latencies> {
         let scale = self.0.recording.timer.scale();
         let all = callsites::all().filter_map(|(number, callsite)| {
-            let counted = self.0.recording.histograms.of(number);
-            let quantile = |share| counted.quantile(share).map(|ticks| scale.ns(ticks));
+            let distribution = self.0.recording.histograms.distribution(number);
+            let quantile = |share| distribution.quantile(share).map(|ticks| scale.ns(ticks));
             Some(Latencies {
                 name: callsite.name(),
                 target: callsite.target(),
-                count: counted.count(),
+                count: distribution.count(),
                 p50_ns: quantile(0.5)?,
                 p90_ns: quantile(0.9)?,
                 p99_ns: quantile(0.99)?,
                 p999_ns: quantile(0.999)?,
                 most_ns: quantile(1.0)?,
-                buckets: counted.buckets().map(|(least, count)| (scale.ns(least), count)).collect(),
+                buckets: distribution
+                    .buckets()
+                    .map(|(lower_bound, count)| (scale.ns(lower_bound), count))
+                    .collect(),
             })
         });
         all.collect()
@@ -273,10 +276,10 @@ impl FlightRecorder {
         self.0.recording.kept_ids.extend(ids);
     }
 
-    /// Keeps every trace that ends within the next `length`.
-    pub fn keep_all_for(&self, length: Duration) {
+    /// Keeps every trace that ends within the next `duration`.
+    pub fn keep_all_for(&self, duration: Duration) {
         let Recording { timer, counters, .. } = &self.0.recording;
-        counters.keep_all_until(timer.clock.now().saturating_add(timer.scale().ticks(length)));
+        counters.keep_all_until(timer.clock.now().saturating_add(timer.scale().ticks(duration)));
     }
 
     /// Sets the level filter for all threads.
@@ -382,8 +385,10 @@ pub(crate) fn is_in_registry(span: &tracing::Span) -> bool {
 
 /// Links `span` to `from`. Returns whether a flight recorder has the span.
 pub fn link(span: &tracing::Span, from: TraceContext, kind: &str) -> bool {
-    with_recorder(span, |recorder, address| recorder.0.recording.link_here(address, from, kind))
-        .is_some()
+    with_recorder(span, |recorder, address| {
+        recorder.0.recording.link_on_this_thread(address, from, kind)
+    })
+    .is_some()
 }
 
 /// Moves the root span `span` into the trace of `from`, and links it to `from`. Its context must
@@ -395,7 +400,7 @@ pub fn follow(span: &tracing::Span, from: TraceContext, kind: &str) -> Option<bo
     with_recorder(span, |recorder, address| {
         let recording = &recorder.0.recording;
         let joined = recording.join(address, from, false);
-        recording.link_here(address, from, kind);
+        recording.link_on_this_thread(address, from, kind);
         joined
     })
 }

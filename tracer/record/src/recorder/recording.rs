@@ -1,9 +1,9 @@
 //! The hot path: entering, exiting and closing spans, and recording their fields, events and links.
 //!
 //! ```text
-//! subscriber.rs, layer.rs, guard.rs -> beginning.rs -> lease.rs, claim.rs -> pool.rs, block.rs
-//!                                   -> recording.rs -> the same for events, records, links
-//!                                                   -> ending.rs (a trace is over) -> collector.rs
+//! frontend/ -> span_start.rs (spans)                -> memory/lease.rs, claim.rs -> pool.rs, block.rs
+//!           -> recording.rs (events, fields, links) -> the same
+//!                                                   -> trace_end.rs (last span closed) -> collect/
 //! ```
 
 use tracing::span::Record;
@@ -12,26 +12,26 @@ use crate::context::TraceContext;
 use crate::recorder::callsites::{self, UNKNOWN};
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
-use crate::recorder::memory::address::{Mixer, SpanRef};
+use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{Block, CELL_WORDS, HEAD_FLAGS, HEAD_ROOT};
-use crate::recorder::memory::claim::Place;
+use crate::recorder::memory::claim::Claim;
 use crate::recorder::memory::entry::{
-    CALLSITE, END, EVENT_TIME, EVENT_WORDS, HandleCount, Kind, LINK_SPAN, LINK_TRACE_HIGH,
-    LINK_TRACE_LOW, LINK_WORDS, RECORD_WORDS, SPAN, TIES, Tag, cells_of,
+    CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
+    LINK_WORDS, RECORD_WORDS, SPAN, SPAN_STATE, SpanState, Tag, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
-use crate::recorder::memory::lease::Room;
+use crate::recorder::memory::lease::LeasedCells;
 use crate::recorder::memory::pool::Pool;
-use crate::recorder::memory::read_fields::{self, Read};
+use crate::recorder::memory::read_fields::{self, FieldValue};
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::{self, Thread};
-use crate::recorder::rules::kept::KeptList;
+use crate::recorder::rules::kept::KeptQueue;
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{ERROR_FIELDS, Limits, Rules};
-use crate::recorder::ticks::Timer;
+use crate::recorder::timer::Timer;
 
 /// The state that all front ends write to. Fields used for every span come first, for cache
 /// locality.
@@ -46,9 +46,9 @@ pub(super) struct Recording {
     pub(super) counters: Counters,
     pub(super) rules: Rules,
     pub(super) parked: Parked,
-    pub(super) kept: KeptList,
+    pub(super) kept: KeptQueue,
     pub(super) quotas: Quotas,
-    pub(super) mixer: Mixer,
+    pub(super) mixer: IdMixer,
     pub(super) kept_ids: KeptIds,
 }
 
@@ -77,25 +77,25 @@ impl Recording {
     /// Exits a span and sets its end time, which a later exit overwrites.
     #[inline(always)]
     pub(super) fn exit(&self, thread: &Thread, span: SpanRef) {
-        let now = self.timer.clock.counted();
+        let now = self.timer.clock.read_tsc();
         match now.filter(|_| thread.exit(self.number, span)) {
-            Some(now) => self.left(thread, span, now),
-            None => self.exit_any(thread, span),
+            Some(now) => self.record_exit(thread, span, now),
+            None => self.exit_slow(thread, span),
         }
     }
 
     #[inline(never)]
-    fn exit_any(&self, thread: &Thread, span: SpanRef) {
+    fn exit_slow(&self, thread: &Thread, span: SpanRef) {
         let now = self.timer.clock.now();
         if !thread.exit(self.number, span) {
-            thread.exit_any(self.number, span);
+            thread.exit_slow(self.number, span);
         }
-        self.left(thread, span, now);
+        self.record_exit(thread, span, now);
     }
 
     /// Stores the exit time, and ends the thread's lease if it was taken in this span.
     #[inline(always)]
-    fn left(&self, thread: &Thread, span: SpanRef, now: u64) {
+    fn record_exit(&self, thread: &Thread, span: SpanRef, now: u64) {
         if let Some((block, at)) = self.span(span) {
             block.set(at + END, now);
         }
@@ -115,9 +115,9 @@ impl Recording {
     #[inline(always)]
     pub(super) fn hold(&self, span: SpanRef) {
         if let Some((block, at)) = self.span(span) {
-            let word = block.word(at + TIES);
-            if !HandleCount(word.load(Ordering::Relaxed)).is_saturated() {
-                word.fetch_add(HandleCount::HANDLE, Ordering::Relaxed);
+            let word = block.word(at + SPAN_STATE);
+            if !SpanState(word.load(Ordering::Relaxed)).is_saturated() {
+                word.fetch_add(SpanState::HANDLE, Ordering::Relaxed);
             }
         }
     }
@@ -127,10 +127,10 @@ impl Recording {
     #[inline(always)]
     pub(super) fn drop_handle(&self, thread: &Thread, span: SpanRef) -> bool {
         if let Some(entry) = thread.lease.entry(&self.pool, span) {
-            let ties = HandleCount(entry[TIES].load(Ordering::Acquire));
+            let span_state = SpanState(entry[SPAN_STATE].load(Ordering::Acquire));
             // Only the owner of the sole handle could clone it, so there is no race.
-            if ties.handles() == 1 && entry[END].load(Ordering::Relaxed) != 0 {
-                entry[TIES].store(ties.closed().0, Ordering::Relaxed);
+            if span_state.handles() == 1 && entry[END].load(Ordering::Relaxed) != 0 {
+                entry[SPAN_STATE].store(span_state.closed().0, Ordering::Relaxed);
                 thread.lease.give_back();
                 return true;
             }
@@ -143,18 +143,18 @@ impl Recording {
     #[inline(never)]
     fn drop_handle_slow(&self, thread: &Thread, span: SpanRef) -> bool {
         let Some((block, at)) = self.span(span) else { return false };
-        let word = block.word(at + TIES);
-        let mut ties = HandleCount(word.load(Ordering::Acquire));
-        if ties.is_saturated() {
+        let word = block.word(at + SPAN_STATE);
+        let mut span_state = SpanState(word.load(Ordering::Acquire));
+        if span_state.is_saturated() {
             return false;
         }
-        if ties.handles() != 1 {
-            ties = HandleCount(word.fetch_sub(HandleCount::HANDLE, Ordering::AcqRel));
+        if span_state.handles() != 1 {
+            span_state = SpanState(word.fetch_sub(SpanState::HANDLE, Ordering::AcqRel));
         }
-        if ties.handles() != 1 {
+        if span_state.handles() != 1 {
             return false;
         }
-        word.store(ties.closed().0, Ordering::Relaxed);
+        word.store(span_state.closed().0, Ordering::Relaxed);
         if block.get(at + END) == 0 {
             block.set(at + END, self.timer.clock.now());
         }
@@ -164,15 +164,15 @@ impl Recording {
 
     /// Records additional span fields from `tracing`.
     pub(super) fn record(&self, thread: &Thread, span: SpanRef, values: &Record<'_>) {
-        let Some(room) = self.room(thread, span) else {
+        let Some(leased) = self.leased_cells(thread, span) else {
             return self.record_fields(thread, span, |fields| values.record(fields));
         };
-        let mut fields = Fields::new(&thread.scratch, room.words_after(RECORD_WORDS), true);
+        let mut fields = Fields::new(&thread.scratch, leased.words_after(RECORD_WORDS), true);
         values.record(&mut fields);
         if fields.is_in_place() {
-            self.record_in(&room, thread, span, &fields);
+            self.record_in_place(&leased, thread, span, &fields);
         } else {
-            self.record_written(thread, span, fields);
+            self.record_from_scratch(thread, span, fields);
         }
     }
 
@@ -185,16 +185,22 @@ impl Recording {
     ) {
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
-        self.record_written(thread, span, fields);
+        self.record_from_scratch(thread, span, fields);
     }
 
     /// Completes a record whose fields are already in leased cells of the span's trace.
-    fn record_in(&self, room: &Room<'_>, thread: &Thread, span: SpanRef, fields: &Fields<'_>) {
+    fn record_in_place(
+        &self,
+        leased: &LeasedCells<'_>,
+        thread: &Thread,
+        span: SpanRef,
+        fields: &Fields<'_>,
+    ) {
         let callsite = self.callsite_number(span);
         let words = fields.used();
-        let cells = cells_of(RECORD_WORDS + words);
-        let at = thread.lease.take(room, cells);
-        let entry = room.block.cell(at.cell());
+        let cells = cells_for(RECORD_WORDS + words);
+        let at = thread.lease.take(leased, cells);
+        let entry = leased.block.cell(at.cell());
         entry[CALLSITE].store(u64::from(callsite), Ordering::Relaxed);
         entry[SPAN].store(span.0, Ordering::Relaxed);
         let tag = Tag::new(at.generation(), Kind::Record, cells, words);
@@ -204,7 +210,7 @@ impl Recording {
     }
 
     /// Completes a record whose fields are in the thread's scratch buffer.
-    fn record_written(&self, thread: &Thread, span: SpanRef, mut fields: Fields<'_>) {
+    fn record_from_scratch(&self, thread: &Thread, span: SpanRef, mut fields: Fields<'_>) {
         let callsite = self.callsite_number(span);
         let words = fields.finish();
         self.add(thread, span, (Kind::Record, RECORD_WORDS, words), |block, at| {
@@ -261,9 +267,9 @@ impl Recording {
         (kind, fixed, words): (Kind, usize, usize),
         fill: impl FnOnce(&Block, usize),
     ) {
-        let cells = cells_of(fixed + words);
+        let cells = cells_for(fixed + words);
         match self.pool.claim(span, cells, thread, self) {
-            Ok(Place { root, at: address, .. }) => {
+            Ok(Claim { root, at: address, .. }) => {
                 let block = self.pool.block(address.block());
                 let at = address.cell() * CELL_WORDS;
                 fill(block, at);
@@ -284,7 +290,7 @@ impl Recording {
 
     /// Marks the trace of a span to be kept.
     pub(super) fn flag(&self, span: SpanRef, reason: Reason) {
-        self.set_flags(span, Reasons::of(reason).bits());
+        self.set_flags(span, Reasons::only(reason).bits());
     }
 
     /// Like [`flag`](Self::flag), for callers that hold no handle to the span.
@@ -292,7 +298,7 @@ impl Recording {
         thread::with(|thread| {
             if let Ok(place) = self.pool.claim(span, 0, thread, self) {
                 let flags = self.pool.block(place.root).word(HEAD_FLAGS);
-                flags.fetch_or(Reasons::of(reason).bits(), Ordering::Relaxed);
+                flags.fetch_or(Reasons::only(reason).bits(), Ordering::Relaxed);
                 self.pool.release(place.root, thread, self);
             }
         });
@@ -330,8 +336,8 @@ impl Recording {
         for (index, value) in read_fields::read(&words) {
             let Some(name) = callsite.field(index) else { continue };
             let is_negative = match &value {
-                Read::Bool(truth) => !truth,
-                Read::Text { text, .. } if name == ERROR_FIELDS[1] => {
+                FieldValue::Bool(flag) => !flag,
+                FieldValue::Text { text, .. } if name == ERROR_FIELDS[1] => {
                     !text.eq_ignore_ascii_case("error")
                 }
                 _ => false,
@@ -362,11 +368,12 @@ impl Recording {
 
     /// The number of an open span's callsite.
     fn callsite_number(&self, span: SpanRef) -> u32 {
-        self.span(span).map_or(UNKNOWN, |(block, at)| HandleCount(block.get(at + TIES)).callsite())
+        self.span(span)
+            .map_or(UNKNOWN, |(block, at)| SpanState(block.get(at + SPAN_STATE)).callsite())
     }
 
     /// Like [`link`](Self::link), on the current thread.
-    pub(super) fn link_here(&self, span: SpanRef, from: TraceContext, kind: &str) {
+    pub(super) fn link_on_this_thread(&self, span: SpanRef, from: TraceContext, kind: &str) {
         thread::with(|thread| self.link(thread, span, from, kind));
     }
 }

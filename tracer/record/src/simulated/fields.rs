@@ -24,7 +24,7 @@ impl Fields {
             return name.to_owned();
         }
         let message = self.0.iter().position(|attribute| &*attribute.key == "message");
-        match message.map(|place| self.0.remove(place).value) {
+        match message.map(|index| self.0.remove(index).value) {
             Some(Value::Str(text)) => text.to_string(),
             Some(_) | None => name.to_owned(),
         }

@@ -47,24 +47,24 @@ pub struct Recorder(Arc<Recording>);
 /// The subscriber behind a `Recorder`.
 struct Recording {
     time: Box<dyn TimeSource>,
-    span: Range<u64>,
+    window: Range<u64>,
     level: LevelFilter,
     spans: Mutex<Spans>,
 }
 
 impl Recorder {
-    /// Creates a recorder for spans that start within the window `span`, in nanoseconds of `time`.
-    pub fn new(time: impl TimeSource, span: Range<u64>) -> Self {
-        Recorder::of_level(time, span, LevelFilter::TRACE)
+    /// Creates a recorder for spans that start within `window`, in nanoseconds of `time`.
+    pub fn new(time: impl TimeSource, window: Range<u64>) -> Self {
+        Recorder::with_level(time, window, LevelFilter::TRACE)
     }
 
     /// Like [`Recorder::new`], with a level filter.
-    pub fn of_level(time: impl TimeSource, span: Range<u64>, level: LevelFilter) -> Self {
+    pub fn with_level(time: impl TimeSource, window: Range<u64>, level: LevelFilter) -> Self {
         let (time, spans) = (Box::new(time), Mutex::default());
-        Recorder(Arc::new(Recording { time, span, level, spans }))
+        Recorder(Arc::new(Recording { time, window, level, spans }))
     }
 
-    /// Runs `act`, and records the spans of this thread meanwhile.
+    /// Runs `act`, and records the spans that it creates on this thread.
     pub fn record<T>(&self, act: impl FnOnce() -> T) -> T {
         dispatcher::with_default(&Dispatch::new(Arc::clone(&self.0)), act)
     }
@@ -79,7 +79,7 @@ impl Recorder {
 
 impl std::fmt::Debug for Recorder {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Recorder({:?} ns)", self.0.span)
+        write!(f, "Recorder({:?} ns)", self.0.window)
     }
 }
 
@@ -119,7 +119,7 @@ impl Subscriber for Recording {
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= self.level && self.span.contains(&self.time.now_ns())
+        *metadata.level() <= self.level && self.window.contains(&self.time.now_ns())
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {

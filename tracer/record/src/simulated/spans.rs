@@ -32,14 +32,14 @@ struct Slot {
 }
 
 impl Spans {
-    fn place(&self, id: &Id) -> Option<usize> {
+    fn index(&self, id: &Id) -> Option<usize> {
         // Spans that were taken have no slot.
         usize::try_from(id.into_u64().checked_sub(self.taken + 1)?).ok()
     }
 
     fn slot(&mut self, id: &Id) -> Option<&mut Slot> {
-        let place = self.place(id)?;
-        self.slots.get_mut(place)
+        let index = self.index(id)?;
+        self.slots.get_mut(index)
     }
 
     pub(super) fn begin(&mut self, attributes: &Attributes<'_>, now_ns: u64) -> Id {
@@ -99,12 +99,12 @@ impl Spans {
 
     /// Adds an event to its explicit parent or the current span. Without either, it is dropped.
     pub(super) fn event(&mut self, event: &Event<'_>, now_ns: u64) {
-        let inside = match event.parent() {
+        let current = match event.parent() {
             Some(parent) => Some(parent.clone()),
             None if event.is_contextual() => self.entered.last().cloned(),
             None => None,
         };
-        let Some(slot) = inside.and_then(|id| self.slot(&id)) else { return };
+        let Some(slot) = current.and_then(|id| self.slot(&id)) else { return };
         let mut fields = Fields::default();
         event.record(&mut fields);
         let name = fields.event_name(event.metadata().name());
@@ -124,8 +124,8 @@ impl Spans {
 
     /// Exits a span. Its last exit is its end time.
     pub(super) fn exit(&mut self, id: &Id, now_ns: u64) {
-        if let Some(place) = self.entered.iter().rposition(|entered| entered == id) {
-            self.entered.remove(place);
+        if let Some(index) = self.entered.iter().rposition(|entered| entered == id) {
+            self.entered.remove(index);
         }
         if let Some(slot) = self.slot(id) {
             slot.span.end_ns = slot.span.end_ns.max(now_ns);
@@ -150,8 +150,8 @@ impl Spans {
     }
 
     pub(super) fn current(&self) -> Current {
-        let inside = self.entered.last().and_then(|id| Some((id, self.place(id)?)));
-        match inside.and_then(|(id, place)| Some((id, self.slots.get(place)?))) {
+        let current = self.entered.last().and_then(|id| Some((id, self.index(id)?)));
+        match current.and_then(|(id, index)| Some((id, self.slots.get(index)?))) {
             Some((id, slot)) => Current::new(id.clone(), slot.metadata),
             None => Current::none(),
         }

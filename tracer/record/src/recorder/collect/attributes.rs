@@ -4,7 +4,7 @@
 //! `otel.status_code`, `otel.status_description` (and its older form `otel.status_message`), and an
 //! event's `message`.
 
-use crate::recorder::memory::read_fields::Read;
+use crate::recorder::memory::read_fields::FieldValue;
 use raftlens_model::{ArcStr, Attribute, Span, SpanEvent, SpanKind, Status, Value};
 
 const NAME: &str = "otel.name";
@@ -15,26 +15,26 @@ const MESSAGE: &str = "message";
 const ERROR: &str = "error";
 
 /// The span or event that receives fields.
-pub(crate) enum Named<'a> {
+pub(crate) enum FieldTarget<'a> {
     Span(&'a mut Span),
     Event(&'a mut SpanEvent),
 }
 
-impl Named<'_> {
-    pub(crate) fn set(&mut self, key: ArcStr, value: Read) {
+impl FieldTarget<'_> {
+    pub(crate) fn set(&mut self, key: ArcStr, value: FieldValue) {
         let (attributes, dropped) = match self {
-            Named::Span(span) => (&mut span.attributes, &mut span.dropped_attributes),
-            Named::Event(event) => (&mut event.attributes, &mut event.dropped_attributes),
+            FieldTarget::Span(span) => (&mut span.attributes, &mut span.dropped_attributes),
+            FieldTarget::Event(event) => (&mut event.attributes, &mut event.dropped_attributes),
         };
         let value = match value {
-            Read::Int(number) => Value::Int(number),
+            FieldValue::Int(number) => Value::Int(number),
             // OpenTelemetry's integers are signed.
-            Read::Big(number) => Value::Str(number.to_string().into()),
-            Read::Float(number) => Value::Double(number),
-            Read::Bool(truth) => Value::Bool(truth),
-            Read::Text { text, is_cut: false } => Value::Str(text.into()),
-            Read::Text { text, is_cut: true } => Value::Str(format!("{text}…").into()),
-            Read::Dropped(count) => {
+            FieldValue::LargeUnsigned(number) => Value::Str(number.to_string().into()),
+            FieldValue::Float(number) => Value::Double(number),
+            FieldValue::Bool(flag) => Value::Bool(flag),
+            FieldValue::Text { text, is_truncated: false } => Value::Str(text.into()),
+            FieldValue::Text { text, is_truncated: true } => Value::Str(format!("{text}…").into()),
+            FieldValue::Dropped(count) => {
                 *dropped += count;
                 return;
             }
@@ -52,8 +52,8 @@ pub(crate) fn set(attributes: &mut Vec<Attribute>, key: ArcStr, value: Value) {
 }
 
 fn take(attributes: &mut Vec<Attribute>, key: &str) -> Option<Value> {
-    let place = attributes.iter().position(|attribute| &*attribute.key == key)?;
-    Some(attributes.remove(place).value)
+    let index = attributes.iter().position(|attribute| &*attribute.key == key)?;
+    Some(attributes.remove(index).value)
 }
 
 fn take_text(attributes: &mut Vec<Attribute>, key: &str) -> Option<ArcStr> {
@@ -64,7 +64,7 @@ fn take_text(attributes: &mut Vec<Attribute>, key: &str) -> Option<ArcStr> {
 }
 
 /// Applies the special fields of a span and removes them from its attributes.
-pub(crate) fn name_span(span: &mut Span) {
+pub(crate) fn apply_special_fields(span: &mut Span) {
     let attributes = &mut span.attributes;
     if let Some(name) = take_text(attributes, NAME) {
         span.name = name;

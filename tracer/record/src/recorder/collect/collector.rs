@@ -46,10 +46,10 @@ pub(crate) struct Collector {
     pub(crate) resource: Resource,
     /// The age at which an unfinished trace is reported; `None` for never.
     open_after: Option<Duration>,
-    normal_per_second: u32,
+    baseline_per_second: u32,
     recent: RecentLatencies,
     refilled: Instant,
-    looked: Instant,
+    open_scanned: Instant,
     updated: Instant,
     traces_at_update: u64,
     /// For each block, the trace last reported as open, and the tick at which to report it again.
@@ -61,17 +61,17 @@ impl Collector {
         store: Store,
         resource: Resource,
         open_after: Option<Duration>,
-        normal_per_second: u32,
+        baseline_per_second: u32,
     ) -> Self {
         Collector {
             store,
             sinks: Vec::new(),
             resource,
             open_after,
-            normal_per_second,
+            baseline_per_second,
             recent: RecentLatencies::default(),
             refilled: Instant::now(),
-            looked: Instant::now(),
+            open_scanned: Instant::now(),
             updated: Instant::now(),
             traces_at_update: 0,
             reported: Vec::new(),
@@ -79,16 +79,16 @@ impl Collector {
     }
 
     /// Polls, but rate-limits the scan for open traces, which touches every block.
-    pub(crate) fn poll_often(&mut self, recording: &Recording) {
-        let looks = self.looked.elapsed() >= OPEN_SCAN_INTERVAL;
-        self.poll(recording, looks);
+    pub(crate) fn poll_periodic(&mut self, recording: &Recording) {
+        let scan_open = self.open_scanned.elapsed() >= OPEN_SCAN_INTERVAL;
+        self.poll(recording, scan_open);
     }
 
     /// Refills quotas, updates thresholds if due, and exports kept traces.
     pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
-        let passed = self.refilled.elapsed();
+        let elapsed = self.refilled.elapsed();
         self.refilled = Instant::now();
-        recording.quotas.refill(passed);
+        recording.quotas.refill(elapsed);
         let since_update = self.updated.elapsed();
         if since_update >= UPDATE_INTERVAL {
             self.updated = Instant::now();
@@ -99,7 +99,7 @@ impl Collector {
         recording.keep_parked_fragments();
         traces.extend(self.collect(recording));
         if scan_open {
-            self.looked = Instant::now();
+            self.open_scanned = Instant::now();
             traces.extend(self.find_open(recording));
         }
         if traces.is_empty() {
@@ -112,21 +112,21 @@ impl Collector {
         for trace in traces {
             if let Some(root) = trace.spans.first() {
                 // This version supersedes any earlier snapshot of the open trace.
-                self.store.forget_open(root.trace_id, root.span_id);
+                self.store.remove_open_snapshot(root.trace_id, root.span_id);
             }
             let evicted = self.store.push(trace);
             recording.counters.evicted.add_many(evicted);
         }
     }
 
-    fn update(&mut self, recording: &Recording, passed: Duration) {
+    fn update(&mut self, recording: &Recording, elapsed: Duration) {
         recording.timer.refine();
         let scale = recording.timer.scale();
         self.recent.update(&recording.limits, &recording.rules, &recording.histograms, scale);
         let traces = recording.counters.traces();
-        let rate = (traces - self.traces_at_update) as f64 / passed.as_secs_f64();
+        let rate = (traces - self.traces_at_update) as f64 / elapsed.as_secs_f64();
         self.traces_at_update = traces;
-        let every = match self.normal_per_second {
+        let every = match self.baseline_per_second {
             0 => 0,
             wanted => (rate / f64::from(wanted)).ceil().max(1.0) as u64,
         };
@@ -163,17 +163,17 @@ impl Collector {
         let now = recording.timer.clock.now();
         self.reported.resize(recording.pool.len(), (0, 0));
         let mut found = Vec::new();
-        for (number, (reported, again_at)) in self.reported.iter_mut().enumerate() {
+        for (number, (reported, next_report)) in self.reported.iter_mut().enumerate() {
             let block = recording.pool.block(number as u32);
             let root = block.get(HEAD_ROOT);
             if !block.state().is_open() || SpanRef(root).block() != number as u32 {
                 continue;
             }
             let age = now.saturating_sub(block.get(SpanRef(root).cell() * CELL_WORDS + START));
-            if age < after || (*reported == root && now < *again_at) {
+            if age < after || (*reported == root && now < *next_report) {
                 continue;
             }
-            (*reported, *again_at) = (root, now.saturating_add(age));
+            (*reported, *next_report) = (root, now.saturating_add(age));
             found.extend(open_trace(recording, number as u32));
             recording.keep_when_it_ends(SpanRef(root), Reason::Open);
         }
@@ -182,11 +182,11 @@ impl Collector {
 
     /// Traces that are open, and have been for at least `older_than`.
     pub(crate) fn open_traces(recording: &Recording, older_than: Duration) -> Vec<KeptTrace> {
-        let least = u64::try_from(older_than.as_nanos()).unwrap_or(u64::MAX);
+        let min_ns = u64::try_from(older_than.as_nanos()).unwrap_or(u64::MAX);
         let traces =
             (0..recording.pool.len() as u32).filter_map(|number| open_trace(recording, number));
         traces
-            .filter(|trace| trace.spans.first().is_some_and(|root| root.duration_ns() >= least))
+            .filter(|trace| trace.spans.first().is_some_and(|root| root.duration_ns() >= min_ns))
             .collect()
     }
 }
@@ -195,7 +195,7 @@ impl Collector {
 /// to, such as a shared ReadIndex round. Traces that were only linked add none, which ends the chain.
 fn ids_to_share(traces: &[KeptTrace]) -> Vec<TraceId> {
     let mut ids = Vec::new();
-    for trace in traces.iter().filter(|trace| trace.reasons != Reasons::of(Reason::Linked)) {
+    for trace in traces.iter().filter(|trace| trace.reasons != Reasons::only(Reason::Linked)) {
         let own = trace.spans.first().map(|root| root.trace_id);
         ids.extend(own);
         let links = trace.spans.iter().flat_map(|span| &span.links);
@@ -221,7 +221,7 @@ fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     if let Some(waits_in) = waits_in {
         set(&mut root.attributes, "raftlens.waits_in".into(), waits_in);
     }
-    Some(kept(Reasons::of(Reason::Open), spans))
+    Some(kept(Reasons::only(Reason::Open), spans))
 }
 
 fn is_open(span: &Span) -> bool {

@@ -3,61 +3,61 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::recorder::callsites::{self, Callsite};
-use crate::recorder::collect::attributes::{Named, name_event, name_span, set};
+use crate::recorder::collect::attributes::{FieldTarget, apply_special_fields, name_event, set};
 use crate::recorder::contexts::ADOPTED_ID;
-use crate::recorder::memory::address::{Mixer, SpanRef};
+use crate::recorder::memory::address::{IdMixer, SpanRef};
 use crate::recorder::memory::block::{
     HEAD_DROPPED, HEAD_FLAGS, HEAD_REMOTE_PARENT, HEAD_TRACE_HIGH, HEAD_TRACE_LOW,
 };
-use crate::recorder::memory::copy::Copied;
+use crate::recorder::memory::copy::TraceCopy;
 use crate::recorder::memory::entry::{
-    CALLSITE, END, EVENT_TIME, EVENT_WORDS, HandleCount, Kind, LINK_SPAN, LINK_TRACE_HIGH,
-    LINK_TRACE_LOW, LINK_WORDS, MARKS_BASE, MARKS_WORDS, MAX_MARKS, RECORD_WORDS, SPAN, SPAN_WORDS,
-    START, TIES, Tag,
+    CALLSITE, END, EVENT_TIME, EVENT_WORDS, Kind, LINK_SPAN, LINK_TRACE_HIGH, LINK_TRACE_LOW,
+    LINK_WORDS, MARKS_BASE, MARKS_WORDS, MAX_MARKS, RECORD_WORDS, SPAN, SPAN_STATE, SPAN_WORDS,
+    START, SpanState, Tag,
 };
 use crate::recorder::memory::read_fields;
 use crate::recorder::rules::reasons::Reasons;
-use crate::recorder::ticks::Scale;
+use crate::recorder::timer::Scale;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// Decodes copied blocks into spans.
 pub(crate) struct Decoder {
-    pub(crate) mixer: Mixer,
+    pub(crate) mixer: IdMixer,
     pub(crate) scale: Scale,
     /// The current time in ticks, used as the end of open spans.
     pub(crate) now_ticks: u64,
-    texts: Texts,
+    names: NameInterner,
 }
 
 /// An interner for static names.
 #[derive(Default)]
-struct Texts(HashMap<&'static str, ArcStr>);
+struct NameInterner(HashMap<&'static str, ArcStr>);
 
-impl Texts {
+impl NameInterner {
     fn get(&mut self, text: &'static str) -> ArcStr {
         ArcStr::clone(self.0.entry(text).or_insert_with(|| text.into()))
     }
 }
 
 impl Decoder {
-    pub(crate) fn new(mixer: Mixer, scale: Scale, now_ticks: u64) -> Self {
-        Decoder { mixer, scale, now_ticks, texts: Texts::default() }
+    pub(crate) fn new(mixer: IdMixer, scale: Scale, now_ticks: u64) -> Self {
+        Decoder { mixer, scale, now_ticks, names: NameInterner::default() }
     }
 
     /// Returns the spans of a trace, root first.
-    pub(crate) fn spans(&mut self, copied: &Copied) -> Vec<Span> {
+    pub(crate) fn spans(&mut self, copied: &TraceCopy) -> Vec<Span> {
         let trace_id = self.trace_id(copied);
         let mut spans: Vec<Span> = Vec::new();
-        let mut place: HashMap<u64, usize> = HashMap::new();
+        let mut index_by_address: HashMap<u64, usize> = HashMap::new();
         for block in &copied.blocks {
             for (cell, tag, words) in block.entries() {
                 if tag.kind() != Some(Kind::Span) {
                     continue;
                 }
                 let address = SpanRef::new(block.generation, block.number, cell);
-                place.insert(address.0, spans.len());
+                index_by_address.insert(address.0, spans.len());
                 spans.push(self.span(copied, trace_id, (address, tag, words)));
             }
         }
@@ -67,7 +67,7 @@ impl Decoder {
                 if tag.kind() == Some(Kind::Span) {
                     continue;
                 }
-                let Some(&index) = place.get(&words[SPAN]) else { continue };
+                let Some(&index) = index_by_address.get(&words[SPAN]) else { continue };
                 match tag.kind() {
                     Some(Kind::Record) => self.record(&mut spans[index], tag, words),
                     Some(Kind::Event) => self.event(&mut spans[index], tag, words),
@@ -95,11 +95,11 @@ impl Decoder {
     }
 
     /// Returns the reasons for keeping a finished trace.
-    pub(crate) fn reasons(copied: &Copied) -> Reasons {
+    pub(crate) fn reasons(copied: &TraceCopy) -> Reasons {
         Reasons::from_flags(copied.head[HEAD_FLAGS])
     }
 
-    fn trace_id(&self, copied: &Copied) -> TraceId {
+    fn trace_id(&self, copied: &TraceCopy) -> TraceId {
         let (high, low) = (copied.head[HEAD_TRACE_HIGH], copied.head[HEAD_TRACE_LOW]);
         TraceId(match u128::from(high) << 64 | u128::from(low) {
             0 => self.mixer.trace_id(copied.root),
@@ -110,16 +110,16 @@ impl Decoder {
     /// Decodes one span from its address, tag and words.
     fn span(
         &mut self,
-        copied: &Copied,
+        copied: &TraceCopy,
         trace_id: TraceId,
         (address, tag, words): (SpanRef, Tag, &[u64]),
     ) -> Span {
-        let ties = HandleCount(words[TIES]);
+        let span_state = SpanState(words[SPAN_STATE]);
         let end = if words[END] == 0 { self.now_ticks } else { words[END] };
-        let parent_span_id = match (ties.parent(), copied.head[HEAD_REMOTE_PARENT]) {
+        let parent_span_id = match (span_state.parent(), copied.head[HEAD_REMOTE_PARENT]) {
             (None, 0) => None,
             (None, remote) => Some(SpanId(remote)),
-            (Some(place), _) => Some(SpanId(self.mixer.span_id(copied.address(place)))),
+            (Some(location), _) => Some(SpanId(self.mixer.span_id(copied.address(location)))),
         };
         let mut span = Span {
             trace_id,
@@ -130,32 +130,32 @@ impl Decoder {
             end_ns: self.scale.unix_ns(end.max(words[START])),
             ..Span::default()
         };
-        let callsite = callsites::find(ties.callsite());
+        let callsite = callsites::find(span_state.callsite());
         if let Some(callsite) = callsite {
-            span.name = self.texts.get(callsite.name());
-            span.scope_name = self.texts.get(callsite.target());
+            span.name = self.names.get(callsite.name());
+            span.scope_name = self.names.get(callsite.target());
         }
         self.fields(
             callsite,
             &words[SPAN_WORDS..SPAN_WORDS + tag.words()],
-            &mut Named::Span(&mut span),
+            &mut FieldTarget::Span(&mut span),
         );
-        if let (Some(file), Some(line)) = callsite.map_or((None, None), Callsite::place) {
-            let file = Value::Str(self.texts.get(file));
-            set(&mut span.attributes, self.texts.get(FILE), file);
-            set(&mut span.attributes, self.texts.get(LINE), Value::Int(i64::from(line)));
+        if let (Some(file), Some(line)) = callsite.map_or((None, None), Callsite::source_location) {
+            let file = Value::Str(self.names.get(file));
+            set(&mut span.attributes, self.names.get(FILE), file);
+            set(&mut span.attributes, self.names.get(LINE), Value::Int(i64::from(line)));
         }
-        if ties.handles() > 0 {
+        if span_state.handles() > 0 {
             set(&mut span.attributes, "raftlens.open".into(), Value::Bool(true));
         }
-        name_span(&mut span);
+        apply_special_fields(&mut span);
         span
     }
 
-    fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut Named<'_>) {
+    fn fields(&mut self, callsite: Option<Callsite>, words: &[u64], into: &mut FieldTarget<'_>) {
         for (index, value) in read_fields::read(words) {
             let name = callsite.and_then(|callsite| callsite.field(index)).unwrap_or("?");
-            let name = self.texts.get(name);
+            let name = self.names.get(name);
             into.set(name, value);
         }
     }
@@ -163,8 +163,8 @@ impl Decoder {
     fn record(&mut self, span: &mut Span, tag: Tag, words: &[u64]) {
         let callsite = callsites::find(words[CALLSITE] as u32);
         let fields = &words[RECORD_WORDS..RECORD_WORDS + tag.words()];
-        self.fields(callsite, fields, &mut Named::Span(span));
-        name_span(span);
+        self.fields(callsite, fields, &mut FieldTarget::Span(span));
+        apply_special_fields(span);
     }
 
     /// Decodes an event. An event after the span's last exit extends the span.
@@ -174,7 +174,7 @@ impl Decoder {
         let mut event =
             SpanEvent { time_ns, name: "".into(), attributes: Vec::new(), dropped_attributes: 0 };
         let fields = &words[EVENT_WORDS..EVENT_WORDS + tag.words()];
-        self.fields(callsite, fields, &mut Named::Event(&mut event));
+        self.fields(callsite, fields, &mut FieldTarget::Event(&mut event));
         name_event(&mut event, callsite.map_or("?", Callsite::name));
         span.end_ns = span.end_ns.max(time_ns);
         span.events.push(event);
@@ -184,10 +184,10 @@ impl Decoder {
         let trace_id = u128::from(words[LINK_TRACE_HIGH]) << 64 | u128::from(words[LINK_TRACE_LOW]);
         let fields = read_fields::read(&words[LINK_WORDS..LINK_WORDS + tag.words()]);
         let kind = fields.into_iter().find_map(|(_, value)| match value {
-            read_fields::Read::Text { text, .. } if !text.is_empty() => Some(text),
+            read_fields::FieldValue::Text { text, .. } if !text.is_empty() => Some(text),
             _ => None,
         });
-        let key = self.texts.get(LINK_KIND);
+        let key = self.names.get(LINK_KIND);
         let attributes = kind.map(|kind| Attribute { key, value: Value::Str(kind.into()) });
         span.links.push(Link {
             trace_id: TraceId(trace_id),
@@ -222,11 +222,11 @@ impl Decoder {
                 span_id: mark.span_id,
                 parent_span_id: Some(span.span_id),
                 flags: 1,
-                name: self.texts.get(callsite.name()),
+                name: self.names.get(callsite.name()),
                 kind: SpanKind::Internal,
                 start_ns: mark.start_ns,
                 end_ns: end_ns.max(mark.start_ns),
-                scope_name: self.texts.get(callsite.target()),
+                scope_name: self.names.get(callsite.target()),
                 ..Span::default()
             })
         });

@@ -79,7 +79,7 @@ impl FlightRecorder {
     ///
     /// [`WriteFileError`], which names the file.
     pub fn dump(&self, to: &DumpTo) -> Result<(), WriteFileError> {
-        to.write(&self.0.everything())
+        to.write(&self.0.snapshot())
     }
 
     /// Writes a dump whenever a thread panics, after running the previous panic hook.
@@ -89,7 +89,7 @@ impl FlightRecorder {
         std::panic::set_hook(Box::new(move |panic| {
             before(panic);
             if let Some(traces) =
-                recorder.upgrade().and_then(|recorder| recorder.everything_with_timeout())
+                recorder.upgrade().and_then(|recorder| recorder.snapshot_with_timeout())
             {
                 // The program is already panicking, so ignore a write error.
                 let _ = to.write(&traces);
@@ -105,24 +105,24 @@ impl FlightRecorder {
     /// [`DumpError::Signal`] if the signal cannot be handled.
     #[cfg(unix)]
     pub fn dump_on_signal(&self, signal: i32, to: DumpTo) -> Result<(), DumpError> {
-        let was_sent = Arc::new(std::sync::atomic::AtomicBool::new(false));
-        signal_hook::flag::register(signal, Arc::clone(&was_sent))
+        let is_raised = Arc::new(std::sync::atomic::AtomicBool::new(false));
+        signal_hook::flag::register(signal, Arc::clone(&is_raised))
             .map_err(|source| DumpError::Signal { signal, source })?;
-        self.0.signals.lock().unwrap_or_else(PoisonError::into_inner).push((was_sent, to));
+        self.0.signals.lock().unwrap_or_else(PoisonError::into_inner).push((is_raised, to));
         Ok(())
     }
 }
 
 impl Shared {
     /// Returns the kept and the open traces.
-    fn everything(&self) -> TraceSet {
+    fn snapshot(&self) -> TraceSet {
         self.collector().poll(&self.recording, true);
         let open = Collector::open_traces(&self.recording, Duration::ZERO);
-        with_open(&self.collector(), open)
+        merge_open(&self.collector(), open)
     }
 
-    /// Like `everything`, but returns `None` if waiting for the collector times out.
-    fn everything_with_timeout(&self) -> Option<TraceSet> {
+    /// Like `snapshot`, but returns `None` if waiting for the collector times out.
+    fn snapshot_with_timeout(&self) -> Option<TraceSet> {
         let start = Instant::now();
         let mut collector = loop {
             match self.collector.try_lock() {
@@ -133,23 +133,23 @@ impl Shared {
             }
         };
         collector.poll(&self.recording, true);
-        Some(with_open(&collector, Collector::open_traces(&self.recording, Duration::ZERO)))
+        Some(merge_open(&collector, Collector::open_traces(&self.recording, Duration::ZERO)))
     }
 
     /// Writes the dumps that signals have requested.
     pub(crate) fn handle_signals(&self) {
         let signals = self.signals.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        for (was_sent, to) in signals {
-            if was_sent.swap(false, std::sync::atomic::Ordering::AcqRel) {
+        for (is_raised, to) in signals {
+            if is_raised.swap(false, std::sync::atomic::Ordering::AcqRel) {
                 // There is no caller to report to; the next signal retries.
-                let _ = to.write(&self.everything());
+                let _ = to.write(&self.snapshot());
             }
         }
     }
 }
 
 /// Merges kept and open traces. A current snapshot replaces an earlier one of the same trace.
-fn with_open(collector: &Collector, open: Vec<KeptTrace>) -> TraceSet {
+fn merge_open(collector: &Collector, open: Vec<KeptTrace>) -> TraceSet {
     let id_of = |trace: &KeptTrace| trace.spans.first().map(|root| (root.trace_id, root.span_id));
     let is_open = |trace: &&KeptTrace| !open.iter().any(|open| id_of(open) == id_of(trace));
     trace_set(collector.store.traces().filter(is_open).chain(&open), &collector.resource)

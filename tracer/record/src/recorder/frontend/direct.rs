@@ -15,7 +15,7 @@
 //! {
 //!     let _local = read.child(&LOCAL, |values| values);
 //! }
-//! // Stages one after the other cost one reading of the clock each.
+//! // Sequential stages cost one clock read each.
 //! read.mark(&CHECK);
 //! read.mark(&SNAPSHOT);
 //! drop(read);
@@ -71,8 +71,8 @@ impl Values<'_, '_> {
 
     /// Sets field `index` to a boolean.
     #[inline(always)]
-    pub fn truth(self, index: usize, value: bool) -> Self {
-        self.0.truth(index, value);
+    pub fn boolean(self, index: usize, value: bool) -> Self {
+        self.0.boolean(index, value);
         self
     }
 }
@@ -164,7 +164,7 @@ impl<'r> SpanGuard<'r> {
 
     /// Links the span to one that it follows from.
     pub fn link(&self, from: TraceContext, kind: &str) {
-        self.recording.link_here(self.span, from, kind);
+        self.recording.link_on_this_thread(self.span, from, kind);
     }
 
     /// Moves this root span into the trace of `from`, and links it to `from`. Its context must not

@@ -130,7 +130,7 @@ where
         let adopted = || self.lookup.adopt(&self.lookup.dispatch()?, follows);
         let from = own.map(|own| adopted().unwrap_or(own));
         if let (Some(span), Some(from)) = (address(&context, id), from) {
-            recording.link_here(span, from, "follows_from");
+            recording.link_on_this_thread(span, from, "follows_from");
         }
     }
 

@@ -82,7 +82,7 @@ impl Subscriber for FlightRecorder {
     fn record_follows_from(&self, id: &Id, follows: &Id) {
         let recording = &self.0.recording;
         if let Some(from) = recording.context_of(SpanRef::from_id(follows)) {
-            recording.link_here(SpanRef::from_id(id), from, "follows_from");
+            recording.link_on_this_thread(SpanRef::from_id(id), from, "follows_from");
         }
     }
 

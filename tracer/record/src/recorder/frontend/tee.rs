@@ -229,7 +229,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             let adopted = self.otel.as_ref().and_then(|OtelState { lookup, .. }| {
                 self.other.call(|_| lookup.adopt(&lookup.dispatch()?, follows))
             });
-            recording.link_here(span.address, adopted.unwrap_or(own), "follows_from");
+            recording.link_on_this_thread(span.address, adopted.unwrap_or(own), "follows_from");
         }
         if let (Some(id), Some(follows)) = (span.other, source.other) {
             self.other.call(|other| other.record_follows_from(&id, &follows));

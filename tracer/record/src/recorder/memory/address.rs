@@ -12,9 +12,9 @@ use tracing::span::Id;
 const CELL_BITS: u32 = 5;
 const BLOCK_BITS: u32 = 20;
 /// The width of a location (block and cell), in bits.
-pub(crate) const PLACE_BITS: u32 = BLOCK_BITS + CELL_BITS;
+pub(crate) const LOCATION_BITS: u32 = BLOCK_BITS + CELL_BITS;
 /// The width of a generation, in bits.
-pub(crate) const GENERATION_BITS: u32 = 64 - PLACE_BITS;
+pub(crate) const GENERATION_BITS: u32 = 64 - LOCATION_BITS;
 /// The mask at which generations wrap.
 pub(crate) const GENERATION_MASK: u64 = (1 << GENERATION_BITS) - 1;
 /// The most blocks that can be addressed; the last number is that of [`SpanRef::NOTHING`].
@@ -30,8 +30,8 @@ impl SpanRef {
 
     /// Returns a distinct placeholder address for an unrecorded span that another subscriber
     /// tracks.
-    pub(crate) fn unrecorded(number: u64, why: Unrecorded) -> Self {
-        SpanRef::new(number & GENERATION_MASK, MAX_BLOCKS as u32, why as usize)
+    pub(crate) fn unrecorded(number: u64, reason: Unrecorded) -> Self {
+        SpanRef::new(number & GENERATION_MASK, MAX_BLOCKS as u32, reason as usize)
     }
 
     /// Whether this is a placeholder for a span that was dropped.
@@ -111,7 +111,7 @@ pub(crate) enum Unrecorded {
 /// It spreads ids over all 64 bits, because collectors sample and shard by them, and makes them
 /// differ between processes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Mixer {
+pub(crate) struct IdMixer {
     key: u64,
     /// The upper half of the ids of traces that start in this recorder.
     trace_high: u64,
@@ -134,9 +134,9 @@ const fn inverse(odd: u64) -> u64 {
     guess
 }
 
-impl Mixer {
+impl IdMixer {
     pub(crate) fn new(key: u64, trace_high: u64) -> Self {
-        Mixer { key, trace_high: trace_high.max(1) }
+        IdMixer { key, trace_high: trace_high.max(1) }
     }
 
     /// Returns the span id of an address. One address in 2^64 hashes to the invalid id zero, and
@@ -180,12 +180,12 @@ mod tests {
 
     #[test]
     fn a_span_id_leads_back_to_its_address() {
-        let mixer = Mixer::new(0x1234_5678_9abc_def0, 7);
+        let mixer = IdMixer::new(0x1234_5678_9abc_def0, 7);
         for number in 1..10_000 {
             let address = SpanRef::new(number * 31, number as u32 % 4096, 2 + number as usize % 30);
             assert_eq!(mixer.address(mixer.span_id(address)), address);
         }
-        let other = Mixer::new(0x1234_5678_9abc_def1, 7);
+        let other = IdMixer::new(0x1234_5678_9abc_def1, 7);
         let address = SpanRef::new(9, 3, 2);
         assert_ne!(other.address(mixer.span_id(address)), address);
     }

@@ -19,7 +19,7 @@
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::entry::{Kind, Tag};
-use crate::recorder::memory::scratch::OwnWord;
+use crate::recorder::memory::scratch::LocalWord;
 use crate::recorder::memory::sync::{AtomicU64, Ordering, fence};
 
 /// Words of 8 bytes in a cell.
@@ -47,7 +47,7 @@ pub(crate) const HEAD_TRACE_HIGH: usize = 2;
 /// The lower half; both zero for a trace that begins here.
 pub(crate) const HEAD_TRACE_LOW: usize = 3;
 /// The next continuation block, plus one; zero for none.
-pub(crate) const HEAD_CONTINUES: usize = 4;
+pub(crate) const HEAD_CONTINUATION: usize = 4;
 /// In a root block: the block being written, plus one; zero for the root block itself.
 pub(crate) const HEAD_TAIL: usize = 5;
 /// The next block in whatever list this one is in, plus one.
@@ -116,12 +116,12 @@ impl State {
 
 /// The reason why a claim failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Refused {
+pub(crate) enum ClaimRefusal {
     /// The trace has finished.
-    Over,
+    Finished,
     /// The trace finished during the claim. The block may already belong to another trace, and its
     /// `live` count was incremented: the caller must call [`Block::release`].
-    JustOver,
+    FinishedDuringClaim,
     /// The `live` count is at its limit.
     TooManyOpen,
 }
@@ -182,7 +182,7 @@ impl Block {
 
     /// Copies thread-local words into the block, starting at `index`.
     #[inline]
-    pub(crate) fn copy_in(&self, index: usize, words: &[OwnWord]) {
+    pub(crate) fn copy_in(&self, index: usize, words: &[LocalWord]) {
         let places = self.words.get(index..).unwrap_or_default();
         for (place, word) in places.iter().zip(words) {
             place.store(word.load(Ordering::Relaxed), Ordering::Relaxed);
@@ -229,15 +229,15 @@ impl Block {
         needed: usize,
         wanted: usize,
         live: u64,
-    ) -> Result<Cells, Refused> {
+    ) -> Result<Cells, ClaimRefusal> {
         let word = self.word(HEAD_STATE);
         // Reject most late claims here, without disturbing the current owner.
         let seen = State(word.load(Ordering::Relaxed));
         if !seen.is_of(generation) {
-            return Err(Refused::Over);
+            return Err(ClaimRefusal::Finished);
         }
         if seen.live() >= MAX_LIVE {
-            return Err(Refused::TooManyOpen);
+            return Err(ClaimRefusal::TooManyOpen);
         }
         let count = granted(seen, needed, wanted);
         let old = State(word.fetch_add(live * LIVE_ONE + count as u64, Ordering::AcqRel));
@@ -247,7 +247,7 @@ impl Block {
                 // These cells now belong to a trace that will not fill them.
                 self.write_hole(cells);
             }
-            return Err(Refused::JustOver);
+            return Err(ClaimRefusal::FinishedDuringClaim);
         }
         Ok(cells)
     }

@@ -1,23 +1,23 @@
 //! Allocates cells for an entry, and keeps the trace alive while they are written.
 //!
 //! ```text
-//! the thread has a lease of the trace (lease.rs)    -> its cells and counts, without an atomic operation
-//! it has none, and is in the span that is meant     -> takes one
-//! else: one addition to the state of the first block (block.rs), or a further block
+//! the thread has a lease of the trace (lease.rs)  -> use the lease; no atomic operation
+//! it has none, and the span is its current span   -> take a lease
+//! otherwise -> one fetch_add on the root block's state (block.rs), or a continuation block
 //! ```
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
-    Cells, HEAD_CONTINUES, HEAD_DEPTH, HEAD_DROPPED, HEAD_ROOT, HEAD_TAIL, Refused,
+    Cells, ClaimRefusal, HEAD_CONTINUATION, HEAD_DEPTH, HEAD_DROPPED, HEAD_ROOT, HEAD_TAIL,
 };
 use crate::recorder::memory::lease::{LEASED_CELLS, LEASED_LIVE};
-use crate::recorder::memory::pool::{OnEnd, Pool};
+use crate::recorder::memory::pool::{Pool, TraceEndHandler};
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread::Thread;
 
 /// The location claimed for an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct Claim {
     /// The trace's root block, whose `live` count was incremented.
     pub(crate) root: u32,
     /// The block to write to, in its present generation, and the first of the cells.
@@ -26,9 +26,9 @@ pub(crate) struct Place {
 
 /// The reason why no location could be claimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum NoPlace {
+pub(crate) enum ClaimError {
     /// The trace has finished.
-    Over,
+    Finished,
     /// The trace has reached its limit of blocks or open spans.
     TraceFull,
     /// No block is free.
@@ -37,7 +37,7 @@ pub(crate) enum NoPlace {
 
 /// A claim request.
 #[derive(Clone, Copy)]
-struct Wanted {
+struct ClaimRequest {
     /// A span of the trace.
     within: SpanRef,
     /// The trace's root, according to that span's block.
@@ -58,13 +58,13 @@ impl Pool {
         within: SpanRef,
         cells: usize,
         thread: &Thread,
-        on_end: &impl OnEnd,
-    ) -> Result<Place, NoPlace> {
+        on_end: &impl TraceEndHandler,
+    ) -> Result<Claim, ClaimError> {
         let lease = &thread.lease;
         if lease.covers(self, within) {
             return self.claim_leased(lease.root(), cells, thread);
         }
-        let block = self.find(within).ok_or(NoPlace::Over)?;
+        let block = self.find(within).ok_or(ClaimError::Finished)?;
         let root = SpanRef(block.get(HEAD_ROOT));
         // A leased trace stays alive, so `within` still belonged to it when the root was read.
         if lease.is_of(self, root) {
@@ -74,21 +74,21 @@ impl Pool {
             self.lease(within, thread, on_end)?;
             return self.claim_leased(root, cells, thread);
         }
-        let wanted = Wanted { within, root, cells, live: 1 };
+        let wanted = ClaimRequest { within, root, cells, live: 1 };
         let claimed = self.claim_shared(wanted, on_end)?;
-        let further = match claimed {
-            Cells::NONE if cells > 0 => self.claim_further(root, cells, cells, thread),
+        let location = match claimed {
+            Cells::NONE if cells > 0 => self.claim_continuation(root, cells, cells, thread),
             claimed => Ok((root.block(), claimed)),
         };
-        match further {
+        match location {
             Ok((block, claimed)) => {
                 let at = self.block(block).address(block, claimed.first);
-                Ok(Place { root: root.block(), at })
+                Ok(Claim { root: root.block(), at })
             }
-            Err(why) => {
+            Err(reason) => {
                 self.block(root.block()).word(HEAD_DROPPED).fetch_add(1, Ordering::Relaxed);
                 self.release_shared(root.block(), 1, Cells::NONE, on_end);
-                Err(why)
+                Err(reason)
             }
         }
     }
@@ -104,11 +104,11 @@ impl Pool {
         &self,
         span: SpanRef,
         thread: &Thread,
-        on_end: &impl OnEnd,
-    ) -> Result<(), NoPlace> {
-        let block = self.find(span).ok_or(NoPlace::Over)?;
+        on_end: &impl TraceEndHandler,
+    ) -> Result<(), ClaimError> {
+        let block = self.find(span).ok_or(ClaimError::Finished)?;
         let root = SpanRef(block.get(HEAD_ROOT));
-        let wanted = Wanted { within: span, root, cells: LEASED_CELLS, live: LEASED_LIVE };
+        let wanted = ClaimRequest { within: span, root, cells: LEASED_CELLS, live: LEASED_LIVE };
         let cells = self.claim_shared(wanted, on_end)?;
         // If no cells are left, a continuation block is added on demand.
         thread.lease.begin(self, root, cells, thread.depth());
@@ -120,20 +120,20 @@ impl Pool {
     #[inline(always)]
     fn claim_shared(
         &self,
-        Wanted { within, root, cells, live }: Wanted,
-        on_end: &impl OnEnd,
-    ) -> Result<Cells, NoPlace> {
+        ClaimRequest { within, root, cells, live }: ClaimRequest,
+        on_end: &impl TraceEndHandler,
+    ) -> Result<Cells, ClaimError> {
         let live = u64::from(live);
         let needed = if live > 1 { 1 } else { cells };
         let block = self.block(within.block());
-        let root_block = self.blocks().get(root.block() as usize).ok_or(NoPlace::Over)?;
+        let root_block = self.blocks().get(root.block() as usize).ok_or(ClaimError::Finished)?;
         let claimed = match root_block.claim(root.generation(), needed, cells, live) {
             Ok(claimed) => claimed,
-            Err(Refused::Over) => return Err(NoPlace::Over),
-            Err(Refused::TooManyOpen) => return Err(NoPlace::TraceFull),
-            Err(Refused::JustOver) => {
+            Err(ClaimRefusal::Finished) => return Err(ClaimError::Finished),
+            Err(ClaimRefusal::TooManyOpen) => return Err(ClaimError::TraceFull),
+            Err(ClaimRefusal::FinishedDuringClaim) => {
                 self.release_shared(root.block(), live, Cells::NONE, on_end);
-                return Err(NoPlace::Over);
+                return Err(ClaimError::Finished);
             }
         };
         // The trace of `root` is now pinned. But `within` may have finished before the root was
@@ -141,57 +141,67 @@ impl Pool {
         if block.state().generation() != within.generation() {
             root_block.write_hole(claimed);
             self.release_shared(root.block(), live, Cells::NONE, on_end);
-            return Err(NoPlace::Over);
+            return Err(ClaimError::Finished);
         }
         Ok(claimed)
     }
 
     #[inline(always)]
-    fn claim_leased(&self, root: SpanRef, cells: usize, thread: &Thread) -> Result<Place, NoPlace> {
+    fn claim_leased(
+        &self,
+        root: SpanRef,
+        cells: usize,
+        thread: &Thread,
+    ) -> Result<Claim, ClaimError> {
         let lease = &thread.lease;
-        if lease.is_used_up() {
+        if lease.is_exhausted() {
             if !self.block(root.block()).hold(u64::from(LEASED_LIVE)) {
-                return Err(NoPlace::TraceFull);
+                return Err(ClaimError::TraceFull);
             }
             lease.add_live(LEASED_LIVE);
         }
         match lease.next(self, cells) {
-            Some(at) => Ok(Place { root: root.block(), at }),
+            Some(at) => Ok(Claim { root: root.block(), at }),
             None => self.extend_lease(root, cells, thread),
         }
     }
 
     #[cold]
-    fn extend_lease(&self, root: SpanRef, cells: usize, thread: &Thread) -> Result<Place, NoPlace> {
+    fn extend_lease(
+        &self,
+        root: SpanRef,
+        cells: usize,
+        thread: &Thread,
+    ) -> Result<Claim, ClaimError> {
         let root_block = self.block(root.block());
         // The remaining old cells are already marked as a hole.
         let wanted = cells + LEASED_CELLS;
-        let further = match root_block.claim_more(cells, wanted) {
-            Cells::NONE => self.claim_further(root, cells, wanted, thread),
+        let location = match root_block.claim_more(cells, wanted) {
+            Cells::NONE => self.claim_continuation(root, cells, wanted, thread),
             claimed => Ok((root.block(), claimed)),
         };
-        match further {
+        match location {
             Ok((block, claimed)) => {
                 let at = self.block(block).address(block, claimed.first);
                 thread.lease.extend(self, at, claimed, cells);
-                Ok(Place { root: root.block(), at })
+                Ok(Claim { root: root.block(), at })
             }
-            Err(why) => {
+            Err(reason) => {
                 root_block.word(HEAD_DROPPED).fetch_add(1, Ordering::Relaxed);
-                Err(why)
+                Err(reason)
             }
         }
     }
 
     /// Claims cells in a continuation block, adding one if necessary.
     #[cold]
-    fn claim_further(
+    fn claim_continuation(
         &self,
         root: SpanRef,
         needed: usize,
         wanted: usize,
         thread: &Thread,
-    ) -> Result<(u32, Cells), NoPlace> {
+    ) -> Result<(u32, Cells), ClaimError> {
         let (root_block, list) = (self.block(root.block()), thread.number());
         loop {
             let tail = root_block.word(HEAD_TAIL).load(Ordering::Acquire);
@@ -207,19 +217,19 @@ impl Pool {
                 }
             }
             let depth = tail_block.get(HEAD_DEPTH) + 1;
-            if depth >= self.most_depth {
-                return Err(NoPlace::TraceFull);
+            if depth >= self.max_blocks_per_trace {
+                return Err(ClaimError::TraceFull);
             }
-            let number = self.take(list).ok_or(NoPlace::PoolEmpty)?;
+            let number = self.take(list).ok_or(ClaimError::PoolEmpty)?;
             let block = self.block(number);
             block.open(0);
             block.set(HEAD_ROOT, root.0);
-            block.set(HEAD_CONTINUES, 0);
+            block.set(HEAD_CONTINUATION, 0);
             block.set(HEAD_DEPTH, depth);
             let new = u64::from(number + 1);
             let word = root_block.word(HEAD_TAIL);
             if word.compare_exchange(tail, new, Ordering::AcqRel, Ordering::Acquire).is_ok() {
-                tail_block.word(HEAD_CONTINUES).store(new, Ordering::Release);
+                tail_block.word(HEAD_CONTINUATION).store(new, Ordering::Release);
             } else {
                 // Another thread won the race.
                 block.close();
@@ -230,7 +240,7 @@ impl Pool {
 
     /// Drops one live reference to the trace of block `root`. The last one finishes the trace.
     #[inline(always)]
-    pub(crate) fn release(&self, root: u32, thread: &Thread, on_end: &impl OnEnd) {
+    pub(crate) fn release(&self, root: u32, thread: &Thread, on_end: &impl TraceEndHandler) {
         if thread.lease.is_of_block(self, root) {
             thread.lease.give_back();
         } else {
@@ -239,7 +249,7 @@ impl Pool {
     }
 
     #[inline(always)]
-    fn release_shared(&self, root: u32, live: u64, unused: Cells, on_end: &impl OnEnd) {
+    fn release_shared(&self, root: u32, live: u64, unused: Cells, on_end: &impl TraceEndHandler) {
         if let Some(state) = self.block(root).release(live, unused) {
             on_end.ended(root, state);
         }
@@ -247,7 +257,7 @@ impl Pool {
 
     /// Returns the unused part of the thread's lease.
     #[inline(never)]
-    pub(crate) fn end_lease(&self, thread: &Thread, on_end: &impl OnEnd) {
+    pub(crate) fn end_lease(&self, thread: &Thread, on_end: &impl TraceEndHandler) {
         let (root, live, unused) = thread.lease.end();
         self.release_shared(root.block(), u64::from(live), unused, on_end);
     }

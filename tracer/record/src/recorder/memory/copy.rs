@@ -13,14 +13,14 @@ use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{Ordering, fence};
 
 /// A trace's blocks, copied.
-pub(crate) struct Copied {
+pub(crate) struct TraceCopy {
     pub(crate) root: SpanRef,
     pub(crate) head: [u64; FIRST_CELL * CELL_WORDS],
-    pub(crate) blocks: Vec<CopiedBlock>,
+    pub(crate) blocks: Vec<BlockCopy>,
 }
 
 /// A copy of one block, with its generation at that time.
-pub(crate) struct CopiedBlock {
+pub(crate) struct BlockCopy {
     pub(crate) number: u32,
     pub(crate) generation: u64,
     used: usize,
@@ -28,14 +28,14 @@ pub(crate) struct CopiedBlock {
 }
 
 /// Copies a finished trace that the caller owns exclusively.
-pub(crate) fn copy_finished(pool: &Pool, root_block: u32) -> Copied {
+pub(crate) fn copy_finished(pool: &Pool, root_block: u32) -> TraceCopy {
     let root = SpanRef(pool.block(root_block).get(HEAD_ROOT));
     let used = pool.block(root_block).get(HEAD_USED) as usize;
     copy(pool, root, used)
 }
 
 /// Copies an open trace. Returns `None` if it finished before the copy was complete.
-pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<Copied> {
+pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<TraceCopy> {
     let block = pool.block(root_block);
     let before = block.state();
     let root = SpanRef(block.get(HEAD_ROOT));
@@ -51,7 +51,7 @@ pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<Copied> {
 
 /// Copies the blocks without validation. The caller must own the trace or validate the copy
 /// afterwards.
-pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> Copied {
+pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> TraceCopy {
     let root_block = pool.block(root.block());
     let head = std::array::from_fn(|word| root_block.get(word));
     let blocks = pool.chain(root.block()).map(|number| {
@@ -69,12 +69,12 @@ pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> Copied {
         for (cell, tag) in tags.into_iter().enumerate() {
             words[cell * CELL_WORDS] = tag;
         }
-        CopiedBlock { number, generation, used, words }
+        BlockCopy { number, generation, used, words }
     });
-    Copied { root, head, blocks: blocks.collect() }
+    TraceCopy { root, head, blocks: blocks.collect() }
 }
 
-impl Copied {
+impl TraceCopy {
     /// Returns the full address of a span of this trace, given its location.
     pub(crate) fn address(&self, place: SpanRef) -> SpanRef {
         let block = self.blocks.iter().find(|block| block.number == place.block());
@@ -83,17 +83,17 @@ impl Copied {
     }
 }
 
-impl CopiedBlock {
+impl BlockCopy {
     /// The entries of the block: their first cell, tag and words.
     pub(crate) fn entries(&self) -> impl Iterator<Item = (usize, Tag, &[u64])> {
         let mut cell = FIRST_CELL;
         std::iter::from_fn(move || {
             let start = cell * CELL_WORDS;
             let tag = Tag(*self.words.get(start)?);
-            let is_whole = tag.generation() == self.generation
+            let is_complete = tag.generation() == self.generation
                 && tag.cells() > 0
                 && cell + tag.cells() <= self.used;
-            if !is_whole {
+            if !is_complete {
                 // Not published yet, so later entries cannot be located.
                 return None;
             }

@@ -6,7 +6,7 @@
 //! | word | span | event | record | link | marks |
 //! |---|---|---|---|---|---|
 //! | 0 | tag | tag | tag | tag | tag |
-//! | 1 | ties | callsite | callsite of the span | flags | how many |
+//! | 1 | state | callsite | callsite of the span | flags | count |
 //! | 2 | start | span | span | span | span |
 //! | 3 | end | time | fields ... | trace id, high | time of the first |
 //! | 4 | fields ... | fields ... | | trace id, low | marks ... |
@@ -16,11 +16,11 @@
 //! So a span with three small fields takes one cell, which is one cache line.
 //! `Span::record` adds a *record* instead of changing the span: two threads may do it at once.
 
-use crate::recorder::memory::address::{GENERATION_BITS, PLACE_BITS, SpanRef};
+use crate::recorder::memory::address::{GENERATION_BITS, LOCATION_BITS, SpanRef};
 use crate::recorder::memory::block::CELL_WORDS;
 
-/// A span's [`HandleCount`].
-pub(crate) const TIES: usize = 1;
+/// A span's [`SpanState`].
+pub(crate) const SPAN_STATE: usize = 1;
 pub(crate) const START: usize = 2;
 pub(crate) const END: usize = 3;
 /// The words of a span before its fields.
@@ -109,7 +109,7 @@ impl Tag {
     }
 }
 
-const HANDLES_BITS: u32 = 64 - PLACE_BITS - CALLSITE_BITS;
+const HANDLES_BITS: u32 = 64 - LOCATION_BITS - CALLSITE_BITS;
 const CALLSITE_BITS: u32 = 16;
 /// The handle count saturates here: the span is never closed, which is safer than an overflow. That
 /// many handles take more memory than the recorder.
@@ -120,9 +120,9 @@ const SATURATED_HANDLES: u64 = 1 << (HANDLES_BITS - 1);
 ///
 /// The parent's generation is omitted, because it can be recovered from the trace's blocks.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct HandleCount(pub(crate) u64);
+pub(crate) struct SpanState(pub(crate) u64);
 
-impl HandleCount {
+impl SpanState {
     /// The increment for one handle.
     pub(crate) const HANDLE: u64 = 1;
 
@@ -131,7 +131,7 @@ impl HandleCount {
     pub(crate) fn new(callsite: u32, parent: u64) -> Self {
         let callsite = u64::from(callsite) & ((1 << CALLSITE_BITS) - 1);
         // The parent's generation is shifted out.
-        HandleCount(parent << (64 - PLACE_BITS) | callsite << HANDLES_BITS | HandleCount::HANDLE)
+        SpanState(parent << (64 - LOCATION_BITS) | callsite << HANDLES_BITS | SpanState::HANDLE)
     }
 
     #[inline(always)]
@@ -141,12 +141,12 @@ impl HandleCount {
 
     #[inline(always)]
     pub(crate) fn is_root(self) -> bool {
-        self.0 >> (64 - PLACE_BITS) == 0
+        self.0 >> (64 - LOCATION_BITS) == 0
     }
 
     /// Returns the parent's location, without a generation; `None` for a root span.
     pub(crate) fn parent(self) -> Option<SpanRef> {
-        (!self.is_root()).then_some(SpanRef(self.0 >> (64 - PLACE_BITS)))
+        (!self.is_root()).then_some(SpanRef(self.0 >> (64 - LOCATION_BITS)))
     }
 
     #[inline(always)]
@@ -163,13 +163,13 @@ impl HandleCount {
     /// Returns the word with a handle count of zero.
     #[inline(always)]
     pub(crate) fn closed(self) -> Self {
-        HandleCount(self.0 & !((1 << HANDLES_BITS) - 1))
+        SpanState(self.0 & !((1 << HANDLES_BITS) - 1))
     }
 }
 
 /// Returns the number of cells that `words` words occupy.
 #[inline(always)]
-pub(crate) fn cells_of(words: usize) -> usize {
+pub(crate) fn cells_for(words: usize) -> usize {
     words.div_ceil(CELL_WORDS)
 }
 
@@ -180,10 +180,13 @@ mod tests {
     #[test]
     fn handle_count_fields_round_trip() {
         let parent = SpanRef::new(12_345, 0xabcde, 31);
-        let ties = HandleCount::new(4095, parent.0);
-        assert_eq!((ties.callsite(), ties.handles(), ties.is_root()), (4095, 1, false));
-        assert_eq!(ties.parent().map(|place| place.in_generation(12_345)), Some(parent));
-        let root = HandleCount::new(7, 0);
+        let span_state = SpanState::new(4095, parent.0);
+        assert_eq!(
+            (span_state.callsite(), span_state.handles(), span_state.is_root()),
+            (4095, 1, false)
+        );
+        assert_eq!(span_state.parent().map(|place| place.in_generation(12_345)), Some(parent));
+        let root = SpanState::new(7, 0);
         assert!(root.is_root() && root.parent().is_none());
         assert_eq!((root.closed().callsite(), root.closed().handles()), (7, 0));
     }
@@ -191,12 +194,11 @@ mod tests {
     #[test]
     fn saturated_handle_count_preserves_other_fields() {
         let parent = SpanRef::new(9, 1, 2);
-        let many = HandleCount(
-            HandleCount::new(3, parent.0).0 + (SATURATED_HANDLES - 2) * HandleCount::HANDLE,
-        );
+        let many =
+            SpanState(SpanState::new(3, parent.0).0 + (SATURATED_HANDLES - 2) * SpanState::HANDLE);
         assert!(!many.is_saturated());
         // Threads that checked concurrently may each add one more.
-        let more = HandleCount(many.0 + 1_000_000 * HandleCount::HANDLE);
+        let more = SpanState(many.0 + 1_000_000 * SpanState::HANDLE);
         assert!(more.is_saturated());
         assert_eq!((more.callsite(), more.parent().map(SpanRef::block)), (3, Some(1)));
     }

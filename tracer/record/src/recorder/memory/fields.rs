@@ -25,34 +25,34 @@ pub(crate) const INLINE_BYTES: usize = 4;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Type {
     /// An integer of 32 bits, inline.
-    Small,
+    SmallInt,
     /// A signed integer, in one word.
     Int,
     /// An unsigned integer above `i64::MAX`, in one word.
-    Big,
+    LargeUnsigned,
     Float,
     Bool,
     Text,
     /// A truncated string.
-    CutText,
+    TruncatedText,
     /// The number of fields dropped for lack of space, inline.
     Dropped,
 }
 
 impl Type {
     const ALL: [Type; 8] = [
-        Type::Small,
+        Type::SmallInt,
         Type::Int,
-        Type::Big,
+        Type::LargeUnsigned,
         Type::Float,
         Type::Bool,
         Type::Text,
-        Type::CutText,
+        Type::TruncatedText,
         Type::Dropped,
     ];
 
     /// The type of a field's first word.
-    pub(crate) fn of(word: u64) -> Option<Type> {
+    pub(crate) fn from_header(word: u64) -> Option<Type> {
         Type::ALL.get((word >> 8 & 0xff) as usize).copied()
     }
 }
@@ -60,14 +60,17 @@ impl Type {
 /// Returns the number of words after a field's header, from its byte count. They hold all but
 /// [`INLINE_BYTES`] of a string, or the eight bytes of a large number.
 #[inline(always)]
-pub(crate) fn further_words(head: u64) -> usize {
+pub(crate) fn payload_words(head: u64) -> usize {
     ((head >> 16 & 0xffff) as usize + 8 - INLINE_BYTES - 1) / 8
 }
 
 /// Builds a field's header word.
 #[inline(always)]
-fn head(index: usize, of: Type, bytes: usize, inline: u32) -> u64 {
-    (index as u64 & 0xff) | (of as u64) << 8 | (bytes as u64) << 16 | u64::from(inline) << 32
+fn head(index: usize, field_type: Type, bytes: usize, inline: u32) -> u64 {
+    (index as u64 & 0xff)
+        | (field_type as u64) << 8
+        | (bytes as u64) << 16
+        | u64::from(inline) << 32
 }
 
 /// Writes fields.
@@ -124,7 +127,7 @@ impl<'a> Fields<'a> {
             if fields >> (head & 63) & 1 != 0 {
                 return true;
             }
-            at += 1 + further_words(head);
+            at += 1 + payload_words(head);
         }
         false
     }
@@ -140,11 +143,11 @@ impl<'a> Fields<'a> {
     #[cold]
     fn spill_to_scratch(&mut self) {
         let used = self.used();
-        let room = self.scratch.room();
-        for (to, from) in room.iter().zip(&self.words[..used]) {
+        let words = self.scratch.free_words();
+        for (to, from) in words.iter().zip(&self.words[..used]) {
             set(to, from.load(Ordering::Relaxed));
         }
-        (self.words, self.rest) = (room, room.get(used..).unwrap_or_default());
+        (self.words, self.rest) = (words, words.get(used..).unwrap_or_default());
         self.is_in_place = false;
     }
 
@@ -157,59 +160,59 @@ impl<'a> Fields<'a> {
     }
 
     #[inline(always)]
-    fn one(&mut self, word: u64) {
+    fn push_one(&mut self, word: u64) {
         match self.next() {
             Some([place]) => set(place, word),
-            None => self.one_slow(word),
+            None => self.push_one_slow(word),
         }
     }
 
     #[cold]
-    fn one_slow(&mut self, word: u64) {
+    fn push_one_slow(&mut self, word: u64) {
         if self.is_in_place {
             self.spill_to_scratch();
-            return self.one(word);
+            return self.push_one(word);
         }
         self.dropped += 1;
     }
 
     #[inline(always)]
-    fn two(&mut self, word: u64, value: u64) {
+    fn push_two(&mut self, word: u64, value: u64) {
         match self.next() {
             Some([first, second]) => {
                 set(first, word);
                 set(second, value);
             }
-            None => self.two_slow(word, value),
+            None => self.push_two_slow(word, value),
         }
     }
 
     #[cold]
-    fn two_slow(&mut self, word: u64, value: u64) {
+    fn push_two_slow(&mut self, word: u64, value: u64) {
         if self.is_in_place {
             self.spill_to_scratch();
-            return self.two(word, value);
+            return self.push_two(word, value);
         }
         self.dropped += 1;
     }
 
     #[inline(always)]
-    fn three(&mut self, word: u64, value: u64, further: u64) {
+    fn push_three(&mut self, word: u64, value: u64, further: u64) {
         match self.next() {
             Some([first, second, third]) => {
                 set(first, word);
                 set(second, value);
                 set(third, further);
             }
-            None => self.three_slow(word, value, further),
+            None => self.push_three_slow(word, value, further),
         }
     }
 
     #[cold]
-    fn three_slow(&mut self, word: u64, value: u64, further: u64) {
+    fn push_three_slow(&mut self, word: u64, value: u64, further: u64) {
         if self.is_in_place {
             self.spill_to_scratch();
-            return self.three(word, value, further);
+            return self.push_three(word, value, further);
         }
         self.dropped += 1;
     }
@@ -217,8 +220,8 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     pub(crate) fn int(&mut self, index: usize, value: i64) {
         match i32::try_from(value) {
-            Ok(small) => self.one(head(index, Type::Small, 0, small as u32)),
-            Err(_) => self.two(head(index, Type::Int, 8, 0), value as u64),
+            Ok(small) => self.push_one(head(index, Type::SmallInt, 0, small as u32)),
+            Err(_) => self.push_two(head(index, Type::Int, 8, 0), value as u64),
         }
     }
 
@@ -226,18 +229,18 @@ impl<'a> Fields<'a> {
     pub(crate) fn unsigned(&mut self, index: usize, value: u64) {
         match i64::try_from(value) {
             Ok(value) => self.int(index, value),
-            Err(_) => self.two(head(index, Type::Big, 8, 0), value),
+            Err(_) => self.push_two(head(index, Type::LargeUnsigned, 8, 0), value),
         }
     }
 
     #[inline(always)]
     pub(crate) fn float(&mut self, index: usize, value: f64) {
-        self.two(head(index, Type::Float, 8, 0), value.to_bits());
+        self.push_two(head(index, Type::Float, 8, 0), value.to_bits());
     }
 
     #[inline(always)]
-    pub(crate) fn truth(&mut self, index: usize, value: bool) {
-        self.one(head(index, Type::Bool, 0, u32::from(value)));
+    pub(crate) fn boolean(&mut self, index: usize, value: bool) {
+        self.push_one(head(index, Type::Bool, 0, u32::from(value)));
     }
 
     /// Writes a string. Most are names or short values, which take a loop-free path.
@@ -247,19 +250,19 @@ impl<'a> Fields<'a> {
         let length = bytes.len();
         let word = head(index, Type::Text, length, first_bytes(bytes));
         match length {
-            0..=4 => self.one(word),
+            0..=4 => self.push_one(word),
             5..=7 => {
                 let last = bytes.last_chunk().map_or(0, |last| u32::from_le_bytes(*last));
-                self.two(word, u64::from(last) >> (8 * (8 - length)));
+                self.push_two(word, u64::from(last) >> (8 * (8 - length)));
             }
             8..=12 => {
                 let last = bytes.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
-                self.two(word, last >> (8 * (12 - length)));
+                self.push_two(word, last >> (8 * (12 - length)));
             }
             13..=20 => {
                 let middle = bytes[4..].first_chunk().map_or(0, |next| u64::from_le_bytes(*next));
                 let last = bytes.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
-                self.three(word, middle, last >> (8 * (20 - length)));
+                self.push_three(word, middle, last >> (8 * (20 - length)));
             }
             _ => self.long_text(index, value),
         }
@@ -293,25 +296,25 @@ impl<'a> Fields<'a> {
                 self.spill_to_scratch();
                 self.long_text(index, value);
             }
-            _ => self.cut_text(index, value),
+            _ => self.truncated_text(index, value),
         }
     }
 
     /// Writes a string truncated to the remaining space.
     #[cold]
-    fn cut_text(&mut self, index: usize, value: &str) {
-        let text = cut(value, self.room());
+    fn truncated_text(&mut self, index: usize, value: &str) {
+        let text = truncate(value, self.text_capacity());
         let Some(word) = self.rest.first().filter(|_| text.len() < value.len()) else {
             self.dropped += 1;
             return;
         };
         self.text(index, text);
         let inline = (word.load(Ordering::Relaxed) >> 32) as u32;
-        set(word, head(index, Type::CutText, text.len(), inline));
+        set(word, head(index, Type::TruncatedText, text.len(), inline));
     }
 
     /// Returns the number of string bytes that still fit.
-    fn room(&self) -> usize {
+    fn text_capacity(&self) -> usize {
         match self.rest.len().checked_sub(1) {
             Some(words) => (INLINE_BYTES + words * 8).min(MAX_TEXT_BYTES),
             None => 0,
@@ -327,12 +330,12 @@ impl<'a> Fields<'a> {
             self.dropped += 1;
             return;
         };
-        let (bytes, is_cut) = self.scratch.format(self.used(), self.room(), text);
-        let of = if is_cut { Type::CutText } else { Type::Text };
+        let (bytes, is_truncated) = self.scratch.format(self.used(), self.text_capacity(), text);
+        let field_type = if is_truncated { Type::TruncatedText } else { Type::Text };
         let inline = (word.load(Ordering::Relaxed) >> 32) as u32;
-        let head = head(index, of, bytes, inline);
+        let head = head(index, field_type, bytes, inline);
         set(word, head);
-        self.rest = self.rest.get(1 + further_words(head)..).unwrap_or_default();
+        self.rest = self.rest.get(1 + payload_words(head)..).unwrap_or_default();
     }
 }
 
@@ -353,13 +356,13 @@ fn first_bytes(text: &[u8]) -> u32 {
     }
 }
 
-/// Truncates a string to at most `room` bytes, at a character boundary.
+/// Truncates a string to at most `capacity` bytes, at a character boundary.
 #[inline(always)]
-pub(crate) fn cut(text: &str, room: usize) -> &str {
-    if text.len() <= room {
+pub(crate) fn truncate(text: &str, capacity: usize) -> &str {
+    if text.len() <= capacity {
         return text;
     }
-    let mut end = room;
+    let mut end = capacity;
     while !text.is_char_boundary(end) {
         end -= 1;
     }
@@ -376,7 +379,7 @@ impl Visit for Fields<'_> {
     }
 
     fn record_bool(&mut self, field: &Field, value: bool) {
-        self.truth(field.index(), value);
+        self.boolean(field.index(), value);
     }
 
     fn record_f64(&mut self, field: &Field, value: f64) {

@@ -50,7 +50,7 @@ pub(crate) struct Lease {
 
 /// The remaining cells of a lease, which the thread may write without synchronization.
 #[derive(Clone, Copy)]
-pub(crate) struct Room<'a> {
+pub(crate) struct LeasedCells<'a> {
     pub(crate) block: &'a Block,
     /// The block's address, in its present generation; its cell is zero.
     address: SpanRef,
@@ -58,8 +58,8 @@ pub(crate) struct Room<'a> {
     end: usize,
 }
 
-impl<'a> Room<'a> {
-    /// The words of the cells, but for the first `fixed` ones.
+impl<'a> LeasedCells<'a> {
+    /// Returns the words of the cells, except the first `fixed`.
     #[inline(always)]
     pub(crate) fn words_after(&self, fixed: usize) -> &'a [AtomicU64] {
         self.block.words(self.first * CELL_WORDS + fixed, self.end)
@@ -109,7 +109,7 @@ impl Lease {
         self.is_in(pool) && self.root.get().shares_block_with(span)
     }
 
-    /// Whether the thread has left the span in which the lease was taken.
+    /// Whether the thread has exited the span in which the lease was taken.
     #[inline(always)]
     pub(crate) fn is_over(&self, pool: &Pool, depth: usize) -> bool {
         self.is_in(pool) && depth < self.depth.get() as usize
@@ -144,7 +144,11 @@ impl Lease {
     /// Returns the remaining cells, if the lease covers `span` and has a spare reference. There is
     /// at least one cell, which fits an entry without fields.
     #[inline(always)]
-    pub(crate) fn room<'a>(&self, pool: &'a Pool, span: SpanRef) -> Option<Room<'a>> {
+    pub(crate) fn leased_cells<'a>(
+        &self,
+        pool: &'a Pool,
+        span: SpanRef,
+    ) -> Option<LeasedCells<'a>> {
         if !self.covers(pool, span) || self.live.get() <= 1 {
             return None;
         }
@@ -154,18 +158,18 @@ impl Lease {
         }
         let address = self.block.get();
         let block = pool.blocks().get(address.block() as usize)?;
-        Some(Room { block, address, first, end })
+        Some(LeasedCells { block, address, first, end })
     }
 
-    /// Takes one reference and the first `cells` of `room`, which must have that many.
+    /// Takes one reference and the first `cells` of `leased`, which must have that many.
     #[inline(always)]
-    pub(crate) fn take(&self, room: &Room<'_>, cells: usize) -> SpanRef {
-        let next = room.first + cells;
+    pub(crate) fn take(&self, leased: &LeasedCells<'_>, cells: usize) -> SpanRef {
+        let next = leased.first + cells;
         self.live.set(self.live.get() - 1);
         self.next.set(next as u32);
-        let unused = Cells { first: next, count: room.end - next };
-        room.block.write_hole_of(room.address.generation(), unused);
-        room.address.with_cell(room.first)
+        let unused = Cells { first: next, count: leased.end - next };
+        leased.block.write_hole_of(leased.address.generation(), unused);
+        leased.address.with_cell(leased.first)
     }
 
     /// Starts a lease of the trace at `root`, with `cells` of its block and [`LEASED_LIVE`]
@@ -176,7 +180,7 @@ impl Lease {
         self.root.set(root);
         self.live.set(LEASED_LIVE);
         self.depth.set(depth as u32);
-        self.go_on(pool, root, cells, 0);
+        self.use_cells(pool, root, cells, 0);
     }
 
     /// Ends the lease. Returns the trace's root, the remaining references, and the unused cells of
@@ -192,7 +196,7 @@ impl Lease {
 
     /// Whether only the lease's own reference remains.
     #[inline(always)]
-    pub(crate) fn is_used_up(&self) -> bool {
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.live.get() == 1
     }
 
@@ -218,10 +222,10 @@ impl Lease {
     /// Switches to newly claimed cells, taking the first `used` of them and one reference.
     pub(crate) fn extend(&self, pool: &Pool, block: SpanRef, cells: Cells, used: usize) {
         self.live.set(self.live.get() - 1);
-        self.go_on(pool, block, cells, used);
+        self.use_cells(pool, block, cells, used);
     }
 
-    fn go_on(&self, pool: &Pool, block: SpanRef, cells: Cells, used: usize) {
+    fn use_cells(&self, pool: &Pool, block: SpanRef, cells: Cells, used: usize) {
         self.block.set(block.with_cell(0));
         self.next.set((cells.first + used) as u32);
         self.end.set((cells.first + cells.count) as u32);

@@ -7,7 +7,7 @@
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
-    Block, HEAD_ATTACHED, HEAD_CONTINUES, HEAD_DEPTH, HEAD_DROPPED, HEAD_FLAGS, HEAD_FOLLOWS,
+    Block, HEAD_ATTACHED, HEAD_CONTINUATION, HEAD_DEPTH, HEAD_DROPPED, HEAD_FLAGS, HEAD_FOLLOWS,
     HEAD_LIST, HEAD_PARKED, HEAD_REMOTE_PARENT, HEAD_ROOT, HEAD_TAIL, HEAD_TRACE_HIGH,
     HEAD_TRACE_LOW, State,
 };
@@ -31,21 +31,21 @@ pub(crate) struct Pool {
     blocks: Box<[Block]>,
     free: Box<[FreeList; LISTS]>,
     /// The most blocks that one trace may have.
-    pub(crate) most_depth: u64,
+    pub(crate) max_blocks_per_trace: u64,
 }
 
 /// The callback for a finished trace, which the caller of [`Pool::release`] then owns exclusively.
-pub(crate) trait OnEnd {
+pub(crate) trait TraceEndHandler {
     fn ended(&self, root: u32, state: State);
 }
 
 impl Pool {
-    pub(crate) fn new(number: u32, blocks: usize, most_depth: usize) -> Self {
+    pub(crate) fn new(number: u32, blocks: usize, max_blocks_per_trace: usize) -> Self {
         let pool = Pool {
             number,
             blocks: (0..blocks).map(|_| Block::new()).collect(),
             free: Box::new(std::array::from_fn(|_| FreeList(AtomicU64::new(0)))),
-            most_depth: most_depth as u64,
+            max_blocks_per_trace: max_blocks_per_trace as u64,
         };
         for number in (0..blocks as u32).rev() {
             pool.give_back(number, number as usize * LISTS / blocks);
@@ -125,7 +125,7 @@ impl Pool {
         for word in [
             HEAD_TRACE_HIGH,
             HEAD_TRACE_LOW,
-            HEAD_CONTINUES,
+            HEAD_CONTINUATION,
             HEAD_TAIL,
             HEAD_ATTACHED,
             HEAD_FLAGS,
@@ -149,11 +149,11 @@ impl Pool {
         std::iter::from_fn(move || {
             let number = next?;
             let block = self.blocks.get(number as usize)?;
-            let continues = block.word(HEAD_CONTINUES).load(Ordering::Acquire);
+            let continues = block.word(HEAD_CONTINUATION).load(Ordering::Acquire);
             next = u32::try_from(continues).ok().and_then(|number| number.checked_sub(1));
             Some(number)
         })
-        .take(self.most_depth as usize)
+        .take(self.max_blocks_per_trace as usize)
     }
 
     /// Iterates over the root blocks of the finished traces attached to `root`.
@@ -183,12 +183,12 @@ impl Pool {
 
     #[inline]
     fn recycle_chain(&self, root: u32, list: usize) {
-        let mut continues = self.block(root).get(HEAD_CONTINUES);
+        let mut continues = self.block(root).get(HEAD_CONTINUATION);
         while let Some(number) =
             u32::try_from(continues).ok().and_then(|number| number.checked_sub(1))
         {
             let block = self.block(number);
-            continues = block.get(HEAD_CONTINUES);
+            continues = block.get(HEAD_CONTINUATION);
             block.close();
             self.give_back(number, list);
         }

@@ -12,9 +12,9 @@ use crate::recorder::memory::scratch::Scratch;
 /// The depth of the inline span stack. Deeper entries spill to the heap.
 const INLINE_DEPTH: usize = 64;
 /// The number of concurrent threads with an exclusive number. All others share one.
-pub(crate) const OWN_NUMBERS: usize = 64;
+pub(crate) const EXCLUSIVE_NUMBERS: usize = 64;
 /// The number shared by threads without an exclusive one.
-pub(crate) const SHARED_NUMBER: usize = OWN_NUMBERS;
+pub(crate) const SHARED_NUMBER: usize = EXCLUSIVE_NUMBERS;
 /// The thread has not asked for a number yet.
 const UNNUMBERED: u32 = u32::MAX;
 
@@ -22,23 +22,23 @@ const UNNUMBERED: u32 = u32::MAX;
 #[derive(Clone, Copy)]
 struct Entered {
     span: SpanRef,
-    by: By,
+    owner: Owner,
 }
 
 /// The recorder of an entered span, plus a re-entry flag. Re-entering a span that is already on the
 /// stack does not make it current.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct By(u32);
+struct Owner(u32);
 
-impl By {
-    const AGAIN: u32 = 1 << 31;
+impl Owner {
+    const REENTERED: u32 = 1 << 31;
 
     fn recorder(self) -> u32 {
-        self.0 & !By::AGAIN
+        self.0 & !Owner::REENTERED
     }
 }
 
-const NOBODY: Entered = Entered { span: SpanRef::NOTHING, by: By(By::AGAIN) };
+const EMPTY_ENTRY: Entered = Entered { span: SpanRef::NOTHING, owner: Owner(Owner::REENTERED) };
 
 /// The state of one thread. Fields used for every span come first, in one cache line.
 #[repr(C, align(64))]
@@ -46,11 +46,11 @@ pub(crate) struct Thread {
     pub(crate) lease: Lease,
     depth: Cell<u32>,
     /// The recorder of `fresh`.
-    fresh_of: Cell<u32>,
+    fresh_recorder: Cell<u32>,
     /// The span last created on this thread, if it has not been entered yet.
     fresh: Cell<SpanRef>,
     number: Cell<u32>,
-    owners: [Cell<By>; INLINE_DEPTH],
+    owners: [Cell<Owner>; INLINE_DEPTH],
     spans: [Cell<SpanRef>; INLINE_DEPTH],
     pub(crate) scratch: Scratch,
 }
@@ -59,7 +59,7 @@ thread_local! {
     static THREAD: Thread = const { Thread::new() };
     /// Spans entered beyond [`INLINE_DEPTH`].
     static DEEP: RefCell<Vec<Entered>> = const { RefCell::new(Vec::new()) };
-    /// Gives the thread's number back when the thread ends.
+    /// Releases the thread's number at thread exit.
     static NUMBER: RefCell<Option<Number>> = const { RefCell::new(None) };
 }
 
@@ -70,15 +70,15 @@ pub(crate) fn with<T>(act: impl FnOnce(&Thread) -> T) -> T {
 }
 
 impl Thread {
-    /// A thread that has not entered anything.
+    /// Returns the state of a thread with no entered span.
     pub(crate) const fn new() -> Self {
         Thread {
             lease: Lease::none(),
             depth: Cell::new(0),
-            fresh_of: Cell::new(0),
+            fresh_recorder: Cell::new(0),
             fresh: Cell::new(SpanRef::NOTHING),
             number: Cell::new(UNNUMBERED),
-            owners: [const { Cell::new(NOBODY.by) }; INLINE_DEPTH],
+            owners: [const { Cell::new(EMPTY_ENTRY.owner) }; INLINE_DEPTH],
             spans: [const { Cell::new(SpanRef::NOTHING) }; INLINE_DEPTH],
             scratch: Scratch::new(),
         }
@@ -87,24 +87,24 @@ impl Thread {
     #[inline]
     fn at(&self, depth: usize) -> Entered {
         if depth < INLINE_DEPTH {
-            return Entered { span: self.spans[depth].get(), by: self.owners[depth].get() };
+            return Entered { span: self.spans[depth].get(), owner: self.owners[depth].get() };
         }
         let deep = DEEP.try_with(|deep| deep.borrow().get(depth - INLINE_DEPTH).copied());
-        deep.ok().flatten().unwrap_or(NOBODY)
+        deep.ok().flatten().unwrap_or(EMPTY_ENTRY)
     }
 
     #[inline]
     fn put(&self, depth: usize, entered: Entered) {
         if depth < INLINE_DEPTH {
             self.spans[depth].set(entered.span);
-            self.owners[depth].set(entered.by);
+            self.owners[depth].set(entered.owner);
             return;
         }
         // During thread exit the spill vector is gone; such spans do not become current.
         let _ = DEEP.try_with(|deep| {
             let mut deep = deep.borrow_mut();
             let length = deep.len().max(depth - INLINE_DEPTH + 1);
-            deep.resize(length, NOBODY);
+            deep.resize(length, EMPTY_ENTRY);
             deep[depth - INLINE_DEPTH] = entered;
         });
     }
@@ -112,48 +112,49 @@ impl Thread {
     #[inline]
     fn is(&self, depth: usize, recorder: u32, span: SpanRef) -> bool {
         let entered = self.at(depth);
-        entered.span == span && entered.by.recorder() == recorder
+        entered.span == span && entered.owner.recorder() == recorder
     }
 
     /// Notes a newly created span, which cannot be on the stack yet.
     #[inline(always)]
-    pub(crate) fn began(&self, recorder: u32, span: SpanRef) {
+    pub(crate) fn note_created(&self, recorder: u32, span: SpanRef) {
         self.fresh.set(span);
-        self.fresh_of.set(recorder);
+        self.fresh_recorder.set(recorder);
     }
 
     #[inline(always)]
     pub(crate) fn enter(&self, recorder: u32, span: SpanRef) {
         let depth = self.depth();
-        if self.fresh.get() == span && self.fresh_of.get() == recorder && depth < INLINE_DEPTH {
+        if self.fresh.get() == span && self.fresh_recorder.get() == recorder && depth < INLINE_DEPTH
+        {
             self.fresh.set(SpanRef::NOTHING);
             self.spans[depth].set(span);
-            self.owners[depth].set(By(recorder));
+            self.owners[depth].set(Owner(recorder));
             self.depth.set(depth as u32 + 1);
             return;
         }
-        self.enter_any(recorder, span, depth);
+        self.enter_slow(recorder, span, depth);
     }
 
     #[inline(never)]
-    fn enter_any(&self, recorder: u32, span: SpanRef, depth: usize) {
-        let again =
+    fn enter_slow(&self, recorder: u32, span: SpanRef, depth: usize) {
+        let is_reentered =
             self.spans[..depth.min(INLINE_DEPTH)].iter().any(|entered| entered.get() == span)
                 || depth > INLINE_DEPTH;
-        let again = again && (0..depth).any(|depth| self.is(depth, recorder, span));
-        let by = By(recorder | if again { By::AGAIN } else { 0 });
-        self.put(depth, Entered { span, by });
+        let is_reentered = is_reentered && (0..depth).any(|depth| self.is(depth, recorder, span));
+        let owner = Owner(recorder | if is_reentered { Owner::REENTERED } else { 0 });
+        self.put(depth, Entered { span, owner });
         self.depth.set(depth as u32 + 1);
     }
 
     /// Exits a span if it is on top of the stack and was not re-entered. Otherwise returns `false`,
-    /// and the caller must use [`exit_any`](Self::exit_any).
+    /// and the caller must use [`exit_slow`](Self::exit_slow).
     #[inline(always)]
     pub(crate) fn exit(&self, recorder: u32, span: SpanRef) -> bool {
         let top = self.depth().wrapping_sub(1);
         let is_last = top < INLINE_DEPTH
             && self.spans[top].get() == span
-            && self.owners[top].get() == By(recorder);
+            && self.owners[top].get() == Owner(recorder);
         if is_last {
             self.depth.set(top as u32);
         }
@@ -162,11 +163,11 @@ impl Thread {
 
     /// Exits a span at any position in the stack.
     #[cold]
-    pub(crate) fn exit_any(&self, recorder: u32, span: SpanRef) {
+    pub(crate) fn exit_slow(&self, recorder: u32, span: SpanRef) {
         let depth = self.depth();
-        let place = (0..depth).rev().find(|&depth| self.is(depth, recorder, span));
-        if let Some(place) = place {
-            (place + 1..depth).for_each(|depth| self.put(depth - 1, self.at(depth)));
+        let index = (0..depth).rev().find(|&depth| self.is(depth, recorder, span));
+        if let Some(index) = index {
+            (index + 1..depth).for_each(|depth| self.put(depth - 1, self.at(depth)));
             self.depth.set(depth as u32 - 1);
         }
     }
@@ -182,8 +183,8 @@ impl Thread {
     pub(crate) fn current(&self, recorder: u32) -> Option<SpanRef> {
         match self.depth().checked_sub(1) {
             None => None,
-            // A re-entered span has the `AGAIN` bit set, and does not match.
-            Some(top) if top < INLINE_DEPTH && self.owners[top].get() == By(recorder) => {
+            // A re-entered span has the `REENTERED` bit set, and does not match.
+            Some(top) if top < INLINE_DEPTH && self.owners[top].get() == Owner(recorder) => {
                 Some(self.spans[top].get())
             }
             Some(_) => self.current_below(recorder),
@@ -192,10 +193,13 @@ impl Thread {
 
     fn current_below(&self, recorder: u32) -> Option<SpanRef> {
         let entered = (0..self.depth()).rev().map(|depth| self.at(depth));
-        entered.filter(|entered| entered.by == By(recorder)).map(|entered| entered.span).next()
+        entered
+            .filter(|entered| entered.owner == Owner(recorder))
+            .map(|entered| entered.span)
+            .next()
     }
 
-    /// A number below [`OWN_NUMBERS`] that no other living thread has, or [`SHARED_NUMBER`].
+    /// A number below [`EXCLUSIVE_NUMBERS`] that no other living thread has, or [`SHARED_NUMBER`].
     #[inline(always)]
     pub(crate) fn number(&self) -> usize {
         match self.number.get() {
@@ -265,7 +269,7 @@ mod tests {
 
     fn exit(thread: &Thread, recorder: u32, span: SpanRef) {
         if !thread.exit(recorder, span) {
-            thread.exit_any(recorder, span);
+            thread.exit_slow(recorder, span);
         }
     }
 
@@ -278,7 +282,7 @@ mod tests {
             assert_eq!((thread.current(1), thread.current(2)), (Some(A), Some(B)));
             thread.enter(1, B);
             thread.enter(1, A);
-            assert_eq!(thread.current(1), Some(B), "entered again is not current again");
+            assert_eq!(thread.current(1), Some(B), "re-entering does not make a span current");
             exit(thread, 1, A);
             exit(thread, 2, B);
             exit(thread, 1, A);
@@ -290,7 +294,7 @@ mod tests {
 
     #[test]
     fn span_stack_depth_is_unbounded() {
-        // Miri takes a thousand times as long.
+        // Miri is about 1,000 times slower.
         let deepest = if cfg!(miri) { 100 } else { 1000 };
         with(|thread| {
             for number in 1..=deepest {
@@ -312,7 +316,7 @@ mod tests {
         let first = number();
         // Other tests run threads too, so only this is certain: numbers do not run out.
         for _ in 0..500 {
-            assert!(number().is_some_and(|number| number < OWN_NUMBERS), "{first:?}");
+            assert!(number().is_some_and(|number| number < EXCLUSIVE_NUMBERS), "{first:?}");
         }
     }
 }

@@ -9,17 +9,17 @@ use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
 /// A lock-free stack of finished traces. Any thread pushes, and the collector takes all at once.
-pub(crate) struct KeptList {
+pub(crate) struct KeptQueue {
     /// The first root's block, plus one.
     head: AtomicU64,
     waiting: AtomicU64,
     max_backlog: u64,
 }
 
-impl KeptList {
+impl KeptQueue {
     pub(crate) fn new(max_backlog: usize) -> Self {
         let (head, waiting) = (AtomicU64::new(0), AtomicU64::new(0));
-        KeptList { head, waiting, max_backlog: max_backlog as u64 }
+        KeptQueue { head, waiting, max_backlog: max_backlog as u64 }
     }
 
     /// Pushes a finished trace. Returns `false` if the backlog is full.
@@ -66,15 +66,15 @@ pub struct KeptTrace {
 impl KeptTrace {
     /// Returns the approximate size in bytes.
     fn bytes(&self) -> usize {
-        self.spans.iter().map(bytes_of).sum::<usize>() + size_of::<KeptTrace>()
+        self.spans.iter().map(span_bytes).sum::<usize>() + size_of::<KeptTrace>()
     }
 }
 
-fn bytes_of(span: &Span) -> usize {
+fn span_bytes(span: &Span) -> usize {
     let attributes = |attributes: &[Attribute]| -> usize {
         attributes
             .iter()
-            .map(|attribute| size_of::<Attribute>() + bytes_of_value(&attribute.value))
+            .map(|attribute| size_of::<Attribute>() + value_bytes(&attribute.value))
             .sum()
     };
     let events = span.events.iter().map(|event| size_of_val(event) + attributes(&event.attributes));
@@ -82,7 +82,7 @@ fn bytes_of(span: &Span) -> usize {
     size_of::<Span>() + attributes(&span.attributes) + events.sum::<usize>() + links.sum::<usize>()
 }
 
-fn bytes_of_value(value: &Value) -> usize {
+fn value_bytes(value: &Value) -> usize {
     match value {
         Value::Str(text) => text.len() + 16,
         Value::Bytes(bytes) => bytes.len(),
@@ -121,27 +121,24 @@ impl Store {
     }
 
     /// Removes the snapshot taken while a trace was open.
-    pub(crate) fn forget_open(&mut self, trace: TraceId, root: SpanId) {
-        let is_it = |trace_of: &KeptTrace| {
-            trace_of
-                .spans
-                .first()
-                .is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
+    pub(crate) fn remove_open_snapshot(&mut self, trace: TraceId, root: SpanId) {
+        let matches = |stored: &KeptTrace| {
+            stored.spans.first().is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
         };
-        let place = self
+        let index = self
             .traces
             .iter()
-            .position(|(reason, _, trace)| *reason == Reason::Open && is_it(trace));
-        if let Some((reason, bytes, _)) = place.and_then(|place| self.traces.remove(place)) {
+            .position(|(reason, _, trace)| *reason == Reason::Open && matches(trace));
+        if let Some((reason, bytes, _)) = index.and_then(|index| self.traces.remove(index)) {
             self.bytes -= bytes;
             self.by_reason[reason as usize] -= bytes;
         }
     }
 
     fn remove_one(&mut self) -> bool {
-        let most = Reason::ALL.into_iter().max_by_key(|reason| self.by_reason[*reason as usize]);
-        let place = self.traces.iter().position(|(reason, ..)| Some(*reason) == most);
-        let Some((reason, bytes, _)) = place.and_then(|place| self.traces.remove(place)) else {
+        let largest = Reason::ALL.into_iter().max_by_key(|reason| self.by_reason[*reason as usize]);
+        let index = self.traces.iter().position(|(reason, ..)| Some(*reason) == largest);
+        let Some((reason, bytes, _)) = index.and_then(|index| self.traces.remove(index)) else {
             return false;
         };
         self.bytes -= bytes;
@@ -180,7 +177,7 @@ mod tests {
 
     fn trace(reason: Reason, name: &str) -> KeptTrace {
         let span = Span { name: name.into(), ..Span::default() };
-        KeptTrace { reasons: Reasons::of(reason), spans: vec![span] }
+        KeptTrace { reasons: Reasons::only(reason), spans: vec![span] }
     }
 
     #[test]

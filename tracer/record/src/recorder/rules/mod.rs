@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};
-use crate::recorder::ticks::Scale;
+use crate::recorder::timer::Scale;
 
 /// Marks a callsite whose rules have not been resolved yet.
-const UNSEEN: u64 = u64::MAX;
+const UNRESOLVED: u64 = u64::MAX;
 /// No limit.
 const NEVER: u64 = u64::MAX;
 /// Minimum sample size for a percentile threshold.
@@ -29,7 +29,7 @@ pub(crate) struct Rules {
     /// Latency thresholds by span name, for root and non-root spans.
     pub(crate) limits: HashMap<String, Duration>,
     /// The latency threshold for all root spans.
-    pub(crate) longest: Option<Duration>,
+    pub(crate) root_threshold: Option<Duration>,
     /// The quantile and multiplier of the moving threshold for root spans, such as `(0.99, 1.5)`.
     pub(crate) percentile: Option<(f64, f64)>,
     /// The same for non-root spans.
@@ -57,7 +57,8 @@ pub(crate) struct Limits {
 /// The thresholds of a root span, in ticks.
 struct RootThresholds {
     /// The fixed threshold.
-    longest: AtomicU64,
+    fixed: AtomicU64,
+    /// The moving percentile threshold.
     recent: AtomicU64,
 }
 
@@ -65,9 +66,9 @@ impl Limits {
     pub(crate) fn new() -> Self {
         let never = || AtomicU64::new(NEVER);
         Limits {
-            fields: ByCallsite::new(|| AtomicU64::new(UNSEEN)),
+            fields: ByCallsite::new(|| AtomicU64::new(UNRESOLVED)),
             stages: ByCallsite::new(never),
-            roots: ByCallsite::new(|| RootThresholds { longest: never(), recent: never() }),
+            roots: ByCallsite::new(|| RootThresholds { fixed: never(), recent: never() }),
         }
     }
 
@@ -75,16 +76,16 @@ impl Limits {
     #[inline(always)]
     pub(crate) fn fields(&self, callsite: u32, rules: &Rules, scale: impl Fn() -> Scale) -> u64 {
         match self.fields.at(callsite).load(Ordering::Relaxed) {
-            UNSEEN => self.look_up(callsite, rules, scale()),
+            UNRESOLVED => self.resolve(callsite, rules, scale()),
             fields => fields,
         }
     }
 
     #[cold]
-    fn look_up(&self, callsite: u32, rules: &Rules, scale: Scale) -> u64 {
+    fn resolve(&self, callsite: u32, rules: &Rules, scale: Scale) -> u64 {
         let Some(found) = callsites::find(callsite) else { return 0 };
         self.set_limits(callsite, found, rules, scale);
-        // The top bit stays clear, so that no mask equals `UNSEEN`.
+        // The top bit stays clear, so that no mask equals `UNRESOLVED`.
         let named = found.fields().into_iter().take(63).enumerate();
         let watched = named.filter(|(_, name)| {
             ERROR_FIELDS.contains(name) || rules.flags.iter().any(|flag| flag == name)
@@ -96,9 +97,9 @@ impl Limits {
 
     fn set_limits(&self, number: u32, callsite: Callsite, rules: &Rules, scale: Scale) {
         let limit = rules.limits.get(callsite.name()).copied();
-        let root = limit.into_iter().chain(rules.longest).min();
+        let root = limit.into_iter().chain(rules.root_threshold).min();
         let ticks = |limit: Option<Duration>| limit.map_or(NEVER, |limit| scale.ticks(limit));
-        self.roots.at(number).longest.store(ticks(root), Ordering::Relaxed);
+        self.roots.at(number).fixed.store(ticks(root), Ordering::Relaxed);
         self.stages.at(number).store(ticks(limit), Ordering::Relaxed);
     }
 
@@ -108,7 +109,7 @@ impl Limits {
     pub(crate) fn root_is_slow(&self, callsite: u32, ticks: u64) -> (bool, bool) {
         let limits = self.roots.at(callsite);
         (
-            ticks > limits.longest.load(Ordering::Relaxed),
+            ticks > limits.fixed.load(Ordering::Relaxed),
             ticks > limits.recent.load(Ordering::Relaxed),
         )
     }
@@ -123,7 +124,8 @@ impl Limits {
 /// Exponentially decaying latency distributions per callsite, halved on each update.
 #[derive(Default)]
 pub(crate) struct RecentLatencies {
-    of: HashMap<u32, (Distribution, Distribution)>,
+    /// For each callsite: the totals at the last update, and the decayed distribution.
+    by_callsite: HashMap<u32, (Distribution, Distribution)>,
 }
 
 impl RecentLatencies {
@@ -140,22 +142,22 @@ impl RecentLatencies {
             if rules.percentile.is_none() && rules.stage_percentile.is_none() {
                 continue;
             }
-            let total = histograms.of(number);
+            let total = histograms.distribution(number);
             if total.count() == 0 {
                 continue;
             }
-            let (seen, recent) = self.of.entry(number).or_default();
+            let (seen, recent) = self.by_callsite.entry(number).or_default();
             recent.decay_and_add(&total.since(seen));
             *seen = total;
             if recent.count() < MIN_SAMPLES {
                 continue;
             }
             let limit = |rule: Option<(f64, f64)>| {
-                let (share, times) = rule?;
-                Some((recent.quantile(share)? as f64 * times) as u64)
+                let (quantile, factor) = rule?;
+                Some((recent.quantile(quantile)? as f64 * factor) as u64)
             };
-            let of_roots = limit(rules.percentile).unwrap_or(NEVER);
-            limits.roots.at(number).recent.store(of_roots, Ordering::Relaxed);
+            let root_limit = limit(rules.percentile).unwrap_or(NEVER);
+            limits.roots.at(number).recent.store(root_limit, Ordering::Relaxed);
             if let Some(recent) = limit(rules.stage_percentile) {
                 limits.stages.at(number).fetch_min(recent, Ordering::Relaxed);
             }

@@ -27,9 +27,9 @@ pub(crate) struct Parked {
 }
 
 impl Parked {
-    pub(crate) fn new(places: usize) -> Self {
+    pub(crate) fn new(slots: usize) -> Self {
         Parked {
-            ring: (0..places.max(1)).map(|_| AtomicU64::new(0)).collect(),
+            ring: (0..slots.max(1)).map(|_| AtomicU64::new(0)).collect(),
             next: AtomicU64::new(0),
         }
     }

@@ -56,12 +56,12 @@ impl Quotas {
     }
 
     /// Adds the tokens for the elapsed time. A bucket holds at most one second's worth.
-    pub(crate) fn refill(&self, passed: Duration) {
+    pub(crate) fn refill(&self, elapsed: Duration) {
         for quota in &self.0 {
             let Some(per_second) = quota.per_second.map(i64::from) else { continue };
-            let most = per_second * ONE;
-            let new = (passed.as_secs_f64() * most as f64) as i64;
-            let add = |tokens: i64| Some((tokens.max(0) + new).min(most));
+            let capacity = per_second * ONE;
+            let new = (elapsed.as_secs_f64() * capacity as f64) as i64;
+            let add = |tokens: i64| Some((tokens.max(0) + new).min(capacity));
             // Cannot fail: the closure always returns `Some`.
             let _ = quota.tokens.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
         }
@@ -93,12 +93,12 @@ mod tests {
     #[test]
     fn one_reason_does_not_use_up_the_other() {
         let quotas = Quotas::new(|reason| (reason == Reason::Slow).then_some(2));
-        let slow = Reasons::of(Reason::Slow);
+        let slow = Reasons::only(Reason::Slow);
         let mut both = slow;
         both.add(Reason::Error);
         assert_eq!((quotas.admit(slow), quotas.admit(slow)), (slow, slow));
         assert!(quotas.admit(slow).is_empty());
-        assert_eq!(quotas.admit(both), Reasons::of(Reason::Error));
+        assert_eq!(quotas.admit(both), Reasons::only(Reason::Error));
         assert_eq!((quotas.counts(Reason::Slow), quotas.counts(Reason::Error)), ((2, 1), (1, 0)));
         quotas.refill(Duration::from_millis(500));
         assert!(!quotas.admit(slow).is_empty() && quotas.admit(slow).is_empty());

@@ -16,7 +16,7 @@ pub enum Reason {
     Stage,
     /// The root span exceeded its fixed latency threshold.
     Slow,
-    /// The root span exceeded the moving percentile threshold of its kind.
+    /// The root span exceeded the moving percentile threshold of its callsite.
     Percentile,
     /// A kept trace links to this trace or handed it off.
     Linked,
@@ -83,7 +83,7 @@ impl Reasons {
         self.0
     }
 
-    pub(crate) fn of(reason: Reason) -> Reasons {
+    pub(crate) fn only(reason: Reason) -> Reasons {
         Reasons(1 << reason as u64)
     }
 

@@ -14,10 +14,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::memory::block::{CELL_WORDS, MAX_CELLS};
 use crate::recorder::memory::entry::SPAN_WORDS;
-use crate::recorder::memory::fields::{Fields, INLINE_BYTES, cut};
+use crate::recorder::memory::fields::{Fields, INLINE_BYTES, truncate};
 
 /// A word that only one thread accesses.
-pub(crate) type OwnWord = AtomicU64;
+pub(crate) type LocalWord = AtomicU64;
 
 /// The most words that the fields of one entry take.
 pub(crate) const MAX_WORDS: usize = MAX_CELLS * CELL_WORDS - SPAN_WORDS;
@@ -38,12 +38,12 @@ impl Scratch {
     /// Returns a field writer that appends after those in progress.
     #[inline]
     pub(crate) fn fields(&self) -> Fields<'_> {
-        Fields::new(self, self.room(), false)
+        Fields::new(self, self.free_words(), false)
     }
 
     /// Returns the free words, except the last, which is reserved for the count of dropped fields.
     #[inline]
-    pub(crate) fn room(&self) -> &[AtomicU64] {
+    pub(crate) fn free_words(&self) -> &[AtomicU64] {
         let start = self.used.get();
         let end = (start + MAX_WORDS - 1).min(SCRATCH_WORDS - 1);
         self.words.get(start..end).unwrap_or_default()
@@ -56,12 +56,12 @@ impl Scratch {
     }
 
     /// Formats a string, starting in the upper half of the word at offset `used` after the
-    /// enclosing writers' data. Returns its length, at most `room` bytes, and whether it was
+    /// enclosing writers' data. Returns its length, at most `capacity` bytes, and whether it was
     /// truncated.
     pub(crate) fn format(
         &self,
         used: usize,
-        room: usize,
+        capacity: usize,
         text: fmt::Arguments<'_>,
     ) -> (usize, bool) {
         let start = self.used.get();
@@ -69,40 +69,40 @@ impl Scratch {
         self.words[at].store(0, Ordering::Relaxed);
         self.used.set(at + 1);
         // Restores the length even if formatting panics.
-        let _restored = Restored(&self.used, start);
-        let mut pieces = Pieces { scratch: self, at, bytes: 0, room, is_cut: false };
+        let _restored = RestoreOnDrop(&self.used, start);
+        let mut writer = TextWriter { scratch: self, at, bytes: 0, capacity, is_truncated: false };
         // On a formatting error, keep the partial output.
-        let _ = fmt::Write::write_fmt(&mut pieces, text);
-        (pieces.bytes, pieces.is_cut)
+        let _ = fmt::Write::write_fmt(&mut writer, text);
+        (writer.bytes, writer.is_truncated)
     }
 }
 
 /// Restores the value of a `Cell` on drop.
-struct Restored<'a>(&'a Cell<usize>, usize);
+struct RestoreOnDrop<'a>(&'a Cell<usize>, usize);
 
-impl Drop for Restored<'_> {
+impl Drop for RestoreOnDrop<'_> {
     fn drop(&mut self) {
         self.0.set(self.1);
     }
 }
 
-struct Pieces<'a> {
+struct TextWriter<'a> {
     scratch: &'a Scratch,
     /// The field's first word.
     at: usize,
     bytes: usize,
-    room: usize,
-    is_cut: bool,
+    capacity: usize,
+    is_truncated: bool,
 }
 
-impl fmt::Write for Pieces<'_> {
+impl fmt::Write for TextWriter<'_> {
     fn write_str(&mut self, piece: &str) -> fmt::Result {
-        if self.is_cut {
+        if self.is_truncated {
             return Err(fmt::Error);
         }
-        let whole = cut(piece, self.room - self.bytes);
-        self.is_cut = whole.len() < piece.len();
-        for byte in whole.bytes() {
+        let fitting = truncate(piece, self.capacity - self.bytes);
+        self.is_truncated = fitting.len() < piece.len();
+        for byte in fitting.bytes() {
             let place = self.bytes + INLINE_BYTES;
             let word = self.at + place / 8;
             if place.is_multiple_of(8) {
@@ -114,7 +114,7 @@ impl fmt::Write for Pieces<'_> {
             word.store(word.load(Ordering::Relaxed) | byte, Ordering::Relaxed);
             self.bytes += 1;
         }
-        if self.is_cut { Err(fmt::Error) } else { Ok(()) }
+        if self.is_truncated { Err(fmt::Error) } else { Ok(()) }
     }
 }
 

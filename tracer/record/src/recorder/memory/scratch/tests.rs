@@ -2,13 +2,13 @@
 
 use super::*;
 use crate::recorder::memory::fields::MAX_TEXT_BYTES;
-use crate::recorder::memory::read_fields::{Read, read};
+use crate::recorder::memory::read_fields::{FieldValue, read};
 
 fn loaded(fields: &Fields<'_>, count: usize) -> Vec<u64> {
     fields.written(count).iter().map(|word| word.load(Ordering::Relaxed)).collect()
 }
 
-fn written(write: impl FnOnce(&mut Fields<'_>)) -> Vec<(usize, Read)> {
+fn written(write: impl FnOnce(&mut Fields<'_>)) -> Vec<(usize, FieldValue)> {
     let scratch = Scratch::new();
     let mut fields = scratch.fields();
     write(&mut fields);
@@ -17,14 +17,14 @@ fn written(write: impl FnOnce(&mut Fields<'_>)) -> Vec<(usize, Read)> {
     assert_eq!(words.len(), count);
     let read = read(&words);
     for bit in 0..64 {
-        let is_there = read.iter().any(|(index, _)| index & 63 == bit);
-        assert_eq!(fields.has_any(1 << bit, count), is_there, "{bit} {read:?}");
+        let is_present = read.iter().any(|(index, _)| index & 63 == bit);
+        assert_eq!(fields.has_any(1 << bit, count), is_present, "{bit} {read:?}");
     }
     read
 }
 
-fn whole(text: &str) -> Read {
-    Read::Text { text: text.to_owned(), is_cut: false }
+fn whole(text: &str) -> FieldValue {
+    FieldValue::Text { text: text.to_owned(), is_truncated: false }
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn every_value_round_trips() {
         }
         fields.unsigned(5, u64::MAX);
         fields.float(6, -0.5);
-        fields.truth(7, true);
+        fields.boolean(7, true);
         for text in ["", "abc", "abcd", "abcde", "abcdefghijkl", "abcdefghijklm", "żółć 中文"]
         {
             fields.text(8, text);
@@ -46,10 +46,14 @@ fn every_value_round_trips() {
     });
     let mut expected: Vec<_> = [0, -1, i64::from(i32::MAX), i64::MAX, i64::MIN]
         .into_iter()
-        .map(Read::Int)
+        .map(FieldValue::Int)
         .enumerate()
         .collect();
-    expected.extend([(5, Read::Big(u64::MAX)), (6, Read::Float(-0.5)), (7, Read::Bool(true))]);
+    expected.extend([
+        (5, FieldValue::LargeUnsigned(u64::MAX)),
+        (6, FieldValue::Float(-0.5)),
+        (7, FieldValue::Bool(true)),
+    ]);
     for text in ["", "abc", "abcd", "abcde", "abcdefghijkl", "abcdefghijklm", "żółć 中文"] {
         expected.extend([(8, whole(text)), (9, whole(&format!("{text}1")))]);
     }
@@ -64,7 +68,7 @@ fn strings_of_every_length_round_trip() {
             fields.text(1, &text[..length]);
             fields.int(2, 7);
         });
-        assert_eq!(fields, [(1, whole(&text[..length])), (2, Read::Int(7))], "{length}");
+        assert_eq!(fields, [(1, whole(&text[..length])), (2, FieldValue::Int(7))], "{length}");
     }
 }
 
@@ -78,11 +82,13 @@ fn long_strings_are_truncated_and_dropped_fields_counted() {
             fields.int(index, i64::MAX);
         }
     });
-    let Read::Text { text, is_cut: true } = &fields[0].1 else { panic!("{:?}", fields[0]) };
+    let FieldValue::Text { text, is_truncated: true } = &fields[0].1 else {
+        panic!("{:?}", fields[0])
+    };
     assert!(text.len() <= MAX_TEXT_BYTES && long.starts_with(text.as_str()) && text.len() > 1000);
-    let Read::Text { text: formatted, is_cut: true } = &fields[1].1 else { panic!() };
+    let FieldValue::Text { text: formatted, is_truncated: true } = &fields[1].1 else { panic!() };
     assert!(long.starts_with(formatted.as_str()) && !formatted.is_empty());
-    let Some((_, Read::Dropped(dropped))) = fields.last() else { panic!("{fields:?}") };
+    let Some((_, FieldValue::Dropped(dropped))) = fields.last() else { panic!("{fields:?}") };
     assert_eq!(*dropped as usize + fields.len() - 1, 200);
 }
 
@@ -105,5 +111,8 @@ fn nested_formatting_preserves_outer_fields() {
     fields.formatted(0, format_args!("{}", Nested(&scratch)));
     fields.int(1, 5);
     let count = fields.finish();
-    assert_eq!(read(&loaded(&fields, count)), [(0, whole("before and after")), (1, Read::Int(5))]);
+    assert_eq!(
+        read(&loaded(&fields, count)),
+        [(0, whole("before and after")), (1, FieldValue::Int(5))]
+    );
 }

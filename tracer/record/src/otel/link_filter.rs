@@ -20,7 +20,7 @@ use super::span_data::span_data;
 use raftlens_analysis::show::viewer::with_links;
 
 /// Capacity of the start time cache, in spans: about 2 MB.
-const START_TIMES_MAX: usize = 65_536;
+const MAX_START_TIMES: usize = 65_536;
 
 /// An exporter wrapper that hides links that a viewer would mistake for parents.
 #[derive(Debug)]
@@ -37,12 +37,12 @@ struct StartTimes {
 }
 
 impl StartTimes {
-    fn remember(&mut self, span: &SpanData) {
+    fn insert(&mut self, span: &SpanData) {
         let id = span.span_context.span_id();
         if self.at.insert(id, span.start_time).is_none() {
             self.order.push_back(id);
         }
-        if self.order.len() > START_TIMES_MAX
+        if self.order.len() > MAX_START_TIMES
             && let Some(oldest) = self.order.pop_front()
         {
             self.at.remove(&oldest);
@@ -50,7 +50,7 @@ impl StartTimes {
     }
 
     /// Returns the indices of the links to keep, or `None` to keep all.
-    fn shown(&self, span: &SpanData) -> Option<Vec<usize>> {
+    fn visible_links(&self, span: &SpanData) -> Option<Vec<usize>> {
         if span.parent_span_id != SpanId::INVALID {
             return None;
         }
@@ -68,8 +68,8 @@ impl StartTimes {
         let found = links.iter().position(is_origin).unwrap_or(links.len());
         let is_shown =
             |at: &usize| *at >= found || links.get(*at).is_some_and(|link| !is_later(link));
-        let shown: Vec<usize> = (0..links.len()).filter(is_shown).collect();
-        (shown.len() < links.len()).then_some(shown)
+        let visible_links: Vec<usize> = (0..links.len()).filter(is_shown).collect();
+        (visible_links.len() < links.len()).then_some(visible_links)
     }
 }
 
@@ -80,12 +80,12 @@ impl<E> LinkFilter<E> {
 
     fn filter_links(&self, batch: &mut [SpanData]) {
         let mut start_times = self.start_times.lock().unwrap_or_else(PoisonError::into_inner);
-        batch.iter().for_each(|span| start_times.remember(span));
+        batch.iter().for_each(|span| start_times.insert(span));
         for span in batch {
-            let Some(shown) = start_times.shown(span) else { continue };
+            let Some(visible_links) = start_times.visible_links(span) else { continue };
             let recorded = trace_set(std::iter::once(&*span), &self.resource);
-            if let Some(of_model) = recorded.spans.first() {
-                *span = span_data(&with_links(&recorded, of_model, &shown));
+            if let Some(model_span) = recorded.spans.first() {
+                *span = span_data(&with_links(&recorded, model_span, &visible_links));
             }
         }
     }

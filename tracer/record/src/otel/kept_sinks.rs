@@ -6,7 +6,7 @@ use super::span_data::{resource, span_data};
 use crate::recorder::KeptSink;
 use raftlens_model::TraceSet;
 
-/// Hands kept traces to a span processor: a batch processor with whatever exporter, for instance.
+/// Sends kept traces to a span processor, such as a batch processor with any exporter.
 ///
 /// ```
 /// # fn main() {
@@ -56,7 +56,7 @@ impl<P: SpanProcessor + 'static> KeptSink for ToProcessor<P> {
     }
 }
 
-/// Hands kept traces to a span exporter, batch by batch, on the recorder's own thread. For exporters
+/// Sends kept traces to a span exporter, batch by batch, on the recorder's own thread. For exporters
 /// that need no async runtime of their own.
 #[derive(Debug)]
 pub struct ToExporter<E> {

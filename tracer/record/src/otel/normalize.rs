@@ -9,7 +9,7 @@ use raftlens_model::conventions::LINK_KIND;
 
 /// Turns the parent of a handed-off span into a link, deduplicates attributes, and extends the span
 /// to its last event.
-pub(super) fn amend(mut span: SpanData) -> SpanData {
+pub(super) fn normalize(mut span: SpanData) -> SpanData {
     if let Some(position) = span.attributes.iter().position(|pair| pair.key.as_str() == FOLLOWS_AS)
     {
         let kind = span.attributes.remove(position).value;

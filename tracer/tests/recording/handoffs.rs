@@ -1,4 +1,4 @@
-//! Contexts, links and hand-overs of real spans, between threads and nodes, up to every file.
+//! Contexts, links and handoffs through OpenTelemetry: across threads and nodes, and in every file format.
 
 use std::sync::mpsc;
 use std::thread;
@@ -9,10 +9,10 @@ use raftlens_tracer::model::{SpanId, TraceSet};
 use raftlens_tracer::{Counts, TraceContext, init};
 use tracing::{Dispatch, dispatcher};
 
-use crate::recorded::{named, record, start};
+use crate::otel_capture::{named, record, start};
 
 #[test]
-fn a_context_is_there_at_once_and_is_the_spans_own() {
+fn a_span_has_its_context_before_it_is_entered() {
     let mut contexts = Vec::new();
     let traces = record(|| {
         let unentered = tracing::info_span!("unentered");
@@ -32,7 +32,7 @@ fn a_context_is_there_at_once_and_is_the_spans_own() {
 }
 
 #[test]
-fn links_to_closed_spans_stay() {
+fn links_to_closed_spans_are_kept() {
     let mut round = None;
     let traces = record(|| {
         let span = tracing::info_span!("round");
@@ -52,14 +52,14 @@ fn links_to_closed_spans_stay() {
     let assembly = Assembly::new(&traces);
     let from = assembly.find(round.trace_id, round.span_id).unwrap();
     let followers = assembly.followers(from);
-    let mut kinds: Vec<_> = followers.iter().map(|hand_over| hand_over.kind.unwrap()).collect();
+    let mut kinds: Vec<_> = followers.iter().map(|handoff| handoff.kind.unwrap()).collect();
     kinds.sort();
     assert_eq!(kinds, ["apply", "batch", "read_index_round"]);
-    // They wait on the round, but their own traces begin with them.
+    // Spans that link to another trace are still root spans.
     assert_eq!(assembly.roots().count(), 3);
 }
 
-/// A read that goes over a queue to another thread, whose answer comes by a callback on a third.
+/// Runs reads that are queued to a second thread and completed by a callback on a third.
 fn read_across_threads() {
     let dispatch = dispatcher::get_default(Dispatch::clone);
     let (to_raftstore, mailbox) = mpsc::channel::<TraceContext>();
@@ -71,7 +71,7 @@ fn read_across_threads() {
                 let span = tracing::info_span!(parent: None, "propose");
                 assert!(TraceContext::follow(&span, from, "mailbox"));
                 let _entered = span.enter();
-                // A child of the handed-over span is a child like any other.
+                // A handed-off span has ordinary children.
                 tracing::info_span!("inspect", policy = "ReadIndex").in_scope(|| {});
                 to_apply.send(TraceContext::of(&span).unwrap()).unwrap();
             }
@@ -95,7 +95,7 @@ fn read_across_threads() {
 }
 
 /// Checks that every read went read ~> propose > inspect, propose ~> apply_reads.
-fn assert_hand_overs(traces: &TraceSet) {
+fn assert_handoffs(traces: &TraceSet) {
     let assembly = Assembly::new(traces);
     let roots: Vec<_> = assembly.roots().collect();
     assert_eq!(roots.len(), 20);
@@ -103,13 +103,13 @@ fn assert_hand_overs(traces: &TraceSet) {
     let name = |index: usize| &*traces.spans[index].name;
     for root in roots {
         assert_eq!(name(root), "read");
-        assert!(assembly.children(root).is_empty(), "a hand-over is no child");
+        assert!(assembly.children(root).is_empty(), "a handoff is not a child");
         let [first] = assembly.followers(root) else { panic!("one follower") };
         assert_eq!((name(first.to), first.kind), ("propose", Some("mailbox")));
         assert!(assembly.is_handed_over(first.to));
         let [child] = assembly.children(first.to) else { panic!("one child") };
         assert_eq!(name(*child), "inspect");
-        assert!(traces.spans[*child].links.is_empty(), "the mark is not inherited");
+        assert!(traces.spans[*child].links.is_empty(), "the link is not inherited");
         let [second] = assembly.followers(first.to) else { panic!("one follower") };
         assert_eq!((name(second.to), second.kind), ("apply_reads", Some("callback")));
         for index in [first.to, *child, second.to] {
@@ -131,24 +131,28 @@ const FILES: [Format; 5] = [
 ];
 
 #[test]
-fn hand_overs_join_the_trace_without_a_parent_in_memory_and_in_every_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |format: Format| folder.path().join(format.extension());
+fn handoffs_join_the_trace_without_a_parent_in_memory_and_in_every_format() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |format: Format| directory.path().join(format.extension());
     let with_files = FILES.into_iter().fold(init(), |init, format| init.file(path(format), format));
     let (dispatch, guard) = start(with_files.service_name("store-1"));
     dispatcher::with_default(&dispatch, read_across_threads);
     let memory = guard.memory();
     let counts = guard.shutdown().unwrap();
     assert_eq!(counts, Counts { started: 80, ended: 80, dropped: 0 });
-    assert_hand_overs(&memory.snapshot());
+    assert_handoffs(&memory.snapshot());
     for format in FILES {
         let file = std::fs::read(path(format)).unwrap();
         let report = read(&file[..]).unwrap();
         assert_eq!(report.warnings, [], "{format}");
         assert_eq!(report.traces.resources[0].service_name(), Some("store-1"));
-        assert_hand_overs(&report.traces);
+        assert_handoffs(&report.traces);
     }
-    assert_eq!(folder.path().read_dir().unwrap().count(), FILES.len(), "nothing else is left");
+    assert_eq!(
+        directory.path().read_dir().unwrap().count(),
+        FILES.len(),
+        "no temporary file remains"
+    );
 }
 
 #[test]

@@ -10,12 +10,12 @@ use tracing::span::Attributes;
 use crate::recorder::callsites;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::CELL_WORDS;
-use crate::recorder::memory::claim::{NoPlace, Place};
+use crate::recorder::memory::claim::{Claim, ClaimError};
 use crate::recorder::memory::entry::{
-    END, HandleCount, Kind, SPAN_WORDS, START, TIES, Tag, cells_of,
+    END, Kind, SPAN_STATE, SPAN_WORDS, START, SpanState, Tag, cells_for,
 };
 use crate::recorder::memory::fields::Fields;
-use crate::recorder::memory::lease::Room;
+use crate::recorder::memory::lease::LeasedCells;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::Thread;
 use crate::recorder::recording::{Parent, Recording};
@@ -38,7 +38,7 @@ impl Recording {
         // `visit` may run arbitrary code, so claim cells only afterwards.
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
-        self.begin_with(thread, parent, callsite, fields)
+        self.begin_from_scratch(thread, parent, callsite, fields)
     }
 
     /// Records a new span from a `tracing` macro.
@@ -53,58 +53,58 @@ impl Recording {
         let is_request = |name: &String| name == attributes.metadata().name();
         let parent =
             if self.rules.request_spans.iter().any(is_request) { Parent::None } else { parent };
-        let room = match parent {
-            Parent::Span(parent) => self.room(thread, parent),
+        let leased = match parent {
+            Parent::Span(parent) => self.leased_cells(thread, parent),
             Parent::None => None,
         };
-        let mut fields = match &room {
-            Some(room) => Fields::new(&thread.scratch, room.words_after(SPAN_WORDS), true),
+        let mut fields = match &leased {
+            Some(leased) => Fields::new(&thread.scratch, leased.words_after(SPAN_WORDS), true),
             None => thread.scratch.fields(),
         };
         attributes.record(&mut fields);
-        match room.filter(|_| fields.is_in_place()) {
-            Some(room) => self.begin_in(&room, thread, (parent, callsite), &fields),
-            None => self.begin_with(thread, parent, callsite, fields),
+        match leased.filter(|_| fields.is_in_place()) {
+            Some(leased) => self.begin_in_place(&leased, thread, (parent, callsite), &fields),
+            None => self.begin_from_scratch(thread, parent, callsite, fields),
         }
     }
 
     /// Returns the thread's leased cells in the trace of `span`, taking a lease if it can.
     #[inline(always)]
-    pub(super) fn room(&self, thread: &Thread, span: SpanRef) -> Option<Room<'_>> {
+    pub(super) fn leased_cells(&self, thread: &Thread, span: SpanRef) -> Option<LeasedCells<'_>> {
         if self.pool.may_lease(thread, span) {
             // If this fails, the subsequent claim hits the same error and counts it.
             let _ = self.pool.lease(span, thread, self);
         }
-        thread.lease.room(&self.pool, span)
+        thread.lease.leased_cells(&self.pool, span)
     }
 
     /// Completes a span whose fields are already in leased cells. Nothing may have been recorded
-    /// since `room` was obtained.
+    /// since `leased` was obtained.
     #[inline(always)]
-    fn begin_in(
+    fn begin_in_place(
         &self,
-        room: &Room<'_>,
+        leased: &LeasedCells<'_>,
         thread: &Thread,
         (parent, callsite): (Parent, u32),
         fields: &Fields<'_>,
     ) -> SpanRef {
         let words = fields.used();
-        let cells = cells_of(SPAN_WORDS + words);
-        let span = thread.lease.take(room, cells);
-        let entry = room.block.cell(span.cell());
+        let cells = cells_for(SPAN_WORDS + words);
+        let span = thread.lease.take(leased, cells);
+        let entry = leased.block.cell(span.cell());
         self.write_span(
             entry,
             (parent, callsite),
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
-        thread.began(self.number, span);
+        thread.note_created(self.number, span);
         self.check_watched_fields(span, callsite, fields, words);
         span
     }
 
     /// Completes a span whose fields are in the thread's scratch buffer.
     #[inline(never)]
-    fn begin_with(
+    fn begin_from_scratch(
         &self,
         thread: &Thread,
         parent: Parent,
@@ -112,18 +112,18 @@ impl Recording {
         mut fields: Fields<'_>,
     ) -> SpanRef {
         let words = fields.finish();
-        let cells = cells_of(SPAN_WORDS + words);
+        let cells = cells_for(SPAN_WORDS + words);
         let span = match parent {
             Parent::None => match self.pool.open(thread.number(), cells) {
                 Some(root) => root,
-                None => return self.no_room(),
+                None => return self.drop_trace(),
             },
             Parent::Span(parent) => match self.pool.claim(parent, cells, thread, self) {
-                Ok(Place { at, .. }) => at,
-                Err(NoPlace::TraceFull) if self.is_request_under(parent, callsite) => {
+                Ok(Claim { at, .. }) => at,
+                Err(ClaimError::TraceFull) if self.is_request_under(parent, callsite) => {
                     return self.begin_new_trace(thread, callsite, &fields, words);
                 }
-                Err(why) => return self.not_recorded(parent, why),
+                Err(reason) => return self.drop_span(parent, reason),
             },
         };
         self.copy_span(thread, span, (parent, callsite), &fields, words)
@@ -139,7 +139,7 @@ impl Recording {
         fields: &Fields<'_>,
         words: usize,
     ) -> SpanRef {
-        let cells = cells_of(SPAN_WORDS + words);
+        let cells = cells_for(SPAN_WORDS + words);
         let block = self.pool.block(span.block());
         block.copy_in(span.cell() * CELL_WORDS + SPAN_WORDS, fields.written(words));
         let entry = block.cell(span.cell());
@@ -148,7 +148,7 @@ impl Recording {
             (parent, callsite),
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
-        thread.began(self.number, span);
+        thread.note_created(self.number, span);
         self.check_watched_fields(span, callsite, fields, words);
         span
     }
@@ -165,7 +165,7 @@ impl Recording {
             Parent::Span(parent) => parent.0,
             Parent::None => 0,
         };
-        entry[TIES].store(HandleCount::new(callsite, parent).0, Ordering::Relaxed);
+        entry[SPAN_STATE].store(SpanState::new(callsite, parent).0, Ordering::Relaxed);
         entry[END].store(0, Ordering::Relaxed);
         // Read the clock last, to exclude the recorder's overhead from the span.
         entry[START].store(self.timer.clock.now(), Ordering::Relaxed);
@@ -193,27 +193,27 @@ impl Recording {
         fields: &Fields<'_>,
         words: usize,
     ) -> SpanRef {
-        match self.pool.open(thread.number(), cells_of(SPAN_WORDS + words)) {
+        match self.pool.open(thread.number(), cells_for(SPAN_WORDS + words)) {
             Some(root) => self.copy_span(thread, root, (Parent::None, callsite), fields, words),
-            None => self.no_room(),
+            None => self.drop_trace(),
         }
     }
 
     #[cold]
-    fn no_room(&self) -> SpanRef {
+    fn drop_trace(&self) -> SpanRef {
         self.counters.traces_without_room.add();
         SpanRef::NOTHING
     }
 
     #[cold]
-    fn not_recorded(&self, parent: SpanRef, why: NoPlace) -> SpanRef {
+    fn drop_span(&self, parent: SpanRef, reason: ClaimError) -> SpanRef {
         let counters = &self.counters;
-        match why {
+        match reason {
             // The trace is not being recorded, which was already counted.
-            NoPlace::Over if parent.is_nothing() => {}
-            NoPlace::Over => counters.spans_too_late.add(),
-            NoPlace::TraceFull => counters.spans_in_full_traces.add(),
-            NoPlace::PoolEmpty => counters.spans_without_room.add(),
+            ClaimError::Finished if parent.is_nothing() => {}
+            ClaimError::Finished => counters.spans_too_late.add(),
+            ClaimError::TraceFull => counters.spans_in_full_traces.add(),
+            ClaimError::PoolEmpty => counters.spans_without_room.add(),
         }
         SpanRef::NOTHING
     }

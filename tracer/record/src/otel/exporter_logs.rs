@@ -25,7 +25,7 @@ pub(super) struct PartialSuccess {
 impl fmt::Display for PartialSuccess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.rejected, self.message.as_str()) {
-            (0, message) => write!(f, "took all spans, and says: {message}"),
+            (0, message) => write!(f, "accepted all spans, with a warning: {message}"),
             (rejected, "") => write!(f, "rejected {rejected} spans without a reason"),
             (rejected, message) => write!(f, "rejected {rejected} spans: {message}"),
         }
@@ -46,9 +46,9 @@ impl CapturedResponse {
 /// The subscriber of the export thread. It records nothing else, because exporting the client's own
 /// spans would create more of them.
 #[derive(Debug)]
-pub(super) struct Listener(pub(super) CapturedResponse);
+pub(super) struct LogCapture(pub(super) CapturedResponse);
 
-impl Subscriber for Listener {
+impl Subscriber for LogCapture {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         metadata.is_event()
             && *metadata.level() <= Level::WARN
@@ -64,9 +64,9 @@ impl Subscriber for Listener {
         event.record(&mut fields);
         match event.metadata().name() {
             name if name.ends_with(".PartialSuccess") => {
-                let mut heard = self.0.0.lock().unwrap_or_else(PoisonError::into_inner);
-                heard.rejected += fields.rejected_spans;
-                heard.message = fields.error_message;
+                let mut captured = self.0.0.lock().unwrap_or_else(PoisonError::into_inner);
+                captured.rejected += fields.rejected_spans;
+                captured.message = fields.error_message;
             }
             "Exporter.Config.InvalidEnvironmentVariable" => warn(&fields.message),
             // Failed requests come back as errors.

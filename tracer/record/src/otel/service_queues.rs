@@ -12,7 +12,7 @@ use super::span_data::{resource, span_data};
 use raftlens_model::{Resource, Span, TraceSet};
 
 /// Maximum number of services. Spans of further services are exported under the name of the last.
-const SERVICES_MAX: usize = 64;
+const MAX_SERVICES: usize = 64;
 
 /// Per-service export queues, created on demand.
 #[derive(Debug)]
@@ -34,19 +34,19 @@ impl ServiceQueues {
     }
 
     /// Queues spans of `traces`.
-    pub(super) fn accept_of<'a>(&self, traces: &TraceSet, spans: impl Iterator<Item = &'a Span>) {
+    pub(super) fn enqueue<'a>(&self, traces: &TraceSet, spans: impl Iterator<Item = &'a Span>) {
         for span in spans {
             let from = traces.resources.get(span.resource as usize);
-            if let Some(queue) = self.queue_of(from.unwrap_or(&Resource::default())) {
+            if let Some(queue) = self.queue_for(from.unwrap_or(&Resource::default())) {
                 queue.accept(span_data(span));
             }
         }
     }
 
-    fn queue_of(&self, from: &Resource) -> Option<Arc<dyn Sink>> {
+    fn queue_for(&self, from: &Resource) -> Option<Arc<dyn Sink>> {
         let mut queues = self.lock();
         let known = queues.iter().find(|(known, _)| known == from);
-        if let Some((_, queue)) = known.or_else(|| queues.get(SERVICES_MAX)) {
+        if let Some((_, queue)) = known.or_else(|| queues.get(MAX_SERVICES)) {
             return Some(Arc::clone(queue));
         }
         // The settings worked for the first queue, so this fails only if no thread can be spawned.
@@ -63,7 +63,7 @@ impl ServiceQueues {
 }
 
 impl Sink for ServiceQueues {
-    /// Spans come as whole traces, through [`accept_of`](ServiceQueues::accept_of).
+    /// Spans come as whole traces, through [`enqueue`](ServiceQueues::enqueue).
     fn accept(&self, _: SpanData) {}
 
     fn flush(&self, timeout: Duration) -> Result<(), ExportError> {

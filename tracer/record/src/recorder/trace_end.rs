@@ -9,8 +9,8 @@ use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_ATTACHED, HEAD_FLAGS, HEAD_FOLLOWS, HEAD_KEPT, HEAD_LIST,
     HEAD_ROOT, HEAD_TRACE_LOW, HEAD_USED, State,
 };
-use crate::recorder::memory::entry::{END, HandleCount, Kind, LINK_SPAN, START, TIES, Tag};
-use crate::recorder::memory::pool::OnEnd;
+use crate::recorder::memory::entry::{END, Kind, LINK_SPAN, SPAN_STATE, START, SpanState, Tag};
+use crate::recorder::memory::pool::TraceEndHandler;
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
@@ -24,13 +24,13 @@ const MAX_LINK_DEPTH: u32 = 2;
 /// A worker loop that hands off jobs never does, so further ones are decided on their own.
 const MAX_ATTACHED: u64 = 256;
 
-impl OnEnd for Recording {
+impl TraceEndHandler for Recording {
     #[inline]
     fn ended(&self, root: u32, state: State) {
         let block = self.pool.block(root);
         block.set(HEAD_USED, state.next().min(CELLS) as u64);
         let number = thread::with(thread::Thread::number);
-        let mut reasons = self.count_and_judge(root, state.generation(), number);
+        let mut reasons = self.count_and_evaluate(root, state.generation(), number);
         let follows = SpanRef(block.get(HEAD_FOLLOWS));
         if follows.0 != 0 {
             if self.attach(root, follows, reasons) {
@@ -47,11 +47,11 @@ impl OnEnd for Recording {
 impl Recording {
     /// Adds every span to the histograms, and returns the reasons to keep the trace.
     #[inline]
-    fn count_and_judge(&self, root: u32, generation: u64, number: usize) -> Reasons {
+    fn count_and_evaluate(&self, root: u32, generation: u64, number: usize) -> Reasons {
         self.counters.count_trace(number);
         let flags = self.pool.block(root).get(HEAD_FLAGS);
         let mut reasons = Reasons::from_flags(flags);
-        let histograms = self.histograms.of_thread(number);
+        let histograms = self.histograms.for_thread(number);
         for block_number in self.pool.chain(root) {
             let block = self.pool.block(block_number);
             self.each_entry(block_number, root, generation, |at, tag| {
@@ -59,10 +59,10 @@ impl Recording {
                     return;
                 }
                 let ticks = block.get(at + END).saturating_sub(block.get(at + START));
-                let ties = HandleCount(block.get(at + TIES));
-                let callsite = ties.callsite();
+                let span_state = SpanState(block.get(at + SPAN_STATE));
+                let callsite = span_state.callsite();
                 histograms.count(callsite, ticks);
-                if ties.is_root() {
+                if span_state.is_root() {
                     let (is_slow, exceeds_percentile) = self.limits.root_is_slow(callsite, ticks);
                     if is_slow {
                         reasons.add(Reason::Slow);
@@ -75,7 +75,7 @@ impl Recording {
                 }
             });
         }
-        if self.counters.is_normal_sample(number) {
+        if self.counters.is_baseline_sample(number) {
             reasons.add(Reason::Baseline);
         }
         if self.counters.keeps_all(|| self.timer.clock.now()) {
@@ -198,7 +198,7 @@ impl Recording {
     /// Keeps the trace that contains `span` if it is parked, and returns whether it was.
     fn keep_parked(&self, span: SpanRef, steps: u32, list: usize) -> bool {
         let Some(block) = self.parked.take_trace_of(&self.pool, span) else { return false };
-        let admitted = self.quotas.admit(Reasons::of(Reason::Linked));
+        let admitted = self.quotas.admit(Reasons::only(Reason::Linked));
         if admitted.is_empty() {
             self.pool.recycle(block, list);
         } else {
@@ -219,7 +219,7 @@ impl Recording {
 
     /// Keeps the traces that this one, and those attached to it, link to.
     fn keep_linked(&self, root: u32, generation: u64, steps: u32, list: usize) {
-        for linked in self.links_of(root, generation) {
+        for linked in self.linked_span_ids(root, generation) {
             let span = self.mixer.address(linked);
             if !self.keep_parked(span, steps, list) {
                 self.keep_when_it_ends(span, Reason::Linked);
@@ -227,7 +227,7 @@ impl Recording {
         }
     }
 
-    fn links_of(&self, root: u32, generation: u64) -> Vec<u64> {
+    fn linked_span_ids(&self, root: u32, generation: u64) -> Vec<u64> {
         let mut links = Vec::new();
         let attached = self.pool.attached(root).map(|number| {
             let after = self.pool.block(number).state().generation();

@@ -1,4 +1,4 @@
-//! Runs real code under the recording subscriber and hands its spans to the tests beside it.
+//! Helpers: runs code under the OpenTelemetry subscriber and returns its spans.
 
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::{Guard, Init, init};
@@ -10,7 +10,7 @@ pub(crate) fn start(init: Init) -> (Dispatch, Guard) {
     (Dispatch::new(subscriber), guard)
 }
 
-/// Records what `act` does and gives the spans.
+/// Returns the spans that `act` records.
 pub(crate) fn record(act: impl FnOnce()) -> TraceSet {
     let (dispatch, guard) = start(init().level(LevelFilter::TRACE));
     dispatcher::with_default(&dispatch, act);

@@ -12,9 +12,9 @@ use crate::clock::TimeSource;
 /// The source of ticks.
 pub(super) enum Clock {
     #[cfg(target_arch = "x86_64")]
-    Counter,
+    Tsc,
     Monotonic(Instant),
-    Given(Box<dyn TimeSource>),
+    Injected(Box<dyn TimeSource>),
 }
 
 impl Clock {
@@ -22,7 +22,7 @@ impl Clock {
     pub(super) fn detect() -> Self {
         #[cfg(target_arch = "x86_64")]
         if tsc_is_reliable() {
-            return Clock::Counter;
+            return Clock::Tsc;
         }
         Clock::Monotonic(Instant::now())
     }
@@ -32,17 +32,17 @@ impl Clock {
     pub(super) fn now(&self) -> u64 {
         match self {
             #[cfg(target_arch = "x86_64")]
-            Clock::Counter => counter(),
+            Clock::Tsc => rdtsc(),
             _ => self.now_slow(),
         }
     }
 
     /// Reads the TSC, or returns `None` for other clocks. Keeps the caller's fast path short.
     #[inline(always)]
-    pub(super) fn counted(&self) -> Option<u64> {
+    pub(super) fn read_tsc(&self) -> Option<u64> {
         match self {
             #[cfg(target_arch = "x86_64")]
-            Clock::Counter => Some(counter()),
+            Clock::Tsc => Some(rdtsc()),
             _ => None,
         }
     }
@@ -51,16 +51,16 @@ impl Clock {
     fn now_slow(&self) -> u64 {
         match self {
             #[cfg(target_arch = "x86_64")]
-            Clock::Counter => counter(),
+            Clock::Tsc => rdtsc(),
             Clock::Monotonic(start) => start.elapsed().as_nanos() as u64,
-            Clock::Given(time) => time.now_ns(),
+            Clock::Injected(time) => time.now_ns(),
         }
     }
 }
 
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
-fn counter() -> u64 {
+fn rdtsc() -> u64 {
     // SAFETY: `rdtsc` reads a register and accesses no memory. It faults only if the OS disables it
     // in user mode, which Linux does only on request (`prctl`). Before this clock was chosen, the
     // TSC was verified to be the kernel's clocksource.
@@ -106,8 +106,8 @@ impl Scale {
     }
 
     /// Converts a duration to ticks.
-    pub(super) fn ticks(self, length: Duration) -> u64 {
-        (length.as_nanos() as f64 / self.ns_per_tick).min(u64::MAX as f64) as u64
+    pub(super) fn ticks(self, duration: Duration) -> u64 {
+        (duration.as_nanos() as f64 / self.ns_per_tick).min(u64::MAX as f64) as u64
     }
 }
 
@@ -126,8 +126,8 @@ impl Timer {
     pub(super) fn new(clock: Clock) -> Self {
         let ns_per_tick = match &clock {
             #[cfg(target_arch = "x86_64")]
-            Clock::Counter => *tsc_ns_per_tick(),
-            Clock::Monotonic(_) | Clock::Given(_) => 1.0,
+            Clock::Tsc => *tsc_ns_per_tick(),
+            Clock::Monotonic(_) | Clock::Injected(_) => 1.0,
         };
         let first_ticks = clock.now();
         let scale = Scale { anchor: anchor(&clock), ns_per_tick };
@@ -145,8 +145,8 @@ impl Timer {
         scale.anchor = anchor(&self.clock);
         let elapsed = self.started.elapsed();
         let ticks = self.clock.now().wrapping_sub(self.first_ticks);
-        let is_counter = !matches!(self.clock, Clock::Monotonic(_) | Clock::Given(_));
-        if is_counter && elapsed > 20 * CALIBRATION && ticks > 0 {
+        let is_tsc = !matches!(self.clock, Clock::Monotonic(_) | Clock::Injected(_));
+        if is_tsc && elapsed > 20 * CALIBRATION && ticks > 0 {
             scale.ns_per_tick = elapsed.as_nanos() as f64 / ticks as f64;
         }
         *self.scale.lock().unwrap_or_else(PoisonError::into_inner) = scale;
@@ -155,7 +155,7 @@ impl Timer {
 
 /// Reads both clocks. An injected clock counts from the Unix epoch.
 fn anchor(clock: &Clock) -> Anchor {
-    if let Clock::Given(time) = clock {
+    if let Clock::Injected(time) = clock {
         let now_ns = time.now_ns();
         return Anchor { ticks: now_ns, unix_ns: now_ns };
     }
@@ -176,9 +176,9 @@ fn anchor(clock: &Clock) -> Anchor {
 fn tsc_ns_per_tick() -> &'static f64 {
     static RATE: OnceLock<f64> = OnceLock::new();
     RATE.get_or_init(|| {
-        let (start, first) = (Instant::now(), counter());
+        let (start, first) = (Instant::now(), rdtsc());
         std::thread::sleep(CALIBRATION);
-        let (elapsed, last) = (start.elapsed(), counter());
+        let (elapsed, last) = (start.elapsed(), rdtsc());
         elapsed.as_nanos() as f64 / last.saturating_sub(first).max(1) as f64
     })
 }
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn injected_time_is_not_scaled() {
-        let timer = Timer::new(Clock::Given(Box::new(|| 1_234)));
+        let timer = Timer::new(Clock::Injected(Box::new(|| 1_234)));
         timer.refine();
         assert_eq!(
             (timer.clock.now(), timer.scale().unix_ns(77), timer.scale().ns(5)),

@@ -1,15 +1,14 @@
-//! The room that the flight recorder has for a trace and for all of them: it is used to the last cell,
-//! and what finds none is counted.
+//! The recorder's capacity, per trace and in total: every cell is usable, and drops are counted.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use crate::given_time::{MANY, named, recorded, recorder};
+use crate::manual_clock::{MANY, named, recorded, recorder};
 use raftlens_tracer::model::Value;
 use tracing::info_span;
 
 #[test]
-fn a_trace_may_be_long() {
+fn a_trace_spans_several_blocks() {
     let traces = recorded(|_| {
         let root = info_span!("root").entered();
         for number in 0..MANY {
@@ -29,7 +28,7 @@ fn a_trace_may_be_long() {
 }
 
 #[test]
-fn without_room_whole_traces_are_left_out_and_counted() {
+fn an_exhausted_pool_drops_and_counts_whole_traces() {
     // 64 blocks.
     let (recorder, _) = recorder(|builder| builder.memory_bytes(2 * 64 * 2048));
     recorder.keep_all_for(Duration::from_secs(1 << 20));
@@ -50,8 +49,8 @@ fn without_room_whole_traces_are_left_out_and_counted() {
 }
 
 #[test]
-fn a_trace_that_is_too_long_says_what_is_missing() {
-    let (recorder, _) = recorder(|builder| builder.most_blocks_per_trace(2));
+fn an_oversized_trace_reports_its_dropped_entries() {
+    let (recorder, _) = recorder(|builder| builder.max_blocks_per_trace(2));
     recorder.keep_all_for(Duration::from_secs(1 << 20));
     tracing::subscriber::with_default(recorder.clone(), || {
         let _root = info_span!("root").entered();
@@ -60,11 +59,11 @@ fn a_trace_that_is_too_long_says_what_is_missing() {
     let (kept, counts) = (recorder.kept(), recorder.counts());
     let missing = 101 - kept.spans.len() as u64;
     assert!(missing > 0 && counts.spans_in_full_traces == missing, "{counts:?}");
-    let said = named(&kept, "root").attribute("raftlens.dropped_entries");
-    assert_eq!(said, Some(&Value::Int(missing as i64)));
+    let dropped = named(&kept, "root").attribute("raftlens.dropped_entries");
+    assert_eq!(dropped, Some(&Value::Int(missing as i64)));
 }
 
-/// What is leased at once is used up to the last cell, by spans with fields and without.
+/// A lease is used up to its last cell, by spans with and without fields.
 #[test]
 fn spans_without_fields_take_one_cell_each() {
     let traces = recorded(|_| {

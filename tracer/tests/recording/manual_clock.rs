@@ -1,4 +1,4 @@
-//! A flight recorder in time that is given, and what it has kept.
+//! Helpers: a flight recorder with a manually advanced clock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -7,38 +7,38 @@ use std::time::Duration;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::recorder::{Builder, FlightRecorder};
 
-/// Time that passes when it is told to.
+/// A clock in nanoseconds that only the test advances.
 #[derive(Clone, Default)]
-pub(crate) struct Time(pub(crate) Arc<AtomicU64>);
+pub(crate) struct ManualClock(pub(crate) Arc<AtomicU64>);
 
-impl Time {
-    pub(crate) fn pass_us(&self, by_us: u64) {
+impl ManualClock {
+    pub(crate) fn advance_us(&self, by_us: u64) {
         self.0.fetch_add(by_us * 1000, Ordering::Relaxed);
     }
 }
 
-/// Miri takes a thousand times as long, also for making room.
+/// Miri is about 1,000 times slower, also at allocating the pool.
 pub(crate) const MEMORY_BYTES: usize = if cfg!(miri) { 1 << 18 } else { 1 << 20 };
-/// Children of a long trace.
+/// The number of children in a long trace.
 pub(crate) const MANY: i64 = if cfg!(miri) { 15 } else { 450 };
 
-/// A recorder without rules and thread, in time that is given.
-pub(crate) fn recorder(set_up: impl FnOnce(Builder) -> Builder) -> (FlightRecorder, Time) {
-    let time = Time::default();
+/// Returns a recorder with a manual clock, and without default sampling rules or a collector thread.
+pub(crate) fn recorder(set_up: impl FnOnce(Builder) -> Builder) -> (FlightRecorder, ManualClock) {
+    let time = ManualClock::default();
     let now = Arc::clone(&time.0);
     let builder = FlightRecorder::builder()
         .memory_bytes(MEMORY_BYTES)
         .service_name("test")
         .no_percentile()
-        .normal_per_second(0)
+        .baseline_per_second(0)
         .poll_every(None)
         .seed(7)
         .time(move || now.load(Ordering::Relaxed));
     (set_up(builder).build(), time)
 }
 
-/// Everything that `act` records.
-pub(crate) fn recorded(act: impl FnOnce(&Time)) -> TraceSet {
+/// Returns all spans that `act` records.
+pub(crate) fn recorded(act: impl FnOnce(&ManualClock)) -> TraceSet {
     let (recorder, time) = recorder(|builder| builder);
     recorder.keep_all_for(Duration::from_secs(1 << 20));
     tracing::subscriber::with_default(recorder.clone(), || act(&time));
