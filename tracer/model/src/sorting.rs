@@ -1,7 +1,8 @@
 //! Type-erased sorting for cold paths, to reduce compile time and code size.
 //!
-//! The standard library's sort is monomorphized for each type and closure, at about 10 KB of
-//! machine code each. These sorts run two to three times slower and add almost no compile time.
+//! The standard library's sort is monomorphized for each type and closure, at about 7 KB of machine
+//! code and 0.1 s of optimized compile time each. These sorts share one copy, and take up to twice as
+//! long to run.
 
 use std::cmp::Ordering;
 
