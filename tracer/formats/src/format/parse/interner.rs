@@ -22,7 +22,7 @@ const INITIAL_SLOTS_LOG2: u32 = 6;
 /// Associativity of the cache: the number of slots per set.
 const SLOTS_PER_SET: usize = 2;
 
-/// A string interner. Strings that occur twice are made [permanent](lasting).
+/// A string interner. Strings that occur twice are made [permanent](intern_static).
 pub struct Interner {
     names: StringCache,
     values: StringCache,
