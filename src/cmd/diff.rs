@@ -35,7 +35,7 @@ const SAME_SHARE: f64 = 0.1;
 /// Maximum number of differing parts listed for two requests.
 const PARTS_MAX: usize = 10;
 
-/// What `raftlens diff` takes.
+/// The arguments of `raftlens diff`.
 #[derive(Debug, Args)]
 pub(crate) struct DiffArgs {
     /// The earlier traces, or a DOT chart (.dot or .gv).

@@ -32,7 +32,7 @@ use crate::slow::{charts, database, gate, json, logs, picture, text, warnings};
 /// Minimum window size in bytes, enough for several typical traces.
 const MIN_WINDOW: usize = 1 << 20;
 
-/// What `raftlens slow` takes.
+/// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
     /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. Several
@@ -154,8 +154,8 @@ impl SlowArgs {
 
     /// The single input, if the options allow backend-side counting.
     fn database<'a>(&self, inputs: &[&'a str]) -> Option<&'a str> {
-        let is_whole =
-            (self.since, self.until) == (None, None) && self.filter().is_ok_and(|it| it.is_empty());
+        let is_whole = (self.since, self.until) == (None, None)
+            && self.filter().is_ok_and(|filter| filter.is_empty());
         let [input] = inputs else { return None };
         let counts = is_whole && self.format() != FormatArg::Folded;
         counts.then_some(input)
@@ -201,11 +201,11 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
     args.report.select(args.format() == FormatArg::Markdown);
     let inputs = args.inputs();
     if let Some(truth) = &args.score {
-        let [folder] = inputs[..] else {
-            return Err(Usage("--score: name one folder".to_owned()).into());
+        let [directory] = inputs[..] else {
+            return Err(Usage("--score: give exactly one directory".to_owned()).into());
         };
-        return score::run(Path::new(folder), truth, args.json, |traces| {
-            found_in(traces, args.threshold_ns())
+        return score::run(Path::new(directory), truth, args.json, |traces| {
+            found_causes(traces, args.threshold_ns())
         });
     }
     if args.dry_run {
@@ -266,7 +266,7 @@ fn print(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> 
         Some(path) if has_requests(explained) && picture::is_picture(path) => {
             picture::draw(path, explained)?;
         }
-        Some(folder) if has_reads && !has_logs => charts::draw(folder, explained, inputs)?,
+        Some(directory) if has_reads && !has_logs => charts::draw(directory, explained, inputs)?,
         _ => {}
     }
     Ok(())
@@ -372,7 +372,7 @@ fn warn(args: &SlowArgs, explained: &Explained) {
 
 /// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
 /// other requests, strongest first.
-fn found_in(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
+fn found_causes(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
     // The traces are already in memory, so the window need not be bounded.
     let window_bytes = usize::MAX / 2;
     let mut explainer =
@@ -384,7 +384,8 @@ fn found_in(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
         return explained.paths.reasons().reasons.iter().map(score_label).collect();
     }
     let groups = reads.groups().into_iter();
-    let counted = groups.filter_map(|(_, it)| Some((it.slowest.first()?.verdict.cause, it.count)));
+    let counted =
+        groups.filter_map(|(_, group)| Some((group.slowest.first()?.verdict.cause, group.count)));
     let mut causes: Vec<_> = counted.collect();
     causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
     causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()
@@ -406,7 +407,7 @@ fn score_label(reason: &Reason) -> String {
 fn parse_percent(text: &str) -> Result<f64, String> {
     let number = text.strip_suffix('%').unwrap_or(text).trim().parse::<f64>().ok();
     let number = number.filter(|percent| percent.is_finite() && *percent >= 0.0);
-    number.map(|percent| percent / 100.0).ok_or_else(|| "a part such as 10%".to_owned())
+    number.map(|percent| percent / 100.0).ok_or_else(|| "a percentage such as 10%".to_owned())
 }
 
 fn parse_condition(text: &str) -> Result<(String, String), String> {

@@ -21,13 +21,13 @@ const MAX_DRAWN: usize = 200;
 /// Maximum number of spans retained across all groups.
 const MAX_SPANS: usize = 200_000;
 
-/// Draws all groups into `folder`.
-pub(crate) fn draw(folder: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
-    std::fs::create_dir_all(folder)
-        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+/// Draws all groups into `directory`.
+pub(crate) fn draw(directory: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
+    std::fs::create_dir_all(directory)
+        .with_context(|| format!("cannot create the directory {}", directory.display()))?;
     let groups = explained.reads.groups();
     let again;
-    let (traces, most) = match &explained.whole {
+    let (traces, limit) = match &explained.whole {
         Some(traces) => (traces, usize::MAX),
         None => {
             again = read_again(&groups, inputs)?;
@@ -35,7 +35,7 @@ pub(crate) fn draw(folder: &Path, explained: &Explained, inputs: &[&str]) -> Res
         }
     };
     for (name, group) in groups {
-        let ids: HashSet<TraceId> = group.slowest_traces(most).into_iter().collect();
+        let ids: HashSet<TraceId> = group.slowest_traces(limit).into_iter().collect();
         let spans = traces.spans.iter().filter(|span| ids.contains(&span.trace_id));
         let part =
             TraceSet { resources: traces.resources.clone(), spans: spans.cloned().collect() };
@@ -48,7 +48,7 @@ pub(crate) fn draw(folder: &Path, explained: &Explained, inputs: &[&str]) -> Res
         let options = Options { title, ..Options::default() };
         let graph = FlowGraph::from_trace(&part, &options).context(name.to_owned())?;
         let svg = picture(&graph, &DrawOptions { heat: Heat::P99, ..DrawOptions::default() })?;
-        let path = folder.join(format!("{}.svg", name.replace(' ', "_")));
+        let path = directory.join(format!("{}.svg", name.replace(' ', "_")));
         output::write_file(&path, interactive(&svg))?;
         note!("wrote {}", path.display());
     }

@@ -82,9 +82,9 @@ fn table(latencies: &FindingTable) -> Table {
     let mut table = Table::new([("", Left)].into_iter().chain(figures).chain(figures));
     table.group(&latencies.columns[0], 1, 3).group(&latencies.columns[1], 4, 6);
     for (name, groups) in &latencies.rows {
-        let cells = groups
-            .iter()
-            .flat_map(|it| [it.count.to_string(), duration(it.p50_ns), duration(it.p99_ns)]);
+        let cells = groups.iter().flat_map(|latency| {
+            [latency.count.to_string(), duration(latency.p50_ns), duration(latency.p99_ns)]
+        });
         table.row([name.clone()].into_iter().chain(cells));
     }
     table

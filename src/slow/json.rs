@@ -6,14 +6,14 @@ use raftlens_tracer::explain::{
 use serde_json::{Map, Value, json};
 
 /// One read with its verdict.
-pub(crate) fn read(told: &Told) -> Value {
+pub(crate) fn read(judged: &Told) -> Value {
     json!({
-        "trace_id": told.read.trace_id.to_string(),
-        "duration_ns": told.read.duration_ns,
-        "cause": told.verdict.cause.as_str(),
-        "verdict": told.verdict.sentence,
-        "evidence": told.verdict.evidence,
-        "next": told.next_step(),
+        "trace_id": judged.read.trace_id.to_string(),
+        "duration_ns": judged.read.duration_ns,
+        "cause": judged.verdict.cause.as_str(),
+        "verdict": judged.verdict.sentence,
+        "evidence": judged.verdict.evidence,
+        "next": judged.next_step(),
     })
 }
 
@@ -31,15 +31,18 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
             "slowest": group.slowest.iter().take(top).map(read).collect::<Vec<_>>(),
         })
     };
-    let difference = |it: &Difference| {
+    let difference = |found: &Difference| {
         json!({
-            "what": it.what, "share": it.share,
-            "slow_with": it.slow_with, "slow": it.slow,
-            "normal_with": it.normal_with, "normal": it.normal,
+            "what": found.what, "share": found.share,
+            "slow_with": found.slow_with, "slow": found.slow,
+            "normal_with": found.normal_with, "normal": found.normal,
         })
     };
-    let state = |it: &StateTotal| {
-        with_times(json!({"state": it.state.as_str(), "reads": it.times.count()}), &it.times)
+    let state = |total: &StateTotal| {
+        with_times(
+            json!({"state": total.state.as_str(), "reads": total.times.count()}),
+            &total.times,
+        )
     };
     let limits = reads.limits().map(|limit| {
         json!({
@@ -80,17 +83,17 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
 /// The report on requests other than Raft reads.
 pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
     let paths = &explained.paths;
-    let operation = |it: &&Operation| {
+    let operation = |totals: &&Operation| {
         json!({
-            "operation": &*it.name,
-            "service": &*it.service,
-            "on_path_ns": whole(it.on_path.sum_ns()),
-            "spans": it.spans,
-            "requests": it.on_path.count(),
-            "p50_ns": it.on_path.quantile_ns(0.5),
-            "p99_ns": it.on_path.quantile_ns(0.99),
-            "spans_beside": it.slack.count(),
-            "slack_p50_ns": it.slack.quantile_ns(0.5),
+            "operation": &*totals.name,
+            "service": &*totals.service,
+            "on_path_ns": saturating_u64(totals.on_path.sum_ns()),
+            "spans": totals.spans,
+            "requests": totals.on_path.count(),
+            "p50_ns": totals.on_path.quantile_ns(0.5),
+            "p99_ns": totals.on_path.quantile_ns(0.99),
+            "spans_beside": totals.slack.count(),
+            "slack_p50_ns": totals.slack.quantile_ns(0.5),
         })
     };
     let renamed = |(name, names): (&str, usize)| json!({"operation": name, "names": names});
@@ -113,13 +116,13 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
     with_diagnostics(with_times(found, paths.durations()), explained)
 }
 
-fn whole(ns: u128) -> u64 {
+fn saturating_u64(ns: u128) -> u64 {
     u64::try_from(ns).unwrap_or(u64::MAX)
 }
 
 fn with_times(mut object: Value, times: &Sketch) -> Value {
     let fields: Map<String, Value> = [
-        ("total_ns".to_owned(), json!(whole(times.sum_ns()))),
+        ("total_ns".to_owned(), json!(saturating_u64(times.sum_ns()))),
         ("p50_ns".to_owned(), json!(times.quantile_ns(0.5))),
         ("p99_ns".to_owned(), json!(times.quantile_ns(0.99))),
     ]
@@ -143,13 +146,13 @@ fn outcome(it: &Outcome) -> Value {
 
 /// Adds clock skew and data quality information.
 fn with_diagnostics(mut object: Value, explained: &Explained) -> Value {
-    let pair = |it: &ClockPair| {
+    let pair = |clocks: &ClockPair| {
         json!({
-            "node": it.node, "against": it.against,
-            "ahead_ns": it.ahead_ns,
-            "at_least_ns": it.interval.at_least_ns, "at_most_ns": it.interval.at_most_ns,
-            "messages": it.interval.messages,
-            "contradictory": it.ahead_ns.is_none(), "changed": it.has_moved,
+            "node": clocks.node, "against": clocks.against,
+            "ahead_ns": clocks.ahead_ns,
+            "at_least_ns": clocks.interval.at_least_ns, "at_most_ns": clocks.interval.at_most_ns,
+            "messages": clocks.interval.messages,
+            "contradictory": clocks.ahead_ns.is_none(), "changed": clocks.has_moved,
         })
     };
     let clocks: Vec<Value> = explained.clocks.pairs().iter().map(pair).collect();

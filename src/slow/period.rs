@@ -82,7 +82,8 @@ mod tests {
             ("", None),
         ] {
             let found = parse_moment(text).ok().map(|moment| moment.ns(begin));
-            let expected = expected.map(|it: i64| begin.saturating_add_signed(it * 1_000_000_000));
+            let expected =
+                expected.map(|days: i64| begin.saturating_add_signed(days * 1_000_000_000));
             assert_eq!(found, expected, "{text}");
         }
     }

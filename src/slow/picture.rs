@@ -25,8 +25,7 @@ pub(crate) fn is_picture(path: &Path) -> bool {
 pub(crate) fn draw(path: &Path, explained: &Explained) -> Result<()> {
     let calls = explained.calls_between();
     if calls.is_empty() {
-        let message =
-            "-o: no service and no operation calls another one here, so there is nothing to draw";
+        let message = "-o: the input has no calls between services or operations to draw";
         return Err(Usage(message.to_owned()).into());
     }
     let reason = explained.paths.reasons().reasons.iter().find(|reason| reason.changed.is_some());
@@ -37,54 +36,56 @@ pub(crate) fn draw(path: &Path, explained: &Explained) -> Result<()> {
 fn graph(calls: &[CallsBetween], reason: Option<&Reason>) -> FlowGraph {
     let changed = reason.and_then(|reason| reason.changed.as_ref());
     let when =
-        changed.and_then(|change| change.when()).map(|it| format!(" {it}")).unwrap_or_default();
+        changed.and_then(|change| change.when()).map(|when| format!(" {when}")).unwrap_or_default();
     let title =
         reason.map_or_else(|| "nothing changed".into(), |reason| format!("{}{when}", reason.what));
     let mut graph = FlowGraph::new(title);
     let parts = changed.map_or(&[][..], |change| &change.parts);
-    let all_ns = |it: &ChangedPart| it.more_ns as f64 * it.calls as f64;
-    let most_ns = parts.first().map_or(0.0, all_ns);
+    let total_ns = |part: &ChangedPart| part.more_ns as f64 * part.calls as f64;
+    let max_ns = parts.first().map_or(0.0, total_ns);
     let parts: Vec<&ChangedPart> =
-        parts.iter().filter(|part| all_ns(part) >= most_ns * PART_MIN).collect();
-    let mut boxes = BTreeMap::new();
+        parts.iter().filter(|part| total_ns(part) >= max_ns * PART_MIN).collect();
+    let mut nodes = BTreeMap::new();
     for name in calls.iter().flat_map(|call| [&call.from, &call.to]) {
-        boxes.entry(name.as_str()).or_insert_with(|| {
-            let of_it = |it: &&&ChangedPart| {
-                it.to.is_none() && (it.service == *name || it.operation == *name)
+        nodes.entry(name.as_str()).or_insert_with(|| {
+            let is_own = |part: &&&ChangedPart| {
+                part.to.is_none() && (part.service == *name || part.operation == *name)
             };
             // A finding without timings applies to its service.
             let is_reason = reason.is_some_and(|reason| {
                 parts.is_empty() && reason.what.split(' ').next() == Some(name.as_str())
             });
-            let part = parts.iter().find(of_it);
-            let mut shown = FlowNode {
+            let part = parts.iter().find(is_own);
+            let mut node = FlowNode {
                 identity: name.clone(),
                 title: name.clone(),
-                note: part.map(|part| more(part)).or(is_reason.then(|| "changed".to_owned())),
+                note: part.map(|part| increase(part)).or(is_reason.then(|| "changed".to_owned())),
                 ..FlowNode::default()
             };
-            if shown.note.is_some() {
-                shown.provenance = Provenance::Slower;
+            if node.note.is_some() {
+                node.provenance = Provenance::Slower;
             }
-            graph.add_node(shown)
+            graph.add_node(node)
         });
     }
-    for it in calls {
-        let (Some(from), Some(to)) = (boxes.get(&*it.from), boxes.get(&*it.to)) else { continue };
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        arrow.count = it.calls;
-        let way = parts.iter().find(|part| {
-            part.service == it.from && part.to.as_ref().is_some_and(|to| *to == it.to)
+    for call in calls {
+        let (Some(from), Some(to)) = (nodes.get(&*call.from), nodes.get(&*call.to)) else {
+            continue;
+        };
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        edge.count = call.calls;
+        let transit = parts.iter().find(|part| {
+            part.service == call.from && part.to.as_ref().is_some_and(|to| *to == call.to)
         });
-        if let Some(way) = way {
-            arrow.provenance = Provenance::Slower;
-            arrow.words.push(format!("{} on the way", more(way)));
+        if let Some(transit) = transit {
+            edge.provenance = Provenance::Slower;
+            edge.words.push(format!("{} in transit", increase(transit)));
         }
-        graph.add_edge(*from, *to, arrow);
+        graph.add_edge(*from, *to, edge);
     }
     graph
 }
 
-fn more(part: &ChangedPart) -> String {
+fn increase(part: &ChangedPart) -> String {
     format!("+{}", write_duration(part.more_ns))
 }

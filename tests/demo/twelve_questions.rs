@@ -111,9 +111,9 @@ fn three_the_lease_and_who_renewed_it() {
 #[test]
 fn four_the_mailbox_and_what_its_thread_did() {
     let run = Planted::new("poller_busy");
-    any(&run.answers("poller_busy", "mailbox, poll batch"), "served regions");
+    any(&run.answers("poller_busy", "mailbox, poll batch"), "polling regions");
     let run = Planted::new("disk_sync");
-    any(&run.answers("disk_sync", "mailbox, poll batch"), "waited for its disk");
+    any(&run.answers("disk_sync", "mailbox, poll batch"), "disk I/O");
 }
 
 #[test]
@@ -121,15 +121,15 @@ fn five_the_carrier_of_a_read_that_joined_another_one() {
     let run = Planted::new("quorum_voter");
     let traces = std::fs::read_to_string(&run.traces).unwrap();
     let answers = run.answers("quorum_voter", "carrier");
-    let joined: Vec<_> = answers.iter().filter(|answer| !answer.contains("joined none")).collect();
+    let joined: Vec<_> = answers.iter().filter(|answer| answer.starts_with("led by")).collect();
     assert!(!joined.is_empty(), "{answers:#?}");
     for answer in joined {
         let trace = answer.split("of trace ").nth(1).unwrap().split(',').next().unwrap();
         assert!(traces.contains(trace), "{answer}: no such trace");
-        let reads = answer.split("as one of ").nth(1).unwrap().split(' ').next().unwrap();
+        let reads = answer.split("batch of ").nth(1).unwrap().split(' ').next().unwrap();
         assert!(reads.parse::<usize>().unwrap() >= 2, "{answer}: it shared it with one at least");
     }
-    any(&answers, "reads shared its quorum");
+    any(&answers, "batch leader of");
 }
 
 /// A renewal of the lease has no trace, so what is still to come of its round is recorded with the first
@@ -152,7 +152,7 @@ fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_i
         let found = answers.iter().find(|answer| answer["what"] == what).unwrap();
         found["answer"].as_str().unwrap().to_owned()
     };
-    assert!(answer("carrier").starts_with("no read: a renewal of the lease"), "{answers:#?}");
+    assert!(answer("carrier").starts_with("joined a lease renewal"), "{answers:#?}");
     assert!(answer("acknowledged by").contains("store"), "{answers:#?}");
     assert_ne!(told["reads"][0]["cause"], "quorum_voter", "nothing says whose fault it was");
 }
@@ -186,7 +186,7 @@ fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line() {
 #[test]
 fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again() {
     let run = Planted::new("read_index_late");
-    any(&run.answers("read_index_late", "follower hop"), "asked store");
+    any(&run.answers("read_index_late", "follower hop"), "request to store");
     let run = Planted::new("leader_change");
     any(&run.answers("leader_change", "retries, changes of roles"), "leader");
     // Somewhere among a few runs a question is asked twice.
@@ -217,7 +217,7 @@ fn eleven_the_last_stage_of_a_read_that_was_never_answered() {
 #[test]
 fn twelve_the_others_that_delayed_it() {
     let run = Planted::new("head_of_line");
-    all(&run.answers("head_of_line", "delayed by others"), "the read in front, span ");
+    all(&run.answers("head_of_line", "delayed by others"), "the read ahead, span ");
     let run = Planted::new("poller_busy");
-    any(&run.answers("poller_busy", "delayed by others"), "which kept the raft thread of store");
+    any(&run.answers("poller_busy", "delayed by others"), "on the Raft thread of store");
 }

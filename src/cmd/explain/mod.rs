@@ -32,7 +32,7 @@ use findings::Context;
 use others::Listed;
 use request::Requests;
 
-/// What `raftlens explain` takes.
+/// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
     /// Traces or logs, and a trace ID or its first digits. The ID may come first or last. Without one,

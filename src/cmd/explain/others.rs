@@ -65,6 +65,6 @@ pub(super) fn render(report: &mut Report, others: &[Listed]) {
 
 /// The other traces as JSON.
 pub(super) fn as_json(others: &[Listed]) -> Vec<Value> {
-    let other = |it: &Listed| json!({"trace_id": it.id.to_string(), "operation": it.name, "duration_ns": it.duration_ns});
+    let other = |listed: &Listed| json!({"trace_id": listed.id.to_string(), "operation": listed.name, "duration_ns": listed.duration_ns});
     others.iter().map(other).collect()
 }

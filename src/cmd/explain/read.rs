@@ -50,8 +50,8 @@ pub(super) fn render(
     report.blank().table(waits(assembly, read));
     if is_verbose() && facts.logged.is_none() {
         let mut table = Table::new([("", Left), ("", Left)]);
-        for (question, answer) in answers(read) {
-            table.row([question, &answer]);
+        for (key, value) in answers(read) {
+            table.row([label(key), &value]);
         }
         report.heading("read path:").table(table);
         request::render_path(report, assembly, &critical_path(assembly, read.root));
@@ -88,22 +88,36 @@ pub(super) fn shares(read: &Attribution) -> Vec<(WaitState, u64)> {
     read.by_state().filter(|(_, time)| *time > 0).collect()
 }
 
-/// The standard questions about a read, answered from its trace alone. Missing data is marked as
-/// not recorded.
+/// Returns the text label for a JSON key of [`answers`].
+fn label(key: &'static str) -> &'static str {
+    match key {
+        "served by" => "read mode",
+        "sent to the raftstore for" => "local read rejected",
+        "carrier" => "ReadIndex batch",
+        "acknowledged by" => "heartbeat acks",
+        "follower hop" => "follower ReadIndex",
+        "retries, changes of roles" => "retries, errors",
+        "delayed by others" => "blocked by",
+        key => key,
+    }
+}
+
+/// Describes each step of the read path from the read's trace alone, under its JSON key. Missing
+/// data is marked as not recorded.
 pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
     let facts = &read.facts;
-    let unsaid = || "not recorded".to_owned();
-    let text = |value: &Option<ArcStr>| value.as_deref().map_or_else(unsaid, str::to_owned);
+    let not_recorded = || "not recorded".to_owned();
+    let text = |value: &Option<ArcStr>| value.as_deref().map_or_else(not_recorded, str::to_owned);
     let time = |state| write_duration(read.in_state_ns(state));
     let start = read.shares.first().map_or(0, |share| share.from_ns);
     let since = |at: u64| write_duration(at.saturating_sub(start));
     let lease = match (&facts.lease, facts.lease_remaining_ns) {
-        (None, _) => unsaid(),
+        (None, _) => not_recorded(),
         (Some(state), remaining) => {
             let left = remaining.and_then(|ns| u64::try_from(ns).ok()).map(write_duration);
-            let left = left.map(|it| format!(", {it} left")).unwrap_or_default();
+            let left = left.map(|time| format!(", {time} left")).unwrap_or_default();
             let by = facts.lease_renewed_by.as_deref();
-            let by = by.map(|it| format!(", last renewed by {it}")).unwrap_or_default();
+            let by = by.map(|source| format!(", last renewed by {source}")).unwrap_or_default();
             format!("{state}{left}{by}")
         }
     };
@@ -112,43 +126,46 @@ pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
         .iter()
         .map(|ack| format!("store {} after {}", ack.store, since(ack.at_ns)))
         .collect();
-    let questions: Vec<_> = facts.questions_ns.iter().map(|at| since(*at)).collect();
-    let retries = match (questions.len(), &facts.error) {
+    let requests: Vec<_> = facts.requests_ns.iter().map(|at| since(*at)).collect();
+    let retries = match (requests.len(), &facts.error) {
         (0 | 1, None) => "none recorded".to_owned(),
         (0 | 1, Some(error)) => error.to_string(),
-        (count, _) => format!("the leader was asked {count} times, after {}", questions.join(", ")),
+        (count, _) => {
+            format!("ReadIndex reached the leader {count} times, after {}", requests.join(", "))
+        }
     };
     let hop = match facts.leader {
         None => "none recorded".to_owned(),
         Some(leader) => format!(
-            "asked store {leader} in {}, answered in {}, held up on the way for {}",
+            "request to store {leader} {}, response {}, queued {}",
             time(WaitState::AskLeader),
             time(WaitState::LeaderAnswer),
             time(WaitState::HopMailbox)
         ),
     };
-    let carrier = match (facts.carrier, facts.batch) {
+    let batch = match (facts.carrier, facts.batch) {
         (Some((trace, span)), reads) => {
-            format!("span {span} of trace {trace}, whose quorum it shared as one of {reads} reads")
+            format!("led by span {span} of trace {trace}, batch of {reads} reads")
         }
-        (None, 0 | 1) if facts.joined_renewal => "no read: a renewal of the lease".to_owned(),
-        (None, 0 | 1) => "joined none".to_owned(),
+        (None, 0 | 1) if facts.joined_renewal => "joined a lease renewal".to_owned(),
+        (None, 0 | 1) => "not batched".to_owned(),
         (None, reads) if facts.joined_renewal => {
-            format!("no read: a renewal of the lease, whose quorum {reads} reads shared")
+            format!("joined a lease renewal, batch of {reads} reads")
         }
-        (None, reads) => format!("joined none; {reads} reads shared its quorum"),
+        (None, reads) => format!("batch leader of {reads} reads"),
     };
     let last = facts.last.as_ref().map(|(name, store)| match store {
         Some(store) => format!("{name} on store {store}"),
         None => name.to_string(),
     });
-    let listed = |items: Vec<String>| if items.is_empty() { unsaid() } else { items.join(", ") };
+    let listed =
+        |items: Vec<String>| if items.is_empty() { not_recorded() } else { items.join(", ") };
     vec![
         ("served by", text(&facts.mode)),
         ("sent to the raftstore for", text(&facts.reject)),
         ("lease", lease),
         ("mailbox, poll batch", mailbox(read)),
-        ("carrier", carrier),
+        ("carrier", batch),
         ("acknowledged by", listed(acks)),
         (
             "quorum, apply, head of line",
@@ -170,7 +187,7 @@ pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
                 _ => time(WaitState::EngineSnapshot),
             },
         ),
-        ("last stage", last.unwrap_or_else(unsaid)),
+        ("last stage", last.unwrap_or_else(not_recorded)),
         ("delayed by others", delayed_by(read)),
     ]
 }
@@ -182,28 +199,26 @@ fn mailbox(read: &Attribution) -> String {
     let waits = format!("{}, {}", time(WaitState::Mailbox), time(WaitState::PollBatch));
     let Some(stay) = read.facts.stay else { return waits };
     let (Some(disk), Some(poller)) = (stay.disk_ns, stay.poller_ns) else { return waits };
-    let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
-    let [disk, poller, nobody] = [disk, poller, nobody].map(write_duration);
-    format!(
-        "{waits}; the raft thread waited for its disk {disk}, served regions {poller}, did not run {nobody}"
-    )
+    let off_cpu = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
+    let [disk, poller, off_cpu] = [disk, poller, off_cpu].map(write_duration);
+    format!("{waits}; Raft thread: disk I/O {disk}, polling regions {poller}, off-CPU {off_cpu}")
 }
 
 /// Describes the other requests that delayed the read.
 fn delayed_by(read: &Attribution) -> String {
     let mut others = Vec::new();
     if let Some((trace, span)) = read.facts.in_front {
-        others.push(format!("the read in front, span {span} of trace {trace}"));
+        others.push(format!("the read ahead, span {span} of trace {trace}"));
     }
     for stay in read.facts.stays() {
         if let (Held::Poller, Some(region), Some(store)) =
             (stay.largest().0, stay.region, stay.store)
         {
-            others.push(format!("region {region}, which kept the raft thread of store {store}"));
+            others.push(format!("region {region} on the Raft thread of store {store}"));
         }
     }
     if let Some((trace, span)) = read.facts.carrier {
-        others.push(format!("its carrier, span {span} of trace {trace}"));
+        others.push(format!("its batch leader, span {span} of trace {trace}"));
     }
     if others.is_empty() { "none recorded".to_owned() } else { others.join("; ") }
 }

@@ -1,4 +1,4 @@
-//! Trees, hand-overs and the golden form, on sets made by hand: whole, broken and shuffled.
+//! Span trees, handoffs and the golden text form, on complete, broken and shuffled traces.
 
 use raftlens_tracer::assemble::{Assembly, Place, trees};
 use raftlens_tracer::conventions::LINK_KIND;
@@ -51,7 +51,7 @@ fn set(spans: Vec<Span>) -> TraceSet {
     TraceSet { resources: vec![resource], spans }
 }
 
-/// A read that waits on a round of another trace and is answered by a callback.
+/// A read that waits for the ReadIndex round of another trace, and responds in a callback.
 fn example() -> TraceSet {
     let mut propose = span(1, 3, 1, "propose");
     propose.attributes = vec![text("read.policy", "ReadIndex"), text("code.line.number", "12")];
@@ -120,7 +120,7 @@ fn broken_input_is_kept_and_marked() {
 }
 
 #[test]
-fn a_very_deep_trace_is_no_problem() {
+fn a_very_deep_trace_does_not_overflow_the_stack() {
     let spans = (1..=200_000).map(|id| span(1, id, id - 1, "f")).collect();
     let traces = set(spans);
     let assembly = Assembly::new(&traces);

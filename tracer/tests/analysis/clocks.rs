@@ -1,4 +1,4 @@
-//! Clocks of nodes that differ: each a small trace with one thing that is easily got wrong.
+//! Clock skew correction, on small traces with one edge case each.
 
 use raftlens_tracer::explain::clocks::{Clocks, correct};
 use raftlens_tracer::model::{
@@ -11,7 +11,7 @@ fn text(key: &str, value: &str) -> Attribute {
     Attribute { key: key.into(), value: Value::Str(value.into()) }
 }
 
-/// Processes, each with these attributes.
+/// One resource for each list of attributes.
 fn processes(all: &[&[(&str, &str)]]) -> Vec<Resource> {
     let resource = |attributes: &&[(&str, &str)]| Resource {
         attributes: attributes.iter().map(|(key, value)| text(key, value)).collect(),
@@ -19,7 +19,7 @@ fn processes(all: &[&[(&str, &str)]]) -> Vec<Resource> {
     all.iter().map(resource).collect()
 }
 
-/// A span of a process; the parent is 0 for none, times are in milliseconds.
+/// A span of a process, with times in milliseconds. Parent 0 means none.
 fn span(kind: SpanKind, process: u32, (id, parent): (u64, u64), times: [u64; 2]) -> Span {
     Span {
         trace_id: TraceId(1),
@@ -47,7 +47,7 @@ fn message(mut span: Span, from: u64) -> Span {
     span
 }
 
-/// The set corrected: what is known of the clocks, and the times of the spans in milliseconds.
+/// Corrects the skew. Returns the estimates, and the times of the spans in milliseconds.
 fn corrected(resources: Vec<Resource>, spans: Vec<Span>) -> (Clocks, Vec<[u64; 2]>) {
     let mut set = TraceSet { resources, spans };
     let clocks = correct(&mut set);
@@ -58,8 +58,8 @@ fn corrected(resources: Vec<Resource>, spans: Vec<Span>) -> (Clocks, Vec<[u64; 2
 const SHOP: &[&[(&str, &str)]] = &[&[("host.name", "a")], &[("host.name", "b")]];
 
 #[test]
-fn a_request_and_its_answer_bound_a_servers_clock() {
-    // The server's clock is 50 ms behind; each way takes 2 ms.
+fn a_request_and_its_response_bound_the_server_clock() {
+    // The server's clock is 50 ms behind; the transit time is 2 ms in each direction.
     let spans = vec![
         span(SpanKind::Client, 0, (1, 0), [100, 120]),
         span(SpanKind::Server, 1, (2, 1), [52, 68]),
@@ -68,7 +68,7 @@ fn a_request_and_its_answer_bound_a_servers_clock() {
     let (clocks, times) = corrected(processes(SHOP), spans);
     let pair = &clocks.pairs()[0];
     assert_eq!((&*pair.node, &*pair.against), ("host b", "host a"));
-    // Microseconds may have been cut off.
+    // Timestamps may have been truncated to microseconds.
     let bounds = (pair.interval.at_least_ns.unwrap(), pair.interval.at_most_ns.unwrap());
     assert_eq!(bounds, (-52_001_000, -47_999_000));
     assert_eq!(pair.ahead_ns, Some(-50_000_000));
@@ -87,7 +87,7 @@ fn clocks_that_may_agree_are_left_alone() {
 }
 
 #[test]
-fn a_client_that_gave_up_says_nothing_of_the_answer() {
+fn a_timed_out_call_gives_no_bound_from_its_response() {
     let mut client = span(SpanKind::Client, 0, (1, 0), [100, 120]);
     client.status = Status::Error("deadline exceeded".into());
     let spans = vec![client, span(SpanKind::Server, 1, (2, 1), [105, 900])];
@@ -98,7 +98,7 @@ fn a_client_that_gave_up_says_nothing_of_the_answer() {
 }
 
 #[test]
-fn work_that_outlasts_its_caller_says_nothing_either() {
+fn async_work_gives_no_bound_from_its_end() {
     let spans = vec![
         span(SpanKind::Internal, 0, (1, 0), [100, 120]),
         span(SpanKind::Internal, 1, (2, 1), [105, 900]),
@@ -107,7 +107,7 @@ fn work_that_outlasts_its_caller_says_nothing_either() {
 }
 
 #[test]
-fn one_way_alone_moves_a_callee_to_its_caller() {
+fn a_one_way_bound_shifts_a_callee_to_its_caller() {
     let spans = vec![
         span(SpanKind::Internal, 0, (1, 0), [100, 120]),
         span(SpanKind::Internal, 1, (2, 1), [40, 45]),
@@ -133,12 +133,12 @@ fn processes_of_one_host_have_one_clock() {
 }
 
 #[test]
-fn messages_between_stores_count_and_what_hangs_below_moves_along() {
+fn raft_messages_give_bounds_and_descendants_shift_too() {
     let store = |mut span: Span, id: i64| {
         span.attributes.push(Attribute { key: "raft.store_id".into(), value: Value::Int(id) });
         span
     };
-    // Both in processes that say nothing of themselves.
+    // Neither process has an identifying attribute.
     let spans = vec![
         store(span(SpanKind::Internal, 0, (1, 0), [100, 120]), 1),
         store(message(span(SpanKind::Internal, 1, (2, 0), [5_103, 5_104]), 1), 2),
@@ -149,13 +149,13 @@ fn messages_between_stores_count_and_what_hangs_below_moves_along() {
     let (clocks, times) = corrected(resources, spans);
     let pair = &clocks.pairs()[0];
     assert_eq!((&*pair.node, &*pair.against), ("store 2", "store 1"));
-    assert_eq!(pair.ahead_ns.map(|it| it / 500_000), Some(9_999));
+    assert_eq!(pair.ahead_ns.map(|ns| ns / 500_000), Some(9_999));
     assert_eq!(times[1], times[2]);
     assert!(times[0][0] <= times[1][0] && times[1][0] <= times[3][0], "{times:?}");
 }
 
 #[test]
-fn a_clock_that_was_set_leaves_each_trace_to_itself() {
+fn after_a_clock_step_each_trace_is_corrected_separately() {
     // In the first trace the server is 50 ms behind, in the second 50 ms ahead.
     let mut spans = vec![
         span(SpanKind::Client, 0, (1, 0), [100, 120]),
@@ -171,14 +171,14 @@ fn a_clock_that_was_set_leaves_each_trace_to_itself() {
     let (clocks, times) = corrected(processes(SHOP), spans);
     let pair = &clocks.pairs()[0];
     assert_eq!((pair.ahead_ns, pair.interval.is_possible()), (None, false));
-    // The first server's spans are moved together, no further than to their caller.
+    // The first server's spans shift together, at most to their caller's start.
     assert_eq!(times[..3], [[100, 120], [100, 116], [103, 108]]);
-    // A callee that starts late may have started late.
+    // A late callee is no evidence of skew.
     assert_eq!(times[3..], [[200, 220], [252, 268]]);
 }
 
 #[test]
-fn absurd_times_and_rings_are_survived() {
+fn extreme_timestamps_and_cycles_do_not_panic() {
     let mut first = span(SpanKind::Client, 0, (1, 2), [0, 0]);
     first.end_ns = u64::MAX;
     let mut second = message(span(SpanKind::Server, 1, (2, 1), [0, 0]), 1);

@@ -1,6 +1,6 @@
-//! Critical paths of small traces, each with one thing that is easily got wrong.
+//! Critical paths of small traces, with one edge case each.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
 use raftlens_tracer::assemble::Assembly;
@@ -37,8 +37,8 @@ fn link(trace: u128, span: u64) -> Link {
     }
 }
 
-/// The path below the first span, as `name from..to`, a hand-over as `-> name`. Its steps must
-/// follow each other without gaps and fill the first span's time.
+/// Formats the path of the first span as `name from..to`, and a handoff as `-> name`. Asserts that
+/// its steps are contiguous and cover that span.
 fn path(spans: Vec<Span>) -> Vec<String> {
     let traces = TraceSet { resources: Vec::new(), spans };
     let found = critical_path(&Assembly::new(&traces), 0);
@@ -70,13 +70,13 @@ fn contiguous_stages_are_all_on_the_path() {
 }
 
 #[test]
-fn of_two_at_a_time_the_later_one_counts() {
+fn the_later_of_two_concurrent_children_is_critical() {
     let spans = vec![span("read", 1, 0, 0..100), span("x", 2, 1, 10..50), span("y", 3, 1, 20..90)];
     assert_eq!(path(spans), ["read 0..20", "y 20..90", "read 90..100"]);
 }
 
 #[test]
-fn time_between_a_link_and_its_span_belongs_to_the_hand_over() {
+fn the_gap_after_a_linked_span_is_handoff_time() {
     let spans = vec![
         following(span("read", 1, 0, 0..100), &[4]),
         span("route", 2, 1, 5..10),
@@ -96,7 +96,7 @@ fn time_between_a_link_and_its_span_belongs_to_the_hand_over() {
 }
 
 #[test]
-fn who_handed_over_may_run_on() {
+fn a_span_may_continue_after_a_handoff() {
     let spans = vec![
         following(span("read", 1, 0, 0..100), &[3]),
         span("route", 2, 1, 10..90),
@@ -106,19 +106,19 @@ fn who_handed_over_may_run_on() {
 }
 
 #[test]
-fn a_child_that_outlasts_its_caller_is_cut() {
+fn a_child_that_outlasts_its_parent_is_clipped() {
     let spans = vec![span("read", 1, 0, 10..100), span("x", 2, 1, 60..150)];
     assert_eq!(path(spans), ["read 10..60", "x 60..100"]);
 }
 
 #[test]
-fn a_child_of_a_clock_that_is_behind_is_cut() {
+fn a_child_with_a_skewed_clock_is_clipped() {
     let spans = vec![span("read", 1, 0, 100..200), span("x", 2, 1, 50..150)];
     assert_eq!(path(spans), ["x 100..150", "read 150..200"]);
 }
 
 #[test]
-fn a_child_from_another_time_counts_for_nothing() {
+fn a_child_outside_its_parent_is_ignored() {
     for times in [0..50, 300..400] {
         let spans = vec![span("read", 1, 0, 100..200), span("x", 2, 1, times)];
         assert_eq!(path(spans), ["read 100..200"]);
@@ -126,7 +126,7 @@ fn a_child_from_another_time_counts_for_nothing() {
 }
 
 #[test]
-fn a_missing_caller_hands_back_to_what_led_there() {
+fn the_walk_returns_from_an_orphan_to_the_previous_span() {
     let spans = vec![
         following(span("read", 1, 0, 0..100), &[2]),
         span("answer", 2, 99, 60..90),
@@ -153,7 +153,7 @@ fn spans_of_no_length_neither_count_nor_stop_the_walk() {
 }
 
 #[test]
-fn rings_of_links_and_callers_end() {
+fn cycles_of_links_and_parents_terminate() {
     let spans = vec![
         following(span("read", 1, 0, 0..100), &[2, 3, 1]),
         following(span("a", 2, 3, 10..90), &[3]),
@@ -171,22 +171,23 @@ fn links_to_a_trace_that_is_not_there_change_nothing() {
 }
 
 #[test]
-fn a_million_spans_in_a_row_or_side_by_side_are_walked() {
+fn a_million_nested_or_sibling_spans_are_walked() {
     let count = 1_000_000;
-    let nested = (0..count).map(|it| span("s", it + 1, it, it..2 * count - it)).collect();
+    let nested =
+        (0..count).map(|index| span("s", index + 1, index, index..2 * count - index)).collect();
     let traces = TraceSet { resources: Vec::new(), spans: nested };
     let found = critical_path(&Assembly::new(&traces), 0);
     assert_eq!(found.steps.iter().map(|step| step.duration_ns()).sum::<u64>(), 2 * count);
 
     let mut flat = vec![span("root", 1, 0, 0..count)];
-    flat.extend((1..count).map(|it| span("s", it + 1, 1, it..it + 1)));
+    flat.extend((1..count).map(|index| span("s", index + 1, 1, index..index + 1)));
     let traces = TraceSet { resources: Vec::new(), spans: flat };
     let found = critical_path(&Assembly::new(&traces), 0);
     assert_eq!(found.steps.len() as u64, count);
 }
 
 #[test]
-fn stages_that_overlap_by_rounding_follow_one_another() {
+fn stages_that_overlap_by_rounding_are_sequential() {
     let us = |from: u64, to: u64| from * 1000..to * 1000;
     let stages = |third: std::ops::Range<u64>| {
         path(vec![
@@ -204,7 +205,7 @@ fn stages_that_overlap_by_rounding_follow_one_another() {
         "A 608000..1000000",
     ];
     assert_eq!(stages(us(209, 309)), expected);
-    // Where times are finer, the two ran side by side, and D waited for neither.
+    // With finer timestamps, the two are concurrent, and D waited for neither.
     let side_by_side = [
         "A 0..10000",
         "B 10000..210000",
@@ -216,7 +217,7 @@ fn stages_that_overlap_by_rounding_follow_one_another() {
 }
 
 #[test]
-fn work_behind_the_end_of_its_root_is_on_the_whole_path() {
+fn async_work_is_on_the_whole_path() {
     let spans = vec![
         span("accept", 1, 0, 0..2),
         span("process", 2, 1, 10..3010),
@@ -225,7 +226,7 @@ fn work_behind_the_end_of_its_root_is_on_the_whole_path() {
     let traces = TraceSet { resources: Vec::new(), spans };
     let assembly = Assembly::new(&traces);
     let steps = |path: raftlens_tracer::explain::CriticalPath| -> Vec<_> {
-        path.steps.iter().map(|it| (it.span, it.from_ns, it.to_ns, it.doing)).collect()
+        path.steps.iter().map(|step| (step.span, step.from_ns, step.to_ns, step.doing)).collect()
     };
     assert_eq!(steps(critical_path(&assembly, 0)), [(0, 0, 2, Doing::Running)]);
     let handed_over = Doing::HandedOver { from: 0 };
@@ -242,11 +243,11 @@ fn work_behind_the_end_of_its_root_is_on_the_whole_path() {
 }
 
 #[test]
-fn a_request_goes_on_to_the_end_of_the_work_only_if_its_root_just_began_it() {
+fn a_request_includes_async_work_only_if_its_root_just_triggered_it() {
     for (root_end, kind, expected) in [
-        // A moment, then the work.
+        // A short root span that only triggers the work.
         (10, SpanKind::Internal, (1_010, 0)),
-        // Somebody waited for the answer, and for no more.
+        // A caller waited for the response, so later work is async.
         (10, SpanKind::Server, (10, 1_000)),
         (500, SpanKind::Internal, (500, 510)),
         (2_000, SpanKind::Internal, (2_000, 0)),
@@ -260,8 +261,8 @@ fn a_request_goes_on_to_the_end_of_the_work_only_if_its_root_just_began_it() {
 }
 
 #[test]
-fn work_behind_a_message_is_its_own_whoever_handed_it_over() {
-    // The consumer hangs below its message, or a link leads there.
+fn a_consumer_keeps_its_self_time_as_child_or_link() {
+    // The consumer is a child of its message span, or links to it.
     let consumers =
         [span("process", 3, 2, 30..430), following(span("process", 3, 0, 30..430), &[2])];
     for consumer in consumers {

@@ -1,6 +1,6 @@
-//! Where the time of reads went, and the verdicts on them, from spans as stores record them.
+//! Wait-state attribution and verdicts, from spans as a store records them.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
 use raftlens_tracer::assemble::Assembly;
@@ -56,7 +56,7 @@ impl With for Span {
     }
 }
 
-/// The only read of the spans; its shares must fill its time.
+/// Attributes the only read, and asserts that its shares cover its duration.
 fn attributed(spans: Vec<Span>) -> Attribution {
     let traces = TraceSet { resources: Vec::new(), spans };
     let assembly = Assembly::new(&traces);
@@ -78,7 +78,7 @@ fn times(read: &Attribution) -> Vec<(WaitState, u64)> {
     read.shares.iter().map(|share| (share.state, share.to_ns - share.from_ns)).collect()
 }
 
-/// A read of the leader that asks its quorum: 1,000 ns, of which `quorum` are for that.
+/// A ReadIndex read of 1,000 ns on the leader, with a quorum wait of `quorum` ns.
 fn read_index(quorum: u64) -> Vec<Span> {
     let answered = 160 + quorum;
     vec![
@@ -110,7 +110,7 @@ fn read_index(quorum: u64) -> Vec<Span> {
 }
 
 #[test]
-fn a_read_index_waits_for_its_mailbox_its_batch_its_quorum_and_its_answer() {
+fn a_read_index_read_has_mailbox_batch_quorum_and_response_waits() {
     let read = attributed(read_index(800));
     let expected = [
         (WaitState::LocalReader, 10),
@@ -130,13 +130,13 @@ fn a_read_index_waits_for_its_mailbox_its_batch_its_quorum_and_its_answer() {
 }
 
 #[test]
-fn a_confirmed_read_waits_for_its_data_or_in_line() {
+fn a_confirmed_read_has_apply_wait_or_head_of_line_blocking() {
     for (applied, state, cause) in [
         (6, WaitState::ApplyLag, Cause::ApplyLagLeader),
         (7, WaitState::HeadOfLine, Cause::HeadOfLine),
     ] {
         let mut spans = read_index(50);
-        spans[2].attributes.retain(|it| &*it.key != "raft.applied_index");
+        spans[2].attributes.retain(|attribute| &*attribute.key != "raft.applied_index");
         spans[2] = spans[2].clone().int("raft.applied_index", applied);
         spans[0].end_ns = 5_000;
         let late = span("apply_reads", 6, 4_900..4_950)
@@ -153,7 +153,7 @@ fn a_confirmed_read_waits_for_its_data_or_in_line() {
 }
 
 #[test]
-fn a_replica_asks_its_leader_and_waits_for_the_answer() {
+fn a_follower_read_waits_for_the_read_index_response() {
     let spans = vec![
         span("async_snapshot", 1, 0..1_000).text("read.mode", "replica_lease"),
         span("route", 2, 10..20).below(1),
@@ -183,7 +183,7 @@ fn a_replica_asks_its_leader_and_waits_for_the_answer() {
 }
 
 #[test]
-fn a_read_that_joined_another_says_so_and_has_its_acknowledgements() {
+fn a_batched_read_has_the_acks_of_its_batch_leader() {
     let mut spans = read_index(800);
     for span in &mut spans {
         span.trace_id = TraceId(2);
@@ -205,10 +205,10 @@ fn a_read_that_joined_another_says_so_and_has_its_acknowledgements() {
 }
 
 #[test]
-fn a_heartbeat_that_its_leader_kept_back_is_no_question_of_a_replica() {
+fn a_delayed_heartbeat_is_no_late_read_index() {
     let kept = |disk: i64| {
         let mut spans = read_index(800);
-        // The heartbeat came after 700 ns, of which it had been on its way for 20.
+        // The heartbeat arrived after 700 ns, of which 20 were transit time.
         let heartbeat = spans[3].clone().int("message.kept_ns", 680).int("message.from_store", 1);
         let heartbeat =
             heartbeat.int("message.kept_disk_ns", disk).int("message.kept_poller_ns", 0);
@@ -221,7 +221,7 @@ fn a_heartbeat_that_its_leader_kept_back_is_no_question_of_a_replica() {
 }
 
 #[test]
-fn a_local_read_is_its_reader_and_its_snapshot() {
+fn a_lease_read_has_local_reader_and_snapshot_time() {
     let read = attributed(vec![
         span("async_snapshot", 1, 0..100)
             .text("read.mode", "lease_local")
@@ -231,7 +231,7 @@ fn a_local_read_is_its_reader_and_its_snapshot() {
     assert_eq!(verdict(&read).cause, Cause::EngineSnapshot);
 }
 
-/// A read under the lease of 1,000 ns, of which its caller's thread read the engine for 900.
+/// A lease read of 1,000 ns, of which the caller's thread spent 900 in the engine.
 fn engine_read() -> Span {
     span("async_snapshot", 1, 0..1_000)
         .text("read.mode", "lease_local")
@@ -242,7 +242,7 @@ fn engine_read() -> Span {
 }
 
 #[test]
-fn a_slow_engine_says_what_it_had_to_do() {
+fn engine_counters_explain_a_slow_engine_read() {
     let read = attributed(vec![engine_read().int("engine.block_reads", 12)]);
     let expected = [
         (WaitState::LocalReader, 70),
@@ -261,27 +261,27 @@ fn a_slow_engine_says_what_it_had_to_do() {
     let passed = scan(engine_read(), 3, 9_000);
     assert_eq!(passed.cause, Cause::EngineTombstones);
     assert!(passed.sentence.contains("skipped 9000 tombstones"), "{passed:?}");
-    // A scan fetches blocks whatever it looks for; their time says which of the two it was.
+    // Every scan fetches blocks; the block read time distinguishes the two causes.
     let fetching = |took| {
         let blocks = engine_read().int("engine.block_reads", 40);
         scan(blocks.int("engine.block_read_ns", took), 3, 9_000)
     };
     assert_eq!(fetching(800).cause, Cause::EngineBlocks);
     assert_eq!(fetching(100).cause, Cause::EngineTombstones);
-    // Large values: hardly a key a block, and most of what a block takes is in no time for blocks.
+    // Large values: about one key per block, and the block read time covers little of the cost.
     let large = engine_read().int("engine.block_reads", 850).int("engine.block_read_ns", 200);
     assert_eq!(scan(large, 853, 0).cause, Cause::EngineBlocks);
     let small = engine_read().int("engine.block_reads", 10).int("engine.block_read_ns", 200);
     assert_eq!(scan(small, 853, 0).cause, Cause::Engine);
     assert!(fetching(100).evidence.iter().any(|line| line.contains("read 40 blocks")));
-    // A scan that only found much, and a get that found its key at once.
+    // A scan with only a large result, and a get that found its key at once.
     assert_eq!(scan(engine_read(), 9_000, 3).cause, Cause::Engine);
     assert!(scan(engine_read(), 9_000, 3).sentence.contains("large scan on store 2: 9000 keys"));
     assert_eq!(verdict(&attributed(vec![engine_read()])).cause, Cause::Engine);
 }
 
 #[test]
-fn the_engine_is_read_by_the_thread_that_answers_or_by_the_caller() {
+fn engine_time_belongs_to_the_raft_thread_or_the_caller() {
     let with = |thread: &str| {
         let mut spans = read_index(300);
         let read = spans[0].clone().int("wait.engine_ns", 12).text("engine.thread", thread);
@@ -293,7 +293,7 @@ fn the_engine_is_read_by_the_thread_that_answers_or_by_the_caller() {
     assert_eq!(with("raft"), answered);
     let scanned = [(WaitState::Answer, 15), snapshot, (WaitState::Wake, 8), engine];
     assert_eq!(with("caller"), scanned);
-    // A snapshot that no lease covered is taken right before the read is sent on.
+    // The local reader takes a snapshot that no lease covers, just before it forwards the read.
     let mut spans = read_index(300);
     spans[0] = spans[0].clone().int("wait.reader_snapshot_ns", 7);
     let first = times(&attributed(spans)).into_iter().take(3).collect::<Vec<_>>();
@@ -311,9 +311,9 @@ fn what_is_not_recorded_is_unattributed_and_unknown() {
     assert_eq!(verdict(&read).cause, Cause::Unknown);
 }
 
-/// As the flight recorder shows traces that are open.
+/// The flight recorder dumps open traces in this form.
 #[test]
-fn a_read_that_still_waits_says_where_it_was_last() {
+fn an_unfinished_read_names_its_last_stage() {
     let read = span("async_snapshot", 1, 0..9_000_000).int("raft.store_id", 3);
     let waiting = attributed(vec![
         read.text("raftlens.waits_in", "async_snapshot"),
@@ -327,7 +327,7 @@ fn a_read_that_still_waits_says_where_it_was_last() {
 }
 
 #[test]
-fn times_that_cannot_be_are_cut_and_still_sum_to_the_whole() {
+fn impossible_times_are_clamped_and_still_sum_to_the_latency() {
     for wait in [i64::MIN, -1, 0, i64::MAX] {
         let mut spans = read_index(800);
         for span in &mut spans {
@@ -364,9 +364,9 @@ fn errors_are_causes() {
     }
 }
 
-/// The texts of errors may be reworded: what counts is their type.
+/// Error messages may be reworded; the verdict depends on `error.type`.
 #[test]
-fn the_type_of_an_error_counts_more_than_its_words() {
+fn the_error_type_takes_precedence_over_the_message() {
     for (error_type, cause) in [
         ("no_leader", Cause::NoLeader),
         ("region_splitting", Cause::SplitOrMerge),

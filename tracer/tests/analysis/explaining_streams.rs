@@ -1,5 +1,5 @@
-//! Streams explained in one pass: the same as when read whole, in bounded memory, and what does not
-//! fit is said.
+//! Streaming analysis: the same results as for the whole input, in bounded memory, with a count of
+//! whatever did not fit.
 
 use std::collections::BTreeMap;
 
@@ -24,15 +24,18 @@ fn with_window(window_bytes: usize) -> Settings {
     Settings { window_bytes, ..Settings::default() }
 }
 
-/// What must not depend on how the input was cut, in words.
-fn told(explained: &Explained) -> String {
+/// Formats the results that must not depend on how the input was split.
+fn summary(explained: &Explained) -> String {
     let reads = &explained.reads;
     let groups: Vec<_> = reads
         .groups()
         .iter()
-        .map(|(name, it)| (name.to_string(), it.count, it.total_ns, it.slowest[0].read.trace_id))
+        .map(|(name, group)| {
+            (name.to_string(), group.count, group.total_ns, group.slowest[0].read.trace_id)
+        })
         .collect();
-    let states: Vec<_> = reads.states().iter().map(|it| (it.state, it.times.sum_ns())).collect();
+    let states: Vec<_> =
+        reads.states().iter().map(|total| (total.state, total.times.sum_ns())).collect();
     let (count, judged, failed) = (reads.count(), reads.judged(), reads.failed());
     format!("{count} {judged} {failed}\n{groups:?}\n{states:?}\n{:?}", reads.differences())
 }
@@ -50,7 +53,7 @@ fn a_small_window_finds_what_a_large_one_finds() {
     for size in [10, 500] {
         let narrow = explained(with_window(2 * MIB), batches(size));
         assert!(narrow.whole.is_none());
-        assert_eq!(told(&narrow), told(&whole));
+        assert_eq!(summary(&narrow), summary(&whole));
         assert_eq!((narrow.unfit, narrow.missing_carriers), (whole.unfit, 0));
         assert_eq!(narrow.spans, whole.spans);
     }
@@ -60,7 +63,7 @@ fn a_small_window_finds_what_a_large_one_finds() {
 fn a_span_may_come_before_or_after_those_that_it_belongs_to() {
     let mut set = Reads::new(3).batch(2_000);
     let whole = explained(Settings::default(), [set.clone()]);
-    // Neighbours change places, over a distance that a window's eighth holds.
+    // Spans are reordered within an eighth of the window.
     for part in set.spans.chunks_mut(60) {
         part.reverse();
     }
@@ -69,14 +72,14 @@ fn a_span_may_come_before_or_after_those_that_it_belongs_to() {
         .chunks(100)
         .map(|spans| TraceSet { resources: set.resources.clone(), spans: spans.to_vec() });
     let mixed = explained(with_window(MIB), batches);
-    assert_eq!(told(&mixed), told(&whole));
+    assert_eq!(summary(&mixed), summary(&whole));
     assert_eq!(mixed.unfit, Default::default());
 }
 
 #[test]
 fn a_window_that_is_cut_into_parts_explains_what_the_whole_explains() {
     let mut set = Reads::new(11).batch(20_000);
-    // What belongs together is as far apart as it can be.
+    // Related spans are as far apart as possible.
     set.spans.sort_by_key(|span| span.span_id.0.wrapping_mul(0x9E37_79B9_7F4A_7C15));
     let assembly = Assembly::new(&set);
     let mut expected: BTreeMap<WaitState, u128> = BTreeMap::new();
@@ -90,20 +93,21 @@ fn a_window_that_is_cut_into_parts_explains_what_the_whole_explains() {
     }
     assert!(joined > 1_000);
     let explained = explained(Settings::default(), [set.clone()]);
-    let found = explained.reads.states().into_iter().map(|it| (it.state, it.times.sum_ns()));
+    let found =
+        explained.reads.states().into_iter().map(|total| (total.state, total.times.sum_ns()));
     assert_eq!(found.collect::<BTreeMap<_, _>>(), expected);
     assert_eq!(explained.missing_carriers, 0);
 }
 
 #[test]
-fn a_carrier_that_is_out_of_reach_is_counted() {
+fn a_batch_leader_outside_the_window_is_counted() {
     let mut reads = Reads::new(1);
     let first = reads.batch(1);
     let fill = Reads::new(2).batch(5_000);
     let second = reads.batch(1);
     let found = explained(with_window(MIB), [first, fill, second]);
     assert_eq!((found.missing_carriers, found.reads.count()), (1, 5_002));
-    // And one that is nowhere.
+    // One batch leader is missing from the input.
     let mut reads = Reads::new(1);
     reads.batch(1);
     let found = explained(Settings::default(), [reads.batch(1)]);
@@ -134,8 +138,8 @@ fn set_of(spans: Vec<Span>) -> TraceSet {
     TraceSet { resources: Vec::new(), spans }
 }
 
-/// Briefs of spans that have nothing are half as large as the spans, and those of the first trace would
-/// have been let go of by the end.
+/// Compact records of empty spans are half the size of the spans, so those of the first trace would
+/// have been evicted by the end.
 #[test]
 fn an_input_that_fits_is_given_back_with_its_resources_however_small_its_spans_are() {
     let service = |name: &str| {
@@ -144,7 +148,8 @@ fn an_input_that_fits_is_given_back_with_its_resources_however_small_its_spans_a
     };
     let batches: Vec<TraceSet> = (0..100)
         .map(|batch| {
-            let spans = (0..30).map(|it| plain(batch + 1, it + 1, u64::from(it > 0), 5..6));
+            let spans =
+                (0..30).map(|index| plain(batch + 1, index + 1, u64::from(index > 0), 5..6));
             let resource = service(if batch < 50 { "first" } else { "second" });
             TraceSet { resources: vec![resource], spans: spans.collect() }
         })
@@ -158,17 +163,18 @@ fn an_input_that_fits_is_given_back_with_its_resources_however_small_its_spans_a
 }
 
 #[test]
-fn a_million_spans_of_one_trace_are_explained_or_said_to_be_cut() {
+fn a_trace_of_a_million_spans_is_analyzed_or_reported_as_truncated() {
     let count = 1_000_000;
     let spans = |from: u64| {
-        let mut spans: Vec<_> =
-            (from.max(2)..from + 10_000).map(|it| plain(1, it, 1, it..it + 1)).collect();
+        let mut spans: Vec<_> = (from.max(2)..from + 10_000)
+            .map(|index| plain(1, index, 1, index..index + 1))
+            .collect();
         if from == 0 {
             spans.push(plain(1, 1, 0, 0..count));
         }
         set_of(spans)
     };
-    let batches = || (0..count / 10_000).map(|it| spans(it * 10_000));
+    let batches = || (0..count / 10_000).map(|index| spans(index * 10_000));
     let whole = explained(with_window(1 << 30), batches());
     let operations = whole.paths.operations();
     assert_eq!((&*operations[0].name, operations[0].spans), ("call", 999_998));
@@ -177,7 +183,7 @@ fn a_million_spans_of_one_trace_are_explained_or_said_to_be_cut() {
     let cut = explained(with_window(64 * MIB), batches());
     assert_eq!((cut.unfit.cut_traces, cut.paths.durations().count()), (1, 1));
     let operations = cut.paths.operations();
-    let held = operations.iter().find(|it| &*it.name == "call").unwrap().spans as u64;
+    let held = operations.iter().find(|operation| &*operation.name == "call").unwrap().spans as u64;
     assert!(held > 10_000 && held + cut.unfit.left_out_spans + 2 == count, "{held}");
 }
 
@@ -192,7 +198,7 @@ fn many_traces_that_do_not_end_are_cut_before_they_fill_the_window() {
 }
 
 #[test]
-fn nothing_gives_nothing() {
+fn an_empty_input_has_empty_results() {
     for batches in [vec![], vec![TraceSet::default()]] {
         let found = explained(Settings::default(), batches);
         assert_eq!((found.spans, found.reads.count(), found.paths.durations().count()), (0, 0, 0));
@@ -201,14 +207,14 @@ fn nothing_gives_nothing() {
 }
 
 #[test]
-fn a_read_knows_how_many_shared_its_round() {
+fn a_read_knows_its_batch_size() {
     let set = Reads::new(11).batch(400);
     let assembly = Assembly::new(&set);
     let found: Vec<_> =
-        reads(&assembly).iter().filter_map(|it| attribute(&assembly, *it)).collect();
+        reads(&assembly).iter().filter_map(|root| attribute(&assembly, *root)).collect();
     let sharing = |mode: &str| {
-        let of_mode = found.iter().filter(|it| it.facts.mode.as_deref() == Some(mode));
-        of_mode.map(|it| it.facts.batch).collect::<Vec<_>>()
+        let of_mode = found.iter().filter(|read| read.facts.mode.as_deref() == Some(mode));
+        of_mode.map(|read| read.facts.batch).collect::<Vec<_>>()
     };
     assert_eq!(sharing("read_index"), [2; 100]);
     assert_eq!(sharing("read_index_batched"), [2; 100]);
@@ -217,19 +223,19 @@ fn a_read_knows_how_many_shared_its_round() {
 }
 
 #[test]
-fn batches_and_what_the_engine_did_set_reads_apart() {
+fn batch_size_and_engine_counters_correlate_with_slow_reads() {
     let set = Reads::new(11).batch(400);
     let assembly = Assembly::new(&set);
     let mut found: Vec<_> =
-        reads(&assembly).iter().filter_map(|it| attribute(&assembly, *it)).collect();
-    for read in found.iter_mut().filter(|it| it.facts.batch == 2) {
+        reads(&assembly).iter().filter_map(|root| attribute(&assembly, *root)).collect();
+    for read in found.iter_mut().filter(|read| read.facts.batch == 2) {
         read.facts.engine =
             Some(EngineUse { block_reads: 3, tombstones: 1, ..EngineUse::default() });
     }
-    let (slow, normal): (Vec<_>, Vec<_>) = found.iter().partition(|it| it.facts.batch > 0);
+    let (slow, normal): (Vec<_>, Vec<_>) = found.iter().partition(|read| read.facts.batch > 0);
     let differences = contrast(&slow, &normal);
     let with = |what: &str| {
-        let found = differences.iter().find(|it| it.what == what).unwrap();
+        let found = differences.iter().find(|difference| difference.what == what).unwrap();
         (found.slow_with, found.slow, found.normal_with, found.normal)
     };
     assert_eq!(with("in a round of 2 to 3 reads"), (200, 300, 0, 100));
@@ -250,12 +256,15 @@ fn reads_are_grouped_as_asked() {
         );
         let groups = found.reads.groups();
         assert!(groups.len() > 1);
-        assert_eq!(groups.iter().map(|(_, it)| it.count).sum::<usize>(), found.reads.judged());
+        assert_eq!(
+            groups.iter().map(|(_, group)| group.count).sum::<usize>(),
+            found.reads.judged()
+        );
         for (found, group) in groups {
             assert!(found.starts_with(name), "{found}");
             assert!(group.slowest.len() <= 3);
             assert_eq!(group.slowest_traces(usize::MAX).len(), group.count);
-            let durations = group.slowest.iter().map(|it| it.read.duration_ns);
+            let durations = group.slowest.iter().map(|slow| slow.read.duration_ns);
             assert!(durations.is_sorted_by(|a, b| a >= b));
         }
     }
@@ -267,7 +276,7 @@ fn a_faster_quorum_changes_the_reads_that_waited_for_it() {
     let settings = Settings { what_if, ..Settings::default() };
     let found = explained(settings, [Reads::new(5).batch(4_000)]);
     let [faster, none] = found.reads.outcomes() else { panic!() };
-    // Lease reads do not wait for it, and all others wait that long at least on one way or another.
+    // Lease reads need no quorum; every other read waits at least that long for one.
     assert!(faster.with >= 2_000 && faster.with <= 3_000);
     let sums = (faster.before.sum_ns(), faster.after.sum_ns());
     let saved = sums.0 - sums.1;
@@ -290,15 +299,15 @@ fn clocks_that_differ_are_found_and_corrected_before_reads_are_attributed() {
     for (pair, truth) in found.clocks.pairs().iter().zip([5_000_000_i64, -20_000_000]) {
         let interval = pair.interval;
         assert!(interval.at_least_ns.unwrap() <= truth && truth <= interval.at_most_ns.unwrap());
-        // Messages take 100 us to 200 us each way, so no more can be said.
+        // Transit times are 100 us to 200 us, which bounds the precision.
         assert!((pair.ahead_ns.unwrap() - truth).abs() < 150_000, "{pair:?}");
         assert!(!pair.has_moved);
     }
-    // Without that, a replica's question would seem to reach the leader 5 ms early.
+    // Uncorrected, a follower's ReadIndex would seem to reach the leader 5 ms early.
     let share = |explained: &Explained| {
         let states = explained.reads.states();
-        let asked = states.iter().find(|it| it.state == WaitState::AskLeader);
-        asked.map_or(0, |it| it.times.sum_ns() / 1_000)
+        let asked = states.iter().find(|total| total.state == WaitState::AskLeader);
+        asked.map_or(0, |total| total.times.sum_ns() / 1_000)
     };
     let (right, corrected) = (share(&agreeing) as f64, share(&found) as f64);
     assert!((corrected - right).abs() < right / 2.0, "{corrected} for {right} us");
@@ -310,7 +319,7 @@ fn clocks_that_differ_are_found_and_corrected_before_reads_are_attributed() {
 }
 
 #[test]
-fn a_clock_that_is_set_during_the_input_is_followed() {
+fn a_clock_step_during_the_input_is_followed() {
     let mut reads = Reads::new(9);
     let mut batches = Vec::new();
     for ahead in [5_000_000, 0] {
@@ -325,7 +334,7 @@ fn a_clock_that_is_set_during_the_input_is_followed() {
     assert_eq!(moved.ahead_ns, Some(0));
 }
 
-/// A shop's requests `GET /` with a call each.
+/// Requests `GET /` with one call each.
 fn requests(ids: std::ops::Range<u128>) -> TraceSet {
     let span = |trace: u128, id: u64, name: &str, times: (u64, u64)| Span {
         trace_id: TraceId(trace),
@@ -344,12 +353,13 @@ fn requests(ids: std::ops::Range<u128>) -> TraceSet {
 fn spans_that_were_sent_twice_count_once() {
     let once = explained(Settings::default(), [requests(1..101)]);
     for window_bytes in [Settings::default().window_bytes, MIB] {
-        // An exporter repeats a batch whose answer was lost.
+        // An exporter retries a batch whose response was lost.
         let batches = [requests(1..61), requests(41..61), requests(61..101)];
         let found = explained(with_window(window_bytes), batches);
         assert_eq!(found.sent_again, 40);
-        let spans = |it: &Explained| {
-            it.paths
+        let spans = |explained: &Explained| {
+            explained
+                .paths
                 .operations()
                 .iter()
                 .map(|of| (of.name.to_string(), of.spans))

@@ -284,7 +284,7 @@ fn any_subset_of_the_messages_gives_the_same_or_a_coarser_verdict() {
     for dropped in 0..16_u32 {
         let mut traces = whole.traces();
         let attempt =
-            traces.spans.iter().rfind(|it| &*it.name == "raft.read_index").unwrap().span_id;
+            traces.spans.iter().rfind(|span| &*span.name == "raft.read_index").unwrap().span_id;
         for step in traces.spans.iter_mut().filter(|span| is_slow_step(span)) {
             step.parent_span_id = Some(attempt);
         }
@@ -326,7 +326,9 @@ fn a_mapping_gives_existing_spans_their_roles() {
     let mapping = "raft.read=my_read, raft.apply_wait=my_apply_wait, raft.store_id=node";
     mapping.parse::<SpanMapping>().unwrap().apply(&mut traces);
     let coverage = Coverage::new(&Assembly::new(&traces));
-    let found = |name| coverage.capabilities.iter().find(|it| it.name == name).unwrap().found;
+    let found = |name| {
+        coverage.capabilities.iter().find(|capability| capability.name == name).unwrap().found
+    };
     assert_eq!((coverage.reads, found("apply lag"), found("quorum wait")), (21, 21, 0));
     assert_eq!(verdicts(traces), [(Cause::ApplyLagLeader, "apply lag on store 1".to_owned())]);
     for (text, advice) in [("raft.read", "raft.read=get"), ("read=get", "raft.read_index")] {

@@ -1,4 +1,4 @@
-//! Critical paths summed up over requests: times by operation, slack, and what would be.
+//! Critical path totals over requests: time by operation, slack, and what-if estimates.
 
 use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
@@ -17,23 +17,24 @@ fn span(trace: u128, name: &str, id: u64, parent: u64, times: std::ops::Range<u6
 }
 
 fn explained(spans: Vec<Span>, what_if: &[&str]) -> Explained {
-    let what_if = what_if.iter().map(|it| it.parse().unwrap()).collect();
+    let what_if = what_if.iter().map(|text| text.parse().unwrap()).collect();
     let mut explainer = Explainer::new(Settings { what_if, ..Settings::default() });
     explainer.add(TraceSet { resources: Vec::new(), spans });
     explainer.finish()
 }
 
-/// Each operation as `name: nanoseconds on paths in so many spans, slacks`.
+/// Formats each operation as `name: critical-path nanoseconds in N spans, slacks`.
 fn operations(found: &Explained) -> Vec<String> {
-    let one = |it: &&raftlens_tracer::explain::Operation| {
-        let slack = it.slack.quantile_ns(1.0).map(|ns| format!(", {ns}")).unwrap_or_default();
-        format!("{}: {} in {}{slack}", it.name, it.on_path.sum_ns(), it.spans)
+    let one = |operation: &&raftlens_tracer::explain::Operation| {
+        let slack =
+            operation.slack.quantile_ns(1.0).map(|ns| format!(", {ns}")).unwrap_or_default();
+        format!("{}: {} in {}{slack}", operation.name, operation.on_path.sum_ns(), operation.spans)
     };
     found.paths.operations().iter().map(one).collect()
 }
 
 #[test]
-fn what_ran_beside_the_path_could_have_ended_when_the_caller_went_on() {
+fn slack_lasts_until_the_caller_resumes() {
     let found = explained(
         vec![
             span(1, "request", 1, 0, 0..100),
@@ -42,12 +43,12 @@ fn what_ran_beside_the_path_could_have_ended_when_the_caller_went_on() {
         ],
         &[],
     );
-    // Not until the end of the request: its caller worked on for 10 after y.
+    // The slack ends before the request does: the caller worked for 10 ns after y.
     assert_eq!(operations(&found), ["y: 70 in 1", "request: 30 in 1", "x: 0 in 0, 40"]);
 }
 
 #[test]
-fn what_may_have_waited_for_it_limits_its_slack() {
+fn a_dependent_sibling_limits_slack() {
     let found = explained(
         vec![
             span(1, "request", 1, 0, 0..100),
@@ -58,7 +59,7 @@ fn what_may_have_waited_for_it_limits_its_slack() {
         ],
         &[],
     );
-    // `after x` may end 5 later; then x may end 5 + 5 later, and so may what x did last.
+    // `after x` has a slack of 5, so x and its last child have 5 + 5.
     let found = operations(&found);
     for expected in ["after x: 0 in 0, 5", "x: 0 in 0, 10", "inside: 0 in 0, 10"] {
         assert!(found.contains(&expected.to_owned()), "{expected} is not in {found:?}");
@@ -66,7 +67,7 @@ fn what_may_have_waited_for_it_limits_its_slack() {
 }
 
 #[test]
-fn calls_one_after_the_other_have_no_slack() {
+fn sequential_calls_have_no_slack() {
     let found = explained(
         vec![
             span(1, "request", 1, 0, 0..100),
@@ -80,7 +81,7 @@ fn calls_one_after_the_other_have_no_slack() {
 }
 
 #[test]
-fn a_gain_ends_where_something_else_is_waited_for() {
+fn a_gain_ends_where_another_span_becomes_critical() {
     let spans = || {
         vec![
             span(1, "request", 1, 0, 0..100),
@@ -89,15 +90,16 @@ fn a_gain_ends_where_something_else_is_waited_for() {
         ]
     };
     let found = explained(spans(), &["y=-10ns", "y=-100%", "x=-50%", "y=+5ns", "request=-100%"]);
-    let after: Vec<_> = found.paths.outcomes().iter().map(|it| it.after.most_ns()).collect();
-    // Of y no more than 20 can be gained, since x would then be waited for; x is not on the path.
+    let after: Vec<_> =
+        found.paths.outcomes().iter().map(|outcome| outcome.after.most_ns()).collect();
+    // Speeding up y gains at most 20, since x then becomes critical; x itself is off the path.
     assert_eq!(after, [90, 80, 100, 105, 70]);
-    let with: Vec<_> = found.paths.outcomes().iter().map(|it| it.with).collect();
+    let with: Vec<_> = found.paths.outcomes().iter().map(|outcome| outcome.with).collect();
     assert_eq!(with, [1, 1, 0, 1, 1]);
 }
 
 #[test]
-fn requests_add_up_and_services_are_told_apart() {
+fn totals_are_kept_per_service() {
     let service = |name: &str| Resource {
         attributes: vec![Attribute { key: "service.name".into(), value: Value::Str(name.into()) }],
     };
@@ -113,16 +115,19 @@ fn requests_add_up_and_services_are_told_apart() {
     explainer.add(TraceSet { resources: vec![service("front"), service("back")], spans });
     let found = explainer.finish();
     let operations = found.paths.operations();
-    let names: Vec<_> = operations.iter().map(|it| (&*it.service, it.on_path.count())).collect();
+    let names: Vec<_> = operations
+        .iter()
+        .map(|operation| (&*operation.service, operation.on_path.count()))
+        .collect();
     assert_eq!(names, [("front", 100), ("back", 100)]);
-    let total: u128 = operations.iter().map(|it| it.on_path.sum_ns()).sum();
+    let total: u128 = operations.iter().map(|operation| operation.on_path.sum_ns()).sum();
     assert_eq!(total, found.paths.durations().sum_ns());
     let p50 = operations[1].on_path.quantile_ns(0.5).unwrap();
     assert!((50..=52).contains(&p50), "{p50}");
 }
 
 #[test]
-fn a_part_of_a_trace_is_said_to_be_one() {
+fn an_orphan_root_is_counted() {
     let spans = vec![span(1, "a", 2, 1, 0..50), span(2, "b", 1, 0, 0..50)];
     assert_eq!(explained(spans, &[]).paths.without_root(), 1);
 }
@@ -137,6 +142,7 @@ fn children_that_end_late_or_begin_early_do_not_break_the_sums() {
         span(1, "no time", 5, 1, 130..130),
     ];
     let found = explained(spans, &["late=-100%"]);
-    let total: u128 = found.paths.operations().iter().map(|it| it.on_path.sum_ns()).sum();
+    let total: u128 =
+        found.paths.operations().iter().map(|operation| operation.on_path.sum_ns()).sum();
     assert_eq!(total, 100);
 }

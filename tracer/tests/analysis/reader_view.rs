@@ -1,4 +1,4 @@
-//! Reads as people open them: bars for what they waited for, and the record inside.
+//! The viewer form of reads: one span per wait, with the original spans embedded.
 
 use std::collections::{HashMap, HashSet};
 
@@ -14,7 +14,7 @@ fn recorded() -> TraceSet {
     let mut reads = Reads::new(7);
     reads.slow_percent = 20;
     let mut traces = reads.batch(160);
-    // As the command records it: the answer is linked to the read, which led to it.
+    // As the CLI records it: the response links to the read that caused it.
     let answers: HashMap<TraceId, SpanId> = traces
         .spans
         .iter()
@@ -71,9 +71,9 @@ fn waits_have_bars_of_their_length_that_cover_the_read() {
     assert_eq!(roots.len(), truth.len());
     for (trace, read) in &truth {
         let root = roots[trace];
-        let below = view.spans.iter().filter(|it| it.parent_span_id == Some(root.span_id));
+        let below = view.spans.iter().filter(|child| child.parent_span_id == Some(root.span_id));
         let mut by_state: HashMap<&str, u64> = HashMap::new();
-        for bar in below.filter(|it| it.trace_id == *trace) {
+        for bar in below.filter(|child| child.trace_id == *trace) {
             assert!(root.start_ns <= bar.start_ns && bar.end_ns <= root.end_ns, "{}", bar.name);
             let state = bar.text("wait.state").unwrap();
             *by_state.entry(state).or_default() += bar.duration_ns();
@@ -88,7 +88,7 @@ fn waits_have_bars_of_their_length_that_cover_the_read() {
         }
         for state in WaitState::ALL {
             let (drawn, ns) = (by_state.get(state.as_str()).copied(), read.in_state_ns(*state));
-            // A microsecond is left between two bars, and each end is cut to one.
+            // Bars are a microsecond apart, and each end is truncated to microseconds.
             assert!(ns.abs_diff(drawn.unwrap_or(0)) <= 2_000, "{state}: {ns} drawn as {drawn:?}");
         }
         let covered: u64 = by_state.values().sum();
@@ -122,7 +122,8 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     let other = parts.iter().find(|span| service(&view, span) == "store-3").unwrap();
     assert_eq!(&*other.name, "ack not needed");
     assert_eq!(other.duration_ns(), 1_000, "no time of the read went there");
-    let below = |bar: &Span| of_trace().filter(|it| it.parent_span_id == Some(bar.span_id)).count();
+    let below =
+        |bar: &Span| of_trace().filter(|child| child.parent_span_id == Some(bar.span_id)).count();
     assert!(below(last) > 0);
     assert_eq!(below(other), 0);
 }
@@ -161,7 +162,7 @@ fn every_reader_finds_what_was_recorded() {
 }
 
 #[test]
-fn background_work_buries_no_request_and_is_not_lost() {
+fn background_spans_are_hidden_but_preserved() {
     let mut recorded = recorded();
     let reads = recorded.spans.len();
     let template =
@@ -173,7 +174,7 @@ fn background_work_buries_no_request_and_is_not_lost() {
         start_ns: template.start_ns + number * 1_000_000,
         end_ns: template.start_ns + number * 1_000_000 + 5_000,
         links: Vec::new(),
-        // Half of them say nothing of a store, as most do that a store records.
+        // Half of them have no store id, like most spans that a store records.
         attributes: match number % 2 {
             0 => template.attributes.clone(),
             _ => vec![Attribute { key: "owner".into(), value: Value::Str("Peer".into()) }],
@@ -196,9 +197,9 @@ fn background_work_buries_no_request_and_is_not_lost() {
 fn a_damaged_record_leaves_what_is_shown() {
     let mut view = reader_view(&recorded()).traces;
     for event in view.spans.iter_mut().flat_map(|span| &mut span.events) {
-        event.attributes.iter_mut().for_each(|it| {
-            if it.value.as_str().is_some() {
-                it.value = Value::Str("H4sIAAAA".into());
+        event.attributes.iter_mut().for_each(|attribute| {
+            if attribute.value.as_str().is_some() {
+                attribute.value = Value::Str("H4sIAAAA".into());
             }
         });
     }
@@ -209,7 +210,7 @@ fn a_damaged_record_leaves_what_is_shown() {
 }
 
 #[test]
-fn what_other_programs_did_stays_as_it_is() {
+fn spans_of_other_programs_are_unchanged() {
     let span =
         Span { trace_id: TraceId(1), span_id: SpanId(1), start_ns: 1_234, ..Span::default() };
     let traces = TraceSet { resources: vec![Default::default()], spans: vec![span] };

@@ -1,9 +1,8 @@
-//! Why requests of any service are slow, against what was planted in them. The rules were written with
-//! these seeds in view, so they show steps back and say nothing about how often verdicts are right.
-//! `SEEDS=FIRST..LAST` tries others, and `cargo test --test cli planted_services::` of the command prints the
-//! matrix.
+//! Findings on generated services, against the injected cause. The rules were written with these
+//! seeds, so the test detects regressions but does not measure accuracy. `SEEDS=FIRST..LAST`
+//! selects others; `cargo test --test cli planted_services::` prints the confusion matrix.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 use crate::made_services::{Cause, make, make_with};
@@ -18,7 +17,7 @@ fn explain(traces: TraceSet) -> Explained {
 }
 
 #[test]
-fn planted_causes_are_the_first_reason() {
+fn injected_causes_are_the_first_finding() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
     let (first, last) = seeds.split_once("..").unwrap();
     let (mut right, mut clean_right, mut all, mut clean) = (0, 0, 0, 0);
@@ -26,12 +25,12 @@ fn planted_causes_are_the_first_reason() {
         let made = make(seed);
         let explained = explain(made.traces);
         let reasons = &explained.paths.reasons().reasons;
-        let found = reasons.first().map(|it| match it.kind {
-            ReasonKind::Attribute => match it.what.split_once(">=") {
+        let found = reasons.first().map(|reason| match reason.kind {
+            ReasonKind::Attribute => match reason.what.split_once(">=") {
                 Some((key, _)) => format!("{key}>="),
-                None => it.what.clone(),
+                None => reason.what.clone(),
             },
-            kind => format!("{}: {}", kind.as_str(), it.what),
+            kind => format!("{}: {}", kind.as_str(), reason.what),
         });
         let is_right = found.as_ref() == made.causes.first();
         let counts = if made.causes.is_empty() {
@@ -60,9 +59,9 @@ fn counts_can_be_checked() {
     let found = explained.paths.reasons();
     let reason = &found.reasons[0];
     assert_eq!(reason.what, made.causes[0]);
-    // Counted again by hand: roots with the attribute, above and below the limit of their operation. A reason
-    // may be about some operations alone.
-    let limit = |name: &str| found.limits.iter().find(|it| it.operation.ends_with(name));
+    // Recount the roots with the attribute, above and below their operation's threshold. A finding
+    // may cover only some operations.
+    let limit = |name: &str| found.limits.iter().find(|limit| limit.operation.ends_with(name));
     let (mut slow_with, mut slow, mut others_with, mut others) = (0, 0, 0, 0);
     for span in made.traces.spans.iter().filter(|span| span.parent_span_id.is_none()) {
         let has = u64::from(span.text(key) == Some(value));
@@ -90,17 +89,17 @@ fn requests_of_a_reason_are_those_that_it_counts() {
         assert_eq!(found.slow_requests.len() as u64, found.slow);
         for reason in &found.reasons {
             assert!(reason.kind == ReasonKind::Failures || reason.slow == found.slow);
-            // What most requests have has no slow ones to count.
+            // A pattern that most requests have has no slow count.
             let counted = if reason.slow_with > 0 { reason.slow_with } else { reason.others_with };
             assert_eq!(reason.requests.len() as u64, counted, "{}", reason.sentence);
             let named = reason.requests.iter().map(ToString::to_string);
             let named: std::collections::HashSet<String> = named.collect();
-            assert!(reason.traces.iter().all(|it| named.contains(it)), "{}", reason.sentence);
+            assert!(reason.traces.iter().all(|trace| named.contains(trace)), "{}", reason.sentence);
             kinds.push(reason.kind);
         }
     }
     for kind in [ReasonKind::Attribute, ReasonKind::SlowOperation] {
         assert!(kinds.contains(&kind), "{kind:?}");
     }
-    assert!(kinds.iter().any(|it| matches!(it, ReasonKind::Pattern(_))));
+    assert!(kinds.iter().any(|kind| matches!(kind, ReasonKind::Pattern(_))));
 }

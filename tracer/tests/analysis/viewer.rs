@@ -1,4 +1,4 @@
-//! What a viewer could not show of a trace, and how a file says it so that it can.
+//! Traces that a viewer cannot display, and how the writers make them displayable.
 
 use raftlens_tracer::format::{Format, read, write};
 use raftlens_tracer::model::{Link, Span, SpanId, TraceId, TraceSet};
@@ -31,11 +31,12 @@ fn set(spans: Vec<Span>) -> TraceSet {
 
 #[track_caller]
 fn assert_faults(traces: &TraceSet, expected: &[(Fault, u64)]) {
-    let found: Vec<_> = check(traces).iter().map(|it| (it.fault, it.span_id.0)).collect();
+    let found: Vec<_> =
+        check(traces).iter().map(|violation| (violation.fault, violation.span_id.0)).collect();
     assert_eq!(found, expected);
 }
 
-/// What Jaeger's user interface gets to see of a file: references, and nothing of our own tags.
+/// Returns what the Jaeger UI sees of a file: its references, without raftlens's own tags.
 fn as_seen(traces: &TraceSet) -> TraceSet {
     let mut bytes = Vec::new();
     write(traces, &mut bytes, Format::JaegerJson).unwrap();
@@ -49,7 +50,7 @@ fn as_seen(traces: &TraceSet) -> TraceSet {
 
 #[test]
 fn a_request_that_follows_from_its_own_work_has_no_root() {
-    // The request links to what answered it, which was handed over from it.
+    // The request links to the span that served it, which follows from the request.
     let traces =
         set(vec![span(1, 0, None, &[3]), span(2, 5, Some(1), &[]), span(3, 50, None, &[2])]);
     assert_faults(&traces, &[(Fault::NoRoot, 1)]);
@@ -61,7 +62,7 @@ fn a_request_that_follows_from_its_own_work_has_no_root() {
 }
 
 #[test]
-fn what_was_mended_is_read_back_as_it_was() {
+fn removed_links_are_restored_on_reading() {
     let traces =
         set(vec![span(1, 0, None, &[3]), span(2, 5, Some(1), &[]), span(3, 50, None, &[2])]);
     for written in [traces.clone(), mended(&traces)] {
@@ -83,7 +84,7 @@ fn links_that_a_viewer_may_take_for_parents_stay() {
 }
 
 #[test]
-fn of_two_links_at_one_moment_one_makes_no_ring() {
+fn two_simultaneous_links_form_no_cycle() {
     let traces = set(vec![span(1, 7, None, &[2]), span(2, 7, None, &[1]), span(3, 7, None, &[3])]);
     assert_faults(&traces, &[(Fault::NoRoot, 1)]);
     let parents = Parents::of(&traces);
@@ -93,7 +94,7 @@ fn of_two_links_at_one_moment_one_makes_no_ring() {
 }
 
 #[test]
-fn what_callers_did_wrong_is_said_and_stays() {
+fn invalid_parents_are_reported_and_unchanged() {
     let ring = vec![span(1, 0, None, &[]), span(2, 5, Some(3), &[]), span(3, 6, Some(2), &[])];
     let late = span(4, 9, Some(1), &[]);
     let early = Span { start_ns: 1, parent_span_id: Some(SpanId(4)), ..span(5, 0, None, &[]) };
@@ -105,9 +106,9 @@ fn what_callers_did_wrong_is_said_and_stays() {
     assert!(told[2].contains("0000000000000005"), "{told:?}");
 }
 
-/// Time must not grow with the square of a trace: each of these links leads through all before it.
+/// The check must not be quadratic: each of these links leads through all earlier ones.
 #[test]
-fn a_long_row_of_hand_overs_is_looked_at_once() {
+fn a_long_chain_of_handoffs_is_checked_in_linear_time() {
     let spans = (1..=200_000).map(|id| span(id, id, None, &[id + 1, id - 1]));
     let traces = set(spans.collect());
     let parents = Parents::of(&traces);

@@ -1,4 +1,4 @@
-//! Trace sets for tests: every shape that the model allows.
+//! Generates trace sets of every shape that the model allows.
 #![allow(dead_code, unreachable_pub, reason = "each test takes what it needs")]
 
 use raftlens_tracer::format::{Format, write};
@@ -9,7 +9,7 @@ use raftlens_tracer::model::{
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Trace sets of every shape that the model allows, from a seed.
+/// A seeded generator of trace sets.
 pub struct Maker(pub SmallRng);
 
 impl Maker {
@@ -45,7 +45,7 @@ impl Maker {
     }
 
     fn attributes(&mut self, depth: usize) -> Vec<Attribute> {
-        // Also the names that Jaeger's form gives a meaning of its own.
+        // Includes keys that are reserved in Jaeger's format.
         let keys = [
             "read.mode",
             "error",
@@ -166,7 +166,7 @@ pub fn content(set: &TraceSet) -> Vec<(Vec<Attribute>, Span)> {
     spans
 }
 
-/// `set` in `format`.
+/// Serializes `set` in `format`.
 pub fn written(set: &TraceSet, format: Format) -> Vec<u8> {
     let mut bytes = Vec::new();
     write(set, &mut bytes, format).unwrap();

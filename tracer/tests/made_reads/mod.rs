@@ -1,4 +1,4 @@
-//! Reads as a cluster of three stores records them, from a seed: as many as a test or a bench wants.
+//! Generates the reads of a three-store cluster from a seed, for tests and benchmarks.
 #![allow(dead_code, unreachable_pub, reason = "each user takes what it needs")]
 
 use raftlens_tracer::model::{
@@ -7,17 +7,17 @@ use raftlens_tracer::model::{
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Reads in the order in which they begin. Of four, one asks a quorum and is the carrier of the
-/// second, the third is answered under the lease, and the fourth asks a replica.
+/// Generates reads in start order. Of every four, the first is a ReadIndex batch leader, the second
+/// joins its batch, the third is a lease read, and the fourth a follower read.
 pub struct Reads {
     random: SmallRng,
     now_ns: u64,
     next_id: u64,
     count: u64,
-    carrier: (TraceId, SpanId),
-    /// By how much the clocks of stores 1 to 3 are ahead, in nanoseconds.
+    batch_leader: (TraceId, SpanId),
+    /// The clock offsets of stores 1 to 3, in nanoseconds.
     pub ahead_ns: [i64; 3],
-    /// So many reads of 100 wait ten times as long for their quorum.
+    /// The percentage of reads whose quorum wait is ten times as long.
     pub slow_percent: u32,
 }
 
@@ -28,7 +28,7 @@ impl Reads {
             now_ns: 1_790_000_000_000_000_000,
             next_id: 1,
             count: 0,
-            carrier: Default::default(),
+            batch_leader: Default::default(),
             ahead_ns: [0; 3],
             slow_percent: 1,
         }
@@ -63,7 +63,7 @@ impl Reads {
         }
     }
 
-    /// A span of `store` that takes from `from` to `to` nanoseconds after now.
+    /// A span on `store`, between `from` and `to` nanoseconds from now.
     fn span(&mut self, name: &str, trace: TraceId, store: i64, (from, to): (u64, u64)) -> Span {
         self.next_id += 1;
         let attributes = vec![
@@ -93,7 +93,7 @@ impl Reads {
         span
     }
 
-    /// The wait for a quorum: a few hundred microseconds, ten times as long in slow reads.
+    /// Draws a quorum wait: a few hundred microseconds, ten times that for a slow read.
     fn quorum_ns(&mut self) -> u64 {
         let usual = self.random.random_range(200_000..400_000);
         let is_slow = self.random.random_ratio(self.slow_percent, 100);
@@ -146,7 +146,7 @@ impl Reads {
         }
         let mut applied = self.apply_reads(trace, 1, (confirmed, quorum));
         applied.links.push(link(&propose, "read_index_round"));
-        self.carrier = (trace, propose.span_id);
+        self.batch_leader = (trace, propose.span_id);
         spans.extend([route, propose]);
         spans.extend(rounds);
         spans.extend([applied, root]);
@@ -161,7 +161,7 @@ impl Reads {
         let mut applied = self.apply_reads(trace, 1, (confirmed, quorum));
         applied.links.push(link(&propose, "read_index_round"));
         let mut batch = link(&propose, "batch");
-        (batch.trace_id, batch.span_id) = self.carrier;
+        (batch.trace_id, batch.span_id) = self.batch_leader;
         applied.links.push(batch);
         spans.extend([route, propose, applied, root]);
     }
@@ -207,7 +207,7 @@ fn number(key: &str, value: i64) -> Attribute {
     Attribute { key: shared(key), value: Value::Int(value) }
 }
 
-/// Texts are shared, and stay, as with a reader of files.
+/// Interns a string, as the file readers do.
 fn shared(text: &str) -> ArcStr {
     use std::cell::RefCell;
     use std::collections::HashSet;

@@ -1,10 +1,10 @@
-//! The shop as planned: its operations, the marks of its requests, and the cause.
+//! Plans a shop: its operations, its request attributes, and the injected cause.
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
-/// What can be planted.
+/// The causes that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cause {
     Nothing,
@@ -37,20 +37,20 @@ impl Cause {
         Cause::FirstCall,
     ];
 
-    /// The cause of a seed: each as often as the others.
+    /// Returns the cause of a seed; all are equally frequent.
     pub(crate) fn of(seed: u64) -> Cause {
         Cause::ALL[(seed % Cause::ALL.len() as u64) as usize]
     }
 }
 
-/// How one operation calls others.
+/// A group of calls that an operation makes.
 #[derive(Clone, Debug)]
 pub(crate) enum Calls {
     Sequence(Vec<Call>),
     Parallel(Vec<Call>),
-    /// The same call at the same time, so many times.
+    /// N parallel copies of one call.
     Shards(Call, usize),
-    /// By a message that is waited for.
+    /// A message whose consumer is awaited.
     Message(Call),
 }
 
@@ -60,15 +60,15 @@ pub(crate) struct Call {
     pub(crate) id: usize,
     pub(crate) service: usize,
     pub(crate) name: String,
-    /// Median of its own time, and the spread of its logarithm.
-    pub(crate) own_us: f64,
+    /// The median self time in microseconds, and the standard deviation of its logarithm.
+    pub(crate) self_us: f64,
     pub(crate) spread: f64,
     pub(crate) calls: Vec<Calls>,
 }
 
-/// An attribute of requests with its values and how frequent they are.
+/// A request attribute, with its values and their frequencies.
 #[derive(Clone, Debug)]
-pub(crate) struct Mark {
+pub(crate) struct RequestAttribute {
     pub(crate) key: &'static str,
     pub(crate) values: Vec<(String, f64)>,
 }
@@ -76,19 +76,19 @@ pub(crate) struct Mark {
 #[derive(Clone, Debug)]
 pub(crate) struct Shop {
     pub(crate) services: Vec<&'static str>,
-    /// How many processes each service has.
+    /// The number of instances of each service.
     pub(crate) instances: Vec<usize>,
     pub(crate) roots: Vec<Call>,
-    pub(crate) marks: Vec<Mark>,
+    pub(crate) request_attributes: Vec<RequestAttribute>,
     pub(crate) requests: usize,
     pub(crate) cause: Cause,
     /// The operation that the cause is in.
     pub(crate) target: usize,
-    /// The mark and value of [`Cause::Attribute`].
-    pub(crate) marked: (usize, usize),
-    /// Of [`Cause::Range`], from which number on.
+    /// The attribute and value of [`Cause::Attribute`].
+    pub(crate) slow_attribute: (usize, usize),
+    /// The threshold of [`Cause::Range`].
     pub(crate) from: i64,
-    /// How many requests are slow, and how much longer they take than the median one.
+    /// The fraction of slow requests, and their extra time relative to the median.
     pub(crate) part: f64,
     pub(crate) strength: f64,
 }
@@ -109,7 +109,7 @@ struct Planner {
 }
 
 impl Shop {
-    /// The shop of a seed, which has what the cause needs.
+    /// Plans the shop of a seed, with whatever the cause needs.
     pub(crate) fn plan(seed: u64, cause: Cause) -> Shop {
         let mut rng = SmallRng::seed_from_u64(seed.wrapping_mul(0x9E37_79B9).wrapping_add(17));
         let many = rng.random_range(5..=10);
@@ -124,18 +124,18 @@ impl Shop {
                 root
             })
             .collect();
-        let marks = planner.marks();
+        let request_attributes = planner.request_attributes();
         let rng = &mut planner.rng;
         let requests = rng.random_range(400..1_500);
         let mut shop = Shop {
             services,
             instances,
             roots,
-            marks,
+            request_attributes,
             requests,
             cause,
             target: 0,
-            marked: (0, 0),
+            slow_attribute: (0, 0),
             from: 0,
             part: (rng.random_range(0.03_f64.ln()..0.3_f64.ln())).exp(),
             strength: (rng.random_range(1.2_f64.ln()..9.0_f64.ln())).exp(),
@@ -144,7 +144,7 @@ impl Shop {
         shop
     }
 
-    /// Chooses where the cause is, and makes the place if there is none.
+    /// Chooses the operation for the cause, and adds one if none fits.
     fn aim(&mut self, planner: &mut Planner) {
         let root = planner.rng.random_range(0..self.roots.len());
         let mut ids = Vec::new();
@@ -169,12 +169,12 @@ impl Shop {
                 self.roots[root].calls.push(Calls::Shards(shard, many));
             }
             Cause::CallsInSequence => {
-                // All take about as long, or nothing would be lost.
+                // Similar durations; otherwise running them sequentially would cost little.
                 let calls: Vec<Call> = (0..planner.rng.random_range(4..=6))
                     .map(|_| {
                         let service = planner.other(0);
                         let mut call = planner.leaf(service);
-                        call.own_us = planner.rng.random_range(18_000.0..25_000.0);
+                        call.self_us = planner.rng.random_range(18_000.0..25_000.0);
                         call.name = format!("{} {}", call.name, call.id);
                         call
                     })
@@ -202,32 +202,32 @@ impl Shop {
                 call.service = service;
                 ids.push(call.id);
                 self.roots[root].calls.push(Calls::Sequence(vec![call]));
-                // A cause that happens once for each process needs some.
+                // A cause that occurs once per process needs several processes.
                 self.instances[0] = self.instances[0].max(5);
                 self.strength = self.strength.max(3.0);
             }
         }
         self.target = ids.choose(&mut planner.rng).copied().unwrap_or(0);
         if self.cause == Cause::Attribute {
-            let mark = planner.rng.random_range(0..self.marks.len());
+            let mark = planner.rng.random_range(0..self.request_attributes.len());
             let fit = |(_, part): &&(String, f64)| (0.03..0.35).contains(part);
-            let values = &self.marks[mark].values;
-            let value = values.iter().position(|it| fit(&it)).unwrap_or(values.len() - 1);
-            self.marked = (mark, value);
+            let values = &self.request_attributes[mark].values;
+            let value = values.iter().position(|value| fit(&value)).unwrap_or(values.len() - 1);
+            self.slow_attribute = (mark, value);
         }
         self.from = planner.rng.random_range(25..45);
     }
 }
 
-/// All that `wanted` gives for a call and those below it.
+/// Collects the results of `wanted` for a call and its descendants.
 fn collect(call: &Call, ids: &mut Vec<usize>, wanted: &dyn Fn(&Call, usize) -> Option<usize>) {
     ids.extend(wanted(call, ids.len()));
     for calls in &call.calls {
         match calls {
             Calls::Sequence(calls) | Calls::Parallel(calls) => {
-                calls.iter().for_each(|it| collect(it, ids, wanted));
+                calls.iter().for_each(|inner| collect(inner, ids, wanted));
             }
-            // What is slow there would be one slow of many.
+            // A slow call there would be a straggler.
             Calls::Shards(..) => {}
             Calls::Message(call) => collect(call, ids, wanted),
         }
@@ -240,7 +240,7 @@ impl Planner {
         (than + at) % self.services.len()
     }
 
-    /// A call that calls nothing: a database, a cache.
+    /// A leaf call, to a database or a cache.
     fn leaf(&mut self, service: usize) -> Call {
         let store = STORES[self.rng.random_range(0..STORES.len())];
         let name = format!("{store} {}", self.services[service]);
@@ -253,7 +253,7 @@ impl Planner {
             id: self.next,
             service,
             name,
-            own_us: self.rng.random_range(least..most),
+            self_us: self.rng.random_range(least..most),
             spread: self.rng.random_range(0.1..0.4),
             calls: Vec::new(),
         }
@@ -291,7 +291,7 @@ impl Planner {
         call
     }
 
-    fn marks(&mut self) -> Vec<Mark> {
+    fn request_attributes(&mut self) -> Vec<RequestAttribute> {
         let all: [(&str, &[&str]); 6] = [
             ("region", &["eu-1", "eu-2", "us-1", "us-2", "ap-1", "sa-1"]),
             ("customer.tier", &["free", "silver", "gold", "test"]),
@@ -300,9 +300,9 @@ impl Planner {
             ("db.shard", &["0", "1", "2", "3", "4", "5", "6", "7"]),
             ("feature.new_prices", &["off", "on"]),
         ];
-        let mut marks = Vec::new();
+        let mut request_attributes = Vec::new();
         for (key, values) in all {
-            // Frequent first, as in life.
+            // The most frequent value comes first.
             let weights: Vec<f64> = values
                 .iter()
                 .enumerate()
@@ -311,8 +311,8 @@ impl Planner {
             let sum: f64 = weights.iter().sum();
             let values = values.iter().zip(weights);
             let values = values.map(|(value, weight)| ((*value).to_owned(), weight / sum));
-            marks.push(Mark { key, values: values.collect() });
+            request_attributes.push(RequestAttribute { key, values: values.collect() });
         }
-        marks
+        request_attributes
     }
 }

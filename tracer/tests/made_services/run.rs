@@ -1,4 +1,4 @@
-//! The shop under load: spans with times, marks, errors and pauses.
+//! Runs a planned shop, and records spans with durations, attributes, errors and pauses.
 
 use std::collections::HashSet;
 
@@ -12,26 +12,26 @@ use super::Made;
 use super::plan::{Call, Calls, Cause, Shop};
 
 const BEGIN_NS: u64 = 1_760_000_000_000_000_000;
-/// One span of so many pauses for no reason that a trace shows.
+/// One in N spans pauses for a reason that no trace shows.
 const PAUSES: f64 = 0.000_3;
 const ERRORS: f64 = 0.004;
-/// How long a message or a call is on its way, in microseconds.
-const WAY_US: f64 = 200.0;
+/// The transit time of a message or a call, in microseconds.
+const TRANSIT_US: f64 = 200.0;
 
 struct Run<'a> {
     shop: &'a Shop,
     rng: SmallRng,
     spans: Vec<Span>,
     trace_id: TraceId,
-    /// Of each service, the process that serves this request.
+    /// For each service, the instance that serves this request.
     processes: Vec<usize>,
     first_resources: Vec<usize>,
     is_slow: bool,
     extra_us: f64,
-    usual_us: f64,
+    median_us: f64,
     connected: HashSet<(usize, usize)>,
     names: HashSet<String>,
-    /// Of each request that was asked for at first, how long it took, and whether it had the cause.
+    /// For each request: its root operation, its duration, and whether it had the cause.
     took_us: Vec<(usize, f64, bool)>,
 }
 
@@ -61,15 +61,15 @@ pub(super) fn run(shop: &Shop, seed: u64) -> Made {
         first_resources,
         is_slow: false,
         extra_us: 0.0,
-        usual_us: 0.0,
+        median_us: 0.0,
         connected: HashSet::new(),
         names: HashSet::new(),
         took_us: Vec::new(),
     };
-    run.usual_us = run.usual();
+    run.median_us = run.usual();
     run.spans.clear();
     run.connected.clear();
-    run.extra_us = run.usual_us * shop.strength;
+    run.extra_us = run.median_us * shop.strength;
     let mut now_us = 0.0;
     for number in 0..shop.requests {
         run.trace_id = TraceId((u128::from(seed) << 64) + number as u128 + 1);
@@ -84,7 +84,7 @@ pub(super) fn run(shop: &Shop, seed: u64) -> Made {
         shop.part * 100.0,
         shop.requests,
         shop.strength,
-        run.usual_us / 1_000.0
+        run.median_us / 1_000.0
     );
     let slowed = run.slowed();
     Made { traces: TraceSet { resources, spans: run.spans }, causes, told, slowed }
@@ -107,17 +107,18 @@ impl Run<'_> {
         all[50]
     }
 
-    /// How many requests with the cause took half as long again as is usual of their kind.
+    /// Counts the requests with the cause that took 1.5 times the median of their operation.
     fn slowed(&self) -> usize {
         let medians: Vec<f64> = (0..self.shop.roots.len())
             .map(|root| {
-                let of_root = self.took_us.iter().filter(|it| it.0 == root);
-                let mut all: Vec<f64> = of_root.map(|it| it.1).collect();
+                let of_root = self.took_us.iter().filter(|request| request.0 == root);
+                let mut all: Vec<f64> = of_root.map(|request| request.1).collect();
                 all.sort_by(f64::total_cmp);
                 all.get(all.len() / 2).copied().unwrap_or(0.0)
             })
             .collect();
-        let is_slowed = |it: &&(usize, f64, bool)| it.2 && it.1 >= medians[it.0] * 1.5;
+        let is_slowed =
+            |request: &&(usize, f64, bool)| request.2 && request.1 >= medians[request.0] * 1.5;
         self.took_us.iter().filter(is_slowed).count()
     }
 
@@ -126,21 +127,21 @@ impl Run<'_> {
         for (process, count) in self.processes.iter_mut().zip(&shop.instances) {
             *process = self.rng.random_range(0..*count);
         }
-        let mut marks = Vec::new();
-        for mark in &shop.marks {
+        let mut request_attributes = Vec::new();
+        for mark in &shop.request_attributes {
             let mut left = self.rng.random_range(0.0..1.0);
             let value = mark.values.iter().position(|(_, part)| {
                 left -= part;
                 left <= 0.0
             });
-            marks.push(value.unwrap_or(0));
+            request_attributes.push(value.unwrap_or(0));
         }
         let items = (self.rng.random_range(0.0_f64..1.0).powi(2) * 59.0) as i64 + 1;
         self.is_slow = match shop.cause {
             Cause::Nothing | Cause::FirstCall => false,
-            // A few are quick all the same, and a few others slow.
+            // A few affected requests are fast, and a few others slow.
             Cause::Attribute => {
-                let has = marks[shop.marked.0] == shop.marked.1;
+                let has = request_attributes[shop.slow_attribute.0] == shop.slow_attribute.1;
                 self.rng.random_bool(if has { 0.95 } else { 0.002 })
             }
             Cause::Range => self.rng.random_bool(if items >= shop.from { 0.95 } else { 0.002 }),
@@ -152,7 +153,7 @@ impl Run<'_> {
         self.took_us.push((root, end_us - now_us, self.is_slow));
         let user = self.rng.random_range(1..200_000_i64);
         let span = &mut self.spans[first];
-        for (mark, value) in shop.marks.iter().zip(marks) {
+        for (mark, value) in shop.request_attributes.iter().zip(request_attributes) {
             let value = text(mark.values[value].0.clone());
             span.attributes.push(Attribute { key: mark.key.into(), value });
         }
@@ -166,11 +167,11 @@ impl Run<'_> {
         }
     }
 
-    fn own_us(&mut self, call: &Call) -> f64 {
-        // A normal number from twelve even ones.
+    fn self_us(&mut self, call: &Call) -> f64 {
+        // An approximately normal number: the sum of twelve uniform ones.
         let normal: f64 = (0..12).map(|_| self.rng.random_range(0.0..1.0)).sum::<f64>() - 6.0;
-        let pause = if self.rng.random_bool(PAUSES) { self.usual_us * 4.0 } else { 0.0 };
-        call.own_us * (normal * call.spread).exp() + pause
+        let pause = if self.rng.random_bool(PAUSES) { self.median_us * 4.0 } else { 0.0 };
+        call.self_us * (normal * call.spread).exp() + pause
     }
 
     fn is_target(&self, call: &Call, causes: &[Cause]) -> bool {
@@ -202,7 +203,7 @@ impl Run<'_> {
         (self.spans[at].start_ns, self.spans[at].end_ns) = (ns(from_us), ns(to_us));
     }
 
-    /// An operation in its service; returns when it ended.
+    /// Runs an operation in its service, and returns its end time.
     fn call(&mut self, call: &Call, start_us: f64, parent: Option<u64>) -> f64 {
         let kind = match parent {
             None => SpanKind::Server,
@@ -220,14 +221,14 @@ impl Run<'_> {
     ) -> f64 {
         let at = self.span((call.service, &call.name), parent, kind);
         let id = self.spans[at].span_id.0;
-        let mut own_us = self.own_us(call);
+        let mut self_us = self.self_us(call);
         if self.is_target(call, &[Cause::Attribute, Cause::Range, Cause::SlowOperation]) {
-            own_us += self.extra_us;
+            self_us += self.extra_us;
         }
         if self.rng.random_bool(ERRORS) {
             self.spans[at].status = Status::Error("failed".into());
         }
-        let piece_us = own_us / (call.calls.len() + 1) as f64;
+        let piece_us = self_us / (call.calls.len() + 1) as f64;
         let mut now_us = start_us + piece_us;
         for calls in &call.calls {
             now_us = self.calls(call, calls, now_us, id) + piece_us;
@@ -251,7 +252,7 @@ impl Run<'_> {
                 let mut end_us = now_us;
                 for at in 0..*many {
                     let extra_us = if Some(at) == slow { self.extra_us } else { 0.0 };
-                    let slower = Call { own_us: call.own_us + extra_us, ..call.clone() };
+                    let slower = Call { self_us: call.self_us + extra_us, ..call.clone() };
                     end_us = end_us.max(self.call(&slower, now_us, Some(parent)));
                 }
                 end_us
@@ -260,22 +261,23 @@ impl Run<'_> {
         }
     }
 
-    /// A message to a consumer whose work is waited for.
+    /// Sends a message, and waits for its consumer.
     fn message(&mut self, caller: &Call, call: &Call, now_us: f64, parent: u64) -> f64 {
         let name = format!("send {}", call.name);
         let at = self.span((caller.service, &name), Some(parent), SpanKind::Producer);
-        let sent_us = now_us + WAY_US;
+        let sent_us = now_us + TRANSIT_US;
         self.time(at, (now_us, sent_us));
         let id = self.spans[at].span_id.0;
         let is_late = self.is_target(call, &[Cause::Queue]);
-        let wait_us = WAY_US + if is_late { self.extra_us } else { 0.0 };
+        let wait_us = TRANSIT_US + if is_late { self.extra_us } else { 0.0 };
         self.inside((call, SpanKind::Consumer), sent_us + wait_us, Some(id))
     }
 
-    /// A call of another service has a span on either side; one of a store has one.
+    /// A call to another service has a client and a server span; one to a database only a client
+    /// span.
     fn remote(&mut self, caller: &Call, call: &Call, start_us: f64, parent: u64) -> f64 {
         if self.is_target(call, &[Cause::RepeatedCalls]) {
-            let many = (self.extra_us / call.own_us).clamp(10.0, 400.0) as usize;
+            let many = (self.extra_us / call.self_us).clamp(10.0, 400.0) as usize;
             return (0..many).fold(start_us, |now_us, _| self.call(call, now_us, Some(parent)));
         }
         if self.is_target(call, &[Cause::Retries]) {
@@ -283,7 +285,7 @@ impl Run<'_> {
             let each_us = self.extra_us / many as f64;
             let mut now_us = start_us;
             for _ in 0..many {
-                // It fails after a while, and is tried again after another one.
+                // The call fails, and is retried after a backoff.
                 let at = self.span((call.service, &call.name), Some(parent), SpanKind::Client);
                 self.spans[at].status = Status::Error("unavailable".into());
                 self.time(at, (now_us, now_us + each_us * 0.6));
@@ -301,13 +303,14 @@ impl Run<'_> {
             && self.shop.cause == Cause::FirstCall
             && self.connected.insert(processes);
         let is_slow = is_new || self.is_target(call, &[Cause::OnTheWay]);
-        let way_us = WAY_US + if is_slow { self.extra_us } else { 0.0 };
-        let end_us = self.inside((call, SpanKind::Server), start_us + way_us, Some(id)) + WAY_US;
+        let way_us = TRANSIT_US + if is_slow { self.extra_us } else { 0.0 };
+        let end_us =
+            self.inside((call, SpanKind::Server), start_us + way_us, Some(id)) + TRANSIT_US;
         self.time(at, (start_us, end_us));
         end_us
     }
 
-    /// What must be found.
+    /// Returns the expected findings.
     fn truth(&self) -> Vec<String> {
         let shop = self.shop;
         let mut found = None;
@@ -317,8 +320,8 @@ impl Run<'_> {
         vec![match shop.cause {
             Cause::Nothing => return Vec::new(),
             Cause::Attribute => {
-                let mark = &shop.marks[shop.marked.0];
-                format!("{}={}", mark.key, mark.values[shop.marked.1].0)
+                let mark = &shop.request_attributes[shop.slow_attribute.0];
+                format!("{}={}", mark.key, mark.values[shop.slow_attribute.1].0)
             }
             Cause::Range => "cart.items>=".to_owned(),
             Cause::SlowOperation => format!("slow_operation: {}", of(call.service)),
@@ -333,7 +336,7 @@ impl Run<'_> {
     }
 }
 
-/// The call of an id, with its caller.
+/// Finds a call by id, with its caller.
 fn find<'a>(caller: &'a Call, call: &'a Call, id: usize, found: &mut Option<(&'a Call, &'a Call)>) {
     if call.id == id {
         *found = Some((caller, call));
@@ -341,7 +344,7 @@ fn find<'a>(caller: &'a Call, call: &'a Call, id: usize, found: &mut Option<(&'a
     for calls in &call.calls {
         match calls {
             Calls::Sequence(calls) | Calls::Parallel(calls) => {
-                calls.iter().for_each(|it| find(call, it, id, found));
+                calls.iter().for_each(|inner| find(call, inner, id, found));
             }
             Calls::Shards(it, _) | Calls::Message(it) => find(call, it, id, found),
         }

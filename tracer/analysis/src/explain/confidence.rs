@@ -1,4 +1,4 @@
-//! How sure a finding or a verdict is.
+//! The confidence of a finding or a verdict.
 
 use std::fmt;
 

@@ -37,7 +37,7 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
 /// A root span that lasted at most 1/N of the work it caused only triggered that work.
-const BEGAN_PARTS: u64 = 100;
+const TRIGGER_DIVISOR: u64 = 100;
 
 /// The activity during a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,9 +101,9 @@ impl CriticalPath {
 
 /// The state of a visited span.
 #[derive(Debug)]
-struct Met {
+struct Visit {
     /// The children and linked spans that it may have waited for, by ascending end time.
-    inside: Vec<usize>,
+    awaited: Vec<usize>,
     /// The span to return to if this one has neither a cause nor a parent.
     back: usize,
     /// Whether the walk has just entered it, so spans still running at that time qualify.
@@ -115,7 +115,7 @@ struct Met {
 struct Walk<'a, 'b, S> {
     assembly: &'a Assembly<'b, S>,
     root: usize,
-    met: HashMap<usize, Met, RandomState>,
+    visits: HashMap<usize, Visit, RandomState>,
     /// The path so far, latest first.
     steps: Vec<Step>,
     now: u64,
@@ -153,9 +153,10 @@ fn last_caused<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> usize {
             last = span;
         }
         open.extend(assembly.children(span));
-        let handed = assembly.followers(span).iter().map(|it| it.to);
-        let handed = handed.filter(|it| assembly.is_handed_over(*it) && *it != root);
-        open.extend(handed.filter(|it| seen.insert(*it)));
+        let handed = assembly.followers(span).iter().map(|link| link.to);
+        let handed =
+            handed.filter(|follower| assembly.is_handed_over(*follower) && *follower != root);
+        open.extend(handed.filter(|follower| seen.insert(*follower)));
     }
     last
 }
@@ -173,8 +174,9 @@ pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (Cri
     let last = last.filter(|last| !(last.has(Key::Store) && last.has(Key::MessageType)));
     let last_ns = last.map_or(0, SpanView::end_ns).max(end_ns);
     let is_waited_for = matches!(span.kind(), SpanKind::Server | SpanKind::Client);
-    let began = span.duration_ns().saturating_mul(BEGAN_PARTS) <= last_ns - span.start_ns();
-    if last_ns > end_ns && began && !is_waited_for {
+    let is_trigger =
+        span.duration_ns().saturating_mul(TRIGGER_DIVISOR) <= last_ns - span.start_ns();
+    if last_ns > end_ns && is_trigger && !is_waited_for {
         return (path_until(assembly, root, last_ns), 0);
     }
     (path_until(assembly, root, end_ns), last_ns - end_ns)
@@ -184,7 +186,7 @@ fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> 
     if assembly.traces().view(root).is_none() {
         return CriticalPath { root, steps: Vec::new() };
     }
-    let mut walk = Walk { assembly, root, met: HashMap::default(), steps: Vec::new(), now };
+    let mut walk = Walk { assembly, root, visits: HashMap::default(), steps: Vec::new(), now };
     walk.run();
     walk.steps.reverse();
     CriticalPath { root, steps: walk.steps }
@@ -213,18 +215,18 @@ pub(crate) fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
 impl<S: SpanSet> Walk<'_, '_, S> {
     fn run(&mut self) {
         let mut at = self.root;
-        self.meet(at, at);
+        self.visit(at, at);
         // Work that outlives the root descends from the span that handed it off, which may have
         // ended much earlier.
         let last = if self.now > self.end(at) { last_caused(self.assembly, at) } else { at };
         if last != at && self.end(last) >= self.now {
-            self.meet(last, at);
+            self.visit(last, at);
             at = last;
         }
         while self.now > self.start(self.root) {
-            if let Some(inner) = self.last_inside(at) {
+            if let Some(inner) = self.last_awaited(at) {
                 self.step_to(at, self.end(inner), Doing::Running);
-                self.meet(inner, at);
+                self.visit(inner, at);
                 at = inner;
                 continue;
             }
@@ -238,7 +240,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     }
 
     fn end(&self, span: usize) -> u64 {
-        self.assembly.traces().view(span).map_or(0, |it| it.end_ns().max(it.start_ns()))
+        self.assembly.traces().view(span).map_or(0, |view| view.end_ns().max(view.start_ns()))
     }
 
     /// Attributes the time back to `until` to span `at`, clipped to the start of the root.
@@ -259,54 +261,57 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         }
     }
 
-    fn meet(&mut self, span: usize, back: usize) {
+    fn visit(&mut self, span: usize, back: usize) {
         let assembly = self.assembly;
         let start = self.start(span);
-        let joined = assembly.follows(span).iter().map(|it| it.from);
+        let joined = assembly.follows(span).iter().map(|link| link.from);
         let joined = joined.filter(|from| *from != span && self.start(*from) >= start);
-        let mut inside: Vec<usize> = assembly.children(span).to_vec();
-        inside.extend(joined);
-        inside.sort_by_key(|it| (self.end(*it), self.start(*it), *it));
-        self.met.insert(span, Met { inside, back, is_fresh: true, is_done: false });
+        let mut awaited: Vec<usize> = assembly.children(span).to_vec();
+        awaited.extend(joined);
+        awaited.sort_by_key(|inner| (self.end(*inner), self.start(*inner), *inner));
+        self.visits.insert(span, Visit { awaited, back, is_fresh: true, is_done: false });
     }
 
     /// Returns the last unvisited span that `at` waited for before the current time.
-    fn last_inside(&mut self, at: usize) -> Option<usize> {
-        let mut inside = std::mem::take(&mut self.met.get_mut(&at)?.inside);
-        let is_fresh = self.met.get(&at).is_some_and(|met| met.is_fresh);
+    fn last_awaited(&mut self, at: usize) -> Option<usize> {
+        let mut awaited = std::mem::take(&mut self.visits.get_mut(&at)?.awaited);
+        let is_fresh = self.visits.get(&at).is_some_and(|visits| visits.is_fresh);
         let mut found = None;
-        while let Some(inner) = inside.pop() {
+        while let Some(inner) = awaited.pop() {
             let ran_before = ends_before(self.start(inner)..self.end(inner), self.now);
             let ran_now = is_fresh && self.start(inner) < self.now;
-            if (ran_before || ran_now) && !self.met.contains_key(&inner) {
+            if (ran_before || ran_now) && !self.visits.contains_key(&inner) {
                 found = Some(inner);
                 break;
             }
         }
-        let met = self.met.get_mut(&at)?;
-        met.inside = inside;
-        met.is_fresh = false;
+        let visits = self.visits.get_mut(&at)?;
+        visits.awaited = awaited;
+        visits.is_fresh = false;
         found
     }
 
     /// Returns the span that the walk moves to from the start of `at`.
     fn before(&mut self, at: usize) -> usize {
-        let Some(met) = self.met.get_mut(&at) else { return self.root };
-        let back = met.back;
-        if at == self.root || std::mem::replace(&mut met.is_done, true) {
+        let Some(visits) = self.visits.get_mut(&at) else { return self.root };
+        let back = visits.back;
+        if at == self.root || std::mem::replace(&mut visits.is_done, true) {
             return self.root;
         }
         let caller = self.assembly.parent(at);
         let called_at = caller.map_or(0, |caller| self.start(caller));
         if let Some(from) = self.cause(at).filter(|from| self.end(*from) > called_at) {
             self.step_to(at, self.end(from), Doing::HandedOver { from });
-            self.meet(from, caller.filter(|it| self.met.contains_key(it)).unwrap_or(back));
+            self.visit(
+                from,
+                caller.filter(|parent| self.visits.contains_key(parent)).unwrap_or(back),
+            );
             return from;
         }
         match caller {
             Some(caller) => {
-                if !self.met.contains_key(&caller) {
-                    self.meet(caller, back);
+                if !self.visits.contains_key(&caller) {
+                    self.visit(caller, back);
                 }
                 caller
             }
@@ -318,11 +323,12 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     fn cause(&self, at: usize) -> Option<usize> {
         let spans = self.assembly.traces();
         let trace_of = |span: usize| spans.view(span).map(SpanView::trace_id);
-        let known = |it: &&HandOver<'_>| {
-            self.start(it.from) < self.start(at) && !self.met.contains_key(&it.from)
+        let known = |link: &&HandOver<'_>| {
+            self.start(link.from) < self.start(at) && !self.visits.contains_key(&link.from)
         };
         let causes = self.assembly.follows(at).iter().filter(known);
-        let last = causes.max_by_key(|it| (trace_of(it.from) == trace_of(at), self.end(it.from)));
-        last.map(|it| it.from)
+        let last =
+            causes.max_by_key(|link| (trace_of(link.from) == trace_of(at), self.end(link.from)));
+        last.map(|link| link.from)
     }
 }

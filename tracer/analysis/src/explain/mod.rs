@@ -56,9 +56,9 @@ pub use requests::{
 pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted};
 pub use stream::Unfit;
 pub use stream::explainer::{self, Explained, Explainer, Settings};
+pub(crate) use stream::judge_reads::automatic_threshold_ns;
 #[doc(hidden)]
 pub use stream::judge_reads::slow_from_ns;
-pub(crate) use stream::judge_reads::usual_limit_ns;
 #[doc(hidden)]
 pub use stream::trace_state::adjusted_count;
 pub use totals::contrast::{self, Difference, contrast};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use foldhash::fast::RandomState;
 
 use crate::explain::verdict::median;
-use crate::explain::{Attribution, attribute, clocks, reads, slow_from_ns, usual_limit_ns};
+use crate::explain::{Attribution, attribute, automatic_threshold_ns, clocks, reads, slow_from_ns};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
@@ -127,7 +127,7 @@ fn slow_requests(
     for root in &roots {
         durations.entry(&root.name).or_default().push(root.duration_ns());
     }
-    let usual = |(name, all)| Some((name, usual_limit_ns(median(all)?)));
+    let usual = |(name, all)| Some((name, automatic_threshold_ns(median(all)?)));
     let limits: BTreeMap<&str, u64> = durations.into_iter().filter_map(usual).collect();
     let is_selected = move |root: &&Span| {
         root.has_failed() || root.duration_ns() >= limit(limits.get(&*root.name))

@@ -1,4 +1,4 @@
-//! Runs that are longer than what is remembered of them name what short ones do.
+//! Runs that exceed the request sample get the same findings as short ones.
 
 use raftlens_tracer::model::{Attribute, SpanKind};
 
@@ -28,7 +28,10 @@ fn one_huge_customer_does_not_hide_what_slows_many() {
     let found = run.reasons();
     assert_eq!(found.reasons[0].what, "release=new");
     assert!(found.slow > 5_000, "{}", found.slow);
-    assert!(found.reasons.iter().any(|it| it.what == "customer=wholesale"), "it is told as well");
+    assert!(
+        found.reasons.iter().any(|reason| reason.what == "customer=wholesale"),
+        "it is reported too"
+    );
 }
 
 #[test]
@@ -60,7 +63,7 @@ fn large_sizes_are_named_although_they_come_after_all_others() {
 }
 
 #[test]
-fn standstills_that_begin_late_are_found() {
+fn stalls_that_begin_late_are_found() {
     let mut run = Run::new();
     for number in 0..330_000_u64 {
         let from_us = number * 1_000 + number.saturating_sub(300_000) / 100 * 630_000;

@@ -1,5 +1,5 @@
-//! Causes that real services have beside the patterns of a planned shop: each in a run of its own, with
-//! what is usual there too (durations that vary, ports and threads that come one after another).
+//! Causes from real services, each in its own run with realistic noise: varying durations, and
+//! sequential ports and thread ids.
 
 mod long_runs;
 mod selection;
@@ -16,27 +16,27 @@ const SERVICES: [&str; 2] = ["till", "store"];
 const BEGIN_NS: u64 = 1_780_000_000_000_000_000;
 const MS: u64 = 1_000_000;
 
-/// Requests of a till, which asks a store, which asks its database.
+/// Requests to a till, which calls a store, which queries its database.
 struct Run {
     rng: SmallRng,
     spans: Vec<Span>,
 }
 
-/// What a span is: whose, called by which one, and when, in microseconds.
-type Of<'a> = (usize, &'a str, SpanKind, Option<u64>, (u64, u64));
+/// The description of a span: its service, its parent, and its time in microseconds.
+type SpanSpec<'a> = (usize, &'a str, SpanKind, Option<u64>, (u64, u64));
 
 impl Run {
     fn new() -> Run {
         Run { rng: SmallRng::seed_from_u64(7), spans: Vec::new() }
     }
 
-    /// Some microseconds around `usual`, more often a little more than much less.
+    /// Draws microseconds around `usual` from a right-skewed distribution.
     fn about(&mut self, usual: u64) -> u64 {
         let normal: f64 = (0..12).map(|_| self.rng.random_range(0.0..1.0)).sum::<f64>() - 6.0;
         (usual as f64 * (normal * 0.35).exp()) as u64
     }
 
-    fn span(&mut self, trace: u128, of: Of<'_>, attributes: &[(&str, &str)]) -> u64 {
+    fn span(&mut self, trace: u128, of: SpanSpec<'_>, attributes: &[(&str, &str)]) -> u64 {
         let (service, name, kind, parent, (from_us, to_us)) = of;
         let id = self.spans.len() as u64 + 1;
         let attribute =
@@ -56,11 +56,11 @@ impl Run {
         id
     }
 
-    /// A request at `at_us`: its query takes `query_us`, and `way_us` pass between the services.
-    fn request(&mut self, number: u64, at_us: u64, (query_us, way_us): (u64, u64)) -> u64 {
+    /// Adds a request at `at_us`, with a query of `query_us` and a transit time of `transit_us`.
+    fn request(&mut self, number: u64, at_us: u64, (query_us, transit_us): (u64, u64)) -> u64 {
         let [front, shelf] = [4_000, 3_000].map(|usual| self.about(usual));
         let trace = u128::from(number) + 1;
-        let called = (at_us + front, at_us + front + way_us + shelf + query_us);
+        let called = (at_us + front, at_us + front + transit_us + shelf + query_us);
         let path = format!("/shelves/{}", number % 20);
         let port = (33_000 + number * 7).to_string();
         let thread = (10 + number / 9).to_string();
@@ -76,7 +76,7 @@ impl Run {
             (0, "GET", SpanKind::Client, Some(root), called),
             &[("url.full", &*url)],
         );
-        let served = (called.0 + way_us, called.1);
+        let served = (called.0 + transit_us, called.1);
         let shelf_span =
             self.span(trace, (1, "GET /shelves", SpanKind::Server, Some(call), served), &[]);
         let query = (served.1 - query_us, served.1);
@@ -117,7 +117,7 @@ fn a_cause_in_one_place_stands_out_there() {
 }
 
 #[test]
-fn ports_and_threads_stand_for_the_time_and_are_no_cause() {
+fn ports_and_thread_ids_are_proxies_for_time_and_no_cause() {
     let mut run = Run::new();
     for number in 0..400 {
         let query = if number >= 300 { 40_000 } else { 500 };
@@ -132,26 +132,28 @@ fn ports_and_threads_stand_for_the_time_and_are_no_cause() {
 }
 
 #[test]
-fn a_process_that_stands_still_is_named_with_what_was_open() {
+fn a_stalled_process_is_named_with_its_running_span() {
     let mut run = Run::new();
     for number in 0..600 {
         let at_us = number * 20_000;
         run.request(number, at_us, (500, 100));
         if number % 40 == 20 {
-            // Nobody else in the till goes on while the report is made.
+            // The report blocks every other request in the till.
             let report = (at_us + 30_000, at_us + 230_000);
             let trace = 10_000 + u128::from(number);
             run.span(trace, (0, "GET /report", SpanKind::Server, None, report), &[]);
         }
     }
-    // What was to begin or end meanwhile does so afterwards.
+    // Span starts and ends during the stall move to its end.
     let reports: Vec<(u64, u64)> = run
         .spans
         .iter()
-        .filter(|it| &*it.name == "GET /report")
-        .map(|it| (it.start_ns, it.end_ns))
+        .filter(|span| &*span.name == "GET /report")
+        .map(|span| (span.start_ns, span.end_ns))
         .collect();
-    for span in run.spans.iter_mut().filter(|it| it.resource == 0 && &*it.name != "GET /report") {
+    for span in
+        run.spans.iter_mut().filter(|span| span.resource == 0 && &*span.name != "GET /report")
+    {
         for (start_ns, end_ns) in &reports {
             let delayed = |ns: u64| {
                 if (*start_ns..*end_ns).contains(&ns) { end_ns + (ns - start_ns) / 100 } else { ns }
@@ -160,14 +162,15 @@ fn a_process_that_stands_still_is_named_with_what_was_open() {
         }
     }
     let found = run.reasons();
-    let still = found.reasons.iter().find(|it| it.kind == ReasonKind::Pattern(Pattern::Standstill));
+    let still =
+        found.reasons.iter().find(|reason| reason.kind == ReasonKind::Pattern(Pattern::Standstill));
     let still = still.unwrap();
     assert_eq!(&*still.what, "till");
     assert!(still.sentence.contains("while till GET /report ran"), "{}", still.sentence);
 }
 
 #[test]
-fn requests_that_fail_are_explained_by_the_instance_that_they_asked() {
+fn failed_requests_are_explained_by_the_instance_that_they_called() {
     let mut run = Run::new();
     for number in 0..300 {
         let query = run.about(500);
@@ -177,7 +180,7 @@ fn requests_that_fail_are_explained_by_the_instance_that_they_asked() {
                 span.status = Status::Error("refused".into());
             }
             run.spans.truncate(root as usize + 1);
-            // This host refuses all; the others of its kind answer.
+            // This host rejects every request; the other replicas respond.
             let url = format!("http://10.0.0.9:80/shelves/{}", number % 20);
             run.spans[root as usize].attributes[0].value = text(&url);
         }
@@ -189,7 +192,7 @@ fn requests_that_fail_are_explained_by_the_instance_that_they_asked() {
 }
 
 #[test]
-fn calls_that_are_made_again_after_a_while_count_with_the_while() {
+fn retries_count_with_their_backoff() {
     let mut run = Run::new();
     for number in 0..300 {
         let at_us = number * 60_000;
@@ -220,13 +223,14 @@ fn a_few_delayed_acknowledgements_are_no_reason() {
         let [query, other] = [3_000, 9_000].map(|usual| run.about(usual));
         let root = run.request(number, number * 50_000, (query + other, 100));
         if number % 25 == 3 {
-            // The root, and its call: the server is done.
+            // The root and its client span; the server has finished.
             for span in &mut run.spans[root as usize - 1..=root as usize] {
                 span.end_ns += 42 * MS;
             }
         }
     }
-    let said: Vec<String> = run.reasons().reasons.into_iter().map(|it| it.sentence).collect();
+    let said: Vec<String> =
+        run.reasons().reasons.into_iter().map(|reason| reason.sentence).collect();
     assert!(said.is_empty(), "{said:?}");
 }
 
@@ -236,7 +240,7 @@ fn a_server_that_ends_after_its_client_is_no_proof_of_a_wrong_clock() {
     for number in 0..50 {
         run.request(number, number * 50_000, (500, 100));
     }
-    for span in run.spans.iter_mut().filter(|it| &*it.name == "GET /shelves") {
+    for span in run.spans.iter_mut().filter(|span| &*span.name == "GET /shelves") {
         span.end_ns += 3 * MS;
     }
     let mut traces = TraceSet {
@@ -257,7 +261,7 @@ const DATABASE: [(&str, &str); 3] =
     [("db.system", "postgresql"), ("server.address", "10.0.0.7"), ("server.port", "5432")];
 
 impl Run {
-    /// A request that makes one statement: from when to when, in microseconds, and how it ends.
+    /// Adds a request with one statement, with its interval in microseconds and its outcome.
     fn statement(&mut self, number: u64, (name, statement): (&str, &str), times: [u64; 4]) -> u64 {
         let [from_us, asked_us, answered_us, to_us] = times;
         let trace = u128::from(number) + 1;
@@ -269,17 +273,17 @@ impl Run {
 }
 
 fn first_sentence(reasons: &Reasons) -> &str {
-    reasons.reasons.first().map_or("nothing", |it| &*it.sentence)
+    reasons.reasons.first().map_or("nothing", |reason| &*reason.sentence)
 }
 
 #[test]
-fn a_database_that_answers_nobody_is_named() {
+fn a_stalled_database_is_named() {
     let mut run = Run::new();
     for number in 0..900 {
         let from_us = number * 15_000;
         let asked_us = from_us + run.about(2_000);
-        // Each third second its machine stands still for half of one; before the first time nobody was
-        // answered who could tell.
+        // Every third second its machine stalls for 500 ms. The first stall has no earlier response
+        // to compare with.
         let paused_us = asked_us % 3_000_000;
         let waited_us = 500_000_u64.saturating_sub(paused_us);
         let answered_us = asked_us + waited_us + run.about(800);
@@ -296,7 +300,7 @@ fn a_database_that_answers_nobody_is_named() {
 }
 
 #[test]
-fn who_holds_a_lock_is_named_by_those_who_wait_for_it() {
+fn a_lock_holder_is_found_from_its_waiters() {
     let mut run = Run::new();
     for number in 0..900 {
         let from_us = number * 15_000;
@@ -306,7 +310,7 @@ fn who_holds_a_lock_is_named_by_those_who_wait_for_it() {
             run.statement(number, ("POST /restock", "UPDATE shelves"), times);
             continue;
         }
-        // The shelf is locked for 300 ms from each fiftieth request of a hundred on.
+        // From request 50 of every 100, the shelf is locked for 300 ms.
         let held_until_us = (number / 100 * 100 + 50) * 15_000 + 299_500;
         let is_held = number % 100 > 50 && asked_us < held_until_us && number % 2 == 0;
         let free_us = if is_held { held_until_us } else { asked_us };
@@ -325,10 +329,10 @@ fn who_holds_a_lock_is_named_by_those_who_wait_for_it() {
 }
 
 #[test]
-fn a_wait_that_is_always_as_long_is_that_of_a_timer() {
+fn a_constant_wait_is_a_timeout() {
     let mut run = Run::new();
     for number in 0..600 {
-        // Each nineteenth call looks its store up, and no answer of DNS comes.
+        // Every 19th call resolves the name of its store, and DNS times out.
         let lost_us = if number % 19 == 7 { 5_000_000 + run.about(3_000) } else { 0 };
         run.request(number, number * 50_000, (500, 100 + lost_us));
     }
@@ -350,12 +354,15 @@ fn failures_are_counted_among_all_requests_and_not_in_a_sample() {
         }
     }
     let reasons = run.reasons().reasons;
-    let failures = reasons.iter().find(|it| it.kind == ReasonKind::Failures);
-    assert_eq!(failures.map(|it| (it.slow, it.slow + it.others)), Some((100, 6_000)));
+    let failures = reasons.iter().find(|reason| reason.kind == ReasonKind::Failures);
+    assert_eq!(
+        failures.map(|reason| (reason.slow, reason.slow + reason.others)),
+        Some((100, 6_000))
+    );
 }
 
 #[test]
-fn failures_say_what_was_said_of_them() {
+fn failures_quote_their_error_message() {
     let mut run = Run::new();
     for number in 0..400 {
         let root = run.request(number, number * 50_000, (500, 100));
@@ -373,11 +380,11 @@ fn failures_say_what_was_said_of_them() {
 }
 
 #[test]
-fn a_call_with_most_of_the_extra_time_is_told_however_wide_durations_are_spread() {
+fn a_call_with_most_of_the_excess_time_is_reported_despite_high_variance() {
     let mut run = Run::new();
     for number in 0..150 {
         let from_us = number * 3_000_000;
-        // From a millisecond to a second, each as likely as its half.
+        // Log-uniform between a millisecond and a second.
         let usual_us = (1_000.0 * f64::powf(1_000.0, run.rng.random_range(0.0..1.0))) as u64;
         let has_call = number % 2 == 0;
         let call_us = if number % 6 == 0 { 2_000_000 + run.about(90_000) } else { usual_us / 2 };
@@ -400,7 +407,7 @@ fn a_call_with_most_of_the_extra_time_is_told_however_wide_durations_are_spread(
 fn where_a_sampler_kept_the_slow_requests_they_are_still_the_slow_ones() {
     let mut run = Run::new();
     for number in 0..400 {
-        // One of two instances is slow; of the others' requests one in ten was kept.
+        // One of two instances is slow; the other's requests were sampled at 10%.
         let is_slow = number % 2 == 1;
         if is_slow || number % 20 == 4 {
             let query = run.about(if is_slow { 90_000 } else { 500 });
@@ -412,22 +419,23 @@ fn where_a_sampler_kept_the_slow_requests_they_are_still_the_slow_ones() {
     assert_eq!((first.kind, &*first.what), (ReasonKind::Attribute, "host=10.0.0.1:80"));
 }
 
-/// Formats without kinds of spans tell whose a span is, and ways that few requests go are as long as others.
+/// Without span kinds, the service identifies a remote call. A rare edge has the same transit time
+/// as others.
 #[test]
-fn a_long_way_is_told_of_the_few_that_go_it() {
+fn high_transit_time_on_a_rare_edge_is_reported() {
     let mut run = Run::new();
     for number in 0..400 {
         let at_us = number * 50_000;
-        let way_us = if number % 20 == 0 { 90_000 + run.about(4_000) } else { 300 };
+        let transit_us = if number % 20 == 0 { 90_000 + run.about(4_000) } else { 300 };
         let work_us = run.about(5_000);
-        let end = at_us + 2 * way_us + work_us + 2_000;
+        let end = at_us + 2 * transit_us + work_us + 2_000;
         let trace = u128::from(number) + 1;
         let kind = SpanKind::Unspecified;
         let root = run.span(trace, (0, "GET /order", kind, None, (at_us, end)), &[]);
-        // Most requests ask the till itself.
+        // Most requests call only the till.
         let (asked, name) = if number % 20 == 0 { (1, "quote") } else { (0, "price") };
         let call = run.span(trace, (0, name, kind, Some(root), (at_us + 1_000, end - 500)), &[]);
-        let there = (at_us + 1_000 + way_us, at_us + 1_000 + way_us + work_us);
+        let there = (at_us + 1_000 + transit_us, at_us + 1_000 + transit_us + work_us);
         run.span(trace, (asked, name, kind, Some(call), there), &[]);
     }
     let reasons = run.reasons();
@@ -441,19 +449,20 @@ fn a_long_way_is_told_of_the_few_that_go_it() {
 }
 
 #[test]
-fn a_change_behind_a_pause_begins_with_its_first_request() {
+fn a_change_after_a_gap_starts_at_its_first_request() {
     let mut run = Run::new();
     for number in 0..400 {
         let (pause_us, query) = if number >= 200 { (30_000_000, 40_000) } else { (0, 500) };
         let query = run.about(query);
         run.request(number, number * 50_000 + pause_us, (query, 100));
     }
-    let since_ns = run.reasons().reasons.iter().find_map(|it| it.changed.as_ref()?.since_ns);
+    let since_ns =
+        run.reasons().reasons.iter().find_map(|reason| reason.changed.as_ref()?.since_ns);
     assert!(since_ns.unwrap().abs_diff(BEGIN_NS + 40_000 * MS) < 1_000 * MS, "{since_ns:?}");
 }
 
 #[test]
-fn the_time_before_late_work_is_not_that_of_the_work() {
+fn queue_time_is_not_self_time_of_the_consumer() {
     let mut run = Run::new();
     let root = run.span(1, (0, "schedule", SpanKind::Internal, None, (0, 1_000)), &[]);
     run.span(1, (0, "remind", SpanKind::Internal, Some(root), (30_001_000, 30_005_000)), &[]);

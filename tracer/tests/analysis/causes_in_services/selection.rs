@@ -19,7 +19,7 @@ impl Run {
     }
 
     /// 400 requests, two per second, whose query takes `query_us(number)` microseconds or so.
-    fn of_queries(query_us: impl Fn(u64) -> u64) -> Run {
+    fn run_with_queries(query_us: impl Fn(u64) -> u64) -> Run {
         let mut run = Run::new();
         for number in 0..400 {
             let query = run.about(query_us(number));
@@ -41,9 +41,9 @@ fn slow_shelf(number: u64) -> u64 {
 fn a_threshold_selects_requests_and_keeps_the_finding() {
     for (threshold_ns, expected) in [(30 * MS, Some("url.path=/shelves/17")), (9_000 * MS, None)] {
         let settings = Settings { threshold_ns: Some(threshold_ns), ..Settings::default() };
-        let explained = Run::of_queries(slow_shelf).explain(settings, Filter::default());
+        let explained = Run::run_with_queries(slow_shelf).explain(settings, Filter::default());
         let first = explained.paths.reasons().findings.first();
-        assert_eq!(first.map(|it| it.subject()).as_deref(), expected);
+        assert_eq!(first.map(|finding| finding.subject()).as_deref(), expected);
     }
 }
 
@@ -57,7 +57,8 @@ fn filters_select_requests_by_any_of_their_spans() {
         (path("/shelves/17").service("store"), 20),
         (path("/shelves/17").attribute("thread.id", "11").unwrap(), 1),
     ] {
-        let explained = Run::of_queries(slow_shelf).explain(Settings::default(), filter.clone());
+        let explained =
+            Run::run_with_queries(slow_shelf).explain(Settings::default(), filter.clone());
         assert_eq!(explained.paths.reasons().requests, requests, "{filter:?}");
     }
     assert!((0..16).try_fold(Filter::default(), |all, _| all.attribute("a", "b")).is_err());
@@ -66,10 +67,10 @@ fn filters_select_requests_by_any_of_their_spans() {
 #[test]
 fn a_baseline_marks_findings_as_new_or_already_present() {
     for (baseline, novelty, reasons) in [
-        (Run::of_queries(|_| 500), Novelty::New, 1),
-        (Run::of_queries(slow_shelf), Novelty::Preexisting, 0),
+        (Run::run_with_queries(|_| 500), Novelty::New, 1),
+        (Run::run_with_queries(slow_shelf), Novelty::Preexisting, 0),
     ] {
-        let mut explained = Run::of_queries(slow_shelf).explain_all();
+        let mut explained = Run::run_with_queries(slow_shelf).explain_all();
         explained.compare_with(&baseline.explain_all());
         let found = explained.paths.reasons();
         let predicate = found.findings[0].predicate.as_ref().unwrap().to_string();
@@ -83,7 +84,7 @@ fn a_baseline_marks_findings_as_new_or_already_present() {
 
 #[test]
 fn sampled_traces_count_by_their_probability() {
-    let mut run = Run::of_queries(|number| if number % 4 > 0 { 90_000 } else { 500 });
+    let mut run = Run::run_with_queries(|number| if number % 4 > 0 { 90_000 } else { 500 });
     let fast = run.spans.iter_mut().filter(|span| span.trace_id.0 % 4 == 1);
     fast.for_each(|span| span.trace_state = "ot=th:f".into());
     let explained = run.explain_all();
@@ -96,7 +97,7 @@ fn sampled_traces_count_by_their_probability() {
 #[test]
 fn a_short_incident_has_its_start_end_and_size() {
     let incident = |number| if (160..230).contains(&number) { 200_000 } else { 500 };
-    let explained = Run::of_queries(incident).explain_all();
+    let explained = Run::run_with_queries(incident).explain_all();
     let first = &explained.paths.reasons().findings[0];
     let window = first.window.unwrap();
     assert_eq!((first.kind, first.confidence), (ReasonKind::Changed, Confidence::Confirmed));

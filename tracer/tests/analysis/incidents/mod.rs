@@ -27,7 +27,7 @@ fn explain(traces: TraceSet) -> Explained {
 fn shows(system: &System, faulty_ms: &[f64]) -> bool {
     let healthy_ms = system.record(1, false).durations_ms;
     let pairs = || faulty_ms.iter().zip(&healthy_ms).filter(|(faulty, healthy)| faulty != healthy);
-    let (faulty, healthy) = pairs().fold((0.0, 0.0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+    let (faulty, healthy) = pairs().fold((0.0, 0.0), |sum, pair| (sum.0 + pair.0, sum.1 + pair.1));
     let affected = pairs().count() as f64;
     let incident = system.window.map_or(1.0, |(from, to)| to - from) * faulty_ms.len() as f64;
     // A mix is a property of all requests, not of those that it replaced.
@@ -46,7 +46,7 @@ fn is_right(system: &System, finding: &Finding) -> bool {
         Fault::Mix => finding.kind == ReasonKind::Traffic,
         Fault::Global => finding.subject() == "all services",
         Fault::SlowHost | Fault::DeadHost => {
-            finding.predicate.iter().chain(&finding.also).any(|it| it.test == host)
+            finding.predicate.iter().chain(&finding.also).any(|predicate| predicate.test == host)
         }
         _ if !finding.suspects.is_empty() => finding.suspects.contains(&service),
         _ => {
@@ -59,8 +59,10 @@ fn is_right(system: &System, finding: &Finding) -> bool {
 /// Returns the findings that claim an incident. A loop of calls is a true N+1 in any recording.
 fn alarms(explained: &Explained) -> impl Iterator<Item = &Finding> {
     let findings = explained.paths.reasons().findings.iter();
-    findings.filter(|it| {
-        it.novelty.map_or(it.pattern != Some(Pattern::RepeatedCalls), |it| it == Novelty::New)
+    findings.filter(|finding| {
+        finding.novelty.map_or(finding.pattern != Some(Pattern::RepeatedCalls), |novelty| {
+            novelty == Novelty::New
+        })
     })
 }
 
@@ -100,7 +102,9 @@ fn injected_faults_come_first_and_confirmed_findings_are_right() {
             _ => first.is_some() && !is_first_right,
         };
         if is_miss {
-            let found = first.map(|it| format!("{} {}: {}", it.confidence, it.label, it.headline));
+            let found = first.map(|finding| {
+                format!("{} {}: {}", finding.confidence, finding.label, finding.headline)
+            });
             let System { fault, service, size, window, .. } = system;
             println!(
                 "seed {seed}: {fault:?} {} size {size:.2} {window:.2?}: {found:?}",

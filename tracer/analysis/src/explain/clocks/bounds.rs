@@ -61,7 +61,7 @@ impl Bounds {
         Interval {
             at_least_ns: least.map(|(ns, _)| -ns),
             at_most_ns: most.map(|(ns, _)| *ns),
-            messages: most.map_or(0, |it| it.1) + least.map_or(0, |it| it.1),
+            messages: most.map_or(0, |bound| bound.1) + least.map_or(0, |bound| bound.1),
         }
     }
 
@@ -93,8 +93,8 @@ impl Bounds {
         let mut used = self.clone();
         for (a, b) in self.pairs() {
             let known = lenient.between(b, a);
-            let may_agree = known.at_least_ns.is_none_or(|it| it <= 0)
-                && known.at_most_ns.is_none_or(|it| it >= 0);
+            let may_agree = known.at_least_ns.is_none_or(|ns| ns <= 0)
+                && known.at_most_ns.is_none_or(|ns| ns >= 0);
             let is_better = !self.between(b, a).is_possible() && known.is_possible();
             for pair in [(a, b), (b, a)] {
                 if (may_agree || is_better)
@@ -115,7 +115,7 @@ impl Bounds {
         for ((from, to), (ns, _)) in &self.most {
             let is_used = !without.contains(&(*from.min(to), *from.max(to)));
             if let (true, Some(cell)) =
-                (is_used, most.get_mut(*from).and_then(|it| it.get_mut(*to)))
+                (is_used, most.get_mut(*from).and_then(|row| row.get_mut(*to)))
             {
                 *cell = *ns;
             }

@@ -118,7 +118,7 @@ impl Clocks {
         let nodes = self.nodes_of(assembly, messages);
         // Messages need at least two nodes.
         let receivers = if self.names.len() < 2 { 0..0 } else { 0..nodes.len() };
-        for to in receivers.filter(|it| is_new(*it)) {
+        for to in receivers.filter(|node| is_new(*node)) {
             each_message(assembly, &nodes, to, |from, start_ns, answer| {
                 let (from, to) = (nodes[from], nodes[to]);
                 messages.newer.message(from, to, start_ns);
@@ -140,7 +140,7 @@ impl Clocks {
             self.used = self.bounds.or_lenient(&self.lenient);
             self.solve();
         }
-        self.offsets.iter().any(|it| *it != 0) || !self.contradictory.is_empty()
+        self.offsets.iter().any(|offset| *offset != 0) || !self.contradictory.is_empty()
     }
 
     fn solve(&mut self) {
@@ -205,7 +205,7 @@ impl Clocks {
             }));
         }
         let named = resources.get_or_insert_with(|| {
-            spans.resources().iter().map(|it| self.id(node_name(it))).collect()
+            spans.resources().iter().map(|resource| self.id(node_name(resource))).collect()
         });
         let unknown = || named.first().copied().unwrap_or(NO_NODE);
         let resource = |at: usize| spans.view(at).map(SpanView::resource);
@@ -218,10 +218,10 @@ impl Clocks {
                     break node;
                 }
                 walked.push(at);
-                match assembly.parent(at).filter(|it| resource(*it) == resource(at)) {
+                match assembly.parent(at).filter(|parent| resource(*parent) == resource(at)) {
                     Some(parent) => at = parent,
                     None => {
-                        let of_resource = resource(at).and_then(|it| named.get(it as usize));
+                        let of_resource = resource(at).and_then(|index| named.get(index as usize));
                         break of_resource.copied().unwrap_or_else(unknown);
                     }
                 }
@@ -236,7 +236,7 @@ impl Clocks {
     /// Returns the corrections for a part whose messages have been collected.
     pub(crate) fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &Nodes) -> Shifts {
         let Nodes(nodes) = nodes;
-        let offset = |node: &usize| self.offsets.get(*node).map_or(0, |it| -it);
+        let offset = |node: &usize| self.offsets.get(*node).map_or(0, |offset| -offset);
         let mut shifts: Vec<i64> = nodes.iter().map(offset).collect();
         if !self.contradictory.is_empty() {
             let alone = self.alone(assembly, nodes, &shifts);
@@ -323,7 +323,7 @@ impl Shifts {
 /// The apparent time from a server span's end, and from its start, to the end of its client span,
 /// in nanoseconds.
 #[derive(Clone, Copy)]
-struct Answer {
+struct Response {
     since_end_ns: i64,
     since_start_ns: i64,
 }
@@ -334,13 +334,13 @@ fn each_message<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     nodes: &[usize],
     to: usize,
-    mut take: impl FnMut(usize, i64, Option<Answer>),
+    mut take: impl FnMut(usize, i64, Option<Response>),
 ) {
     let spans = assembly.traces();
     let Some(callee) = spans.view(to) else { return };
     let is_other =
         |from: usize| nodes[from] != nodes[to] && nodes[from] != NO_NODE && nodes[to] != NO_NODE;
-    if let Some(from) = assembly.parent(to).filter(|it| is_other(*it))
+    if let Some(from) = assembly.parent(to).filter(|parent| is_other(*parent))
         && let Some(caller) = spans.view(from)
     {
         let answered = caller.kind() == SpanKind::Client
@@ -348,13 +348,13 @@ fn each_message<S: SpanSet>(
             && !caller.has_failed()
             && caller.end_ns() >= caller.start_ns()
             && callee.end_ns() >= callee.start_ns();
-        let answer = answered.then(|| Answer {
+        let answer = answered.then(|| Response {
             since_end_ns: difference(caller.end_ns(), callee.end_ns()),
             since_start_ns: difference(caller.end_ns(), callee.start_ns()),
         });
         take(from, difference(callee.start_ns(), caller.start_ns()), answer);
     }
-    for hand_over in assembly.follows(to).iter().filter(|it| is_other(it.from)) {
+    for hand_over in assembly.follows(to).iter().filter(|link| is_other(link.from)) {
         let Some(sender) = spans.view(hand_over.from) else { continue };
         let kinds = (sender.kind(), callee.kind());
         if hand_over.kind == Some("message") || kinds == (SpanKind::Producer, SpanKind::Consumer) {

@@ -20,7 +20,7 @@ pub struct Evidence {
     pub line: i64,
     /// When it was logged, in nanoseconds since the Unix epoch; 0 for metrics.
     pub time_ns: u64,
-    /// What the line shows.
+    /// The meaning of the line.
     pub text: String,
     /// The message or fields as logged.
     pub quote: Option<ArcStr>,
@@ -68,7 +68,7 @@ impl fmt::Display for Alternative {
 pub struct Diagnosis {
     /// The best supported cause.
     pub cause: Cause,
-    /// How directly the input shows it.
+    /// The strength of the evidence.
     pub confidence: Confidence,
     /// The cause in one sentence.
     pub summary: String,
@@ -78,7 +78,7 @@ pub struct Diagnosis {
     pub notes: Vec<String>,
     /// At most two other causes that fit the input.
     pub alternatives: Vec<Alternative>,
-    /// What to do next, in the terms of the store.
+    /// The next step, in the terms of the store.
     pub help: Vec<String>,
     /// The key of the advice, if it is more specific than the cause.
     pub(super) topic: Option<&'static str>,

@@ -18,7 +18,7 @@ pub(super) const REFUSED: &str = "certificate refused";
 pub(super) const DAMAGED: &str = "damaged data";
 /// etcd's request timeout in nanoseconds.
 const REQUEST_TIMEOUT_NS: u64 = 7_000_000_000;
-/// How long after SIGTERM a cluster may take to settle, in nanoseconds: Kubernetes' grace period.
+/// The time that a cluster may take to settle after SIGTERM, in nanoseconds: Kubernetes' grace period.
 const SHUTDOWN_NS: u64 = 30_000_000_000;
 /// Text logs round the time of Raft's messages down to the second.
 const ROUNDING_NS: u64 = 1_000_000_000;
@@ -65,7 +65,7 @@ pub(in crate::explain) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
             };
             for event in node.all(kind).iter().filter(|event| !is_planned(event)) {
                 // An isolated member serves no reads until it has its leader again.
-                let again = node.found_again(event).filter(|_| kind == Happening::LostLeader);
+                let again = node.find_same_event(event).filter(|_| kind == Happening::LostLeader);
                 let event = Event { end_ns: again.unwrap_or(event).end_ns, ..event.clone() };
                 let mut request = stand_in(&node.name, &node.store, kind.into(), &event);
                 request.facts.version =

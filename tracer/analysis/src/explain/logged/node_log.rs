@@ -162,7 +162,7 @@ impl NodeLog {
     }
 
     /// Returns the event in which the node found the leader that it had lost, in the same term.
-    pub(super) fn found_again(&self, lost: &Event) -> Option<&Event> {
+    pub(super) fn find_same_event(&self, lost: &Event) -> Option<&Event> {
         let next = self.events(Happening::NewLeader).first_ending_from(lost.end_ns)?;
         let is_same = next.peer.is_some() && next.peer == lost.peer && next.term == lost.term;
         is_same.then_some(next)

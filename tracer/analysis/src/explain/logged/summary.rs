@@ -15,7 +15,7 @@ const DIGESTS_MAX: usize = 2_000;
 /// Maximum number of distinct seconds that are kept to count bursts.
 const SECONDS_MAX: usize = 100_000;
 
-/// What a log record describes.
+/// The subject of a log record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum RecordKind {

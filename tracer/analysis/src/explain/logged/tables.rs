@@ -36,7 +36,7 @@ impl<'de> Deserialize<'de> for CauseName {
     }
 }
 
-/// How an event takes part in findings; `stores/events.toml` describes the roles.
+/// The role of an event in findings; `stores/events.toml` describes the roles.
 #[derive(Clone, Copy, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Role {
@@ -59,7 +59,7 @@ pub(super) struct Meaning {
     or: Vec<CauseName>,
     pub(super) summary: String,
     label: Option<String>,
-    /// How evidence names the event's peer.
+    /// The label of the event's peer in evidence.
     pub(super) peer: Option<String>,
     topic: Option<String>,
     note: Option<String>,

@@ -103,7 +103,7 @@ impl Attribution {
 /// The reads of a set: its spans `raft.read` and `async_snapshot`, in the order of the set.
 pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     let spans = assembly.traces().views().enumerate();
-    spans.filter(|(_, it)| is_read(*it)).map(|(index, _)| index).collect()
+    spans.filter(|(_, span)| is_read(*span)).map(|(index, _)| index).collect()
 }
 
 /// Whether a span stands for a read.
@@ -145,7 +145,7 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
         facts.batch = 1 + round.joined_by.len();
     } else {
         facts.acks = acks(assembly, &stages);
-        let waited = stages.apply_reads.is_some_and(|(_, it)| it.has(Key::Quorum));
+        let waited = stages.apply_reads.is_some_and(|(_, served)| served.has(Key::Quorum));
         facts.batch = usize::from(waited) + stages.joined_by.len();
     }
     let (now, end) = (span.start_ns(), span.end_ns().max(span.start_ns()));

@@ -21,7 +21,7 @@ pub struct Capability {
     pub found: usize,
 }
 
-/// How much of the Raft span convention an input follows.
+/// An input's coverage of the Raft span convention.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Coverage {

@@ -27,10 +27,10 @@ pub struct EngineUse {
 impl EngineUse {
     /// Reads the attributes of a read's span; `None` if it did not touch the engine.
     pub(crate) fn from_span<'a>(root: impl SpanView<'a>) -> Option<EngineUse> {
-        let count = |key| root.number(key).and_then(|it| u64::try_from(it).ok());
+        let count = |key| root.number(key).and_then(|value| u64::try_from(value).ok());
         Some(EngineUse {
             took_ns: root.nanoseconds(Key::Engine)?,
-            on_raft_thread: root.text(Key::EngineThread).is_some_and(|it| **it == *"raft"),
+            on_raft_thread: root.text(Key::EngineThread).is_some_and(|thread| **thread == *"raft"),
             block_reads: count(Key::BlockReads).unwrap_or(0),
             block_read_ns: root.nanoseconds(Key::BlockReadTime),
             tombstones: count(Key::Tombstones).unwrap_or(0),

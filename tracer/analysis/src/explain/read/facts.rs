@@ -149,7 +149,7 @@ pub struct Facts {
     pub region: Option<i64>,
     /// The kind of read.
     pub asked: Asked,
-    /// How the read was served, `read.mode`.
+    /// The read mode that served it, `read.mode`.
     pub mode: Option<ArcStr>,
     /// Why the local reader rejected it (`reject.reason`), or its first ReadIndex attempt failed.
     pub reject: Option<ArcStr>,
@@ -208,7 +208,7 @@ impl Facts {
     pub fn next_step(&self, cause: Cause) -> &'static str {
         let version = self.version.as_deref().unwrap_or_default();
         let logged = self.logged.as_deref();
-        logged.map_or(cause.next_step(), |it| next_step_of(&it.store, version, cause))
+        logged.map_or(cause.next_step(), |entry| next_step_of(&entry.store, version, cause))
     }
 
     pub(crate) fn new<'a, V: SpanView<'a>>(root: V, stages: &Stages<V>) -> Facts {
@@ -223,7 +223,7 @@ impl Facts {
         let mode = text(Some(root), Key::Mode);
         let has_joined = mode.as_deref() == Some("read_index_batched");
         let has_batch_leader =
-            applied.is_some_and(|it| it.links().any(|it| it.kind == Some("batch")));
+            applied.is_some_and(|span| span.links().any(|link| link.kind == Some("batch")));
         let facts = Facts {
             store: root.number(Key::Store),
             region: root.number(Key::Region),
@@ -238,12 +238,12 @@ impl Facts {
             role: text(stages.propose, Key::Role),
             stay: stages.propose.and_then(Stay::in_mailbox),
             hop_stays: hops
-                .flat_map(|it| [Stay::on_sender(it), Stay::in_mailbox(it)])
+                .flat_map(|step| [Stay::on_sender(step), Stay::in_mailbox(step)])
                 .flatten()
                 .collect(),
-            apply_disk_ns: applied.and_then(|it| it.nanoseconds(Key::ApplyDisk)),
+            apply_disk_ns: applied.and_then(|span| span.nanoseconds(Key::ApplyDisk)),
             lease: state.as_deref().map(lease_label),
-            lease_remaining_ns: lease.and_then(|it| it.number(Key::LeaseRemaining)),
+            lease_remaining_ns: lease.and_then(|span| span.number(Key::LeaseRemaining)),
             lease_renewed_by: text(lease, Key::LeaseRenewedBy),
             carrier: None,
             joined_renewal: has_joined && !has_batch_leader && applied.is_some(),
@@ -251,7 +251,7 @@ impl Facts {
             in_front: stages.apply_reads.and_then(|(_, span)| in_front(span)),
             acks: Vec::new(),
             questions_ns: requests().map(V::start_ns).collect(),
-            leader: requests().find_map(|it| it.number(Key::Store)),
+            leader: requests().find_map(|request| request.number(Key::Store)),
             read_index: stages.apply_reads.and_then(|(_, span)| span.number(Key::ReadIndex)),
             applied_index: stages.propose.and_then(|span| span.number(Key::AppliedIndex)),
             engine,
@@ -261,7 +261,7 @@ impl Facts {
             logged: None,
             waits: None,
             version: None,
-            last: stages.last.map(|it| (ArcStr::clone(it.name()), it.number(Key::Store))),
+            last: stages.last.map(|span| (ArcStr::clone(span.name()), span.number(Key::Store))),
         };
         match neutral_role(root.name()) {
             Some(_) => facts.with_phases(root, stages),
@@ -291,7 +291,8 @@ impl Facts {
         // A read fails with its last attempt, unless that was one of several concurrent ones.
         let mut attempts = stages.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
         let is_confirmed = attempts.any(|(_, span)| !span.has(Key::ErrorType));
-        let last_error = attempt.filter(|_| !is_confirmed).and_then(|it| it.text(Key::ErrorType));
+        let last_error =
+            attempt.filter(|_| !is_confirmed).and_then(|span| span.text(Key::ErrorType));
         let is_specific = |error: &&ArcStr| known_error(Some(error), "").is_some();
         self.error_type =
             last_error.filter(is_specific).or(self.error_type.as_ref()).or(last_error).cloned();
@@ -327,22 +328,22 @@ pub(crate) fn acks<'a, S: SpanSet>(
     stages: &Stages<S::View<'a>>,
 ) -> Vec<Ack> {
     let responses =
-        stages.steps.iter().filter(|it| it.message == Some(MessageKind::HeartbeatResponse));
+        stages.steps.iter().filter(|step| step.message == Some(MessageKind::HeartbeatResponse));
     let is_heartbeat =
-        |it: &S::View<'a>| MessageKind::from_span(*it) == Some(MessageKind::Heartbeat);
+        |step: &S::View<'a>| MessageKind::from_span(*step) == Some(MessageKind::Heartbeat);
     let ack = |Step { at, span, .. }: &Step<S::View<'a>>| {
         let store = span.number(Key::MessageFrom)?;
-        let link = assembly.follows(*at).iter().find(|it| it.kind == Some("message"));
+        let link = assembly.follows(*at).iter().find(|link| link.kind == Some("message"));
         let cause = link.map(|link| link.from).or_else(|| assembly.parent(*at));
         let heartbeat = cause.and_then(|at| assembly.traces().view(at)).filter(is_heartbeat);
         // A store that passes on the read's own context links no ack to its heartbeat.
         let heartbeat = heartbeat.or_else(|| {
             let mut heartbeats = stages.steps_of(MessageKind::Heartbeat).take(MAX_SEARCHED);
-            heartbeats.find(|it| it.number(Key::Store) == Some(store))
+            heartbeats.find(|step| step.number(Key::Store) == Some(store))
         });
         Some(Ack {
             store,
-            asked_ns: heartbeat.map(|it| it.start_ns()),
+            asked_ns: heartbeat.map(|step| step.start_ns()),
             kept_by_leader: heartbeat.and_then(Stay::on_sender),
             at_voter: heartbeat.and_then(Stay::in_mailbox),
             kept_by_voter: Stay::on_sender(*span).or_else(|| Stay::in_handler(heartbeat?)),

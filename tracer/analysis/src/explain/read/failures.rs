@@ -67,7 +67,8 @@ pub(super) fn known_error(
 
 /// Whether a failed read timed out.
 pub(super) fn is_timeout(error_type: Option<&str>, message: &str) -> bool {
-    error_type.map_or_else(|| message.contains(DEADLINE_EXCEEDED.1), |it| it == DEADLINE_EXCEEDED.0)
+    error_type
+        .map_or_else(|| message.contains(DEADLINE_EXCEEDED.1), |kind| kind == DEADLINE_EXCEEDED.0)
 }
 
 /// Explains a read that failed with `message`.
@@ -95,8 +96,10 @@ fn timeout_cause(read: &Attribution, usual: &Usual) -> (Cause, String) {
         return mailbox_cause(facts.stay.as_ref());
     }
     if facts.asked_leader() {
-        let previous = facts.region.and_then(|it| usual.around.leaders(it, read.end_ns()).before);
-        let leader = the_leader(facts.leader.or(previous).filter(|it| Some(*it) != facts.store));
+        let previous =
+            facts.region.and_then(|region| usual.around.leaders(region, read.end_ns()).before);
+        let leader =
+            the_leader(facts.leader.or(previous).filter(|store| Some(*store) != facts.store));
         let request = format!("ReadIndex from {} timed out", store_or(facts.store, "a follower"));
         return match facts.questions_ns.is_empty() {
             _ if usual.around.may_lack_steps(read) => (Cause::QuorumSlow, request),

@@ -1,4 +1,4 @@
-//! What each node was doing outside the trace of a read: syncing its log, applying entries, or not
+//! Each node's activity outside the trace of a read: syncing its log, applying entries, or not
 //! running at all.
 //!
 //! A blocked node looks like a slow link from inside one trace, because a message waits in the
@@ -143,7 +143,9 @@ impl NodeActivity {
             }
         }
         let has_store = |span: &S::View<'_>| {
-            processes.get(&process_of(span.resource())).is_some_and(|it| !it.stores.is_empty())
+            processes
+                .get(&process_of(span.resource()))
+                .is_some_and(|process| !process.stores.is_empty())
         };
         suspects.retain(has_store);
         if !suspects.is_empty() || processes.values().any(|process| !process.inbound.is_empty()) {
@@ -226,7 +228,8 @@ impl NodeActivity {
         let mut counts: BTreeMap<_, (usize, usize)> =
             suspects.iter().map(|span| (key(*span), (0, 0))).collect();
         // Spans in the trace of a read or write wait for Raft; they do not block it.
-        let mut background: HashSet<TraceId> = suspects.iter().map(|it| it.trace_id()).collect();
+        let mut background: HashSet<TraceId> =
+            suspects.iter().map(|span| span.trace_id()).collect();
         for span in parts.iter().flat_map(|assembly| assembly.traces().views()) {
             if let Some((all, overlapping)) = counts.get_mut(&key(span)) {
                 *all += 1;
@@ -273,9 +276,12 @@ impl NodeActivity {
             kind: ActivityKind::Persist,
             has_resumed: false,
         };
-        let overlapping = self.activities.range(from..).take_while(|it| it.end_ns <= latest_ns);
+        let overlapping =
+            self.activities.range(from..).take_while(|activity| activity.end_ns <= latest_ns);
         let mut covered: BTreeMap<(&ActivityKind, i64), (u64, &Activity)> = BTreeMap::new();
-        for activity in overlapping.take(MAX_COMPARED).filter(|it| is_involved(it.store)) {
+        for activity in
+            overlapping.take(MAX_COMPARED).filter(|activity| is_involved(activity.store))
+        {
             let ends_wait = wait.end.saturating_sub(activity.end_ns) <= activity.length_ns() / 10;
             if !activity.has_resumed && !ends_wait {
                 continue;
@@ -303,8 +309,9 @@ impl Activity {
 fn process_ids(resources: &[Resource]) -> Vec<usize> {
     let mut ids = BTreeMap::new();
     let id = |(at, resource): (usize, &Resource)| {
-        let text =
-            |key| find(&resource.attributes, key).and_then(|it| it.as_str().map(str::to_owned));
+        let text = |key| {
+            find(&resource.attributes, key).and_then(|value| value.as_str().map(str::to_owned))
+        };
         *ids.entry(PROCESS_KEYS.map(text)).or_insert(at)
     };
     resources.iter().enumerate().map(id).collect()
@@ -319,7 +326,10 @@ fn may_block<'a, S: SpanSet>(
 ) -> bool {
     let length = span.duration_ns();
     let is_same_work = |child: &usize| {
-        assembly.traces().view(*child).is_some_and(|it| it.duration_ns() >= length - length / 10)
+        assembly
+            .traces()
+            .view(*child)
+            .is_some_and(|view| view.duration_ns() >= length - length / 10)
     };
     length >= MIN_INFERRED_NS
         && !matches!(span.kind(), SpanKind::Client | SpanKind::Producer)

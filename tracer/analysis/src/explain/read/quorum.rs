@@ -116,7 +116,8 @@ fn untraced_round_cause(read: &Attribution, ack: Option<&Ack>, usual: &Usual) ->
 
 /// Finds the longest leg of a heartbeat round trip. The voter handled the heartbeat at `asked_ns`.
 fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, String) {
-    let started_ns = read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |it| it.start);
+    let started_ns =
+        read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |wait| wait.start);
     let voter = ack.store;
     let ns = |wait: Option<Stay>| wait.map_or(0, |wait| wait.wait_ns);
     let minus =

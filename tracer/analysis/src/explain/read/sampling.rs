@@ -7,7 +7,7 @@ use raftlens_model::view::{Sampling, SpanSet, SpanView};
 /// Maximum number of ancestors searched for a read's local root span.
 const MAX_DEPTH: usize = 64;
 
-/// How a read got into a tail-sampled input.
+/// The reason why a read is in a tail-sampled input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Selection {
     /// It was sampled regardless of its latency, so it represents all reads.

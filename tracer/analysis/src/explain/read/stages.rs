@@ -87,8 +87,8 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         while let Some(at) = next_up.take().or_else(|| open.pop()) {
             let Some(span) = spans.view(at) else { continue };
             stages.take(at, span);
-            let called = assembly.children(at).iter().map(|it| (*it, None));
-            let followers = assembly.followers(at).iter().map(|it| (it.to, it.kind));
+            let called = assembly.children(at).iter().map(|child| (*child, None));
+            let followers = assembly.followers(at).iter().map(|link| (link.to, link.kind));
             for (next, kind) in called.chain(followers) {
                 let Some(of) = spans.view(next).map(V::trace_id) else { continue };
                 if Some(of) != trace {
@@ -130,8 +130,9 @@ impl<'a, V: SpanView<'a>> Stages<V> {
                 keep_first(&mut self.lease_of_leader, span)
             }
             None if **span.name() == *"read_index" => {
-                let is_stage =
-                    span.text(Key::Function).is_some_and(|it| **it == *"Peer::read_index");
+                let is_stage = span
+                    .text(Key::Function)
+                    .is_some_and(|function| **function == *"Peer::read_index");
                 if is_stage {
                     self.read_index = Some(at);
                 }
@@ -161,7 +162,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
     pub(crate) fn batch_leader<S: SpanSet>(&self, assembly: &Assembly<'_, S>) -> Option<usize> {
         let ends = self.apply_reads.map(|(at, _)| at).into_iter().chain(self.read_index);
         let mut links = ends.flat_map(|at| assembly.follows(at));
-        links.find(|it| it.kind == Some("batch")).map(|it| it.from)
+        links.find(|link| link.kind == Some("batch")).map(|link| link.from)
     }
 
     pub(crate) fn steps_of(&self, kind: MessageKind) -> impl Iterator<Item = V> {

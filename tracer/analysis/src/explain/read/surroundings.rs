@@ -286,7 +286,7 @@ impl Surroundings {
     ) -> Option<(i64, i64)> {
         [(leader, voter), (voter, leader)]
             .into_iter()
-            .find(|it| self.is_slow_way(*it, wait.clone()))
+            .find(|link| self.is_slow_way(*link, wait.clone()))
     }
 
     /// Returns the voter whose ack, in another trace, ended a quorum wait on `leader`.

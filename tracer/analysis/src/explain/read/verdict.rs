@@ -275,7 +275,7 @@ fn hop_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, Str
 fn apply_lag(facts: &Facts) -> (Cause, String) {
     let is_replica = facts.asked_leader()
         || facts.role.is_none()
-            && facts.mode.as_deref().is_some_and(|it| it.starts_with("replica"));
+            && facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica"));
     let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
     (cause, format!("apply lag{}", on_store(facts.store)))
 }
@@ -287,7 +287,9 @@ fn state_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, S
         WaitState::EngineSnapshot => (Cause::EngineSnapshot, format!("slow engine snapshot{on}")),
         WaitState::EngineRead => engine_cause(read),
         WaitState::Mailbox => mailbox_cause(facts.stay.as_ref()),
-        WaitState::HopMailbox => mailbox_cause(facts.hop_stays.iter().max_by_key(|it| it.wait_ns)),
+        WaitState::HopMailbox => {
+            mailbox_cause(facts.hop_stays.iter().max_by_key(|wait| wait.wait_ns))
+        }
         WaitState::PollBatch => {
             (Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
         }

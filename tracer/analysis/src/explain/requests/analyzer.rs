@@ -65,8 +65,9 @@ impl Collector {
         (resources, weight): (&ResourceIds, f64),
     ) -> Option<Extracted> {
         let (root, node) = (assembly.traces().view(path.root)?, request.spans.first()?);
-        let side =
-            usize::from(self.period_ns.as_ref().is_some_and(|it| root.start_ns() < it.start));
+        let side = usize::from(
+            self.period_ns.as_ref().is_some_and(|period| root.start_ns() < period.start),
+        );
         let duration_ns = request.duration_ns.saturating_add(late_start_ns(assembly, request));
         let ticket = Ticket::new(
             (root.trace_id(), root.span_id()),
@@ -174,7 +175,8 @@ impl Analyzer {
         };
         let candidates = compare::candidates(&cx, !self.is_stationary, &self.threads);
         let mut affected = vec![Affected::No; rows.len()];
-        let slowdowns = candidates.iter().filter(|it| !it.is_outcome() && !it.is_chronic);
+        let slowdowns =
+            candidates.iter().filter(|candidate| !candidate.is_outcome() && !candidate.is_chronic);
         for (rank, candidate) in slowdowns.enumerate() {
             for (row, _) in render::affected_rows(&cx, candidate) {
                 let state = &mut affected[row as usize];
@@ -184,10 +186,11 @@ impl Analyzer {
             }
         }
         let slow = Slow::new(data, &self.thresholds, &affected);
-        let findings =
-            candidates.iter().map(|it| render::finding(&cx, it, &slow, self.keeps_requests));
+        let findings = candidates
+            .iter()
+            .map(|candidate| render::finding(&cx, candidate, &slow, self.keeps_requests));
         let findings = findings.collect();
-        let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|it| *it.1).map(|it| it.0);
+        let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
         let requests = cx.requests.round() as u64;
         let mut report = Reasons {
             requests,

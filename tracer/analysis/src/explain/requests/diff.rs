@@ -52,12 +52,12 @@ pub struct ComparedPart {
     pub change: PartChange,
     /// The service and name of each ancestor, followed by its own.
     pub path: Vec<String>,
-    /// How often it was called, before and after.
+    /// The number of calls, before and after.
     pub calls: [u64; 2],
     /// Its self time on the critical path, before and after, in nanoseconds; for a new or missing
     /// call, including its descendants.
     pub own_ns: [u64; 2],
-    /// How much longer it took in the second request, as a fraction of the whole difference.
+    /// Its additional time in the second request, as a fraction of the whole difference.
     pub share: f64,
 }
 
@@ -65,7 +65,7 @@ pub struct ComparedPart {
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Comparison {
-    /// How long both took, in nanoseconds.
+    /// The durations of both, in nanoseconds.
     pub duration_ns: [u64; 2],
     /// Why they differ, in one sentence.
     pub reason: String,
@@ -210,7 +210,7 @@ impl<'a> Match<'a> {
         let mut matched: HashSet<usize, RandomState> = HashSet::default();
         rest[of].retain(|at| {
             let caller = &tree.nodes[*at];
-            let names = caller.called.iter().map(|it| &*tree.nodes[*it].name);
+            let names = caller.called.iter().map(|callee| &*tree.nodes[*callee].name);
             let mut outside: Vec<usize> =
                 names.filter_map(|name| by_name.remove(name)).flatten().collect();
             if outside.is_empty() {
@@ -303,15 +303,17 @@ fn reason(
     if new_ns > old_ns {
         let reasons = time_reasons(after.0, after.1);
         // A pattern says more than the name of the call.
-        let of_part = |it: &&TimeReason| {
-            Some(it.span) == *span || it.what == name && it.kind != ReasonKind::SlowOperation
+        let of_part = |reason: &&TimeReason| {
+            Some(reason.span) == *span
+                || reason.what == name && reason.kind != ReasonKind::SlowOperation
         };
         if let Some(found) = reasons.iter().find(of_part) {
             words = format!("{words}; {}", found.sentence);
             evidence.extend(found.evidence.iter().cloned());
         }
-        let others = reasons.iter().filter(|it| Some(it.span) != *span && it.what != name);
-        evidence.extend(others.take(2).map(|it| it.sentence.clone()));
+        let others =
+            reasons.iter().filter(|reason| Some(reason.span) != *span && reason.what != name);
+        evidence.extend(others.take(2).map(|reason| reason.sentence.clone()));
     }
     (words, evidence)
 }
@@ -337,11 +339,14 @@ fn values(spans: &TraceSet, assembly: &Assembly<'_>, root: usize) -> BTreeMap<St
     while let Some(at) = open.pop() {
         open.extend(assembly.children(at));
         let Some(span) = spans.spans.get(at) else { continue };
-        span.attributes.iter().for_each(|it| note(&mut values, it));
+        span.attributes.iter().for_each(|attribute| note(&mut values, attribute));
         if !resources.contains(&span.resource) {
             resources.push(span.resource);
             let resource = spans.resources.get(span.resource as usize);
-            resource.iter().flat_map(|it| &it.attributes).for_each(|it| note(&mut values, it));
+            resource
+                .iter()
+                .flat_map(|resource| &resource.attributes)
+                .for_each(|attribute| note(&mut values, attribute));
         }
     }
     values

@@ -41,7 +41,7 @@ pub struct Finding {
     pub share: f64,
     /// The number of requests that it slows down or fails.
     pub affected: u64,
-    /// How many slow and how many other requests have the predicate, or else are affected.
+    /// The numbers of slow and other requests that have the predicate, or else are affected.
     pub counts: Counts,
     /// The fractions of calls that fail or end early, in the reference and in the affected group.
     pub error_rates: Option<[f64; 2]>,
@@ -51,7 +51,7 @@ pub struct Finding {
     pub parts: Vec<ChangedPart>,
     /// Supporting facts, one line each.
     pub evidence: Vec<String>,
-    /// What to check next, including what would tell alternative causes apart.
+    /// The next checks, including those that distinguish alternative causes.
     pub help: Vec<String>,
     /// Traces that show it, the clearest first.
     #[serde(serialize_with = "hexadecimal")]
@@ -196,7 +196,7 @@ impl fmt::Display for Window {
 pub struct FindingTable {
     /// The names of both groups, such as `before` and `after`.
     pub columns: [String; 2],
-    /// What was measured, with its durations in both groups.
+    /// The measured components, with their durations in both groups.
     pub rows: Vec<(String, [Latency; 2])>,
 }
 

@@ -228,7 +228,8 @@ pub struct Reasons {
 impl Reasons {
     /// Replaces the findings and their flat form.
     pub fn set_findings(&mut self, findings: Vec<Finding>) {
-        let current = findings.iter().filter(|it| it.novelty != Some(Novelty::Preexisting));
+        let current =
+            findings.iter().filter(|finding| finding.novelty != Some(Novelty::Preexisting));
         self.reasons = current.map(Finding::to_reason).collect();
         self.findings = findings;
     }
@@ -252,15 +253,17 @@ impl Reasons {
                 let text = redaction.text(&predicate.to_string()).into_owned();
                 if let Test::Equals(value) = &mut predicate.test {
                     let redacted =
-                        text.strip_prefix(&predicate.key).and_then(|it| it.strip_prefix('='));
+                        text.strip_prefix(&predicate.key).and_then(|rest| rest.strip_prefix('='));
                     *value = redacted.unwrap_or(&text).to_owned();
                 }
             }
         }
         for reason in &mut self.reasons {
             let Reason { what, sentence, also, evidence, changed, .. } = reason;
-            let operations =
-                changed.iter_mut().flat_map(|it| &mut it.parts).map(|part| &mut part.operation);
+            let operations = changed
+                .iter_mut()
+                .flat_map(|change| &mut change.parts)
+                .map(|part| &mut part.operation);
             [what, sentence]
                 .into_iter()
                 .chain(also)

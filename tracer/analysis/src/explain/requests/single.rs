@@ -99,15 +99,15 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
         .partition(|label| label.pattern == Pattern::BeforeFirstCall);
     let mut found: Vec<TimeReason> = labels
         .into_iter()
-        .filter_map(|label| of_label(assembly, (&request, &row), label))
+        .filter_map(|label| explain_label(assembly, (&request, &row), label))
         .collect();
     let most = request.spans.iter().enumerate().max_by_key(|(_, node)| node.own_ns);
-    if let Some((at, node)) = most
-        .filter(|it| it.1.own_ns as f64 >= request.duration_ns as f64 * 3.0 * TUNING.label_share)
-        && !found.iter().any(|it| it.span == node.span && it.ns > node.own_ns / 2)
+    if let Some((at, node)) = most.filter(|entry| {
+        entry.1.own_ns as f64 >= request.duration_ns as f64 * 3.0 * TUNING.label_share
+    }) && !found.iter().any(|reason| reason.span == node.span && reason.ns > node.own_ns / 2)
     {
         let is_before_query =
-            gaps.iter().any(|it| it.call as usize == at && it.ns > node.own_ns / 2);
+            gaps.iter().any(|gap| gap.call as usize == at && gap.ns > node.own_ns / 2);
         found.push(self_time(assembly, &path, (node.span, node.own_ns), is_before_query));
     }
     found.sort_by_key(|reason| std::cmp::Reverse(reason.ns));
@@ -115,7 +115,7 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
     found
 }
 
-fn of_label<S: SpanSet>(
+fn explain_label<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     (request, row): (&Request, &Row),
     label: &Label,
@@ -157,7 +157,7 @@ fn self_time<S: SpanSet>(
         None if has_failed => ", and failed".to_owned(),
         None => String::new(),
     };
-    let mut ends = [span, path.root].into_iter().filter_map(|it| assembly.traces().view(it));
+    let mut ends = [span, path.root].into_iter().filter_map(|index| assembly.traces().view(index));
     let busy = SelfTime::new(assembly, span, ns);
     let cause = match ends.any(SpanView::is_cold_start) {
         true => ", in a cold start",
@@ -234,7 +234,7 @@ fn longest_gap<S: SpanSet>(
         .steps
         .iter()
         .enumerate()
-        .filter(|(_, it)| it.span == span && it.doing == Doing::Running);
+        .filter(|(_, step)| step.span == span && step.doing == Doing::Running);
     let (at, step) = own.max_by_key(|(_, step)| step.duration_ns())?;
     let child = |at: Option<usize>| {
         let mut inner = path.steps.get(at?)?.span;

@@ -66,7 +66,7 @@ pub(crate) fn ln_binomial_tail(with: u64, all: u64, probability: f64) -> f64 {
 /// Sums the falling log probabilities of a tail, up to the first negligible one.
 fn ln_tail_sum(mut terms: impl Iterator<Item = f64>) -> f64 {
     let Some(first) = terms.next() else { return 0.0 };
-    let rest: f64 = terms.map(|term| (term - first).exp()).take_while(|it| *it > 1e-9).sum();
+    let rest: f64 = terms.map(|term| (term - first).exp()).take_while(|ratio| *ratio > 1e-9).sum();
     (first + rest.ln_1p()).min(0.0)
 }
 
@@ -80,7 +80,7 @@ fn ln_choose(all: u64, chosen: u64) -> f64 {
 /// Exact below 20, and Stirling's series above, which is then exact to double precision.
 fn ln_factorial(number: u64) -> f64 {
     if number < 20 {
-        return (2..=number).map(|it| it as f64).product::<f64>().ln();
+        return (2..=number).map(|factor| factor as f64).product::<f64>().ln();
     }
     let n = number as f64;
     (n + 0.5) * n.ln() - n + 0.5 * std::f64::consts::TAU.ln() + 1.0 / (12.0 * n)
@@ -143,18 +143,22 @@ impl Distribution {
     }
 
     fn weight_before(&self, index: usize) -> f64 {
-        index.checked_sub(1).and_then(|it| self.cumulative.get(it)).map_or(0.0, |it| it.1)
+        index
+            .checked_sub(1)
+            .and_then(|previous| self.cumulative.get(previous))
+            .map_or(0.0, |point| point.1)
     }
 
     fn values(&self) -> impl Iterator<Item = (f64, f64)> {
-        (self.cumulative.iter().enumerate()).map(|(at, it)| (it.0, it.1 - self.weight_before(at)))
+        (self.cumulative.iter().enumerate())
+            .map(|(at, point)| (point.0, point.1 - self.weight_before(at)))
     }
 
     /// Returns the nearest-rank quantile; zero without values.
     pub(crate) fn quantile(&self, quantile: f64) -> f64 {
         let rank = self.weight() * quantile;
-        let at = self.cumulative.partition_point(|it| it.1 < rank);
-        self.cumulative.get(at).or(self.cumulative.last()).map_or(0.0, |it| it.0)
+        let at = self.cumulative.partition_point(|point| point.1 < rank);
+        self.cumulative.get(at).or(self.cumulative.last()).map_or(0.0, |point| point.0)
     }
 
     /// Returns the median; zero without values.
@@ -164,7 +168,7 @@ impl Distribution {
 
     /// Returns the fraction of the weight at or above `value`.
     pub(crate) fn fraction_from(&self, value: f64) -> f64 {
-        let below = self.weight_before(self.cumulative.partition_point(|it| it.0 < value));
+        let below = self.weight_before(self.cumulative.partition_point(|point| point.0 < value));
         1.0 - below / self.weight().max(f64::MIN_POSITIVE)
     }
 
@@ -181,8 +185,8 @@ impl Distribution {
         let (mut below, mut through, mut sum) = (0, 0, 0.0);
         for (value, weight) in self.values() {
             let rest = |from: usize| other.cumulative.iter().skip(from);
-            below += rest(below).take_while(|it| it.0 < value).count();
-            through += rest(through).take_while(|it| it.0 <= value).count();
+            below += rest(below).take_while(|point| point.0 < value).count();
+            through += rest(through).take_while(|point| point.0 <= value).count();
             sum += weight * (other.weight_before(below) + other.weight_before(through)) / 2.0;
         }
         sum / (self.weight() * other.weight()).max(f64::MIN_POSITIVE)
@@ -237,7 +241,7 @@ mod tests {
     fn weights_count_like_repeated_values() {
         let weighted: Distribution = [(9.0, 1.0), (1.0, 3.0), (5.0, 1.0)].into_iter().collect();
         let other: Distribution = [(1.0, 1.0), (7.0, 1.0)].into_iter().collect();
-        assert_eq!([0.5, 0.7, 1.0].map(|it| weighted.quantile(it)), [1.0, 5.0, 9.0]);
+        assert_eq!([0.5, 0.7, 1.0].map(|fraction| weighted.quantile(fraction)), [1.0, 5.0, 9.0]);
         assert_eq!(weighted.winsorized_mean(0.8), 13.0 / 5.0);
         assert_eq!(weighted.superiority(&other), 4.5 / 10.0);
         assert!((weighted.fraction_from(5.0) - 0.4).abs() < 1e-12);

@@ -1,6 +1,6 @@
 //! Compact span records: the fields that the analysis needs, stored in a few contiguous arrays.
 //!
-//! A model span takes about 500 bytes in five or more allocations. Its record (`Brief`) takes about
+//! A model span takes about 500 bytes in five or more allocations. Its record (`CompactSpan`) takes about
 //! 200 bytes, is built on arrival, and is all that a stream retains of the span. Iterating over the
 //! records in order reads memory sequentially.
 
@@ -9,7 +9,7 @@ use std::mem;
 use crate::explain::clocks::Shifts;
 use crate::explain::requests::Filter;
 use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
-use crate::explain::stream::key_cache::KnownKeys;
+use crate::explain::stream::key_cache::KeyCache;
 use crate::explain::stream::trace_state::adjusted_count;
 use raftlens_model::client_names::ClientSpanNames;
 use raftlens_model::view::recorded::{self, Sampling};
@@ -26,7 +26,7 @@ const NO_GAP: u32 = u32::MAX;
 
 /// The compact record of a span.
 #[derive(Clone, Debug)]
-struct Brief {
+struct CompactSpan {
     trace_id: TraceId,
     span_id: SpanId,
     parent_span_id: Option<SpanId>,
@@ -34,16 +34,16 @@ struct Brief {
     end_ns: u64,
     name: ArcStr,
     resource: u32,
-    /// The offset of its attributes in `Briefs::noted`. Its links are located the same way.
-    first_noted: u32,
+    /// The offset of its attributes in `CompactSpans::fields`. Its links are located the same way.
+    first_field: u32,
     first_link: u32,
     links: u32,
-    /// The offset of its attribute ids in `Briefs::ids`.
+    /// The offset of its attribute ids in `CompactSpans::ids`.
     first_id: u32,
     ids: u32,
-    /// Its index in `Briefs::gaps`, or [`NO_GAP`].
+    /// Its index in `CompactSpans::gaps`, or [`NO_GAP`].
     gap: u32,
-    noted: u8,
+    fields: u8,
     kind: SpanKind,
     has_failed: bool,
     sampling: Option<Sampling>,
@@ -56,31 +56,31 @@ struct Brief {
 
 /// An attribute whose key the analysis uses.
 #[derive(Clone, Debug)]
-enum Noted {
+enum Field {
     Number(Key, i64),
     Text(Key, ArcStr),
     /// A value of any other type; only its presence is recorded.
     Other(Key),
 }
 
-impl Noted {
-    fn of(key: Key, value: &Value) -> Noted {
+impl Field {
+    fn new(key: Key, value: &Value) -> Field {
         match value {
-            Value::Int(number) => Noted::Number(key, *number),
-            Value::Str(text) => Noted::Text(key, ArcStr::clone(text)),
-            _ => Noted::Other(key),
+            Value::Int(number) => Field::Number(key, *number),
+            Value::Str(text) => Field::Text(key, ArcStr::clone(text)),
+            _ => Field::Other(key),
         }
     }
 
     fn key(&self) -> Key {
         match self {
-            Noted::Number(key, _) | Noted::Text(key, _) | Noted::Other(key) => *key,
+            Field::Number(key, _) | Field::Text(key, _) | Field::Other(key) => *key,
         }
     }
 }
 
 #[derive(Clone, Debug)]
-struct NotedLink {
+struct CompactLink {
     trace_id: TraceId,
     span_id: SpanId,
     /// The slot of the open trace that contains the linking span.
@@ -91,20 +91,20 @@ struct NotedLink {
 
 /// Compact span records, in arrival order.
 #[derive(Debug, Default)]
-pub(crate) struct Briefs {
-    briefs: Vec<Brief>,
+pub(crate) struct CompactSpans {
+    records: Vec<CompactSpan>,
     /// The slot of each span's trace among the open traces.
     traces: Vec<u32>,
     /// The retained attributes of all spans, in span order.
-    noted: Vec<Noted>,
-    links: Vec<NotedLink>,
+    fields: Vec<Field>,
+    links: Vec<CompactLink>,
     /// The attribute ids of all spans. No longer recorded once `has_reads` is set.
     ids: Vec<u32>,
     /// The longest gap between events of each span that has events, relative to its start.
     gaps: Vec<Gap>,
     /// Whether Raft reads or logged requests have arrived. Their analysis needs no attribute ids.
     has_reads: bool,
-    keys: KnownKeys,
+    keys: KeyCache,
     names: ClientSpanNames,
     /// The resources that the spans refer to.
     pub(crate) resources: Vec<Resource>,
@@ -123,11 +123,11 @@ pub(crate) fn push<T>(list: &mut Vec<T>, item: T) {
     list.push(item);
 }
 
-impl Briefs {
+impl CompactSpans {
     /// Adds a record for `span`, which belongs to the open trace in slot `trace`. Returns its size
     /// in bytes, counting shared strings in full.
     pub(crate) fn add(&mut self, span: &Span, trace: u32, all: &mut AttributeNumbering) -> usize {
-        let (first_noted, first_link) = (self.noted.len(), self.links.len());
+        let (first_field, first_link) = (self.fields.len(), self.links.len());
         let first_id = self.ids.len();
         let mut text_bytes = 0;
         let mut seen = 0_u64;
@@ -141,16 +141,16 @@ impl Briefs {
                 }
                 continue;
             };
-            let is_asked = key != Key::Function || *span.name == *WITH_FUNCTION;
+            let is_needed = key != Key::Function || *span.name == *WITH_FUNCTION;
             // If a key is repeated, its first value wins.
-            if is_asked && seen & 1 << key as u8 == 0 {
+            if is_needed && seen & 1 << key as u8 == 0 {
                 seen |= 1 << key as u8;
                 text_bytes += value.as_str().map_or(0, str::len);
-                push(&mut self.noted, Noted::of(key, value));
+                push(&mut self.fields, Field::new(key, value));
             }
         }
-        const OF_READS: u64 = 1 << Key::Store as u8 | 1 << Key::LogRequest as u8;
-        self.has_reads |= seen & OF_READS != 0;
+        const READ_KEYS: u64 = 1 << Key::Store as u8 | 1 << Key::LogRequest as u8;
+        self.has_reads |= seen & READ_KEYS != 0;
         let mut gap = NO_GAP;
         let mut gap_bytes = 0;
         if !self.has_reads {
@@ -158,9 +158,9 @@ impl Briefs {
             for attribute in &span.attributes {
                 all.each(attribute, duration_ns, |id| push(&mut self.ids, id));
             }
-            let said = if span.has_failed() { failure_of(span) } else { None };
-            if let Some(said) = said {
-                let failure = Attribute { key: FAILURE, value: Value::Str(said) };
+            let message = if span.has_failed() { failure_of(span) } else { None };
+            if let Some(message) = message {
+                let failure = Attribute { key: FAILURE, value: Value::Str(message) };
                 all.each(&failure, None, |id| push(&mut self.ids, id));
             }
             if let Some(longest) = longest_gap(span) {
@@ -173,13 +173,13 @@ impl Briefs {
         for LinkView { trace_id, span_id, kind } in span.links() {
             let known = LINK_KINDS.iter().position(|known| kind == Some(known));
             let kind = known.unwrap_or(LINK_KINDS.len()) as u8;
-            push(&mut self.links, NotedLink { trace_id, span_id, trace, kind });
+            push(&mut self.links, CompactLink { trace_id, span_id, trace, kind });
         }
-        let (noted, links) = (self.noted.len() - first_noted, self.links.len() - first_link);
+        let (fields, links) = (self.fields.len() - first_field, self.links.len() - first_link);
         push(&mut self.traces, trace);
         push(
-            &mut self.briefs,
-            Brief {
+            &mut self.records,
+            CompactSpan {
                 trace_id: span.trace_id,
                 span_id: span.span_id,
                 parent_span_id: span.parent_span_id,
@@ -187,13 +187,13 @@ impl Briefs {
                 end_ns: span.end_ns,
                 name: self.names.name(span),
                 resource: span.resource,
-                first_noted: first_noted as u32,
+                first_field: first_field as u32,
                 first_link: first_link as u32,
                 links: links as u32,
                 first_id: first_id as u32,
                 ids: ids as u32,
                 gap,
-                noted: noted as u8,
+                fields: fields as u8,
                 kind: span.kind,
                 has_failed: span.has_failed(),
                 sampling,
@@ -205,10 +205,10 @@ impl Briefs {
                 weight: adjusted_count(&span.trace_state).unwrap_or(1.0) as f32,
             },
         );
-        size_of::<Brief>()
+        size_of::<CompactSpan>()
             + size_of::<u32>()
-            + noted * size_of::<Noted>()
-            + links * size_of::<NotedLink>()
+            + fields * size_of::<Field>()
+            + links * size_of::<CompactLink>()
             + ids * size_of::<u32>()
             + text_bytes
             + gap_bytes
@@ -221,31 +221,35 @@ impl Briefs {
 
     /// Returns the source trace slot and the target trace id of every link.
     pub(crate) fn linked_traces(&self) -> impl Iterator<Item = (u32, TraceId)> {
-        self.links.iter().map(|it| (it.trace, it.trace_id))
+        self.links.iter().map(|link| (link.trace, link.trace_id))
     }
 
-    fn links_of(&self, brief: &Brief) -> &[NotedLink] {
-        let first = brief.first_link as usize;
-        self.links.get(first..first + brief.links as usize).unwrap_or_default()
+    fn links_of(&self, record: &CompactSpan) -> &[CompactLink] {
+        let first = record.first_link as usize;
+        self.links.get(first..first + record.links as usize).unwrap_or_default()
     }
 
     /// Returns all records, and keeps an ordered copy of those whose trace `stays`. The copy reuses
     /// the allocations of `spare`, because fresh memory costs more to obtain than to fill.
-    pub(crate) fn take(&mut self, spare: Briefs, stays: impl Fn(u32) -> bool) -> Briefs {
+    pub(crate) fn take(
+        &mut self,
+        spare: CompactSpans,
+        stays: impl Fn(u32) -> bool,
+    ) -> CompactSpans {
         /// Clears `spare` and sizes it to hold `full`, since the next window will be as large.
-        fn emptied<T>(mut spare: Vec<T>, full: &[T]) -> Vec<T> {
+        fn cleared<T>(mut spare: Vec<T>, full: &[T]) -> Vec<T> {
             spare.clear();
             spare.shrink_to(2 * full.len());
             spare.reserve_exact(full.len());
             spare
         }
-        let next = Briefs {
-            briefs: emptied(spare.briefs, &self.briefs),
-            traces: emptied(spare.traces, &self.traces),
-            noted: emptied(spare.noted, &self.noted),
-            links: emptied(spare.links, &self.links),
-            ids: emptied(spare.ids, &self.ids),
-            gaps: emptied(spare.gaps, &self.gaps),
+        let next = CompactSpans {
+            records: cleared(spare.records, &self.records),
+            traces: cleared(spare.traces, &self.traces),
+            fields: cleared(spare.fields, &self.fields),
+            links: cleared(spare.links, &self.links),
+            ids: cleared(spare.ids, &self.ids),
+            gaps: cleared(spare.gaps, &self.gaps),
             has_reads: self.has_reads,
             keys: mem::take(&mut self.keys),
             names: mem::take(&mut self.names),
@@ -253,75 +257,75 @@ impl Briefs {
             filter: self.filter.clone(),
         };
         let all = mem::replace(self, next);
-        for (brief, trace) in all.briefs.iter().zip(&all.traces).filter(|it| stays(*it.1)) {
-            let gap = all.gaps.get(brief.gap as usize);
-            self.briefs.push(Brief {
-                first_noted: self.noted.len() as u32,
+        for (record, trace) in all.records.iter().zip(&all.traces).filter(|entry| stays(*entry.1)) {
+            let gap = all.gaps.get(record.gap as usize);
+            self.records.push(CompactSpan {
+                first_field: self.fields.len() as u32,
                 first_link: self.links.len() as u32,
                 first_id: self.ids.len() as u32,
                 gap: gap.map_or(NO_GAP, |_| self.gaps.len() as u32),
-                ..brief.clone()
+                ..record.clone()
             });
             self.traces.push(*trace);
-            self.noted.extend_from_slice(all.noted_of(brief));
-            self.links.extend_from_slice(all.links_of(brief));
-            self.ids.extend_from_slice(BriefView { all: &all, brief }.attribute_ids());
+            self.fields.extend_from_slice(all.fields_of(record));
+            self.links.extend_from_slice(all.links_of(record));
+            self.ids.extend_from_slice(CompactSpanView { all: &all, record }.attribute_ids());
             self.gaps.extend(gap.cloned());
         }
         all
     }
 
-    fn noted_of(&self, brief: &Brief) -> &[Noted] {
-        let first = brief.first_noted as usize;
-        self.noted.get(first..first + usize::from(brief.noted)).unwrap_or_default()
+    fn fields_of(&self, record: &CompactSpan) -> &[Field] {
+        let first = record.first_field as usize;
+        self.fields.get(first..first + usize::from(record.fields)).unwrap_or_default()
     }
 
     /// Returns a mutable reference to the resource index of each span.
     pub(crate) fn resources_of_spans(&mut self) -> impl Iterator<Item = &mut u32> {
-        self.briefs.iter_mut().map(|it| &mut it.resource)
+        self.records.iter_mut().map(|record| &mut record.resource)
     }
 
     /// Applies clock skew corrections to the spans.
     pub(crate) fn shift(&mut self, shifts: &Shifts) {
-        for (brief, shift) in self.briefs.iter_mut().zip(shifts.each()) {
-            brief.start_ns = brief.start_ns.saturating_add_signed(*shift);
-            brief.end_ns = brief.end_ns.saturating_add_signed(*shift);
+        for (record, shift) in self.records.iter_mut().zip(shifts.each()) {
+            record.start_ns = record.start_ns.saturating_add_signed(*shift);
+            record.end_ns = record.end_ns.saturating_add_signed(*shift);
         }
     }
 }
 
 /// A span record with access to its attributes and links.
 #[derive(Clone, Copy)]
-pub(crate) struct BriefView<'a> {
-    all: &'a Briefs,
-    brief: &'a Brief,
+pub(crate) struct CompactSpanView<'a> {
+    all: &'a CompactSpans,
+    record: &'a CompactSpan,
 }
 
-impl<'a> BriefView<'a> {
+impl<'a> CompactSpanView<'a> {
     /// Returns a bit for each condition of the filter that the span meets.
     pub(crate) fn matches(self) -> u16 {
-        self.brief.matches
+        self.record.matches
     }
 
     /// Returns the adjusted count: the number of spans that this sampled span represents.
     pub(crate) fn weight(self) -> f64 {
-        self.brief.weight.into()
+        self.record.weight.into()
     }
 
-    fn noted(self, key: Key) -> Option<&'a Noted> {
-        self.all.noted_of(self.brief).iter().find(|it| it.key() == key)
+    fn fields(self, key: Key) -> Option<&'a Field> {
+        self.all.fields_of(self.record).iter().find(|field| field.key() == key)
     }
 }
 
-impl SpanSet for Briefs {
-    type View<'a> = BriefView<'a>;
+impl SpanSet for CompactSpans {
+    type View<'a> = CompactSpanView<'a>;
 
     fn count(&self) -> usize {
-        self.briefs.len()
+        self.records.len()
     }
 
-    fn view(&self, at: usize) -> Option<BriefView<'_>> {
-        self.briefs.get(at).map(|brief| BriefView { all: self, brief })
+    fn view(&self, at: usize) -> Option<CompactSpanView<'_>> {
+        self.records.get(at).map(|record| CompactSpanView { all: self, record })
     }
 
     fn resources(&self) -> &[Resource] {
@@ -329,45 +333,45 @@ impl SpanSet for Briefs {
     }
 }
 
-impl<'a> SpanView<'a> for BriefView<'a> {
+impl<'a> SpanView<'a> for CompactSpanView<'a> {
     fn trace_id(self) -> TraceId {
-        self.brief.trace_id
+        self.record.trace_id
     }
 
     fn span_id(self) -> SpanId {
-        self.brief.span_id
+        self.record.span_id
     }
 
     fn parent_span_id(self) -> Option<SpanId> {
-        self.brief.parent_span_id
+        self.record.parent_span_id
     }
 
     fn name(self) -> &'a ArcStr {
-        &self.brief.name
+        &self.record.name
     }
 
     fn kind(self) -> SpanKind {
-        self.brief.kind
+        self.record.kind
     }
 
     fn has_failed(self) -> bool {
-        self.brief.has_failed
+        self.record.has_failed
     }
 
     fn start_ns(self) -> u64 {
-        self.brief.start_ns
+        self.record.start_ns
     }
 
     fn end_ns(self) -> u64 {
-        self.brief.end_ns
+        self.record.end_ns
     }
 
     fn resource(self) -> u32 {
-        self.brief.resource
+        self.record.resource
     }
 
     fn links(self) -> impl Iterator<Item = LinkView<'a>> {
-        self.all.links_of(self.brief).iter().map(|link| LinkView {
+        self.all.links_of(self.record).iter().map(|link| LinkView {
             trace_id: link.trace_id,
             span_id: link.span_id,
             kind: LINK_KINDS.get(usize::from(link.kind)).copied(),
@@ -375,39 +379,39 @@ impl<'a> SpanView<'a> for BriefView<'a> {
     }
 
     fn has(self, key: Key) -> bool {
-        self.noted(key).is_some()
+        self.fields(key).is_some()
     }
 
     fn number(self, key: Key) -> Option<i64> {
-        match self.noted(key)? {
-            Noted::Number(_, number) => Some(*number),
+        match self.fields(key)? {
+            Field::Number(_, number) => Some(*number),
             _ => None,
         }
     }
 
     fn text(self, key: Key) -> Option<&'a ArcStr> {
-        match self.noted(key)? {
-            Noted::Text(_, text) => Some(text),
+        match self.fields(key)? {
+            Field::Text(_, text) => Some(text),
             _ => None,
         }
     }
 
     fn attribute_ids(self) -> &'a [u32] {
-        let first = self.brief.first_id as usize;
-        self.all.ids.get(first..first + self.brief.ids as usize).unwrap_or_default()
+        let first = self.record.first_id as usize;
+        self.all.ids.get(first..first + self.record.ids as usize).unwrap_or_default()
     }
 
     fn sampling(self) -> Option<Sampling> {
-        self.brief.sampling
+        self.record.sampling
     }
 
     fn busy_percent(self) -> Option<u8> {
-        self.brief.busy_percent
+        self.record.busy_percent
     }
 
     fn longest_gap(self) -> Option<Gap> {
-        let gap = self.all.gaps.get(self.brief.gap as usize)?;
-        Some(gap.moved(|ns| ns.saturating_add(self.brief.start_ns)))
+        let gap = self.all.gaps.get(self.record.gap as usize)?;
+        Some(gap.moved(|ns| ns.saturating_add(self.record.start_ns)))
     }
 }
 

@@ -38,7 +38,7 @@ use crate::explain::clocks::Clocks;
 use crate::explain::requests::{CallsBetween, Filter};
 use crate::explain::stream::findings::Findings;
 use crate::explain::stream::intake::Intake;
-use crate::explain::stream::judge_reads::JudgeReads;
+use crate::explain::stream::judge_reads::ReadJudge;
 use crate::explain::stream::open_traces::Unfit;
 use crate::explain::totals::WorseThan;
 use crate::explain::totals::path_totals::PathTotals;
@@ -86,7 +86,7 @@ impl Settings {
     /// Creates the empty analysis state.
     fn findings(&self) -> Findings {
         let judge = |what_if| {
-            JudgeReads::new(self.threshold_ns, ReadTotals::new(self.group_by, self.keep, what_if))
+            ReadJudge::new(self.threshold_ns, ReadTotals::new(self.group_by, self.keep, what_if))
         };
         Findings::new(
             judge(&self.what_if),
@@ -151,18 +151,18 @@ impl Explained {
         self.paths.explain_few(self.whole.as_ref());
     }
 
-    /// Compares the requests with the baseline `ordinary`, and includes what changed in the
+    /// Compares the requests with the baseline `baseline`, and includes what changed in the
     /// [reasons](PathTotals::reasons).
-    pub fn compare_with(&mut self, ordinary: &Explained) {
-        self.paths.compare_with(&ordinary.paths);
+    pub fn compare_with(&mut self, baseline: &Explained) {
+        self.paths.compare_with(&baseline.paths);
     }
 
-    /// Tests whether latency or error rate regressed from the baseline `ordinary`. `tolerance` is
+    /// Tests whether latency or error rate regressed from the baseline `baseline`. `tolerance` is
     /// the fraction by which latency may rise, such as 0.1.
-    pub fn worse_than(&self, ordinary: &Explained, tolerance: f64) -> WorseThan {
+    pub fn worse_than(&self, baseline: &Explained, tolerance: f64) -> WorseThan {
         let mut found = WorseThan::default();
-        self.reads.compare(&ordinary.reads, tolerance, &mut found);
-        self.paths.compare(&ordinary.paths, tolerance, &mut found);
+        self.reads.compare(&baseline.reads, tolerance, &mut found);
+        self.paths.compare(&baseline.paths, tolerance, &mut found);
         found.sorted()
     }
 
@@ -233,22 +233,22 @@ impl Explainer {
     /// Explains only the requests and Raft reads that pass a filter. Call it before
     /// [`add`](Self::add).
     pub fn restrict(&mut self, filter: Filter) {
-        self.intake.get().open.briefs.filter = filter;
+        self.intake.get().open.records.filter = filter;
     }
 
     /// Adds a batch of spans with their resources.
     pub fn add(&mut self, batch: TraceSet) {
         self.spans += batch.spans.len() as u64;
         self.waiting.push(batch);
-        let spans: usize = self.waiting.iter().map(|it| it.spans.len()).sum();
-        let is_much = spans >= WAITING_SPANS || self.waiting.len() >= WAITING_BATCHES;
-        if is_much || !(self.intake.is_busy() || self.threads.has_idle()) {
+        let spans: usize = self.waiting.iter().map(|batch| batch.spans.len()).sum();
+        let is_large = spans >= WAITING_SPANS || self.waiting.len() >= WAITING_BATCHES;
+        if is_large || !(self.intake.is_busy() || self.threads.has_idle()) {
             self.explain_full_windows();
-            let take_in = |intake: &mut Intake, batches: &mut Vec<TraceSet>| {
+            let ingest = |intake: &mut Intake, batches: &mut Vec<TraceSet>| {
                 intake.batches.extend(batches.drain(..));
                 intake.fill();
             };
-            self.intake.start(&self.threads, mem::take(&mut self.waiting), take_in);
+            self.intake.start(&self.threads, mem::take(&mut self.waiting), ingest);
         }
     }
 

@@ -12,12 +12,12 @@ use crate::explain::clocks::{Clocks, Messages, Shifts};
 use crate::explain::logged::{Details, incidents, is_part};
 use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
 use crate::explain::requests::Attributes;
-use crate::explain::requests::attributes::{AttributeIds, News};
-use crate::explain::stream::compact_spans::{BriefView, Briefs};
-use crate::explain::stream::judge_reads::JudgeReads;
+use crate::explain::requests::attributes::{AttributeIds, NewAttributes};
+use crate::explain::stream::compact_spans::{CompactSpanView, CompactSpans};
+use crate::explain::stream::judge_reads::ReadJudge;
 use crate::explain::stream::linked_traces::{Part, Parts};
 use crate::explain::totals::path_totals::PathTotals;
-use crate::explain::totals::walked::{Walked, walk};
+use crate::explain::totals::walked::{WalkedRequest, walk};
 use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
@@ -28,21 +28,21 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
 /// The number of parts of a round that justifies starting a thread.
-const PARTS_A_THREAD: usize = 8;
+const PARTS_PER_THREAD: usize = 8;
 /// The number of parts whose requests are aggregated at once, regardless of the thread count.
-const PARTS_COUNTED: usize = 16;
+const PARTS_PER_CHUNK: usize = 16;
 
 /// A full window, with everything needed to analyze it.
 pub(super) struct Round {
-    pub(super) briefs: Briefs,
+    pub(super) records: CompactSpans,
     pub(super) parts: Parts,
     /// Per span: whether its trace is analyzed in this round, and whether it stays for the next.
     pub(super) due: Vec<bool>,
     pub(super) staying: Vec<bool>,
-    pub(super) attributes: News,
+    pub(super) attributes: NewAttributes,
     /// The attribute ids and the fingerprint of each resource.
     pub(super) resources: Vec<(Vec<u32>, u64)>,
-    pub(super) remembered: Verdicts,
+    pub(super) stored_verdicts: Verdicts,
     pub(super) log_details: Details,
     /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
@@ -52,112 +52,116 @@ pub(super) struct Round {
 /// The results of the rounds so far.
 pub(super) struct Findings {
     pub(super) clocks: Clocks,
-    pub(super) reads: JudgeReads,
-    pub(super) writes: JudgeReads,
+    pub(super) reads: ReadJudge,
+    pub(super) writes: ReadJudge,
     /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
     /// whole request.
-    in_parts: Vec<Attribution>,
+    partial_requests: Vec<Attribution>,
     pub(super) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
     pub(super) missing_carriers: u64,
     /// Verdicts stored with reads, held until those reads are analyzed.
-    remembered: Verdicts,
+    stored_verdicts: Verdicts,
     log_details: Details,
     /// Per span of the round: whether it was already analyzed as a root, or counted as a duplicate.
     is_done: Vec<bool>,
     /// The span records of the previous round, whose allocations are reused.
-    pub(super) spare: Briefs,
+    pub(super) spare: CompactSpans,
 }
 
 impl Findings {
-    pub(super) fn new(reads: JudgeReads, writes: JudgeReads, paths: PathTotals) -> Self {
+    pub(super) fn new(reads: ReadJudge, writes: ReadJudge, paths: PathTotals) -> Self {
         Findings {
             clocks: Clocks::default(),
             reads,
             writes,
-            in_parts: Vec::new(),
+            partial_requests: Vec::new(),
             paths,
             attributes: AttributeIds::default(),
             sent_again: 0,
             missing_carriers: 0,
-            remembered: Verdicts::default(),
+            stored_verdicts: Verdicts::default(),
             log_details: Details::default(),
             is_done: Vec::new(),
-            spare: Briefs::default(),
+            spare: CompactSpans::default(),
         }
     }
 
     /// Analyzes the traces that are due.
     pub(super) fn explain_round(&mut self, round: &mut Round) {
-        self.remembered.extend(round.remembered.drain());
+        self.stored_verdicts.extend(round.stored_verdicts.drain());
         self.log_details.append(&mut round.log_details);
         self.attributes.learn(mem::take(&mut round.attributes));
         self.is_done.resize(round.due.len(), false);
         let mut sent_again = Vec::new();
-        while let Err(again) = self.explain_parts(round) {
-            self.count_sent_again(&again);
-            round.parts.leave_out(&again);
-            sent_again.extend(again);
+        while let Err(duplicates) = self.explain_parts(round) {
+            self.count_duplicates(&duplicates);
+            round.parts.remove(&duplicates);
+            sent_again.extend(duplicates);
         }
         let mut staying = round.staying.iter();
         self.is_done.retain(|_| staying.next() == Some(&true));
         if let Some(whole) = &mut round.whole {
-            whole.resources.clone_from(&round.briefs.resources);
+            whole.resources.clone_from(&round.records.resources);
             sent_again.sort_unstable();
             let mut at = 0..;
             whole.spans.retain(|_| {
                 at.next().is_some_and(|at: u32| sent_again.binary_search(&at).is_err())
             });
         }
-        self.spare = mem::take(&mut round.briefs);
+        self.spare = mem::take(&mut round.records);
     }
 
     /// If the logs contain no whole request, judges their partial requests, or else their
     /// incidents.
     pub(super) fn judge_rest_of_logs(&mut self) {
         let (writes, reads) =
-            mem::take(&mut self.in_parts).into_iter().partition::<Vec<_>, _>(is_write);
+            mem::take(&mut self.partial_requests).into_iter().partition::<Vec<_>, _>(is_write);
         if self.writes.count() == 0 {
-            writes.into_iter().for_each(|it| self.writes.add(it));
+            writes.into_iter().for_each(|write| self.writes.add(write));
         }
         if self.reads.count() == 0 {
-            reads.into_iter().for_each(|it| self.reads.add(it));
+            reads.into_iter().for_each(|read| self.reads.add(read));
         }
         if self.reads.count() + self.writes.count() == 0 {
-            incidents(self.writes.logs()).into_iter().for_each(|it| self.writes.add(it));
+            incidents(self.writes.logs())
+                .into_iter()
+                .for_each(|incident| self.writes.add(incident));
         }
     }
 
     /// Assembles and analyzes the parts. If there are duplicate spans, does nothing and returns
     /// their indices for the caller to remove.
     fn explain_parts(&mut self, round: &mut Round) -> Result<(), Vec<u32>> {
-        let sets: Vec<Part<'_>> = round.parts.each(&round.briefs).collect();
+        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
         let assemblies = round.threads.map(&sets, Assembly::new);
-        let mut again: Vec<u32> = assemblies
+        let mut duplicates: Vec<u32> = assemblies
             .iter()
-            .flat_map(|it| it.sent_again().filter_map(|at| it.traces().spans.get(at).copied()))
+            .flat_map(|assembly| {
+                assembly.sent_again().filter_map(|at| assembly.traces().spans.get(at).copied())
+            })
             .collect();
-        if !again.is_empty() {
-            again.sort_unstable();
-            return Err(again);
+        if !duplicates.is_empty() {
+            duplicates.sort_unstable();
+            return Err(duplicates);
         }
         let Some(shifts) = self.compare_clocks(&assemblies, &round.due) else {
             self.explain(&assemblies, round);
             return Ok(());
         };
         drop(assemblies);
-        round.briefs.shift(&shifts);
+        round.records.shift(&shifts);
         if let Some(whole) = &mut round.whole {
             shifts.apply(whole);
         }
-        let sets: Vec<Part<'_>> = round.parts.each(&round.briefs).collect();
+        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
         self.explain(&round.threads.map(&sets, Assembly::new), round);
         Ok(())
     }
 
-    fn count_sent_again(&mut self, again: &[u32]) {
-        for at in again {
+    fn count_duplicates(&mut self, duplicates: &[u32]) {
+        for at in duplicates {
             if let Some(is_done) = self.is_done.get_mut(*at as usize) {
                 self.sent_again += u64::from(!mem::replace(is_done, true));
             }
@@ -171,15 +175,16 @@ impl Findings {
         due: &[bool],
     ) -> Option<Shifts> {
         let mut messages = Messages::default();
-        let hear = |it: &Assembly<'_, Part<'_>>| {
-            self.clocks.collect_messages(&mut messages, it, |at| it.traces().is_among(due, at))
+        let collect = |assembly: &Assembly<'_, Part<'_>>| {
+            self.clocks
+                .collect_messages(&mut messages, assembly, |at| assembly.traces().is_among(due, at))
         };
-        let heard: Vec<_> = assemblies.iter().map(hear).collect();
+        let nodes_of_parts: Vec<_> = assemblies.iter().map(collect).collect();
         if !self.clocks.settle(&messages) {
             return None;
         }
         let mut shifts = Shifts::none(due.len());
-        for (assembly, nodes) in assemblies.iter().zip(&heard) {
+        for (assembly, nodes) in assemblies.iter().zip(&nodes_of_parts) {
             shifts.set(assembly.traces().spans, &self.clocks.shifts(assembly, nodes));
         }
         Some(shifts)
@@ -188,20 +193,20 @@ impl Findings {
     fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
         let Round { due, threads, .. } = round;
         self.reads.observe(assemblies);
-        let has_logs = round.briefs.resources.iter().any(is_of_log);
+        let has_logs = round.records.resources.iter().any(is_of_log);
         for (assembly, reads) in
-            threads.map_ahead(assemblies, PARTS_A_THREAD, |it| attribute_due(it, due))
+            threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
         {
             let set = assembly.traces();
             for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
-                if let Some(span) = set.view(at).filter(|it| it.has(Key::LogEvent)) {
+                if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
                     let detail = self.log_details.take(span.trace_id());
                     self.reads.logs().add(span, set.resources(), detail.as_ref());
                     self.writes.logs().add(span, set.resources(), detail.as_ref());
                 }
             }
             for (root, read) in reads {
-                if self.is_first_time(set, root)
+                if self.mark_analyzed(set, root)
                     && let Some(read) = read
                 {
                     self.add_read(set, root, read);
@@ -212,19 +217,21 @@ impl Findings {
         // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.reads.count() > 0 || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
-        for parts in assemblies.chunks(PARTS_COUNTED) {
+        for parts in assemblies.chunks(PARTS_PER_CHUNK) {
             let mut parts: Vec<_> = parts
                 .iter()
-                .zip(threads.map(parts, |it| walk_due(it, due, skips_stores)))
+                .zip(threads.map(parts, |assembly| walk_due(assembly, due, skips_stores)))
                 .collect();
             for (assembly, requests) in &mut parts {
-                let of_store = |it: &mut Walked| has_reads && is_store_work(assembly, it.path.root);
-                for walked in requests.extract_if(.., of_store) {
+                let is_store_request = |request: &mut WalkedRequest| {
+                    has_reads && is_store_work(assembly, request.path.root)
+                };
+                for walked in requests.extract_if(.., is_store_request) {
                     self.paths.add_stacks(assembly, &walked.path);
                 }
-                requests.retain_mut(|it| {
-                    self.is_first_time(assembly.traces(), it.path.root)
-                        && self.paths.number(assembly, it)
+                requests.retain_mut(|request| {
+                    self.mark_analyzed(assembly.traces(), request.path.root)
+                        && self.paths.number(assembly, request)
                 });
             }
             let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
@@ -234,28 +241,30 @@ impl Findings {
 
     fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
         let is_logged = read.facts.logged.is_some();
-        let is_in_parts = is_logged && read.facts.mode.as_deref().is_some_and(is_part);
+        let is_partial = is_logged && read.facts.mode.as_deref().is_some_and(is_part);
         let detail = is_logged.then(|| self.log_details.take(read.trace_id)).flatten();
-        if !is_in_parts || self.in_parts.len() < PARTS_MAX {
+        if !is_partial || self.partial_requests.len() < PARTS_MAX {
             let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
             judge.logs().details.insert(read.trace_id, detail);
         }
         match is_write(&read) {
-            _ if is_in_parts && self.in_parts.len() < PARTS_MAX => self.in_parts.push(read),
-            _ if is_in_parts => {}
+            _ if is_partial && self.partial_requests.len() < PARTS_MAX => {
+                self.partial_requests.push(read)
+            }
+            _ if is_partial => {}
             true => self.writes.add(read),
             false => {
-                let id = set.view(root).map(|it| (it.trace_id(), it.span_id()));
-                let told = id.and_then(|id| self.remembered.remove(&id));
-                self.reads.add_told(read, told);
+                let id = set.view(root).map(|span| (span.trace_id(), span.span_id()));
+                let stored_verdict = id.and_then(|id| self.stored_verdicts.remove(&id));
+                self.reads.add_with_stored_verdict(read, stored_verdict);
             }
         }
     }
 
     /// Marks a root span as analyzed, and returns whether this is the first time.
-    fn is_first_time(&mut self, set: &Part<'_>, root: usize) -> bool {
-        let is_done = set.spans.get(root).and_then(|it| self.is_done.get_mut(*it as usize));
-        is_done.is_some_and(|it| !mem::replace(it, true))
+    fn mark_analyzed(&mut self, set: &Part<'_>, root: usize) -> bool {
+        let is_done = set.spans.get(root).and_then(|index| self.is_done.get_mut(*index as usize));
+        is_done.is_some_and(|flag| !mem::replace(flag, true))
     }
 }
 
@@ -264,20 +273,24 @@ fn attribute_due(
     assembly: &Assembly<'_, Part<'_>>,
     due: &[bool],
 ) -> Vec<(usize, Option<Attribution>)> {
-    let roots = reads(assembly).into_iter().filter(|it| assembly.traces().is_among(due, *it));
+    let roots = reads(assembly).into_iter().filter(|read| assembly.traces().is_among(due, *read));
     let top = |read: usize| std::iter::successors(Some(read), |at| assembly.parent(*at)).last();
     let roots = roots.filter(|read| is_selected(assembly, || top(*read).unwrap_or(*read)));
     roots.map(|root| (root, attribute(assembly, root))).collect()
 }
 
 /// Walks the critical paths of the requests that are due, optionally without the work of stores.
-fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool], skips_stores: bool) -> Vec<Walked> {
-    let roots = assembly.roots().filter(|it| assembly.traces().is_among(due, *it));
+fn walk_due(
+    assembly: &Assembly<'_, Part<'_>>,
+    due: &[bool],
+    skips_stores: bool,
+) -> Vec<WalkedRequest> {
+    let roots = assembly.roots().filter(|root| assembly.traces().is_among(due, *root));
     let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
     let fragments = fragments(assembly);
     let roots = roots
         .filter(|root| fragments.binary_search(root).is_err() && is_selected(assembly, || *root));
-    let weight = |root: usize| assembly.traces().view(root).map_or(1.0, BriefView::weight);
+    let weight = |root: usize| assembly.traces().view(root).map_or(1.0, CompactSpanView::weight);
     roots.map(|root| walk(assembly, root, weight(root))).collect()
 }
 
@@ -290,7 +303,7 @@ fn fragments(assembly: &Assembly<'_, Part<'_>>) -> Vec<usize> {
         let roots = assembly
             .roots()
             .filter_map(|at| spans.view(at))
-            .filter(|it| it.parent_span_id().is_none());
+            .filter(|span| span.parent_span_id().is_none());
         let roots: HashMap<_, _, RandomState> =
             roots.map(|root| (root.trace_id(), root.start_ns()..=root.end_ns())).collect();
         orphans.retain(|at| {
@@ -325,7 +338,7 @@ fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
     let set = assembly.traces();
     let is_missing = |at: &usize| {
         let mut carriers = set.carriers(*at);
-        carriers.any(|it| assembly.find(it.trace_id, it.span_id).is_none())
+        carriers.any(|link| assembly.find(link.trace_id, link.span_id).is_none())
     };
     let spans = (0..set.count()).filter(|at| set.is_among(due, *at));
     spans.filter(is_missing).count() as u64

@@ -16,7 +16,7 @@ pub(super) struct Intake {
     pub(super) open: OpenTraces,
     pub(super) batches: VecDeque<TraceSet>,
     /// Verdicts stored with the reads received since the last round.
-    remembered: Verdicts,
+    stored_verdicts: Verdicts,
     log_details: Details,
     /// Whether the window is full and its round has not started.
     is_due: bool,
@@ -28,7 +28,7 @@ impl Intake {
         Intake {
             open,
             batches: VecDeque::new(),
-            remembered: Verdicts::default(),
+            stored_verdicts: Verdicts::default(),
             log_details: Details::default(),
             is_due: false,
         }
@@ -39,7 +39,7 @@ impl Intake {
         while !self.is_due
             && let Some(mut batch) = self.batches.pop_front()
         {
-            stored_verdicts::take(&mut batch, &mut self.remembered);
+            stored_verdicts::take(&mut batch, &mut self.stored_verdicts);
             self.log_details.collect(&batch);
             self.open.add(batch);
             self.is_due = self.open.is_full();
@@ -57,20 +57,20 @@ impl Intake {
         self.is_due = false;
         let open = &mut self.open;
         open.plan(is_end);
-        let resources = open.marked_resources();
-        let (parts, due, staying) = (Parts::of(open), open.due(), open.staying());
-        let briefs = match is_end {
-            true => mem::take(&mut open.briefs),
-            false => open.let_go(mem::take(&mut findings.get().spare)),
+        let resources = open.resource_ids();
+        let (parts, due, staying) = (Parts::new(open), open.due(), open.staying());
+        let records = match is_end {
+            true => mem::take(&mut open.records),
+            false => open.evict(mem::take(&mut findings.get().spare)),
         };
         Round {
-            briefs,
+            records,
             parts,
             due,
             staying,
-            attributes: open.attributes.news(),
+            attributes: open.attributes.take_new(),
             resources,
-            remembered: mem::take(&mut self.remembered),
+            stored_verdicts: mem::take(&mut self.stored_verdicts),
             log_details: mem::take(&mut self.log_details),
             whole: open.whole.take(),
             threads: threads.clone(),

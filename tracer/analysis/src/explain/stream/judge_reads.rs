@@ -36,7 +36,7 @@ const MIN_NS: u64 = 1_000_000;
 
 /// Buffers, judges and counts the reads of a stream.
 #[derive(Debug)]
-pub(crate) struct JudgeReads {
+pub(crate) struct ReadJudge {
     threshold_ns: Option<u64>,
     totals: ReadTotals,
     block: Vec<Attribution>,
@@ -64,17 +64,17 @@ impl KindLatencies {
     /// Returns the automatic threshold in nanoseconds, given the exact median if it is known.
     fn threshold_ns(&self, exact_median_ns: Option<u64>) -> u64 {
         let median_ns = exact_median_ns.or_else(|| self.representative.quantile_ns(0.5));
-        match median_ns.map(usual_limit_ns).into_iter().chain(self.min_kept_slow_ns).min() {
+        match median_ns.map(automatic_threshold_ns).into_iter().chain(self.min_kept_slow_ns).min() {
             Some(threshold_ns) => threshold_ns,
-            None => usual_limit_ns(self.all.quantile_ns(0.5).unwrap_or(0)),
+            None => automatic_threshold_ns(self.all.quantile_ns(0.5).unwrap_or(0)),
         }
     }
 }
 
-impl JudgeReads {
+impl ReadJudge {
     /// Creates a judge that counts reads in `totals`.
     pub(crate) fn new(threshold_ns: Option<u64>, totals: ReadTotals) -> Self {
-        JudgeReads {
+        ReadJudge {
             threshold_ns,
             totals,
             block: Vec::new(),
@@ -103,9 +103,13 @@ impl JudgeReads {
     }
 
     /// Adds a read, with the verdict that was stored with it, if any.
-    pub(crate) fn add_told(&mut self, read: Attribution, told: Option<StoredVerdict>) {
-        if let Some(told) = told {
-            self.stored.insert(self.block.len(), told);
+    pub(crate) fn add_with_stored_verdict(
+        &mut self,
+        read: Attribution,
+        stored_verdict: Option<StoredVerdict>,
+    ) {
+        if let Some(stored_verdict) = stored_verdict {
+            self.stored.insert(self.block.len(), stored_verdict);
         }
         self.add(read);
     }
@@ -169,12 +173,14 @@ impl JudgeReads {
             let limit_ns = limits.map(|limit| limit.last_ns).min().unwrap_or(MIN_NS);
             // A store logs a request because it was slow.
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
-            let told = stored.remove(&place);
+            let stored_verdict = stored.remove(&place);
             // A flight recorder stored its verdict knowing only one process and a few kept reads.
             let selection = usual.around.spans.selection(&read);
             let is_sampled = selection.is_some();
-            let is_slow = match &told {
-                Some(told) if self.threshold_ns.is_none() && !is_sampled => told.is_slow,
+            let is_slow = match &stored_verdict {
+                Some(stored_verdict) if self.threshold_ns.is_none() && !is_sampled => {
+                    stored_verdict.is_slow
+                }
                 _ => is_logged || read.duration_ns >= limit_ns,
             };
             if is_slow || read.facts.error.is_some() {
@@ -182,8 +188,8 @@ impl JudgeReads {
                 let judged = usual.around.logs.judge_and_count(&read, is_kept);
                 let judged = judged.unwrap_or_else(|| judge(&read, &usual));
                 let is_coarse = matches!(judged.cause, Cause::QuorumSlow | Cause::Unknown);
-                let verdict = match told.filter(|_| !is_sampled || is_coarse) {
-                    Some(told) => judged.replaced_by(told),
+                let verdict = match stored_verdict.filter(|_| !is_sampled || is_coarse) {
+                    Some(stored_verdict) => judged.replaced_by(stored_verdict),
                     None => judged,
                 };
                 usual.around.spans.forget(&read);
@@ -197,7 +203,7 @@ impl JudgeReads {
                 runs.add(&read, None);
                 usual.around.spans.forget(&read);
                 usual.around.logs.details.take(read.trace_id);
-                self.totals.add_ordinary(&read);
+                self.totals.add_normal(&read);
             }
         }
         self.totals.add_runs(runs);
@@ -228,14 +234,17 @@ fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
 }
 
 /// Returns the automatic threshold for a median latency, both in nanoseconds.
-pub(crate) fn usual_limit_ns(median: u64) -> u64 {
+pub(crate) fn automatic_threshold_ns(median: u64) -> u64 {
     median.saturating_mul(SLOW).max(MIN_NS)
 }
 
 /// Returns the automatic threshold of each kind of read, in nanoseconds.
 #[doc(hidden)]
 pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
-    exact_medians(reads.iter()).into_iter().map(|(asked, it)| (asked, usual_limit_ns(it))).collect()
+    exact_medians(reads.iter())
+        .into_iter()
+        .map(|(asked, median_ns)| (asked, automatic_threshold_ns(median_ns)))
+        .collect()
 }
 
 /// Returns the median latency of each kind of read, in nanoseconds.

@@ -6,7 +6,7 @@
 //! the same part (by union-find), so the results are the same as for the whole window.
 
 use crate::explain::requests::Filter;
-use crate::explain::stream::compact_spans::{BriefView, Briefs};
+use crate::explain::stream::compact_spans::{CompactSpanView, CompactSpans};
 use crate::explain::stream::open_traces::OpenTraces;
 use raftlens_model::Resource;
 use raftlens_model::union_find::UnionFind;
@@ -28,18 +28,19 @@ pub(crate) struct Parts {
 
 impl Parts {
     /// Partitions the traces that are due, and all traces transitively linked with them.
-    pub(crate) fn of(open: &OpenTraces) -> Parts {
-        let mut sets = UnionFind::new(open.places());
+    pub(crate) fn new(open: &OpenTraces) -> Parts {
+        let mut sets = UnionFind::new(open.slots());
         for (trace, linked) in open.links_between_traces() {
             sets.join(trace, linked);
         }
-        let mut is_due = vec![false; open.places()];
+        let mut is_due = vec![false; open.slots()];
         for trace in open.due_traces() {
             is_due[sets.find(trace) as usize] = true;
         }
         // Order the sets by their first span, and count their spans.
-        let set_of: Vec<u32> = open.briefs.traces().iter().map(|trace| sets.find(*trace)).collect();
-        let mut sizes = vec![0; open.places()];
+        let set_of: Vec<u32> =
+            open.records.traces().iter().map(|trace| sets.find(*trace)).collect();
+        let mut sizes = vec![0; open.slots()];
         let mut order = Vec::new();
         for set in set_of.iter().copied().filter(|set| is_due[*set as usize]) {
             if sizes[set as usize] == 0 {
@@ -47,7 +48,7 @@ impl Parts {
             }
             sizes[set as usize] += 1;
         }
-        let mut part_of = vec![NO_PART; open.places()];
+        let mut part_of = vec![NO_PART; open.slots()];
         let mut starts = vec![0];
         let (mut first, mut end) = (0, 0);
         for set in order {
@@ -73,54 +74,54 @@ impl Parts {
     }
 
     /// Removes spans, given as sorted indices into the window's span records.
-    pub(crate) fn leave_out(&mut self, spans: &[u32]) {
+    pub(crate) fn remove(&mut self, spans: &[u32]) {
         let mut kept = Vec::with_capacity(self.spans.len());
         let mut starts = vec![0];
         for range in self.starts.windows(2) {
             let of_part = self.spans.get(range[0]..range[1]).unwrap_or_default();
-            kept.extend(of_part.iter().filter(|it| spans.binary_search(it).is_err()));
+            kept.extend(of_part.iter().filter(|span| spans.binary_search(span).is_err()));
             starts.push(kept.len());
         }
         (self.spans, self.starts) = (kept, starts);
     }
 
     /// Returns each part as a span set.
-    pub(crate) fn each<'a>(&'a self, briefs: &'a Briefs) -> impl Iterator<Item = Part<'a>> {
+    pub(crate) fn each<'a>(&'a self, records: &'a CompactSpans) -> impl Iterator<Item = Part<'a>> {
         let ranges = self.starts.windows(2);
-        ranges.map(|range| Part { briefs, spans: &self.spans[range[0]..range[1]] })
+        ranges.map(|range| Part { records, spans: &self.spans[range[0]..range[1]] })
     }
 }
 
 /// One part of the window.
 #[derive(Clone, Copy)]
 pub(crate) struct Part<'a> {
-    briefs: &'a Briefs,
-    /// The spans of the part, as indices into `briefs`.
+    records: &'a CompactSpans,
+    /// The spans of the part, as indices into `records`.
     pub(crate) spans: &'a [u32],
 }
 
 impl Part<'_> {
     /// Returns the filter that the spans were matched against.
     pub(crate) fn filter(&self) -> &Filter {
-        &self.briefs.filter
+        &self.records.filter
     }
 
     /// Whether span `at` of the part is set in `chosen`, a mask over all spans of the window.
     pub(crate) fn is_among(&self, chosen: &[bool], at: usize) -> bool {
-        let at = self.spans.get(at).map(|it| *it as usize);
-        at.and_then(|it| chosen.get(it)).is_some_and(|it| *it)
+        let at = self.spans.get(at).map(|index| *index as usize);
+        at.and_then(|index| chosen.get(index)).is_some_and(|flag| *flag)
     }
 
     /// Returns the links from a span to the leaders of the ReadIndex batches that it joined.
     pub(crate) fn carriers(&self, at: usize) -> impl Iterator<Item = LinkView<'_>> {
-        let links = self.view(at).into_iter().flat_map(BriefView::links);
+        let links = self.view(at).into_iter().flat_map(CompactSpanView::links);
         links.filter(|link| link.kind == Some("batch"))
     }
 }
 
 impl SpanSet for Part<'_> {
     type View<'b>
-        = BriefView<'b>
+        = CompactSpanView<'b>
     where
         Self: 'b;
 
@@ -128,11 +129,11 @@ impl SpanSet for Part<'_> {
         self.spans.len()
     }
 
-    fn view(&self, at: usize) -> Option<BriefView<'_>> {
-        self.spans.get(at).and_then(|at| self.briefs.view(*at as usize))
+    fn view(&self, at: usize) -> Option<CompactSpanView<'_>> {
+        self.spans.get(at).and_then(|at| self.records.view(*at as usize))
     }
 
     fn resources(&self) -> &[Resource] {
-        self.briefs.resources()
+        self.records.resources()
     }
 }

@@ -1,8 +1,8 @@
 //! Streaming analysis in bounded memory: tracks open traces and buffers their spans in compact form
 //! until the traces are complete.
 
-mod closed_traces;
 pub(crate) mod compact_spans;
+mod evicted_traces;
 pub mod explainer;
 mod findings;
 mod intake;

@@ -12,19 +12,19 @@ use std::collections::{HashMap, HashSet};
 use foldhash::fast::RandomState;
 
 use crate::explain::requests::attributes::AttributeNumbering;
-use crate::explain::stream::closed_traces::Gone;
-use crate::explain::stream::compact_spans::{Briefs, push};
+use crate::explain::stream::compact_spans::{CompactSpans, push};
+use crate::explain::stream::evicted_traces::EvictedTraces;
 use raftlens_model::fingerprint::Fingerprinter;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 /// The approximate size of a compact record, in fifths of the size of its span.
-const BRIEF_FIFTHS: usize = 2;
+const RECORD_FIFTHS: usize = 2;
 /// The margin is 1/N of the window. A trace is complete after one margin and evicted after two.
 const MARGIN: usize = 8;
 /// The number of known resources searched linearly before a hash lookup.
 const RECENT: usize = 8;
 /// Maximum number of truncated traces tracked in order to drop their remaining spans.
-const REMEMBERED: usize = 1 << 18;
+const MAX_TRUNCATED: usize = 1 << 18;
 
 /// Counts of the spans and traces that could not be analyzed normally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -46,8 +46,8 @@ struct OpenTrace {
     is_explained: bool,
     /// The plan for this round: whether it is analyzed, evicted, and evicted while incomplete.
     is_due: bool,
-    goes: bool,
-    is_cut: bool,
+    is_evicted: bool,
+    is_truncated: bool,
 }
 
 /// The spans of open traces.
@@ -56,7 +56,7 @@ pub(crate) struct OpenTraces {
     whole_window_bytes: usize,
     window_bytes: usize,
     /// The records of all buffered spans.
-    pub(crate) briefs: Briefs,
+    pub(crate) records: CompactSpans,
     /// The attribute ids of those spans and their resources.
     pub(crate) attributes: AttributeNumbering,
     /// The original spans, while the entire input fits in the window.
@@ -64,23 +64,23 @@ pub(crate) struct OpenTraces {
     whole_bytes: usize,
     /// The trace slots. A slot with zero bytes is free.
     traces: Vec<OpenTrace>,
-    places: HashMap<TraceId, u32, RandomState>,
-    free_places: Vec<u32>,
+    slots: HashMap<TraceId, u32, RandomState>,
+    free_slots: Vec<u32>,
     /// The slot of the trace of the most recent span.
     last: Option<u32>,
     /// The index of each resource, by fingerprint.
     resources: HashMap<u64, u32, RandomState>,
-    numbers: Fingerprinter,
+    fingerprinter: Fingerprinter,
     resource_bytes: usize,
     bytes: usize,
     arrived: u64,
     /// Evicted traces, for detecting late spans.
-    gone: Gone,
-    /// Traces opened since the last round. They are looked up in `gone` as a batch, so that the
+    evicted: EvictedTraces,
+    /// Traces opened since the last round. They are looked up in `evicted` as a batch, so that the
     /// cache misses of the lookups overlap.
     opened: Vec<TraceId>,
     /// Truncated traces, whose remaining spans are dropped.
-    cut: HashSet<TraceId, RandomState>,
+    truncated: HashSet<TraceId, RandomState>,
     pub(crate) unfit: Unfit,
 }
 
@@ -88,24 +88,24 @@ impl OpenTraces {
     pub(crate) fn new(window_bytes: usize) -> Self {
         OpenTraces {
             whole_window_bytes: window_bytes,
-            window_bytes: window_bytes / 5 * BRIEF_FIFTHS,
-            briefs: Briefs::default(),
+            window_bytes: window_bytes / 5 * RECORD_FIFTHS,
+            records: CompactSpans::default(),
             attributes: AttributeNumbering::default(),
 
             whole: Some(TraceSet::default()),
             whole_bytes: 0,
             traces: Vec::new(),
-            places: HashMap::default(),
-            free_places: Vec::new(),
+            slots: HashMap::default(),
+            free_slots: Vec::new(),
             last: None,
             resources: HashMap::default(),
-            numbers: Fingerprinter::default(),
+            fingerprinter: Fingerprinter::default(),
             resource_bytes: 0,
             bytes: 0,
             arrived: 0,
-            gone: Gone::default(),
+            evicted: EvictedTraces::default(),
             opened: Vec::new(),
-            cut: HashSet::default(),
+            truncated: HashSet::default(),
             unfit: Unfit::default(),
         }
     }
@@ -118,7 +118,8 @@ impl OpenTraces {
 
     /// Adds a batch of spans with their resources.
     pub(crate) fn add(&mut self, mut batch: TraceSet) {
-        let resources: Vec<u32> = batch.resources.iter().map(|it| self.resource(it)).collect();
+        let resources: Vec<u32> =
+            batch.resources.iter().map(|resource| self.resource(resource)).collect();
         for span in &mut batch.spans {
             span.resource = resources.get(span.resource as usize).copied().unwrap_or(u32::MAX);
             self.add_span(span);
@@ -127,15 +128,15 @@ impl OpenTraces {
     }
 
     fn add_span(&mut self, span: &Span) {
-        if self.cut.contains(&span.trace_id) {
+        if self.truncated.contains(&span.trace_id) {
             self.unfit.left_out_spans += 1;
             return;
         }
-        let place = self.place(span.trace_id);
-        let bytes = self.briefs.add(span, place, &mut self.attributes);
+        let slot = self.slot(span.trace_id);
+        let bytes = self.records.add(span, slot, &mut self.attributes);
         self.arrived += bytes as u64;
         self.bytes += bytes;
-        if let Some(trace) = self.traces.get_mut(place as usize) {
+        if let Some(trace) = self.traces.get_mut(slot as usize) {
             self.unfit.late_spans += u64::from(trace.is_explained);
             // The late span may be the root of a request.
             trace.is_explained = false;
@@ -157,100 +158,104 @@ impl OpenTraces {
     }
 
     /// Returns the slot of a trace, allocating one if the trace is new.
-    fn place(&mut self, id: TraceId) -> u32 {
+    fn slot(&mut self, id: TraceId) -> u32 {
         // Spans of one trace usually arrive together.
-        let is_it = |place: &u32| self.traces.get(*place as usize).is_some_and(|it| it.id == id);
-        if let Some(place) = self.last.filter(is_it) {
-            return place;
+        let is_same =
+            |slot: &u32| self.traces.get(*slot as usize).is_some_and(|trace| trace.id == id);
+        if let Some(slot) = self.last.filter(is_same) {
+            return slot;
         }
-        let (traces, free) = (&mut self.traces, &mut self.free_places);
+        let (traces, free) = (&mut self.traces, &mut self.free_slots);
         let opened = &mut self.opened;
-        let place = *self.places.entry(id).or_insert_with(|| {
-            let place = free.pop().unwrap_or(traces.len() as u32);
+        let slot = *self.slots.entry(id).or_insert_with(|| {
+            let slot = free.pop().unwrap_or(traces.len() as u32);
             let new = OpenTrace { id, ..OpenTrace::default() };
-            match traces.get_mut(place as usize) {
+            match traces.get_mut(slot as usize) {
                 Some(old) => *old = new,
                 None => traces.push(new),
             }
             opened.push(id);
-            place
+            slot
         });
-        self.last = Some(place);
-        place
+        self.last = Some(slot);
+        slot
     }
 
     /// Interns a resource of a batch and returns its index in the window.
     fn resource(&mut self, resource: &Resource) -> u32 {
-        let known = &self.briefs.resources;
-        if let Some(at) = known.iter().take(RECENT).position(|it| it == resource) {
+        let known = &self.records.resources;
+        if let Some(at) = known.iter().take(RECENT).position(|other| other == resource) {
             return at as u32;
         }
         let next = known.len() as u32;
-        let index = *self.resources.entry(self.numbers.of(resource)).or_insert(next);
+        let index = *self.resources.entry(self.fingerprinter.of(resource)).or_insert(next);
         if index == next {
             self.resource_bytes += 2 * bytes_of_all(&resource.attributes);
-            self.briefs.resources.push(resource.clone());
+            self.records.resources.push(resource.clone());
         }
         index
     }
 
     /// Decides which traces this round analyzes, and which it evicts.
     pub(crate) fn plan(&mut self, is_end: bool) {
-        let late = self.opened.drain(..).filter(|id| self.gone.contains(*id));
+        let late = self.opened.drain(..).filter(|id| self.evicted.contains(*id));
         self.unfit.late_spans += late.count() as u64;
         let (complete, kept) = (self.horizon(1), self.horizon(2));
         let too_large = self.window_bytes / 2;
         let mut stay_bytes = 0;
         for trace in &mut self.traces {
             // A single trace may fill the window before it is complete.
-            trace.is_cut = !is_end && trace.bytes > too_large && trace.last > complete;
-            let is_ripe = is_end || trace.last <= complete || trace.bytes > too_large;
-            trace.is_due = !trace.is_explained && is_ripe;
+            trace.is_truncated = !is_end && trace.bytes > too_large && trace.last > complete;
+            let is_complete = is_end || trace.last <= complete || trace.bytes > too_large;
+            trace.is_due = !trace.is_explained && is_complete;
             let is_explained = trace.is_explained || trace.is_due;
-            trace.goes = trace.bytes > too_large || is_explained && trace.last <= kept;
-            stay_bytes += if trace.goes { 0 } else { trace.bytes };
+            trace.is_evicted = trace.bytes > too_large || is_explained && trace.last <= kept;
+            stay_bytes += if trace.is_evicted { 0 } else { trace.bytes };
         }
         if !is_end && stay_bytes > self.window_bytes / 4 * 3 {
             // With this many concurrent traces, the window would be full again immediately.
             for trace in &mut self.traces {
-                trace.is_cut |= !trace.goes && !trace.is_explained && trace.last > complete;
+                trace.is_truncated |=
+                    !trace.is_evicted && !trace.is_explained && trace.last > complete;
                 trace.is_due |= !trace.is_explained;
-                trace.goes = true;
+                trace.is_evicted = true;
             }
         }
     }
 
     /// Returns the attribute ids and the fingerprint of each resource. Fingerprints are stable for
     /// the whole stream.
-    pub(crate) fn marked_resources(&mut self) -> Vec<(Vec<u32>, u64)> {
-        let (resources, attributes) = (&self.briefs.resources, &mut self.attributes);
-        let numbers = &self.numbers;
-        let marked = |resource: &Resource| (attributes.of_resource(resource), numbers.of(resource));
-        resources.iter().map(marked).collect()
+    pub(crate) fn resource_ids(&mut self) -> Vec<(Vec<u32>, u64)> {
+        let (resources, attributes) = (&self.records.resources, &mut self.attributes);
+        let fingerprinter = &self.fingerprinter;
+        let ids = |resource: &Resource| {
+            (attributes.resource_attribute_ids(resource), fingerprinter.of(resource))
+        };
+        resources.iter().map(ids).collect()
     }
 
     /// Returns the number of trace slots.
-    pub(crate) fn places(&self) -> usize {
+    pub(crate) fn slots(&self) -> usize {
         self.traces.len()
     }
 
     /// Returns the slots of the traces that this round analyzes.
     pub(crate) fn due_traces(&self) -> impl Iterator<Item = u32> {
-        (0..).zip(&self.traces).filter(|(_, it)| it.is_due).map(|(place, _)| place)
+        (0..).zip(&self.traces).filter(|(_, trace)| trace.is_due).map(|(slot, _)| slot)
     }
 
     /// Returns the slots of each pair of open traces that a link connects.
     pub(crate) fn links_between_traces(&self) -> impl Iterator<Item = (u32, u32)> {
         // Skip links within a trace, which are common and connect nothing new.
-        let id = |place: u32| self.traces.get(place as usize).map(|it| it.id);
-        let links = self.briefs.linked_traces().filter(move |(trace, to)| id(*trace) != Some(*to));
-        links.filter_map(|(trace, to)| Some((trace, *self.places.get(&to)?)))
+        let id = |slot: u32| self.traces.get(slot as usize).map(|trace| trace.id);
+        let links = self.records.linked_traces().filter(move |(trace, to)| id(*trace) != Some(*to));
+        links.filter_map(|(trace, to)| Some((trace, *self.slots.get(&to)?)))
     }
 
     /// Returns, for each span, whether this round analyzes its trace.
     pub(crate) fn due(&self) -> Vec<bool> {
-        let is_due = |place: u32| self.traces.get(place as usize).is_some_and(|it| it.is_due);
-        self.briefs.traces().iter().map(|place| is_due(*place)).collect()
+        let is_due = |slot: u32| self.traces.get(slot as usize).is_some_and(|trace| trace.is_due);
+        self.records.traces().iter().map(|slot| is_due(*slot)).collect()
     }
 
     /// Returns the stream offset in bytes that lies `margins` margins before the current one.
@@ -260,65 +265,67 @@ impl OpenTraces {
 
     /// Returns, for each span, whether it stays in the window after this round.
     pub(crate) fn staying(&self) -> Vec<bool> {
-        let stays = |place: u32| self.traces.get(place as usize).is_some_and(|it| !it.goes);
-        self.briefs.traces().iter().map(|place| stays(*place)).collect()
+        let stays =
+            |slot: u32| self.traces.get(slot as usize).is_some_and(|trace| !trace.is_evicted);
+        self.records.traces().iter().map(|slot| stays(*slot)).collect()
     }
 
     /// Evicts traces as planned, and returns all previously buffered spans for analysis. The
     /// retained spans reuse the allocations of `spare`.
-    pub(crate) fn let_go(&mut self, spare: Briefs) -> Briefs {
-        let stays = |place| self.traces.get(place as usize).is_some_and(|it| !it.goes);
-        let all = self.briefs.take(spare, stays);
+    pub(crate) fn evict(&mut self, spare: CompactSpans) -> CompactSpans {
+        let stays = |slot| self.traces.get(slot as usize).is_some_and(|trace| !trace.is_evicted);
+        let all = self.records.take(spare, stays);
         self.drop_resources();
         let too_large = self.window_bytes / 2;
-        let mut gone = Vec::new();
-        for (place, trace) in (0..).zip(&mut self.traces).filter(|(_, it)| it.bytes > 0) {
+        let mut evicted = Vec::new();
+        for (slot, trace) in (0..).zip(&mut self.traces).filter(|(_, trace)| trace.bytes > 0) {
             trace.is_explained |= std::mem::take(&mut trace.is_due);
-            if trace.goes {
+            if trace.is_evicted {
                 self.bytes -= trace.bytes;
-                gone.push((trace.id, trace.is_cut, trace.bytes > too_large));
-                self.places.remove(&trace.id);
-                self.free_places.push(place);
+                evicted.push((trace.id, trace.is_truncated, trace.bytes > too_large));
+                self.slots.remove(&trace.id);
+                self.free_slots.push(slot);
                 *trace = OpenTrace::default();
             }
         }
         self.last = None;
-        for (id, is_cut, is_too_large) in gone {
-            self.unfit.cut_traces += u64::from(is_cut);
-            self.forget(id, is_cut && is_too_large);
+        for (id, is_truncated, is_too_large) in evicted {
+            self.unfit.cut_traces += u64::from(is_truncated);
+            self.forget(id, is_truncated && is_too_large);
         }
         all
     }
 
-    fn forget(&mut self, id: TraceId, is_left_out: bool) {
-        if is_left_out && self.cut.len() < REMEMBERED {
-            self.cut.insert(id);
+    fn forget(&mut self, id: TraceId, is_dropped: bool) {
+        if is_dropped && self.truncated.len() < MAX_TRUNCATED {
+            self.truncated.insert(id);
             return;
         }
-        self.gone.insert(id);
+        self.evicted.insert(id);
     }
 
     /// Drops the resources that no buffered span refers to.
     fn drop_resources(&mut self) {
-        let old = std::mem::take(&mut self.briefs.resources);
+        let old = std::mem::take(&mut self.records.resources);
         self.resources.clear();
         self.resource_bytes = 0;
         let mut moved: Vec<Option<u32>> = vec![None; old.len()];
-        let mut briefs = std::mem::take(&mut self.briefs);
-        for resource in briefs.resources_of_spans() {
+        let mut records = std::mem::take(&mut self.records);
+        for resource in records.resources_of_spans() {
             let at = *resource as usize;
             let (Some(to), Some(old)) = (moved.get_mut(at), old.get(at)) else { continue };
             *resource = *to.get_or_insert_with(|| self.resource(old));
         }
-        briefs.resources = std::mem::take(&mut self.briefs.resources);
-        self.briefs = briefs;
+        records.resources = std::mem::take(&mut self.records.resources);
+        self.records = records;
     }
 }
 
 /// Estimates the memory of a span in bytes, counting shared strings in full.
 fn bytes_of(span: &Span) -> usize {
-    let events = span.events.iter().map(|it| size_of_val(it) + bytes_of_all(&it.attributes));
-    let links = span.links.iter().map(|it| size_of_val(it) + bytes_of_all(&it.attributes));
+    let events =
+        span.events.iter().map(|event| size_of_val(event) + bytes_of_all(&event.attributes));
+    let links = span.links.iter().map(|link| size_of_val(link) + bytes_of_all(&link.attributes));
     size_of::<Span>()
         + bytes_of_all(&span.attributes)
         + events.sum::<usize>()
@@ -326,8 +333,9 @@ fn bytes_of(span: &Span) -> usize {
 }
 
 fn bytes_of_all(attributes: &[Attribute]) -> usize {
-    let of_one = |it: &Attribute| size_of::<Attribute>() + bytes_of_value(&it.value);
-    attributes.iter().map(of_one).sum()
+    let bytes_of_one =
+        |attribute: &Attribute| size_of::<Attribute>() + bytes_of_value(&attribute.value);
+    attributes.iter().map(bytes_of_one).sum()
 }
 
 fn bytes_of_value(value: &Value) -> usize {
@@ -335,7 +343,7 @@ fn bytes_of_value(value: &Value) -> usize {
         Value::Str(text) => text.len(),
         Value::Bytes(bytes) => bytes.len(),
         Value::Array(values) => {
-            values.iter().map(|it| size_of::<Value>() + bytes_of_value(it)).sum()
+            values.iter().map(|element| size_of::<Value>() + bytes_of_value(element)).sum()
         }
         Value::Map(attributes) => bytes_of_all(attributes),
         Value::Bool(_) | Value::Int(_) | Value::Double(_) => 0,

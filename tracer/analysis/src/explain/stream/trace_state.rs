@@ -13,7 +13,7 @@ pub fn adjusted_count(trace_state: &str) -> Option<f64> {
     }
     let entry = trace_state.split(',').find_map(|entry| entry.trim().strip_prefix("ot="))?;
     let digits = entry.split(';').find_map(|field| field.strip_prefix("th:"))?;
-    let is_valid = digits.len() <= DIGITS && digits.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_valid = digits.len() <= DIGITS && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
     let threshold =
         u64::from_str_radix(digits, 16).ok().filter(|_| is_valid)? << (4 * (DIGITS - digits.len()));
     let range = 1_u64 << (4 * DIGITS);

@@ -100,8 +100,8 @@ impl Sums {
         for (count, is_set) in self.flags.iter_mut().zip(flags) {
             *count += usize::from(is_set);
         }
-        let power = facts.batch.checked_ilog2().map(|it| it as usize);
-        if let Some(count) = power.and_then(|it| self.batches.get_mut(it)) {
+        let power = facts.batch.checked_ilog2().map(|log| log as usize);
+        if let Some(count) = power.and_then(|index| self.batches.get_mut(index)) {
             *count += 1;
         }
     }
@@ -111,12 +111,12 @@ impl Sums {
         let mut found = Vec::with_capacity(self.values + 1);
         for ((name, mine), theirs) in NUMBERS.iter().zip(&self.numbers).zip(&others.numbers) {
             for (value, with) in mine {
-                found.push((format!("{name} {value}"), *with, of_other(theirs.get(value))));
+                found.push((format!("{name} {value}"), *with, count_or_zero(theirs.get(value))));
             }
         }
         for ((name, mine), theirs) in TEXTS.iter().zip(&self.texts).zip(&others.texts) {
             for (value, with) in mine {
-                found.push((format!("{name} {value}"), *with, of_other(theirs.get(value))));
+                found.push((format!("{name} {value}"), *with, count_or_zero(theirs.get(value))));
             }
         }
         let flags = FLAGS.iter().zip(self.flags).zip(others.flags);
@@ -145,7 +145,7 @@ fn batch_of(power: usize) -> String {
     }
 }
 
-fn of_other(count: Option<&usize>) -> usize {
+fn count_or_zero(count: Option<&usize>) -> usize {
     count.copied().unwrap_or(0)
 }
 

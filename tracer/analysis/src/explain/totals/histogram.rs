@@ -75,7 +75,7 @@ impl Sketch {
     /// Returns the number of durations above `ns` nanoseconds. Exact for up to 64 values; beyond
     /// that, it may omit durations that exceed `ns` by at most 1/32.
     pub(crate) fn count_above(&self, ns: u64) -> u64 {
-        let few = self.few.iter().filter(|it| **it > ns).count() as u64;
+        let few = self.few.iter().filter(|value| **value > ns).count() as u64;
         let limit = Histogram::<PRECISION_BITS>::bucket(ns);
         let above = self.histogram.buckets().filter(|(bucket, _)| *bucket > limit);
         few + above.map(|(_, count)| count).sum::<u64>()

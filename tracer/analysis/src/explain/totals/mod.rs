@@ -13,7 +13,7 @@ pub(crate) mod walked;
 pub mod what_if;
 mod worse;
 
-pub(crate) use worse::Went;
+pub(crate) use worse::Outcomes;
 pub use worse::{Worse, WorseIn, WorseThan};
 
 /// Extends an inclusive time range to contain `ns`.

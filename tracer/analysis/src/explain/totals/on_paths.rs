@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::totals::Went;
+use crate::explain::totals::Outcomes;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::path_totals::Operation;
 use crate::explain::totals::slack::{Times, add_up, room_ns};
-use crate::explain::totals::walked::Walked;
+use crate::explain::totals::walked::WalkedRequest;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
@@ -19,7 +19,7 @@ pub(super) struct OnPaths {
     /// The latency in nanoseconds below which a request enters only `begun` and `all`.
     threshold_ns: Option<u64>,
     /// The latencies and failures per root operation.
-    pub(super) begun: HashMap<u32, Went, RandomState>,
+    pub(super) begun: HashMap<u32, Outcomes, RandomState>,
     /// The latencies of all requests; `durations` has those that reach the threshold.
     pub(super) all: Sketch,
     pub(super) durations: Sketch,
@@ -44,7 +44,7 @@ impl OnPaths {
     }
 
     /// Whether a request reaches the latency threshold.
-    pub(super) fn counts(&self, walked: &Walked) -> bool {
+    pub(super) fn counts(&self, walked: &WalkedRequest) -> bool {
         walked.path.duration_ns() >= self.threshold_ns.unwrap_or(0)
     }
 
@@ -52,10 +52,10 @@ impl OnPaths {
     pub(super) fn add<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
-        walked: &Walked,
+        walked: &WalkedRequest,
         operations: &mut [Operation],
     ) {
-        let Walked { path, outlasted_ns, times, slacks, request, count, .. } = walked;
+        let WalkedRequest { path, outlasted_ns, times, slacks, request, count, .. } = walked;
         let Some(span) = assembly.traces().view(path.root) else { return };
         let duration_ns = path.duration_ns();
         if let Some(first) = request.spans.first() {
@@ -77,8 +77,8 @@ impl OnPaths {
         let parts =
             times.iter().filter_map(|(at, ns)| Some((id(*at)?, Part { ns: *ns, spans: 1 })));
         let mut parts: Vec<(usize, Part)> = parts.collect();
-        add_up(&mut parts, |sum, it| {
-            *sum = Part { ns: sum.ns + it.ns, spans: sum.spans + it.spans }
+        add_up(&mut parts, |sum, part| {
+            *sum = Part { ns: sum.ns + part.ns, spans: sum.spans + part.spans }
         });
         for (id, part) in &parts {
             if let Some(operation) = operations.get_mut(*id) {
@@ -101,7 +101,7 @@ impl OnPaths {
         let spans = assembly.traces();
         for outcome in &mut self.outcomes {
             let of_it = times.iter().filter(|(at, _)| {
-                spans.view(*at).is_some_and(|it| outcome.what_if.is_of(it.name()))
+                spans.view(*at).is_some_and(|span| outcome.what_if.is_of(span.name()))
             });
             let (mut change, mut is_with) = (0, false);
             for (at, ns) in of_it {

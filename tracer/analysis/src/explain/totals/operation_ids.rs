@@ -18,15 +18,15 @@ const MAX_OPERATIONS: usize = 2_000;
 const OTHERS: &str = "(other operations)";
 
 /// A service and the id of one of its operations.
-type OfService = (ArcStr, usize);
+type ServiceOperations = (ArcStr, usize);
 
 /// Maps operations to their indices in the operation list.
 #[derive(Debug, Default)]
 pub(super) struct OperationIds {
     /// For each span name, the services that use it and their operation ids.
-    ids: HashMap<ArcStr, Vec<OfService>, RandomState>,
+    ids: HashMap<ArcStr, Vec<ServiceOperations>, RandomState>,
     /// The same, keyed by the template of names that contain ids.
-    shapes: HashMap<ArcStr, Vec<OfService>, RandomState>,
+    shapes: HashMap<ArcStr, Vec<ServiceOperations>, RandomState>,
     pub(super) names: HashMap<usize, OperationName, RandomState>,
 }
 
@@ -41,8 +41,8 @@ impl OperationIds {
         let traces = assembly.traces();
         let Some(span) = traces.view(at) else { return 0 };
         let resource = traces.resources().get(span.resource() as usize);
-        let service = resource.and_then(|it| it.service_name()).unwrap_or("");
-        let known = |ids: &HashMap<ArcStr, Vec<OfService>, RandomState>, name: &str| {
+        let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
+        let known = |ids: &HashMap<ArcStr, Vec<ServiceOperations>, RandomState>, name: &str| {
             let ids = ids.get(name)?;
             ids.iter().find(|(of, _)| &**of == service).map(|(_, id)| *id)
         };

@@ -20,7 +20,7 @@ use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::on_paths::OnPaths;
 use crate::explain::totals::operation_ids::OperationIds;
 use crate::explain::totals::stacks::Stacks;
-use crate::explain::totals::walked::Walked;
+use crate::explain::totals::walked::WalkedRequest;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::redact::Redaction;
@@ -67,7 +67,7 @@ pub struct PathTotals {
 }
 
 /// The requests of one part of a window.
-pub(crate) type OfPart<'a, 'b, S> = (&'a Assembly<'b, S>, Vec<Walked>);
+pub(crate) type PartRequests<'a, 'b, S> = (&'a Assembly<'b, S>, Vec<WalkedRequest>);
 
 impl PathTotals {
     pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
@@ -82,7 +82,7 @@ impl PathTotals {
     pub(crate) fn number<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
-        walked: &mut Walked,
+        walked: &mut WalkedRequest,
     ) -> bool {
         let Some(root) = assembly.traces().view(walked.path.root) else { return false };
         let period_ns = self.collector.period_ns.clone().unwrap_or(0..u64::MAX);
@@ -102,18 +102,20 @@ impl PathTotals {
     /// in input order.
     pub(crate) fn add<S: SpanSet + Sync>(
         &mut self,
-        parts: &[OfPart<'_, '_, S>],
+        parts: &[PartRequests<'_, '_, S>],
         attributes: Attributes<'_>,
         threads: &Threads,
     ) {
         let PathTotals { collector, on_paths, operations, .. } = self;
-        let each = || parts.iter().flat_map(|(assembly, all)| all.iter().map(|it| (*assembly, it)));
-        let extract = |(assembly, all): &OfPart<'_, '_, S>| -> Vec<Option<Extracted>> {
-            let extract = |it: &Walked| {
+        let each = || {
+            parts.iter().flat_map(|(assembly, all)| all.iter().map(|request| (*assembly, request)))
+        };
+        let extract = |(assembly, all): &PartRequests<'_, '_, S>| -> Vec<Option<Extracted>> {
+            let extract = |request: &WalkedRequest| {
                 collector.extract(
                     assembly,
-                    (&it.request, &it.path),
-                    (attributes.resources, it.weight),
+                    (&request.request, &request.path),
+                    (attributes.resources, request.weight),
                 )
             };
             all.iter().map(extract).collect()
@@ -123,23 +125,23 @@ impl PathTotals {
         let since_ns = collector.period_ns.as_ref().map_or(0, |period| period.start);
         threads.side_by_side(&mut [
             &mut || {
-                for ((assembly, it), row) in each().zip(&mut rows) {
+                for ((assembly, request), row) in each().zip(&mut rows) {
                     let Some(row) = row else { continue };
                     collector.add(
                         assembly.traces(),
-                        (&it.request, &it.path, row),
+                        (&request.request, &request.path, row),
                         (attributes, median_ns),
                     );
                 }
             },
             &mut || {
-                for (assembly, it) in each() {
+                for (assembly, request) in each() {
                     if assembly
                         .traces()
-                        .view(it.path.root)
+                        .view(request.path.root)
                         .is_some_and(|root| root.start_ns() >= since_ns)
                     {
-                        on_paths.add(assembly, it, operations);
+                        on_paths.add(assembly, request, operations);
                     }
                 }
             },
@@ -203,7 +205,7 @@ impl PathTotals {
     /// from the root down, separated by `;`, followed by the self time in microseconds.
     pub fn stacks(&self) -> Vec<String> {
         let stacks = self.stacks.as_ref();
-        stacks.map_or_else(Vec::new, |it| it.lines(&|id| self.label(id as usize)))
+        stacks.map_or_else(Vec::new, |stacks| stacks.lines(&|id| self.label(id as usize)))
     }
 
     /// Ends the stream and builds the request analyzer.
@@ -242,7 +244,7 @@ impl PathTotals {
 
     /// Compares the latency and error rate of each root operation with those in `before`.
     pub(crate) fn compare(&self, before: &PathTotals, tolerance: f64, into: &mut WorseThan) {
-        let identities = before.operations.iter().map(|it| it.to_name().identity());
+        let identities = before.operations.iter().map(|operation| operation.to_name().identity());
         let known: HashMap<_, u32, RandomState> = identities.zip(0..).collect();
         for (id, operation) in (0..).zip(&self.operations) {
             let earlier = known.get(&operation.to_name().identity());
@@ -283,7 +285,7 @@ impl PathTotals {
     /// descending order.
     pub fn renamed(&self) -> Vec<(&str, usize)> {
         let mut renamed: Vec<(&str, usize)> =
-            self.ids.names.values().map(|it| (&**it.as_str(), it.names())).collect();
+            self.ids.names.values().map(|name| (&**name.as_str(), name.names())).collect();
         renamed.retain(|(_, names)| *names > 1);
         renamed.order_by_key(|(name, names)| (std::cmp::Reverse(*names), *name));
         renamed

@@ -12,7 +12,7 @@ use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::tail::{Runs, TailTest};
 use crate::explain::totals::what_if::{Outcome, WhatIf};
-use crate::explain::totals::{Went, WorseThan, extend_range};
+use crate::explain::totals::{Outcomes, WorseThan, extend_range};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
@@ -101,7 +101,7 @@ pub struct ReadTotals {
     /// The events of the nodes' logs, if the reads are from logs.
     pub(crate) logs: Logs,
     /// The latencies and failures per kind.
-    kinds: BTreeMap<Asked, Went>,
+    kinds: BTreeMap<Asked, Outcomes>,
     pub(crate) limits: BTreeMap<Asked, Limit>,
     slow: Sums,
     normal: Sums,
@@ -142,27 +142,27 @@ impl ReadTotals {
         }
         for outcome in &mut self.outcomes {
             let mut states = WaitState::ALL.iter();
-            let state = states.find(|it| outcome.what_if.is_of(it.as_str()));
+            let state = states.find(|state| outcome.what_if.is_of(state.as_str()));
             let ns = state.map_or(0, |state| read.in_state_ns(*state));
             outcome.add(read.duration_ns, outcome.what_if.change_ns(ns), ns > 0);
         }
     }
 
     /// Adds a read to the baseline that slow ones are compared with.
-    pub(crate) fn add_ordinary(&mut self, read: &Attribution) {
+    pub(crate) fn add_normal(&mut self, read: &Attribution) {
         self.normal.add(read);
     }
 
     /// Adds a slow or failed read to its group. `number` is its position in the input.
     /// `threshold_ns` is the automatic threshold, if nothing but that made the read slow.
-    pub(crate) fn add_slow(&mut self, number: usize, told: Told, threshold_ns: Option<u64>) {
-        self.slow.add(&told.read);
+    pub(crate) fn add_slow(&mut self, number: usize, judged: Told, threshold_ns: Option<u64>) {
+        self.slow.add(&judged.read);
         let threshold_ns = threshold_ns.filter(|_| self.group_by == GroupBy::Cause);
         let keep = self.keep;
-        if let Some(group) = self.group(&told) {
-            group.tail.add(told.verdict.cause, told.read.duration_ns, threshold_ns);
-            group.count_kinds(&told);
-            group.add(number, told, keep);
+        if let Some(group) = self.group(&judged) {
+            group.tail.add(judged.verdict.cause, judged.read.duration_ns, threshold_ns);
+            group.count_kinds(&judged);
+            group.add(number, judged, keep);
         }
     }
 
@@ -182,7 +182,7 @@ impl ReadTotals {
             GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
         };
         group.is_none_or(|group| {
-            let last = group.slowest.last().map_or(0, |it| it.read.duration_ns);
+            let last = group.slowest.last().map_or(0, |slowest| slowest.read.duration_ns);
             group.slowest.len() < self.keep || last < read.duration_ns
         })
     }
@@ -193,13 +193,13 @@ impl ReadTotals {
     }
 
     /// Returns the group of a read, or counts the read as ungrouped.
-    fn group(&mut self, told: &Told) -> Option<&mut Group> {
-        let facts = &told.read.facts;
+    fn group(&mut self, judged: &Told) -> Option<&mut Group> {
+        let facts = &judged.read.facts;
         let numbered = |name: &str, value: Option<i64>| {
-            value.map_or_else(|| format!("no {name}"), |it| format!("{name} {it}"))
+            value.map_or_else(|| format!("no {name}"), |id| format!("{name} {id}"))
         };
         let name = match self.group_by {
-            GroupBy::Cause => told.verdict.cause.as_str().to_owned(),
+            GroupBy::Cause => judged.verdict.cause.as_str().to_owned(),
             GroupBy::Region => numbered("region", facts.region),
             GroupBy::Store => numbered("store", facts.store),
             GroupBy::Mode => facts.mode.as_deref().unwrap_or("failed").to_owned(),
@@ -238,7 +238,7 @@ impl ReadTotals {
 
     /// Slow and failed reads in groups, by descending total latency.
     pub fn groups(&self) -> Vec<(&str, &Group)> {
-        let mut groups: Vec<_> = self.groups.iter().map(|(name, it)| (&**name, it)).collect();
+        let mut groups: Vec<_> = self.groups.iter().map(|(name, group)| (&**name, group)).collect();
         groups.order_by_key(|(_, group)| Reverse(group.total_ns));
         groups
     }
@@ -270,8 +270,8 @@ impl ReadTotals {
             state: *state,
             times: times.clone(),
         };
-        let mut states: Vec<_> = all.map(total).filter(|it| it.times.count() > 0).collect();
-        states.order_by_key(|it| Reverse(it.times.sum_ns()));
+        let mut states: Vec<_> = all.map(total).filter(|total| total.times.count() > 0).collect();
+        states.order_by_key(|total| Reverse(total.times.sum_ns()));
         states
     }
 
@@ -309,14 +309,14 @@ impl Group {
         by_count(&self.places)
     }
 
-    fn count_kinds(&mut self, told: &Told) {
-        let Facts { region, store, .. } = &told.read.facts;
+    fn count_kinds(&mut self, judged: &Told) {
+        let Facts { region, store, .. } = &judged.read.facts;
         let word = |name: &str, value: &Option<i64>| value.map(|value| format!("{name} {value}"));
         let words = word("region", region).into_iter().chain(word("store", store));
-        let node = told.read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
+        let node = judged.read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
         let place = node.unwrap_or_else(|| words.collect::<Vec<_>>().join(" on "));
         for (counts, key) in
-            [(&mut self.sentences, &told.verdict.sentence), (&mut self.places, &place)]
+            [(&mut self.sentences, &judged.verdict.sentence), (&mut self.places, &place)]
         {
             if let Some(count) = counts.get_mut(key) {
                 *count += 1;
@@ -326,24 +326,24 @@ impl Group {
         }
     }
 
-    fn add(&mut self, number: usize, told: Told, keep: usize) {
-        let ns = told.read.duration_ns;
+    fn add(&mut self, number: usize, judged: Told, keep: usize) {
+        let ns = judged.read.duration_ns;
         self.count += 1;
         self.total_ns = self.total_ns.saturating_add(ns);
-        self.ids.push(Reverse((ns, Reverse(number), told.read.trace_id)));
+        self.ids.push(Reverse((ns, Reverse(number), judged.read.trace_id)));
         if self.ids.len() > MAX_IDS {
             self.ids.pop();
         }
-        let at = self.slowest.partition_point(|it| it.read.duration_ns >= ns);
+        let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
         if at < keep {
-            self.slowest.insert(at, told);
+            self.slowest.insert(at, judged);
             self.slowest.truncate(keep);
         }
     }
 
     /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.
     pub fn slowest_traces(&self, most: usize) -> Vec<TraceId> {
-        let mut ids: Vec<_> = self.ids.iter().map(|Reverse(it)| *it).collect();
+        let mut ids: Vec<_> = self.ids.iter().map(|Reverse(entry)| *entry).collect();
         ids.order_by(|a, b| b.cmp(a));
         ids.into_iter().take(most).map(|(_, _, trace)| trace).collect()
     }

@@ -22,7 +22,7 @@ pub(super) type Times = Vec<(usize, u64)>;
 
 /// Returns the critical-path time of each span, sorted by span index.
 pub(super) fn times_on_path(path: &CriticalPath) -> Times {
-    let mut times: Times = path.steps.iter().map(|it| (it.span, it.duration_ns())).collect();
+    let mut times: Times = path.steps.iter().map(|step| (step.span, step.duration_ns())).collect();
     add_up(&mut times, |sum, ns| *sum += ns);
     times
 }
@@ -50,16 +50,16 @@ pub(super) fn slacks<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, times:
     // Per start time: the earliest deadline for starting among siblings that start then or later.
     let mut latest: Vec<(u64, u64)> = Vec::new();
     while let Some((caller, slack_of_caller)) = open.pop() {
-        let went_on = caller_went_on(assembly, caller);
+        let resumed_ns = caller_resumed_ns(assembly, caller);
         latest.clear();
         // Children are sorted by start time, so this visits the latest first.
-        for (child, went_on_ns) in assembly.children(caller).iter().zip(&went_on).rev() {
+        for (child, went_on_ns) in assembly.children(caller).iter().zip(&resumed_ns).rev() {
             let Some(span) = spans.view(*child) else { continue };
             let mut slack = 0;
-            if times.binary_search_by_key(child, |it| it.0).is_err() {
+            if times.binary_search_by_key(child, |entry| entry.0).is_err() {
                 // `latest` is sorted by descending start time.
                 let after = latest.partition_point(|(start, _)| *start >= span.end_ns());
-                let sibling = after.checked_sub(1).and_then(|it| latest.get(it));
+                let sibling = after.checked_sub(1).and_then(|index| latest.get(index));
                 let until_caller =
                     went_on_ns.saturating_sub(span.end_ns()).saturating_add(slack_of_caller);
                 slack = sibling.map_or(until_caller, |(_, must)| {
@@ -80,16 +80,16 @@ pub(super) fn slacks<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, times:
 
 /// Returns, for each child of `caller`, when the caller resumed: the first time at or after the
 /// child's end when no child was running, capped at the caller's end.
-fn caller_went_on<S: SpanSet>(assembly: &Assembly<'_, S>, caller: usize) -> Vec<u64> {
+fn caller_resumed_ns<S: SpanSet>(assembly: &Assembly<'_, S>, caller: usize) -> Vec<u64> {
     let spans = assembly.traces();
     let end_ns = spans.view(caller).map_or(0, SpanView::end_ns);
     let children = assembly.children(caller);
-    let mut went_on = vec![end_ns; children.len()];
+    let mut resumed_ns = vec![end_ns; children.len()];
     let (mut first, mut until_ns) = (0, 0);
     let mut close = |from: usize, to: usize, at_ns: u64| {
-        went_on.iter_mut().take(to).skip(from).for_each(|it| *it = at_ns.min(end_ns));
+        resumed_ns.iter_mut().take(to).skip(from).for_each(|time_ns| *time_ns = at_ns.min(end_ns));
     };
-    for (number, child) in children.iter().filter_map(|it| spans.view(*it)).enumerate() {
+    for (number, child) in children.iter().filter_map(|index| spans.view(*index)).enumerate() {
         if child.start_ns() >= until_ns {
             close(first, number, until_ns);
             first = number;
@@ -97,21 +97,23 @@ fn caller_went_on<S: SpanSet>(assembly: &Assembly<'_, S>, caller: usize) -> Vec<
         until_ns = until_ns.max(child.end_ns());
     }
     close(first, children.len(), until_ns);
-    went_on
+    resumed_ns
 }
 
 /// Returns how many nanoseconds a span on the critical path can save before a concurrent sibling
 /// becomes critical instead.
-pub(super) fn room_ns<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> u64 {
+pub(super) fn headroom_ns<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> u64 {
     let spans = assembly.traces();
     let (Some(span), Some(caller)) = (spans.view(at), assembly.parent(at)) else { return u64::MAX };
     let siblings = assembly.children(caller);
-    let place = siblings
-        .partition_point(|it| spans.view(*it).is_some_and(|it| it.start_ns() < span.start_ns()));
+    let place = siblings.partition_point(|index| {
+        spans.view(*index).is_some_and(|sibling| sibling.start_ns() < span.start_ns())
+    });
     let near = place.saturating_sub(NEIGHBOURS)..siblings.len().min(place + NEIGHBOURS);
-    let near = siblings.get(near).unwrap_or_default().iter().filter(|it| **it != at);
-    let beside = near.filter_map(|it| spans.view(*it));
-    let beside = beside.filter(|it| it.end_ns() > span.start_ns() && it.end_ns() <= span.end_ns());
-    let last = beside.map(|it| it.end_ns()).max();
+    let near = siblings.get(near).unwrap_or_default().iter().filter(|index| **index != at);
+    let concurrent = near.filter_map(|index| spans.view(*index));
+    let concurrent = concurrent
+        .filter(|sibling| sibling.end_ns() > span.start_ns() && sibling.end_ns() <= span.end_ns());
+    let last = concurrent.map(|sibling| sibling.end_ns()).max();
     last.map_or(u64::MAX, |last| span.end_ns() - last)
 }

@@ -7,7 +7,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
 /// A request whose critical path is known.
-pub(crate) struct Walked {
+pub(crate) struct WalkedRequest {
     pub(crate) path: CriticalPath,
     /// The duration of async work after the path, in nanoseconds.
     pub(super) outlasted_ns: u64,
@@ -23,13 +23,19 @@ pub(crate) struct Walked {
 }
 
 /// Walks the request with root span `root`, in O(n log n) time for n spans.
-pub(crate) fn walk<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, weight: f64) -> Walked {
+pub(crate) fn walk<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    root: usize,
+    weight: f64,
+) -> WalkedRequest {
     let (path, outlasted_ns) = request_path(assembly, root);
     let times = times_on_path(&path);
     let slacks = slacks(assembly, root, &times);
     let request = Request::new(assembly, &path);
-    let hash =
-        assembly.traces().view(root).map_or(0, |it| request_hash(it.trace_id(), it.span_id()));
+    let hash = assembly
+        .traces()
+        .view(root)
+        .map_or(0, |span| request_hash(span.trace_id(), span.span_id()));
     let count = (weight + f64::from(hash as u32) / 2_f64.powi(32)) as u64;
-    Walked { path, outlasted_ns, times, slacks, request, weight, count }
+    WalkedRequest { path, outlasted_ns, times, slacks, request, weight, count }
 }

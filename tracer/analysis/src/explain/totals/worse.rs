@@ -22,7 +22,7 @@ const PERCENTILES: [u8; 6] = [50, 95, 90, 80, 70, 60];
 
 /// The outcomes of requests of one kind.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Went {
+pub(crate) struct Outcomes {
     pub(crate) durations: Sketch,
     pub(crate) failed: u64,
 }
@@ -119,8 +119,13 @@ pub struct WorseThan {
 
 impl WorseThan {
     /// Compares the requests of one kind; `tolerance` is the fraction by which latency may rise.
-    pub(crate) fn compare(&mut self, requests: &str, [before, now]: [&Went; 2], tolerance: f64) {
-        let [count_before, count] = [before, now].map(|it| it.durations.count());
+    pub(crate) fn compare(
+        &mut self,
+        requests: &str,
+        [before, now]: [&Outcomes; 2],
+        tolerance: f64,
+    ) {
+        let [count_before, count] = [before, now].map(|input| input.durations.count());
         if count_before.min(count) < REQUESTS_MIN {
             return;
         }
@@ -134,7 +139,7 @@ impl WorseThan {
 
     /// Sorts error rates first, and then latencies by their ratio.
     pub(crate) fn sorted(mut self) -> Self {
-        let severity = |it: &Worse| match it.what.values() {
+        let severity = |regression: &Worse| match regression.what.values() {
             Ok((_, before_ns, now_ns)) => (false, now_ns as f64 / before_ns.max(1) as f64),
             Err([_, now]) => (true, now),
         };
@@ -146,7 +151,7 @@ impl WorseThan {
 }
 
 /// Tests whether a percentile rose by more than the tolerance.
-fn slower([before, now]: [&Went; 2], percent: u8, tolerance: f64) -> Option<WorseIn> {
+fn slower([before, now]: [&Outcomes; 2], percent: u8, tolerance: f64) -> Option<WorseIn> {
     let quantile = f64::from(percent) / 100.0;
     let (before_ns, now_ns) =
         (before.durations.quantile_ns(quantile)?, now.durations.quantile_ns(quantile)?);
@@ -163,10 +168,11 @@ fn slower([before, now]: [&Went; 2], percent: u8, tolerance: f64) -> Option<Wors
     })
 }
 
-fn fails_more(inputs: [&Went; 2]) -> Option<WorseIn> {
-    let [before, now] = inputs.map(|it| it.failed as f64 / it.durations.count().max(1) as f64);
-    let total = |value: fn(&Went) -> u64| inputs.into_iter().map(value).sum::<u64>() as f64;
-    let pooled = total(|it| it.failed) / total(|it| it.durations.count()).max(1.0);
+fn fails_more(inputs: [&Outcomes; 2]) -> Option<WorseIn> {
+    let [before, now] =
+        inputs.map(|input| input.failed as f64 / input.durations.count().max(1) as f64);
+    let total = |value: fn(&Outcomes) -> u64| inputs.into_iter().map(value).sum::<u64>() as f64;
+    let pooled = total(|input| input.failed) / total(|input| input.durations.count()).max(1.0);
     let has_risen =
         now - before >= ERROR_RATE_MIN && z_score(pooled, inputs, now - before) >= Z_SCORE_MIN;
     has_risen.then_some(WorseIn::Failures { before, now })
@@ -174,8 +180,9 @@ fn fails_more(inputs: [&Went; 2]) -> Option<WorseIn> {
 
 /// Returns the z-score of a difference between two proportions, under the null hypothesis that both
 /// equal `proportion`.
-fn z_score(proportion: f64, inputs: [&Went; 2], difference: f64) -> f64 {
-    let inverse_sizes: f64 = inputs.iter().map(|it| 1.0 / it.durations.count().max(1) as f64).sum();
+fn z_score(proportion: f64, inputs: [&Outcomes; 2], difference: f64) -> f64 {
+    let inverse_sizes: f64 =
+        inputs.iter().map(|input| 1.0 / input.durations.count().max(1) as f64).sum();
     difference / (proportion * (1.0 - proportion) * inverse_sizes).sqrt().max(f64::MIN_POSITIVE)
 }
 
@@ -187,8 +194,8 @@ mod tests {
 
     /// Returns `count` requests of 10 to 20 ms times `factor`; `slow` of them take ten times as
     /// long.
-    fn went(count: u64, slow: u64, factor: f64) -> Went {
-        let mut went = Went::default();
+    fn went(count: u64, slow: u64, factor: f64) -> Outcomes {
+        let mut went = Outcomes::default();
         for at in 0..count {
             let ns = 10 * MS + at * 7_919 % 100 * MS / 10;
             let ns = if at % count < slow { ns * 10 } else { ns };
@@ -197,10 +204,10 @@ mod tests {
         went
     }
 
-    fn found(before: &Went, now: &Went) -> Option<WorseIn> {
+    fn found(before: &Outcomes, now: &Outcomes) -> Option<WorseIn> {
         let mut compared = WorseThan::default();
         compared.compare("GET /", [before, now], 0.1);
-        compared.worse.first().map(|it| it.what)
+        compared.worse.first().map(|regression| regression.what)
     }
 
     #[test]
@@ -227,7 +234,7 @@ mod tests {
         let share = found(&went(300, 30, 1.0), &went(300, 90, 1.0));
         assert!(matches!(share, Some(WorseIn::Percentile { .. })), "{share:?}");
         // A refused connection is fast.
-        let failing = Went { failed: 30, ..went(300, 3, 0.5) };
+        let failing = Outcomes { failed: 30, ..went(300, 3, 0.5) };
         let failures = found(&before, &failing);
         assert_eq!(failures, Some(WorseIn::Failures { before: 0.0, now: 0.1 }));
     }

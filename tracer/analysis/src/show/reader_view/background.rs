@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
 
-use super::words;
+use super::names;
 use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
 use raftlens_model::conventions::OWNER;
 use raftlens_model::sorting::Order as _;
@@ -20,7 +20,7 @@ pub(super) fn hide(view: &mut TraceSet) -> usize {
     let is_own = |span: &Span| is_drawn(span) || span.attribute(OWNER).is_some();
     // Node events from a log already appear in the evidence of its requests.
     let is_background = |span: &Span| {
-        words::is_background(&span.name) && is_own(span)
+        names::is_background(&span.name) && is_own(span)
             || span.attribute(Key::LogEvent.as_str()).is_some()
     };
     let roots = view.spans.iter().enumerate().filter(|(_, span)| span.parent_span_id.is_none());

@@ -17,16 +17,16 @@
 //! same charts and verdicts as the recording.
 //!
 //! `read.rs` draws a read, `round.rs` its heartbeat round, and `request.rs` other requests.
-//! `owners.rs` assigns spans to requests, `sheet.rs` builds the output spans, `words.rs` names
+//! `owners.rs` assigns spans to requests, `builder.rs` builds the output spans, `names.rs` names
 //! them, and `background.rs` hides background work.
 
 mod background;
+mod builder;
+mod names;
 mod owners;
 mod read;
 mod request;
 mod round;
-mod sheet;
-mod words;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -41,10 +41,10 @@ use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
+use builder::{Services, TraceBuilder, US};
+pub use names::{cause_label, wait_label};
 use owners::Owners;
 use read::ReadVerdict;
-use sheet::{Services, Sheet, US};
-pub use words::{cause_label, wait_label};
 
 /// Minimum duration of a read that gets a verdict: the lowest threshold of `raftlens slow`.
 const VERDICT_MIN_NS: u64 = 1_000_000;
@@ -118,7 +118,7 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         let verdict = verdict.map(|verdict| ReadVerdict { verdict, is_slow });
         let root = read::root(span, read, verdict.as_ref(), events);
         let cause = verdict.map(|judged| judged.verdict.cause);
-        read::draw(&mut Sheet::begin(&mut services, root, read.facts.store), read, cause);
+        read::draw(&mut TraceBuilder::begin(&mut services, root, read.facts.store), read, cause);
         view.reads += 1;
         view.recorded_spans += spans.len();
     }
@@ -131,7 +131,7 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         view.recorded_spans += spans.len();
     }
     for (at, (span, corrected)) in recorded.spans.iter().zip(&corrected.spans).enumerate() {
-        if owners.of(at).is_none() {
+        if owners.owner(at).is_none() {
             services.keep(recorded, span, corrected);
         }
     }
@@ -147,7 +147,7 @@ fn redirect_links(view: &mut TraceSet, recorded: &TraceSet, owners: &Owners) {
         links().map(|link| ((link.trace_id, link.span_id), None)).collect();
     for (at, span) in recorded.spans.iter().enumerate() {
         if let Some(place) = shown.get_mut(&(span.trace_id, span.span_id)) {
-            let root = owners.of(at).and_then(|root| recorded.spans.get(root));
+            let root = owners.owner(at).and_then(|root| recorded.spans.get(root));
             *place = Some(root.unwrap_or(span).span_id);
         }
     }

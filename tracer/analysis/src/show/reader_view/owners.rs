@@ -32,7 +32,7 @@ impl Owners {
     }
 
     /// The request that a span is drawn with.
-    pub(super) fn of(&self, span: usize) -> Option<usize> {
+    pub(super) fn owner(&self, span: usize) -> Option<usize> {
         self.of.get(span).copied().flatten()
     }
 

@@ -1,8 +1,8 @@
 //! Draws a read: one bar per wait state interval, with the known details as children.
 
+use super::builder::{Bar, TraceBuilder, US, text};
+use super::names;
 use super::round;
-use super::sheet::{Bar, Sheet, US, text};
-use super::words;
 use crate::explain::{Attribution, Cause, Held, Share, Stay, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::stored_verdicts;
@@ -44,13 +44,13 @@ pub(super) fn root(
         key: stored_verdicts::IS_SLOW.into(),
         value: Value::Bool(judged.is_slow),
     }));
-    attributes.extend(words::readable(&recorded.attributes));
+    attributes.extend(names::readable(&recorded.attributes));
     let times = read.by_state().filter(|(_, ns)| *ns >= US);
     attributes.extend(times.map(|(state, ns)| {
         text(format!("time.{}", state.as_str().replace(' ', "_")), write_duration(ns))
     }));
     Span {
-        name: words::root_name(&read.facts, verdict.map(|verdict| verdict.cause)).into(),
+        name: names::root_name(&read.facts, verdict.map(|verdict| verdict.cause)).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
@@ -66,30 +66,32 @@ pub(super) fn root(
 
 /// Draws the intervals of a read under its root span. `cause` is that of its verdict, if it has
 /// one.
-pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<Cause>) {
-    let root = sheet.root();
-    let shares = stretches(read);
+pub(super) fn draw(builder: &mut TraceBuilder<'_, '_>, read: &Attribution, cause: Option<Cause>) {
+    let root = builder.root();
+    let shares = intervals(read);
     let last = shares.len().saturating_sub(1);
     for (at, share) in shares.iter().enumerate() {
         let (from, to) = (share.from_ns, share.to_ns);
-        let stay = stay_during(read, share);
+        let stay = mailbox_wait_during(read, share);
         let name = match (share.state, cause) {
             (WaitState::NoAnswer, Some(Cause::NoLeader)) => "wait for a leader".to_owned(),
-            _ => words::share_name(share, &read.facts, stay),
+            _ => names::share_name(share, &read.facts, stay),
         };
         let mut bar = Bar::new(name, store(read, share, stay), (from, to));
         bar.attributes.push(text("wait.state", share.state.as_str()));
         explain(&mut bar, read, share);
-        let Some(drawn) = sheet.draw(root, bar, at < last) else { continue };
+        let Some(drawn) = builder.draw(root, bar, at < last) else { continue };
         // Children must not end after their parent.
         let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
         match share.state {
-            WaitState::Quorum => round::draw(sheet, drawn, read, within),
-            WaitState::Mailbox | WaitState::HopMailbox => draw_stay(sheet, drawn, stay, within),
+            WaitState::Quorum => round::draw(builder, drawn, read, within),
+            WaitState::Mailbox | WaitState::HopMailbox => {
+                draw_mailbox_wait(builder, drawn, stay, within)
+            }
             WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
                 if let Some(ns) = read.facts.apply_disk_ns {
                     let store = read.facts.store;
-                    parts(sheet, drawn, store, &[("Raft thread: fsync".into(), ns)], within);
+                    parts(builder, drawn, store, &[("Raft thread: fsync".into(), ns)], within);
                 }
             }
             _ => {}
@@ -98,20 +100,20 @@ pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<
 }
 
 /// Returns the intervals of a read, merging adjacent ones with the same state.
-fn stretches(read: &Attribution) -> Vec<Share> {
-    let mut stretches: Vec<Share> = Vec::new();
+fn intervals(read: &Attribution) -> Vec<Share> {
+    let mut intervals: Vec<Share> = Vec::new();
     for share in &read.shares {
-        match stretches.last_mut().filter(|last| last.state == share.state) {
+        match intervals.last_mut().filter(|last| last.state == share.state) {
             Some(last) => last.to_ns = share.to_ns,
-            None => stretches.push(*share),
+            None => intervals.push(*share),
         }
     }
-    stretches
+    intervals
 }
 
 /// Returns the mailbox wait that corresponds to an interval. A replica read has several, which are
 /// matched by duration.
-fn stay_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
+fn mailbox_wait_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
     let took_ns = share.to_ns.saturating_sub(share.from_ns);
     match share.state {
         WaitState::Mailbox => read.facts.stay.as_ref(),
@@ -170,8 +172,8 @@ fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
 }
 
 /// Draws the activity of a Raft thread during a mailbox wait.
-pub(super) fn draw_stay(
-    sheet: &mut Sheet<'_, '_>,
+pub(super) fn draw_mailbox_wait(
+    builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     stay: Option<&Stay>,
     within: (u64, u64),
@@ -188,18 +190,18 @@ pub(super) fn draw_stay(
     if stay.largest().0 == Held::Nobody && !stay.with_sender {
         known.push(("Raft thread: off-CPU".to_owned(), nobody));
     }
-    parts(sheet, under, stay.store, &known, within);
+    parts(builder, under, stay.store, &known, within);
 }
 
 /// Draws, sequentially, the parts of a wait that have a known duration but no start time.
 fn parts(
-    sheet: &mut Sheet<'_, '_>,
+    builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     store: Option<i64>,
     known: &[(String, u64)],
     (from, to): (u64, u64),
 ) {
-    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= sheet.min_part_ns).collect();
+    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= builder.min_part_ns).collect();
     let mut now = from;
     for (at, (name, ns)) in matter.iter().enumerate() {
         let end = now.saturating_add(*ns).min(to);
@@ -207,7 +209,7 @@ fn parts(
         if matter.len() > 1 || end < to {
             bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
         }
-        sheet.draw(under, bar, at + 1 < matter.len());
+        builder.draw(under, bar, at + 1 < matter.len());
         now = end;
     }
 }

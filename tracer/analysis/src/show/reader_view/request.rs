@@ -2,8 +2,8 @@
 //!
 //! A stage is the work between two handoffs: the functions that one thread ran for the request.
 
-use super::sheet::{Bar, Services, Sheet, text};
-use super::words;
+use super::builder::{Bar, Services, TraceBuilder, text};
+use super::names;
 use crate::explain::{Doing, critical_path};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::Key;
@@ -30,15 +30,15 @@ pub(super) fn draw(
         |at: usize| spans.get(at).and_then(|span| span.attribute(Key::Store.as_str())?.as_int());
     let own = store(root).or_else(|| assembly.descendants(root).into_iter().find_map(store));
     let whole = Span {
-        name: words::request_name(&recorded.name).into(),
+        name: names::request_name(&recorded.name).into(),
         kind: SpanKind::Server,
-        attributes: words::readable(&recorded.attributes).collect(),
+        attributes: names::readable(&recorded.attributes).collect(),
         links: Vec::new(),
         events,
         ..recorded.clone()
     };
-    let mut sheet = Sheet::begin(services, whole, own);
-    let mut stretches: Vec<(Segment, u64, u64)> = Vec::new();
+    let mut builder = TraceBuilder::begin(services, whole, own);
+    let mut intervals: Vec<(Segment, u64, u64)> = Vec::new();
     for step in critical_path(assembly, root).steps {
         let stage = stage(assembly, step.span);
         let waits_for = match step.doing {
@@ -50,16 +50,16 @@ pub(super) fn draw(
             }
         };
         let stretch = Segment { stage, waits_for };
-        match stretches.last_mut() {
+        match intervals.last_mut() {
             Some((last, _, to_ns)) if *last == stretch => *to_ns = step.to_ns,
-            _ => stretches.push((stretch, step.from_ns, step.to_ns)),
+            _ => intervals.push((stretch, step.from_ns, step.to_ns)),
         }
     }
-    let parent = sheet.root();
-    let last = stretches.len().saturating_sub(1);
+    let parent = builder.root();
+    let last = intervals.len().saturating_sub(1);
     let name_of = |at: usize| spans.get(at).map_or("", |span| &*span.name);
     let mut is_proposed = false;
-    for (at, (Segment { stage, waits_for }, from, to)) in stretches.into_iter().enumerate() {
+    for (at, (Segment { stage, waits_for }, from, to)) in intervals.into_iter().enumerate() {
         let name = match &waits_for {
             Some(kind) => format!("{kind} wait"),
             // Raft threads process writes in batches, so this work has no span in the write's
@@ -72,7 +72,7 @@ pub(super) fn draw(
         let mut bar = Bar::new(name, store(stage).or(own), (from, to));
         let message = spans.get(stage).and_then(|span| span.text(Key::MessageType.as_str()));
         bar.attributes.extend(message.map(|kind| text(Key::MessageType.as_str(), kind)));
-        sheet.draw(parent, bar, at < last);
+        builder.draw(parent, bar, at < last);
     }
 }
 

@@ -2,15 +2,15 @@
 
 use std::cmp::Ordering;
 
-use super::read::draw_stay;
-use super::sheet::{Bar, Sheet, US, text};
+use super::builder::{Bar, TraceBuilder, US, text};
+use super::read::draw_mailbox_wait;
 use crate::explain::{Ack, Attribution, Stay};
 use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
 
 /// Draws the activity of the leader and the voters from `from` until the quorum was reached.
 pub(super) fn draw(
-    sheet: &mut Sheet<'_, '_>,
+    builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     read: &Attribution,
     (from, to): (u64, u64),
@@ -30,22 +30,22 @@ pub(super) fn draw(
     for (at, ack) in acks.iter().enumerate() {
         // Only the deciding ack ends last, so that the critical path goes through it.
         let before_ns = decided_ns.saturating_sub(US);
-        let (words, until) = match at.cmp(&deciding) {
+        let (names, until) = match at.cmp(&deciding) {
             Ordering::Less => ("earlier ack", ack.at_ns.min(before_ns)),
             Ordering::Equal => ("ack completed the quorum", decided_ns),
             // Only a marker: viewers count a bar's duration as time that the read spent on that
             // store.
             Ordering::Greater => ("ack not needed", from.saturating_add(US)),
         };
-        let mut bar = Bar::new(words, Some(ack.store), (from, until));
+        let mut bar = Bar::new(names, Some(ack.store), (from, until));
         let late_ns = ack.at_ns.saturating_sub(decided_ns);
         if late_ns > US {
             let late = write_duration(late_ns);
             bar.attributes.push(text("came", format!("{late} after the quorum")));
         }
-        let Some(voter) = sheet.draw(under, bar, false) else { continue };
+        let Some(voter) = builder.draw(under, bar, false) else { continue };
         if at <= deciding {
-            draw_round_trip(RoundTrip { sheet, under: voter, now: from, until }, ack, leader);
+            draw_round_trip(RoundTrip { builder, under: voter, now: from, until }, ack, leader);
         }
     }
 }
@@ -55,7 +55,7 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
     let store = ack.store;
     let from = trip.now;
     // A short mailbox wait counts as network time.
-    let least_ns = trip.sheet.min_part_ns;
+    let least_ns = trip.builder.min_part_ns;
     let wait = |stay: Option<Stay>| {
         stay.map(|stay| stay.wait_ns).filter(|ns| *ns >= least_ns).unwrap_or(0)
     };
@@ -85,7 +85,7 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
 
 /// A cursor that draws a heartbeat round trip stage by stage.
 struct RoundTrip<'s, 'a, 'b> {
-    sheet: &'s mut Sheet<'a, 'b>,
+    builder: &'s mut TraceBuilder<'a, 'b>,
     under: SpanId,
     now: u64,
     until: u64,
@@ -99,9 +99,9 @@ impl RoundTrip<'_, '_, '_> {
         let to_ns = to.clamp(self.now, until);
         let is_last = to_ns == until;
         let bar = Bar { from_ns: self.now, to_ns, ..bar };
-        if let Some(drawn) = self.sheet.draw(self.under, bar, !is_last) {
+        if let Some(drawn) = self.builder.draw(self.under, bar, !is_last) {
             let end = if is_last { to_ns } else { to_ns - US };
-            draw_stay(self.sheet, drawn, held.as_ref(), (self.now, end));
+            draw_mailbox_wait(self.builder, drawn, held.as_ref(), (self.now, end));
         }
         self.now = to_ns;
     }

@@ -88,17 +88,17 @@ fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
     for start in 0..trace.len() {
         settle(start, &parents, &mut reached);
     }
-    let unshown = |fault: Fault, number: usize| {
+    let violation = |fault: Fault, number: usize| {
         let span = trace.get(number).and_then(|at| span(*at))?;
         Some(Unshown { fault, trace_id: span.trace_id, span_id: span.span_id })
     };
     if parents.iter().all(Option::is_some) {
-        found.extend(unshown(Fault::NoRoot, 0));
+        found.extend(violation(Fault::NoRoot, 0));
         return;
     }
     for (number, parent) in parents.iter().enumerate() {
         if reached.get(number) != Some(&Reached::Yes) {
-            found.extend(unshown(Fault::Unreached, number));
+            found.extend(violation(Fault::Unreached, number));
             continue;
         }
         let start_us = |number: usize| {
@@ -108,7 +108,7 @@ fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
                 .map_or(0, |span| truncate_to_us(span.start_ns))
         };
         if parent.is_some_and(|parent| start_us(parent) > start_us(number)) {
-            found.extend(unshown(Fault::ParentAfterChild, number));
+            found.extend(violation(Fault::ParentAfterChild, number));
         }
     }
 }

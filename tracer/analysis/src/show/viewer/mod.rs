@@ -13,11 +13,11 @@
 //!   reading.
 
 mod check;
-mod mend;
+mod links;
 
 pub use check::{Fault, Unshown, check};
-pub use mend::mended;
+pub use links::mended;
 #[doc(hidden)]
-pub use mend::with_links;
+pub use links::with_links;
 pub use raftlens_formats::format::enclosed;
 pub use raftlens_model::parents::Parents;

@@ -78,7 +78,7 @@ impl Case<'_> {
     pub(super) fn isolated(&self) -> Option<Diagnosis> {
         let lost =
             self.first(self.node, Happening::LostLeader, self.window.wider(MOMENT_NS, MOMENT_NS))?;
-        let again = self.node.found_again(lost)?;
+        let again = self.node.find_same_event(lost)?;
         let peer = self.first(
             self.node,
             Happening::LostPeer,

@@ -14,8 +14,8 @@ const SEQUENTIAL_MAX: u64 = 4;
 impl Case<'_> {
     /// Returns the metrics of the needed members by name, or else all metrics.
     fn dumps(&self) -> Vec<(&str, &Dump)> {
-        let of_node = |node| Some((self.name(node), self.logs.dump_of(node)?));
-        let mut dumps: Vec<_> = self.needed().filter_map(of_node).collect();
+        let node_resource = |node| Some((self.name(node), self.logs.dump_of(node)?));
+        let mut dumps: Vec<_> = self.needed().filter_map(node_resource).collect();
         if dumps.is_empty() {
             dumps.extend(self.logs.dumps().iter().map(|dump| (&*dump.name.name, dump)));
         }

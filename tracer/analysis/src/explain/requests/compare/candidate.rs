@@ -101,18 +101,20 @@ impl Candidate {
     }
 
     /// Builds a candidate from effects, of which the first is the largest.
-    pub(crate) fn of_effects(basis: Basis, mut effects: Vec<Effect>) -> Self {
-        let claims = effects.iter_mut().flat_map(|it| std::mem::take(&mut it.claims)).collect();
-        let excess_ns = effects.iter().map(|it| it.excess_ns.max(0.0)).sum();
+    pub(crate) fn from_effects(basis: Basis, mut effects: Vec<Effect>) -> Self {
+        let claims =
+            effects.iter_mut().flat_map(|effect| std::mem::take(&mut effect.claims)).collect();
+        let excess_ns = effects.iter().map(|effect| effect.excess_ns.max(0.0)).sum();
         let first = effects.first();
-        let key = first.map_or(ComponentKey::REQUEST, |it| it.key);
+        let key = first.map_or(ComponentKey::REQUEST, |effect| effect.key);
         let confidence = match first {
-            Some(it)
-                if it.auc >= TUNING.confirmed_auc && it.ln_p_value < TUNING.strict_alpha.ln() =>
+            Some(effect)
+                if effect.auc >= TUNING.confirmed_auc
+                    && effect.ln_p_value < TUNING.strict_alpha.ln() =>
             {
                 Confidence::Confirmed
             }
-            Some(it) if it.auc >= TUNING.likely_auc => Confidence::Likely,
+            Some(effect) if effect.auc >= TUNING.likely_auc => Confidence::Likely,
             _ => Confidence::Possible,
         };
         Candidate { confidence, effects, ..Candidate::new(basis, key, claims, excess_ns) }
@@ -120,7 +122,7 @@ impl Candidate {
 
     /// Builds a candidate from calls that failed or ended early. Each costs its time, and each
     /// request its share of the rank of a failure: all of it if the request failed too.
-    pub(crate) fn of_outcomes(
+    pub(crate) fn from_outcomes(
         basis: Basis,
         data: &Dataset,
         key: ComponentKey,
@@ -143,8 +145,9 @@ impl Candidate {
     /// Whether it ended within seconds, or ended without any service standing out. Noisy neighbours
     /// cause both, so neither is called a regression.
     pub(crate) fn is_burst(&self) -> bool {
-        self.window
-            .is_some_and(|it| it.is_burst() || it.until_ns.is_some() && self.basis == Basis::Global)
+        self.window.is_some_and(|window| {
+            window.is_burst() || window.until_ns.is_some() && self.basis == Basis::Global
+        })
     }
 
     /// Whether it is about failures or missing calls.
@@ -154,15 +157,16 @@ impl Candidate {
 
     /// Returns the excess time of each request with a claim, in nanoseconds, by row.
     pub(crate) fn per_request(&self, data: &Dataset) -> Vec<(u32, f64)> {
-        let mut rows: Vec<(u32, f64)> = self.claims.iter().map(|it| (it.row, it.ns)).collect();
-        rows.sort_by_key(|it| it.0);
+        let mut rows: Vec<(u32, f64)> =
+            self.claims.iter().map(|claim| (claim.row, claim.ns)).collect();
+        rows.sort_by_key(|excess| excess.0);
         rows.dedup_by(|next, sum| {
             sum.1 += if next.0 == sum.0 { next.1 } else { 0.0 };
             next.0 == sum.0
         });
         let claimed_ns: f64 = rows.iter().map(|(row, ns)| data.row(*row).weight * ns).sum();
         let scale = (self.excess_ns / claimed_ns.max(f64::MIN_POSITIVE)).min(1.0);
-        rows.iter_mut().for_each(|it| it.1 *= scale);
+        rows.iter_mut().for_each(|excess| excess.1 *= scale);
         rows
     }
 
@@ -171,13 +175,17 @@ impl Candidate {
     pub(crate) fn slowdown(&self, data: &Dataset) -> f64 {
         let rows = self.per_request(data);
         let sum = |value: fn(u64) -> f64| -> f64 {
-            rows.iter().map(|(at, _)| data.row(*at)).map(|it| it.weight * value(it.net_ns())).sum()
+            rows.iter()
+                .map(|(at, _)| data.row(*at))
+                .map(|row| row.weight * value(row.net_ns()))
+                .sum()
         };
-        let claimed_ns: f64 = self.claims.iter().map(|it| data.row(it.row).weight * it.ns).sum();
+        let claimed_ns: f64 =
+            self.claims.iter().map(|claim| data.row(claim.row).weight * claim.ns).sum();
         let (requests, total_ns) = (sum(|_| 1.0), sum(|ns| ns as f64));
         let normal_ns =
             (total_ns - claimed_ns.max(self.excess_ns)).max(requests * TUNING.noise_floor_ns);
-        let is_enough = rows.iter().filter(|it| it.1 > 0.0).count() >= TUNING.min_requests
+        let is_enough = rows.iter().filter(|excess| excess.1 > 0.0).count() >= TUNING.min_requests
             && self.excess_ns >= requests * TUNING.min_excess_ns;
         if is_enough { self.excess_ns / normal_ns } else { 0.0 }
     }
@@ -213,12 +221,12 @@ impl Periods {
             return [series.current(), series.baseline()].map(Cow::Borrowed);
         }
         let groups: (Vec<_>, Vec<_>) =
-            series.current().iter().partition(|it| self.side(data, it.row) == Some(0));
+            series.current().iter().partition(|call| self.side(data, call.row) == Some(0));
         [groups.0, groups.1].map(Cow::Owned)
     }
 }
 
-/// What all comparisons read.
+/// The shared input of all comparisons.
 pub(crate) struct Context<'a> {
     pub(crate) data: &'a Dataset,
     pub(crate) series: &'a AllSeries,
@@ -255,12 +263,12 @@ impl Context<'_> {
             return true;
         }
         let mut strata: Vec<u32> =
-            groups[0].iter().filter(|it| has(it)).map(|it| it.stratum).collect();
+            groups[0].iter().filter(|call| has(call)).map(|call| call.stratum).collect();
         strata.sort_unstable();
         strata.dedup();
         let [now, before] = groups.map(|group| {
-            let alike = group.iter().filter(|it| strata.binary_search(&it.stratum).is_ok());
-            Rate::of_any(&alike.copied().collect::<Vec<_>>(), &has)
+            let alike = group.iter().filter(|call| strata.binary_search(&call.stratum).is_ok());
+            Rate::per_request_rate(&alike.copied().collect::<Vec<_>>(), &has)
         });
         now.exceeds(before, TUNING.alpha)
     }
@@ -282,9 +290,10 @@ impl Context<'_> {
                     && series
                         .baseline()
                         .iter()
-                        .all(|it| it.ns * TUNING.slow_ratio <= effect.cutoff_ns());
+                        .all(|call| call.ns * TUNING.slow_ratio <= effect.cutoff_ns());
                 is_unprecedented
-                    || self.is_new([&target, series.baseline()], |it| it.ns >= effect.cutoff_ns())
+                    || self
+                        .is_new([&target, series.baseline()], |call| call.ns >= effect.cutoff_ns())
             })
     }
 

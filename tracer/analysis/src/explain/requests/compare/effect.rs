@@ -24,7 +24,7 @@ pub(crate) struct Claim {
     pub(crate) ns: f64,
 }
 
-/// How much slower the target group of a component is than its reference.
+/// The slowdown of a component's target group against its reference.
 #[derive(Clone, Debug)]
 pub(crate) struct Effect {
     pub(crate) key: ComponentKey,
@@ -82,53 +82,57 @@ pub(crate) fn compare(
     reference: &[Observation],
 ) -> Option<Effect> {
     let medians = stratum_quantiles(reference, 0.5, TUNING.min_requests);
-    let pooled = medians.is_empty().then(|| latency(reference.iter().map(|it| (it.ns, it.weight))));
+    let pooled =
+        medians.is_empty().then(|| latency(reference.iter().map(|call| (call.ns, call.weight))));
     let with_medians = |group: &[Observation]| -> Vec<(Observation, f64)> {
-        let median = |stratum| medians.get(&stratum).copied().or(pooled.map(|it| it.p50_ns as f64));
-        group.iter().filter_map(|it| Some((*it, median(it.stratum)?))).collect()
+        let median = |stratum| {
+            medians.get(&stratum).copied().or(pooled.map(|latency| latency.p50_ns as f64))
+        };
+        group.iter().filter_map(|call| Some((*call, median(call.stratum)?))).collect()
     };
     let target = with_medians(target);
-    let mut strata: Vec<u32> = target.iter().map(|(it, _)| it.stratum).collect();
+    let mut strata: Vec<u32> = target.iter().map(|(call, _)| call.stratum).collect();
     strata.sort_unstable();
     strata.dedup();
     let mut reference = with_medians(reference);
-    reference.retain(|(it, _)| pooled.is_some() || strata.binary_search(&it.stratum).is_ok());
+    reference.retain(|(call, _)| pooled.is_some() || strata.binary_search(&call.stratum).is_ok());
     if target.is_empty() || reference.len() < TUNING.min_requests {
         return None;
     }
     let groups = [&target, &reference];
     let distributions = |value: fn(f64, f64) -> f64| {
         groups.map(|group| {
-            let values = group.iter().map(|(it, median_ns)| (value(it.ns, *median_ns), it.weight));
+            let values =
+                group.iter().map(|(call, median_ns)| (value(call.ns, *median_ns), call.weight));
             values.collect::<Distribution>()
         })
     };
     let sizes = [effective_size(&target, &reference), effective_size(&reference, &target)];
     // At least the slowest request does not count in full.
     let quantile = TUNING.winsor_quantile.min(1.0 - 1.0 / (sizes[0] + 0.5));
-    let [above_ns, normal_ns] =
-        distributions(|ns, median_ns| ns - median_ns).map(|it| it.winsorized_mean(quantile));
+    let [above_ns, normal_ns] = distributions(|ns, median_ns| ns - median_ns)
+        .map(|distribution| distribution.winsorized_mean(quantile));
     let sum = |value: fn(&(Observation, f64)) -> f64| -> f64 {
-        target.iter().map(|it| it.0.weight * value(it)).sum()
+        target.iter().map(|entry| entry.0.weight * value(entry)).sum()
     };
     let (calls, shift_ns) = (sum(|_| 1.0), above_ns - normal_ns);
-    let on_path = sum(|it| it.0.path_ns) / sum(|it| it.0.ns).max(1.0);
+    let on_path = sum(|entry| entry.0.path_ns) / sum(|entry| entry.0.ns).max(1.0);
     let ratios = distributions(log_ratio);
     let auc = ratios[0].superiority(&ratios[1]);
-    let claim = |(it, median_ns): &(Observation, f64)| Claim {
-        row: it.row,
-        call: it.call,
-        ns: (it.ns - median_ns - normal_ns.max(0.0)).clamp(0.0, it.path_ns),
+    let claim = |(call, median_ns): &(Observation, f64)| Claim {
+        row: call.row,
+        call: call.call,
+        ns: (call.ns - median_ns - normal_ns.max(0.0)).clamp(0.0, call.path_ns),
     };
     Some(Effect {
         key,
         shift_ns,
-        expected_ns: (sum(|it| it.1) / calls + normal_ns).max(0.0),
+        expected_ns: (sum(|entry| entry.1) / calls + normal_ns).max(0.0),
         excess_ns: shift_ns * calls * on_path,
         auc,
         ln_p_value: ln_p_value(&ratios, auc, sizes),
         latency: [&reference, &target]
-            .map(|it| latency(it.iter().map(|(it, _)| (it.ns, it.weight)))),
+            .map(|group| latency(group.iter().map(|(call, _)| (call.ns, call.weight)))),
         claims: target.iter().map(claim).collect(),
     })
 }
@@ -159,7 +163,7 @@ fn effective_size(group: &[(Observation, f64)], other: &[(Observation, f64)]) ->
     let (mut sum, mut squares) = (0.0, 0.0);
     for calls in group.chunk_by(|a, b| a.0.row == b.0.row) {
         let Observation { row, weight, .. } = calls[0].0;
-        let is_in_both = other.binary_search_by_key(&row, |(it, _)| it.row).is_ok();
+        let is_in_both = other.binary_search_by_key(&row, |(call, _)| call.row).is_ok();
         let units = if is_in_both { (calls.len() as f64).sqrt() } else { 1.0 };
         (sum, squares) = (sum + units * weight, squares + units * weight * weight);
     }
@@ -183,24 +187,27 @@ impl Rate {
     }
 
     /// Builds a rate from totals of requests that each have the same weight.
-    pub(crate) fn of_totals(with: f64, all: f64, weight: f64) -> Rate {
+    pub(crate) fn from_totals(with: f64, all: f64, weight: f64) -> Rate {
         Rate { with, all, squares: all * weight }
     }
 
     /// Returns the mean over requests of the fraction of their observations with a property.
-    pub(crate) fn of(observations: &[Observation], has: impl Fn(&Observation) -> bool) -> Rate {
+    pub(crate) fn new(observations: &[Observation], has: impl Fn(&Observation) -> bool) -> Rate {
         let mut rate = Rate::default();
         for calls in observations.chunk_by(|a, b| a.row == b.row) {
             rate.add(
                 calls[0].weight,
-                calls.iter().filter(|it| has(it)).count() as f64 / calls.len() as f64,
+                calls.iter().filter(|call| has(call)).count() as f64 / calls.len() as f64,
             );
         }
         rate
     }
 
     /// Returns the fraction of requests of which any observation has a property.
-    pub(crate) fn of_any(observations: &[Observation], has: impl Fn(&Observation) -> bool) -> Rate {
+    pub(crate) fn per_request_rate(
+        observations: &[Observation],
+        has: impl Fn(&Observation) -> bool,
+    ) -> Rate {
         let mut rate = Rate::default();
         for calls in observations.chunk_by(|a, b| a.row == b.row) {
             rate.add(calls[0].weight, f64::from(u8::from(calls.iter().any(&has))));

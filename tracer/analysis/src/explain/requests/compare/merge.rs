@@ -19,8 +19,8 @@ const FINDINGS_MAX: usize = 8;
 /// Returns the findings in the order of the report.
 pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     all.retain_mut(|candidate| restrict_to_slow_requests(cx, candidate));
-    let stage = |it: &Candidate| match it.basis {
-        Basis::Global | Basis::Attribute | Basis::Outliers if is_of_whole_requests(it) => 3,
+    let stage = |candidate: &Candidate| match candidate.basis {
+        Basis::Global | Basis::Attribute | Basis::Outliers if is_of_whole_requests(candidate) => 3,
         Basis::Outliers | Basis::Failures => 1,
         Basis::DominantWait => 2,
         Basis::Threshold => 4,
@@ -30,7 +30,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
     all.sort_by(|a, b| stage(a).cmp(&stage(b)).then_with(|| by_impact(a, b)));
     let mut merged: Vec<Candidate> = Vec::new();
     // Only candidates of one class merge: an old N+1 must not absorb a new slow host.
-    let class = |it: &Candidate| (!it.is_new, it.is_chronic);
+    let class = |candidate: &Candidate| (!candidate.is_new, candidate.is_chronic);
     let mut owners: HashMap<((bool, bool), u32, u32), usize, RandomState> = HashMap::default();
     for candidate in all {
         let claims = || candidate.claims.iter().filter(|claim| claim.ns > 0.0);
@@ -40,7 +40,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             owner.into_iter().for_each(|owner| taken_ns[*owner] += claim.ns);
         }
         let is_taken = taken_ns.iter().sum::<f64>()
-            >= claims().map(|it| it.ns).sum::<f64>() * TUNING.dominant_share;
+            >= claims().map(|claim| claim.ns).sum::<f64>() * TUNING.dominant_share;
         let owner = (0..merged.len()).max_by(|a, b| taken_ns[*a].total_cmp(&taken_ns[*b]));
         let owner = owner.filter(|_| is_taken && candidate.basis != Basis::Global);
         let is_facet = |owner: usize| {
@@ -61,12 +61,12 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         }
     }
     // Against a baseline, tails differ by chance and as a side effect, so bare outliers do not lead.
-    let only_describes = |it: &Candidate| match it.basis {
+    let only_describes = |candidate: &Candidate| match candidate.basis {
         Basis::Outliers | Basis::DominantWait => cx.data.has_baseline(),
         Basis::Threshold => true,
         _ => false,
     };
-    let rank = |it: &Candidate| (class(it), only_describes(it));
+    let rank = |candidate: &Candidate| (class(candidate), only_describes(candidate));
     merged.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
     merged.truncate(FINDINGS_MAX);
     merged
@@ -102,7 +102,9 @@ impl Candidate {
         }
         self.window = self.window.or(other.window.filter(|_| other.blame.is_some()));
         self.blame = self.blame.take().or(other.blame);
-        if self.effects.is_empty() && other.effects.first().is_some_and(|it| it.key == other.key) {
+        if self.effects.is_empty()
+            && other.effects.first().is_some_and(|effect| effect.key == other.key)
+        {
             self.effects = other.effects;
         }
     }

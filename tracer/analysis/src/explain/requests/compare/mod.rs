@@ -42,14 +42,15 @@ pub(super) fn candidates(
     let largest = |all: &'_ [Series], size: &dyn Fn(&Series) -> f64| {
         let mut sizes: Vec<(usize, f64)> = all.iter().map(size).enumerate().collect();
         sizes.sort_by(|a, b| b.1.total_cmp(&a.1));
-        sizes.into_iter().take_while(|it| it.1 > 0.0).take(SEARCHED_MAX).map(|it| it.0)
+        sizes.into_iter().take_while(|entry| entry.1 > 0.0).take(SEARCHED_MAX).map(|entry| entry.0)
     };
-    let failed = |series: &Series| series.current().iter().map(|it| it.weight * it.score).sum();
+    let failed =
+        |series: &Series| series.current().iter().map(|call| call.weight * call.score).sum();
     // A series without enough time above normal, or any extreme call, cannot hold a finding.
     let potential_ns = |series: &Series| {
-        let is_extreme = |it: &Observation| {
-            it.path_ns >= cx.total_ns / cx.requests * TUNING.outlier_slowdown
-                && it.score >= TUNING.extreme_slowdown.ln()
+        let is_extreme = |call: &Observation| {
+            call.path_ns >= cx.total_ns / cx.requests * TUNING.outlier_slowdown
+                && call.score >= TUNING.extreme_slowdown.ln()
         };
         let can_matter = series.potential_ns >= cx.total_ns * TUNING.min_share / 2.0
             || series.current().iter().any(is_extreme);
@@ -69,8 +70,12 @@ pub(super) fn candidates(
     let incidents = threads.map(&windows, |window| changes(cx, Periods::Window(*window)));
     // A later window must be clearly better: the earlier ones come from more specific series.
     let size = |found: &[Candidate]| {
-        let consistency = |it: &Candidate| it.effects.first().map_or(1.0, Effect::consistency);
-        found.iter().map(|it| cx.impact_ns(it) * consistency(it)).fold(0.0, f64::max)
+        let consistency =
+            |candidate: &Candidate| candidate.effects.first().map_or(1.0, Effect::consistency);
+        found
+            .iter()
+            .map(|candidate| cx.impact_ns(candidate) * consistency(candidate))
+            .fold(0.0, f64::max)
     };
     let incident = incidents.into_iter().fold(Vec::new(), |best, next| {
         if size(&next) > size(&best) * TUNING.split_ratio { next } else { best }
@@ -94,7 +99,7 @@ fn windows(
             let window = find_window(cx.data, series.current(), least_difference)?;
             let [inside, outside] = Periods::Window(window).split(cx.data, series);
             let size = match is_failure {
-                true => inside.iter().map(|it| it.weight * it.score).sum(),
+                true => inside.iter().map(|call| call.weight * call.score).sum(),
                 false => effect::compare(series.key, &inside, &outside)?.consistent_ns(),
             };
             Some((size, window))

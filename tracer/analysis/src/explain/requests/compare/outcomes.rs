@@ -16,21 +16,21 @@ const SHAPES_MAX: usize = 64;
 
 /// Returns the operations whose error rate rose.
 pub(super) fn error_rates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
-    let has_failed = |it: &Observation| it.score > 0.0;
+    let has_failed = |call: &Observation| call.score > 0.0;
     let candidates = cx.series.failures.iter().filter_map(|series| {
         let groups = periods.split(cx.data, series);
-        let [now, before] = [0, 1].map(|side| Rate::of_any(&groups[side], has_failed));
+        let [now, before] = [0, 1].map(|side| Rate::per_request_rate(&groups[side], has_failed));
         let alpha = if periods == Periods::Baseline { TUNING.alpha } else { TUNING.strict_alpha };
         let has_risen = now.fraction() - before.fraction() >= TUNING.min_share
             && now.exceeds(before, alpha / cx.series.failures.len() as f64)
             && cx.is_new([&groups[0], &groups[1]], has_failed);
-        let failed = groups[0].iter().filter(|it| has_risen && has_failed(it));
-        let calls: Vec<(u32, u32)> = failed.map(|it| (it.row, it.call)).collect();
+        let failed = groups[0].iter().filter(|call| has_risen && has_failed(call));
+        let calls: Vec<(u32, u32)> = failed.map(|call| (call.row, call.call)).collect();
         has_risen.then(|| Candidate {
             confidence: Confidence::Confirmed,
-            rates: Some([1, 0].map(|side| Rate::of(&groups[side], has_failed).fraction())),
+            rates: Some([1, 0].map(|side| Rate::new(&groups[side], has_failed).fraction())),
             blame: Some(blame(cx, series.key.operation)),
-            ..Candidate::of_outcomes(Basis::Regression, cx.data, series.key, &calls)
+            ..Candidate::from_outcomes(Basis::Regression, cx.data, series.key, &calls)
         })
     });
     candidates.collect()
@@ -39,10 +39,10 @@ pub(super) fn error_rates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> 
 /// Blames the service that an operation calls if it is a client of exactly one, and else its own.
 fn blame(cx: &Context<'_>, operation: u32) -> Blame {
     let all = &cx.series.components;
-    let own = all[all.partition_point(|it| it.key.operation < operation)..].iter();
+    let own = all[all.partition_point(|component| component.key.operation < operation)..].iter();
     let calls = own
-        .take_while(|it| it.key.operation == operation)
-        .filter(|it| it.key.part == Part::Transit);
+        .take_while(|component| component.key.operation == operation)
+        .filter(|component| component.key.part == Part::Transit);
     let callees: BTreeSet<&str> = calls.map(|series| cx.data.service(series.key.callee)).collect();
     let service = callees.first().filter(|_| callees.len() == 1).copied();
     Blame {
@@ -69,7 +69,7 @@ pub(super) fn missing_calls(cx: &Context<'_>, periods: Periods) -> Vec<Candidate
         // A client span without its server span may only have lost it.
         let calls = (0..)
             .zip(&row.calls)
-            .filter(|it| it.1.kind != SpanKind::Client && it.1.part != Part::Queue);
+            .filter(|entry| entry.1.kind != SpanKind::Client && entry.1.part != Part::Queue);
         for (at, call) in calls {
             callees.clear();
             callees.extend(row.children(call).iter().map(|child| child.operation));
@@ -95,19 +95,23 @@ pub(super) fn missing_calls(cx: &Context<'_>, periods: Periods) -> Vec<Candidate
         );
     }
     // A span also stops early because one that it called did.
-    let origins: BTreeSet<(u32, u32)> =
-        found.iter().flat_map(|it| &it.claims).map(|it| (it.row, it.call)).collect();
+    let origins: BTreeSet<(u32, u32)> = found
+        .iter()
+        .flat_map(|candidate| &candidate.claims)
+        .map(|claim| (claim.row, claim.call))
+        .collect();
     let stopped: BTreeSet<u32> = found.iter().map(|candidate| candidate.key.operation).collect();
     found.retain(|candidate| {
         let is_inner = |row: u32, call: u32| {
             let operation = cx.data.row(row).call(call).map(|call| call.operation);
             origins.contains(&(row, call))
                 && operation
-                    .is_some_and(|it| it != candidate.key.operation && stopped.contains(&it))
+                    .is_some_and(|id| id != candidate.key.operation && stopped.contains(&id))
         };
         let rows = candidate.claims.chunk_by(|a, b| a.row == b.row);
-        let echoes =
-            rows.clone().filter(|claims| claims.iter().any(|it| is_inner(it.row, it.call)));
+        let echoes = rows
+            .clone()
+            .filter(|claims| claims.iter().any(|claim| is_inner(claim.row, claim.call)));
         (echoes.count() as f64) < rows.count() as f64 * TUNING.dominant_share
     });
     found
@@ -122,15 +126,15 @@ fn truncated(
 ) -> Option<Candidate> {
     let own = shapes.get(made)?;
     let total = [0, 1].map(|side| shapes.values().map(|shape| shape.spans[side]).sum::<f64>());
-    let longer = shapes
-        .iter()
-        .filter(|(all, _)| all.len() > made.len() && made.iter().all(|it| all.contains(it)));
+    let longer = shapes.iter().filter(|(all, _)| {
+        all.len() > made.len() && made.iter().all(|callee| all.contains(callee))
+    });
     let (complete, usual) = longer.clone().max_by(|a, b| a.1.spans[1].total_cmp(&b.1.spans[1]))?;
     let weight = own.spans[0] / own.calls.len().max(1) as f64;
     let [now, before] = [0, 1].map(|side| {
         let reached =
             own.spans[side] + longer.clone().map(|(_, shape)| shape.spans[side]).sum::<f64>();
-        Rate::of_totals(own.spans[side], reached, weight)
+        Rate::from_totals(own.spans[side], reached, weight)
     });
     let rates = [1, 0].map(|side| own.spans[side] / total[side].max(1.0));
     if usual.spans[1] < total[1] * TUNING.min_share
@@ -139,9 +143,10 @@ fn truncated(
     {
         return None;
     }
-    let missing = complete.iter().filter(|it| !made.contains(it)).copied().collect();
+    let missing = complete.iter().filter(|callee| !made.contains(callee)).copied().collect();
     let key = ComponentKey { operation, ..ComponentKey::REQUEST };
-    let candidate = Candidate::of_outcomes(Basis::MissingCalls(missing), cx.data, key, &own.calls);
+    let candidate =
+        Candidate::from_outcomes(Basis::MissingCalls(missing), cx.data, key, &own.calls);
     Some(Candidate {
         rates: Some(rates),
         blame: Some(blame(cx, operation)),

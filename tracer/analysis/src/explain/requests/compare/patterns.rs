@@ -36,8 +36,10 @@ pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
             groups.entry(identity).or_default().push((at, label));
         }
         for call in row.calls.iter().filter(|_| (at as usize) < cx.data.current().len()) {
-            if let Some(it) = callers.get_mut(call.operation as usize).filter(|it| it.2 != at) {
-                *it = (it.0 + row.weight, it.1 + row.weight * row.net_ns() as f64, at);
+            if let Some(counts) =
+                callers.get_mut(call.operation as usize).filter(|caller| caller.2 != at)
+            {
+                *counts = (counts.0 + row.weight, counts.1 + row.weight * row.net_ns() as f64, at);
             }
         }
     }
@@ -56,16 +58,18 @@ fn candidate(
 ) -> Option<Candidate> {
     let data = cx.data;
     let is_current = |at: u32| (at as usize) < data.current().len();
-    let labels =
-        all.iter().filter(|(at, it)| is_current(*at) && it.ns >= data.row(*at).least_label_ns());
+    let labels = all
+        .iter()
+        .filter(|(at, label)| is_current(*at) && label.ns >= data.row(*at).least_label_ns());
     let labels: Vec<Labelled<'_>> = labels.copied().collect();
     let (longest_row, longest) = labels.iter().max_by_key(|(_, label)| label.ns)?;
     let row = data.row(*longest_row);
-    let key = ComponentKey::of(row, row.call(longest.call)?);
+    let key = ComponentKey::new(row, row.call(longest.call)?);
     let excess_ns = labels.iter().map(|(at, label)| data.row(*at).weight * label.ns as f64).sum();
-    let requests: f64 = labels.chunk_by(|a, b| a.0 == b.0).map(|it| data.row(it[0].0).weight).sum();
+    let requests: f64 =
+        labels.chunk_by(|a, b| a.0 == b.0).map(|of_row| data.row(of_row[0].0).weight).sum();
     let median_ns =
-        labels.iter().map(|(_, it)| (it.ns as f64, 1.0)).collect::<Distribution>().median();
+        labels.iter().map(|(_, label)| (label.ns as f64, 1.0)).collect::<Distribution>().median();
     let is_prevalent = requests >= callers * TUNING.dominant_share;
     let is_dominant = is_prevalent
         && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_share
@@ -82,7 +86,7 @@ fn candidate(
     // Claims include the parent's self time, which a request needs in any case.
     let normal_ns: f64 = labels
         .chunk_by(|a, b| a.0 == b.0)
-        .map(|it| data.row(it[0].0))
+        .map(|of_row| data.row(of_row[0].0))
         .map(|row| row.weight * row.duration_ns as f64)
         .sum();
     let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_share;
@@ -129,7 +133,7 @@ fn rates(
         .for_each(|(at, _)| has[*at as usize] = true);
     let mut rates = [Rate::default(); 2];
     for (at, row) in
-        cx.data.rows.iter().enumerate().filter(|it| roots.binary_search(&it.1.root).is_ok())
+        cx.data.rows.iter().enumerate().filter(|entry| roots.binary_search(&entry.1.root).is_ok())
     {
         rates[usize::from(cx.data.baseline().contains(&at))]
             .add(row.weight, f64::from(u8::from(has[at])));
@@ -144,10 +148,12 @@ fn claims(at: u32, row: &Row, label: &Label) -> Vec<Claim> {
     let is_same = |call: &Call| call.operation == labelled.operation;
     let tops: Vec<u32> = match label.pattern {
         Pattern::RepeatedCalls => {
-            siblings.filter(|it| row.call(*it).is_some_and(is_same)).collect()
+            siblings.filter(|sibling| row.call(*sibling).is_some_and(is_same)).collect()
         }
         Pattern::Retries => siblings
-            .filter(|it| row.call(*it).is_some_and(|it| is_same(it) && it.has_failed))
+            .filter(|sibling| {
+                row.call(*sibling).is_some_and(|other| is_same(other) && other.has_failed)
+            })
             .collect(),
         Pattern::CallsInSequence => labelled.children.clone().collect(),
         Pattern::FirstCall | Pattern::OneSlowOfMany => vec![label.call],
@@ -174,7 +180,7 @@ fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool
         return false;
     };
     let Some(example) = row.call(label.call) else { return false };
-    let Some(series) = cx.series.get(ComponentKey::of(row, example)) else { return false };
+    let Some(series) = cx.series.get(ComponentKey::new(row, example)) else { return false };
     let wanted = operations(row, example);
     let concurrency = |row: &Row, call: &Call| {
         let total_ns: f64 = row.children(call).iter().map(|child| child.duration_ns as f64).sum();
@@ -186,9 +192,9 @@ fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool
     });
     let least =
         labelled.collect::<Distribution>().quantile(TUNING.winsor_quantile) * TUNING.split_ratio;
-    let parallel = series.observations.iter().filter(|it| {
-        let row = cx.data.row(it.row);
-        row.call(it.call)
+    let parallel = series.observations.iter().filter(|observation| {
+        let row = cx.data.row(observation.row);
+        row.call(observation.call)
             .is_some_and(|call| concurrency(row, call) >= least && operations(row, call) == wanted)
     });
     parallel.count() as f64
@@ -201,7 +207,7 @@ fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
     let mut lost_ns: BTreeMap<ComponentKey, f64> = BTreeMap::new();
     for (row, label) in labels.iter().map(|(at, label)| (cx.data.row(*at), label)) {
         if let Some(call) = row.call(label.call).filter(|call| call.kind != SpanKind::Client) {
-            *lost_ns.entry(ComponentKey::of(row, call)).or_default() += label.ns as f64;
+            *lost_ns.entry(ComponentKey::new(row, call)).or_default() += label.ns as f64;
         }
     }
     let total_ns: f64 = lost_ns.values().sum();
@@ -209,10 +215,18 @@ fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
         return false;
     };
     let normal_ns = |series: &Series| {
-        let times: Distribution = series.current().iter().map(|it| (it.ns, it.weight)).collect();
+        let times: Distribution = series
+            .current()
+            .iter()
+            .map(|observation| (observation.ns, observation.weight))
+            .collect();
         times.median() * times.weight()
     };
     let service = cx.data.service(key.operation);
-    let own = cx.series.components.iter().filter(|it| cx.data.service(it.key.operation) == service);
+    let own = cx
+        .series
+        .components
+        .iter()
+        .filter(|component| cx.data.service(component.key.operation) == service);
     cx.series.get(*key).map_or(0.0, normal_ns) < own.map(normal_ns).sum::<f64>() * TUNING.min_share
 }

@@ -35,13 +35,15 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     for _ in 0..EXAMINED_MAX {
         let scores = scores(cx, &rest);
         let best = scores.iter().max_by(|a, b| a.1.total_ns().total_cmp(&b.1.total_ns()));
-        let Some((service, blame)) = best.filter(|it| it.1.total_ns() > 0.0) else { break };
+        let Some((service, blame)) = best.filter(|suspect| suspect.1.total_ns() > 0.0) else {
+            break;
+        };
         let belongs = |effect: &mut &Effect| ends(cx, effect.key).contains(service);
         let mut own: Vec<&Effect> =
-            rest.extract_if(.., belongs).filter(|it| has_regressed(it)).collect();
+            rest.extract_if(.., belongs).filter(|effect| has_regressed(effect)).collect();
         own.sort_by(|a, b| b.consistent_ns().total_cmp(&a.consistent_ns()));
         let mut candidate =
-            Candidate::of_effects(Basis::Regression, own.into_iter().cloned().collect());
+            Candidate::from_effects(Basis::Regression, own.into_iter().cloned().collect());
         let is_clear = is_regression(cx, periods, &candidate, (blame, scores.len()));
         let services = suspects(cx, periods, candidate.key, (service, &scores));
         if candidate.key.part == Part::Transit || load.is_some() {
@@ -63,9 +65,9 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         return if found.is_empty() { unclear.into_iter().collect() } else { found };
     }
     let mut effects: Vec<Effect> =
-        effects.into_iter().filter(|it| it.consistent_ns() > 0.0).collect();
+        effects.into_iter().filter(|effect| effect.consistent_ns() > 0.0).collect();
     effects.sort_by(|a, b| b.excess_ns.total_cmp(&a.excess_ns));
-    let mut global = Candidate::of_effects(Basis::Global, effects);
+    let mut global = Candidate::from_effects(Basis::Global, effects);
     global.effects.insert(0, whole);
     global.confidence = match periods {
         _ if !is_global => Confidence::Possible,
@@ -138,12 +140,16 @@ fn is_regression(
     (blame, services): (&Blame, usize),
 ) -> bool {
     let effects = candidate.effects.iter();
-    let norm = effects.clone().map(|it| it.consistent_ns().powi(2)).sum::<f64>().sqrt();
-    let z_score = effects.map(|it| it.consistent_ns() * it.z_score()).sum::<f64>() / norm;
+    let norm = effects.clone().map(|effect| effect.consistent_ns().powi(2)).sum::<f64>().sqrt();
+    let z_score =
+        effects.map(|effect| effect.consistent_ns() * effect.z_score()).sum::<f64>() / norm;
     let (alpha, least_slowdown) = match periods {
         // Noisy neighbours alone slow a component severalfold, but that costs little overall.
         Periods::Baseline
-            if candidate.effects.first().is_some_and(|it| it.ratio() < TUNING.slow_ratio) =>
+            if candidate
+                .effects
+                .first()
+                .is_some_and(|effect| effect.ratio() < TUNING.slow_ratio) =>
         {
             (TUNING.alpha, TUNING.diffuse_slowdown)
         }
@@ -185,13 +191,13 @@ fn suspects(
 pub(crate) fn added_legs(cx: &Context<'_>, groups: [&[Observation]; 2]) -> Option<[f64; 2]> {
     let [target, reference] = groups.map(|group| {
         [0, 1].map(|leg| {
-            let times = group.iter().filter_map(|it| {
-                let row = cx.data.row(it.row);
-                let client = row.call(it.call)?;
+            let times = group.iter().filter_map(|observation| {
+                let row = cx.data.row(observation.row);
+                let client = row.call(observation.call)?;
                 let server = row.call(client.callee)?;
                 let (from, to) =
                     [(client.start_ns, server.start_ns), (server.end_ns(), client.end_ns())][leg];
-                Some(((i128::from(to) - i128::from(from)) as f64, it.weight))
+                Some(((i128::from(to) - i128::from(from)) as f64, observation.weight))
             });
             times.collect::<Distribution>().median()
         })
@@ -224,5 +230,5 @@ fn is_global(effects: &[Effect], found: &[Candidate]) -> bool {
     let median = if all.len() >= TUNING.min_requests { all.median() } else { 0.0 };
     let ratios = found.iter().filter_map(|candidate| candidate.effects.first()).map(Effect::ratio);
     median >= 1.0 + 2.0 * TUNING.min_slowdown
-        && ratios.into_iter().all(|it| it < median * TUNING.split_ratio)
+        && ratios.into_iter().all(|ratio| ratio < median * TUNING.split_ratio)
 }

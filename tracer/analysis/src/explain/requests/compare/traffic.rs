@@ -40,8 +40,9 @@ pub(super) fn load_increase(cx: &Context<'_>, periods: Periods) -> Option<[f64; 
 pub(super) fn costs(cx: &Context<'_>) -> Vec<Observation> {
     let requests = cx.series.requests.current();
     let medians = stratum_quantiles(requests, 0.5, 1);
-    let cost = |it: &Observation| medians.get(&it.stratum).map_or(0.0, |ns| log_ratio(*ns, 0.0));
-    requests.iter().map(|it| Observation { score: cost(it), ..*it }).collect()
+    let cost =
+        |request: &Observation| medians.get(&request.stratum).map_or(0.0, |ns| log_ratio(*ns, 0.0));
+    requests.iter().map(|request| Observation { score: cost(request), ..*request }).collect()
 }
 
 /// Returns at most one change of the mix, and one operation that is called more often.
@@ -53,17 +54,21 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         let Some(side) = periods.side(data, index) else { continue };
         requests[side] += row.weight;
         reference_ns += side as f64 * row.weight * row.net_ns() as f64;
-        for (at, call) in (0..).zip(&row.calls).filter(|it| it.1.part != Part::Queue) {
+        for (at, call) in (0..).zip(&row.calls).filter(|entry| entry.1.part != Part::Queue) {
             calls
                 .get_mut(call.operation as usize)
                 .into_iter()
-                .for_each(|it| it.push((index, at, side)));
+                .for_each(|list| list.push((index, at, side)));
         }
     }
     let least_ns = (reference_ns / requests[1] * TUNING.diffuse_slowdown).max(TUNING.min_excess_ns);
     let per_request = |calls: &[Placed]| {
         [1, 0].map(|side| {
-            calls.iter().filter(|it| it.2 == side).map(|it| data.row(it.0).weight).sum::<f64>()
+            calls
+                .iter()
+                .filter(|placed| placed.2 == side)
+                .map(|placed| data.row(placed.0).weight)
+                .sum::<f64>()
                 / requests[side]
         })
     };
@@ -78,7 +83,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     let mut found: Vec<Candidate> = Vec::new();
     for (added_ns, operation, counts) in increases.into_iter().take(EXAMINED_MAX) {
         let own = &calls[operation as usize];
-        let parent = own.iter().find(|it| it.2 == 0).and_then(|(row, call, _)| {
+        let parent = own.iter().find(|placed| placed.2 == 0).and_then(|(row, call, _)| {
             let row = data.row(*row);
             Some(row.call(row.call(*call)?.parent)?.operation)
         });
@@ -89,12 +94,12 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
             Some(Cause::Routing) | None => Basis::Mix(counts),
         };
         let is_mix = matches!(basis, Basis::Mix(_));
-        if found.iter().any(|it| it.is_chronic == is_mix)
+        if found.iter().any(|candidate| candidate.is_chronic == is_mix)
             || !is_significant(cx, periods, own, calls.len())
         {
             continue;
         }
-        let subtrees = own.iter().filter(|it| it.2 == 0).flat_map(|(at, call, _)| {
+        let subtrees = own.iter().filter(|placed| placed.2 == 0).flat_map(|(at, call, _)| {
             let row = data.row(*at);
             let calls = row.subtree(*call).into_iter();
             calls.filter_map(|call| {
@@ -115,8 +120,9 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
 
 /// Returns the median critical-path time of a call, in the reference if it has the operation.
 fn normal_ns(cx: &Context<'_>, calls: &[Placed]) -> f64 {
-    let side = usize::from(calls.iter().filter(|it| it.2 == 1).count() >= TUNING.min_requests);
-    let times = calls.iter().filter(|it| it.2 == side).filter_map(|(row, call, _)| {
+    let side =
+        usize::from(calls.iter().filter(|placed| placed.2 == 1).count() >= TUNING.min_requests);
+    let times = calls.iter().filter(|placed| placed.2 == side).filter_map(|(row, call, _)| {
         let row = cx.data.row(*row);
         Some((row.call(*call)?.subtree_ns as f64, row.weight))
     });
@@ -140,8 +146,11 @@ fn cause(cx: &Context<'_>, operation: u32, parents: &[Placed]) -> Cause {
     for (row, call, side) in parents {
         let row = cx.data.row(*row);
         let children = row.call(*call).map_or(&[][..], |call| row.children(call));
-        let counts =
-            [1, children.iter().filter(|it| it.operation == operation).count(), children.len()];
+        let counts = [
+            1,
+            children.iter().filter(|child| child.operation == operation).count(),
+            children.len(),
+        ];
         let sums = &mut strata.entry(row.root).or_default()[*side];
         sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += row.weight * count as f64);
     }
@@ -162,7 +171,8 @@ fn cause(cx: &Context<'_>, operation: u32, parents: &[Placed]) -> Cause {
 fn is_significant(cx: &Context<'_>, periods: Periods, calls: &[Placed], tests: usize) -> bool {
     let mut counts = vec![0.0; cx.data.rows.len()];
     calls.iter().for_each(|(row, ..)| counts[*row as usize] += 1.0);
-    let of_target = calls.iter().filter(|it| it.2 == 0).map(|it| (counts[it.0 as usize], 1.0));
+    let of_target =
+        calls.iter().filter(|placed| placed.2 == 0).map(|placed| (counts[placed.0 as usize], 1.0));
     [1.0, of_target.collect::<Distribution>().median()].into_iter().any(|least| {
         let mut rates = [Rate::default(); 2];
         for ((at, row), count) in (0..).zip(&cx.data.rows).zip(&counts) {

@@ -25,12 +25,15 @@ const ROUNDS_MAX: usize = 8;
 pub(super) fn latency(cx: &Context<'_>, all: &[&Series], threads: &Threads) -> Vec<Candidate> {
     let alpha = TUNING.alpha / all.len() as f64;
     let found = threads.map(all, |series| peel(cx, series, alpha)).into_iter().flatten();
-    let (of_attributes, mut found): (Vec<_>, Vec<_>) = found.partition(|it| it.split.is_some());
+    let (of_attributes, mut found): (Vec<_>, Vec<_>) =
+        found.partition(|candidate| candidate.split.is_some());
     let (of_requests, of_calls) = of_attributes.into_iter().partition(is_of_whole_requests);
     // Whole requests differ for many reasons, so more is asked of them.
     for (group, least) in [(of_calls, TUNING.min_slowdown), (of_requests, TUNING.outlier_slowdown)]
     {
-        found.extend(join(cx, group).into_iter().filter(|it| cx.is_material(it, least)));
+        found.extend(
+            join(cx, group).into_iter().filter(|candidate| cx.is_material(candidate, least)),
+        );
     }
     found.extend(all.iter().filter_map(|series| contention(cx, series)));
     found.extend(above_threshold(cx));
@@ -46,13 +49,17 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
     let (mut rest, mut found) = (series.current().to_vec(), Vec::new());
     for _ in 0..ROUNDS_MAX {
         let mode = second_mode(&rest).filter(|mode| mode.ln_p_value < alpha.ln());
-        let is_outlier = |it: &Observation| mode.is_some_and(|mode| it.score >= mode.score);
+        let is_outlier = |call: &Observation| mode.is_some_and(|mode| call.score >= mode.score);
         if let Some((split, effect)) = best_attribute(cx, series.key, &rest, (mode, alpha)) {
             let [target, _] = cx.splitter.partition(split.condition, &rest);
-            rest.retain(|it| {
-                target.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err()
+            rest.retain(|call| {
+                target
+                    .binary_search_by_key(&(call.row, call.call), |member| {
+                        (member.row, member.call)
+                    })
+                    .is_err()
             });
-            let is_slow = |it: &Observation| it.ns >= effect.cutoff_ns();
+            let is_slow = |call: &Observation| call.ns >= effect.cutoff_ns();
             let is_new = cx.is_new(
                 [&target, &before(cx, (series, &target), split.condition, is_slow)],
                 is_slow,
@@ -64,7 +71,7 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
             });
             continue;
         }
-        let (target, reference): (Vec<_>, Vec<_>) = rest.iter().partition(|it| is_outlier(it));
+        let (target, reference): (Vec<_>, Vec<_>) = rest.iter().partition(|call| is_outlier(call));
         let Some(effect) = compare(series.key, &target, &reference) else { break };
         let is_minority = effect.latency[1].count <= effect.latency[0].count;
         let mut candidate = located(cx, Basis::Outliers, effect);
@@ -94,7 +101,7 @@ fn before<'a>(
     is_affected: impl Fn(&Observation) -> bool,
 ) -> Cow<'a, [Observation]> {
     let [same, _] = cx.splitter.partition(condition, series.baseline());
-    let [now, before] = [target, &same].map(|group| Rate::of(group, &is_affected).fraction());
+    let [now, before] = [target, &same].map(|group| Rate::new(group, &is_affected).fraction());
     if before * TUNING.novelty_ratio >= now {
         Cow::Owned(same)
     } else {
@@ -106,8 +113,8 @@ fn before<'a>(
 fn burst(cx: &Context<'_>, outliers: &[Observation], others: &[Observation]) -> Option<Window> {
     let rows = outliers.first()?.row..=outliers.last()?.row;
     let between =
-        others.iter().filter(|it| rows.contains(&it.row)).map(|it| it.weight).sum::<f64>();
-    let weight = outliers.iter().map(|it| it.weight).sum::<f64>();
+        others.iter().filter(|call| rows.contains(&call.row)).map(|call| call.weight).sum::<f64>();
+    let weight = outliers.iter().map(|call| call.weight).sum::<f64>();
     let has_ended = others.last()?.row > *rows.end();
     (weight >= (weight + between) * TUNING.agreement).then(|| Window {
         since_ns: cx.data.row(*rows.start()).start_ns,
@@ -125,7 +132,7 @@ fn best_attribute(
     let wanted = (TUNING.regression_ratio.ln(), key == ComponentKey::REQUEST);
     let (splits, considered) = cx.splitter.best_splits(observations, wanted);
     let outliers = |group: &[Observation]| {
-        group.iter().filter(|it| mode.is_some_and(|mode| it.score >= mode.score)).count() as f64
+        group.iter().filter(|call| mode.is_some_and(|mode| call.score >= mode.score)).count() as f64
     };
     splits.into_iter().find_map(|split| {
         let [target, reference] = cx.splitter.partition(split.condition, observations);
@@ -148,7 +155,7 @@ fn is_counter(
     [target, reference]: [&[Observation]; 2],
 ) -> bool {
     let (Some(first), Some(last)) = (target.first(), target.last()) else { return false };
-    let between = reference.iter().filter(|it| (first.row..last.row).contains(&it.row)).count();
+    let between = reference.iter().filter(|call| (first.row..last.row).contains(&call.row)).count();
     !matches!(cx.splitter.predicate(condition).test, Test::Equals(_))
         && (between as f64) < reference.len().min(target.len()) as f64 * (1.0 - TUNING.agreement)
 }
@@ -156,7 +163,7 @@ fn is_counter(
 /// Builds a candidate from one effect. The excess time of whole requests is divided among the
 /// components, by how much more time each takes than in the other requests of the same strata.
 pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candidate {
-    let mut candidate = Candidate::of_effects(basis, vec![effect]);
+    let mut candidate = Candidate::from_effects(basis, vec![effect]);
     if candidate.key != ComponentKey::REQUEST {
         return candidate;
     }
@@ -167,16 +174,16 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
         is_alike
             .get_mut(cx.data.row(claim.row).root as usize)
             .into_iter()
-            .for_each(|it| *it = true);
+            .for_each(|flag| *flag = true);
     }
     let totals = |series: &Series, value: fn(&Observation) -> f64| {
         let mut sums = [0.0; 2];
-        for it in series
+        for call in series
             .current()
             .iter()
-            .filter(|it| is_alike.get(cx.data.row(it.row).root as usize) == Some(&true))
+            .filter(|call| is_alike.get(cx.data.row(call.row).root as usize) == Some(&true))
         {
-            sums[usize::from(!is_target[it.row as usize])] += it.weight * value(it);
+            sums[usize::from(!is_target[call.row as usize])] += call.weight * value(call);
         }
         sums
     };
@@ -184,14 +191,14 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
     let mut most_ns = 0.0;
     candidate.claims.clear();
     for series in &cx.series.components {
-        let [target_ns, reference_ns] = totals(series, |it| it.path_ns);
+        let [target_ns, reference_ns] = totals(series, |call| call.path_ns);
         let excess_ns = target_ns - reference_ns * requests[0] / requests[1].max(1.0);
         let calls =
-            series.current().iter().filter(|it| excess_ns > 0.0 && is_target[it.row as usize]);
-        let claim = |it: &Observation| Claim {
-            row: it.row,
-            call: it.call,
-            ns: it.path_ns * excess_ns / target_ns,
+            series.current().iter().filter(|call| excess_ns > 0.0 && is_target[call.row as usize]);
+        let claim = |call: &Observation| Claim {
+            row: call.row,
+            call: call.call,
+            ns: call.path_ns * excess_ns / target_ns,
         };
         candidate.claims.extend(calls.map(claim));
         if excess_ns > most_ns {
@@ -245,16 +252,17 @@ fn contention(cx: &Context<'_>, series: &Series) -> Option<Candidate> {
     if series.key == ComponentKey::REQUEST || !is_dominant {
         return None;
     }
-    let scores: Distribution = series.current().iter().map(|it| (it.score, it.weight)).collect();
+    let scores: Distribution =
+        series.current().iter().map(|call| (call.score, call.weight)).collect();
     let fast = scores.quantile(TUNING.label_share);
     let (reference, target): (Vec<_>, Vec<_>) =
-        series.current().iter().partition(|it| it.score <= fast);
+        series.current().iter().partition(|call| call.score <= fast);
     let effect = compare(series.key, &target, &reference)?;
     let is_wait = effect.ratio() >= TUNING.extreme_slowdown
         && effect.latency[1].p50_ns as f64
             >= effect.latency[0].p50_ns as f64 * TUNING.extreme_slowdown / 2.0
         && effect.latency[1].p50_ns >= 2 * TUNING.min_wait_ns;
-    let candidate = is_wait.then(|| Candidate::of_effects(Basis::DominantWait, vec![effect]))?;
+    let candidate = is_wait.then(|| Candidate::from_effects(Basis::DominantWait, vec![effect]))?;
     Some(Candidate {
         confidence: Confidence::Possible,
         is_new: cx.is_effect_new(&candidate),
@@ -266,8 +274,9 @@ fn contention(cx: &Context<'_>, series: &Series) -> Option<Candidate> {
 fn above_threshold(cx: &Context<'_>) -> Option<Candidate> {
     let threshold_ns = cx.threshold_ns?;
     let series = &cx.series.requests;
-    let is_slow = |it: &Observation| cx.data.row(it.row).duration_ns >= threshold_ns;
-    let (target, reference): (Vec<_>, Vec<_>) = series.current().iter().partition(|it| is_slow(it));
+    let is_slow = |call: &Observation| cx.data.row(call.row).duration_ns >= threshold_ns;
+    let (target, reference): (Vec<_>, Vec<_>) =
+        series.current().iter().partition(|call| is_slow(call));
     let candidate = located(cx, Basis::Threshold, compare(series.key, &target, &reference)?);
     let is_new = cx.is_new([series.current(), series.baseline()], is_slow);
     Some(Candidate { confidence: Confidence::Possible, is_new, ..candidate })
@@ -280,25 +289,28 @@ pub(super) fn failures(
     all: &[&Series],
     incident: Option<Window>,
 ) -> Vec<Candidate> {
-    let has_failed = |it: &Observation| it.score > 0.0;
+    let has_failed = |call: &Observation| call.score > 0.0;
     let (mut of_attributes, mut found) = (Vec::new(), Vec::new());
     for series in all {
         let candidate = |basis: Basis, [target, reference, before]: [&[Observation]; 3]| {
-            let calls: Vec<_> =
-                target.iter().filter(|it| has_failed(it)).map(|it| (it.row, it.call)).collect();
+            let calls: Vec<_> = target
+                .iter()
+                .filter(|call| has_failed(call))
+                .map(|call| (call.row, call.call))
+                .collect();
             let is_chronic = incident.is_some_and(|window| {
                 let (inside, outside): (Vec<_>, Vec<_>) =
-                    target.iter().partition(|it| window.contains(cx.data.row(it.row).start_ns));
+                    target.iter().partition(|call| window.contains(cx.data.row(call.row).start_ns));
                 !cx.is_new([&inside, &outside], has_failed)
             });
             Candidate {
                 confidence: Confidence::Confirmed,
                 rates: Some(
-                    [reference, target].map(|group| Rate::of(group, has_failed).fraction()),
+                    [reference, target].map(|group| Rate::new(group, has_failed).fraction()),
                 ),
                 is_new: cx.is_new([target, before], has_failed),
                 is_chronic,
-                ..Candidate::of_outcomes(basis, cx.data, series.key, &calls)
+                ..Candidate::from_outcomes(basis, cx.data, series.key, &calls)
             }
         };
         let mut rest = series.current().to_vec();
@@ -307,7 +319,7 @@ pub(super) fn failures(
             let alpha = TUNING.alpha / (considered * all.len()) as f64;
             let Some((split, [target, reference])) = splits.into_iter().find_map(|split| {
                 let groups = cx.splitter.partition(split.condition, &rest);
-                let [target, reference] = [0, 1].map(|side| Rate::of(&groups[side], has_failed));
+                let [target, reference] = [0, 1].map(|side| Rate::new(&groups[side], has_failed));
                 let is_cause = target.exceeds(reference, alpha)
                     && !is_counter(cx, split.condition, [&groups[0], &groups[1]]);
                 is_cause.then_some((split, groups))
@@ -317,12 +329,18 @@ pub(super) fn failures(
             let before = before(cx, (series, &target), split.condition, has_failed);
             let new = candidate(Basis::Attribute, [&target, &reference, &before]);
             of_attributes.push(Candidate { split: Some(split), ..new });
-            rest.retain(|it| {
-                target.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err()
+            rest.retain(|call| {
+                target
+                    .binary_search_by_key(&(call.row, call.call), |member| {
+                        (member.row, member.call)
+                    })
+                    .is_err()
             });
         }
         // Any system has some errors, and a caller may handle them.
-        let fatal = Rate::of_any(&rest, |it| has_failed(it) && cx.data.row(it.row).has_failed);
+        let fatal = Rate::per_request_rate(&rest, |call| {
+            has_failed(call) && cx.data.row(call.row).has_failed
+        });
         if fatal.with >= (cx.requests * TUNING.min_share).max(TUNING.min_requests as f64) {
             found.push(candidate(Basis::Failures, [&rest, &[], series.baseline()]));
         }

@@ -35,7 +35,10 @@ impl FirstCalls {
             for call in &row.calls {
                 let Some(connection) = connection(row, call) else { continue };
                 let new = (call.start_ns, call.self_ns);
-                first.entry(connection).and_modify(|it| *it = new.min(*it)).or_insert(new);
+                first
+                    .entry(connection)
+                    .and_modify(|earliest| *earliest = new.min(*earliest))
+                    .or_insert(new);
                 times.entry(call.operation).or_default().push((call.self_ns as f64, row.weight));
             }
         }
@@ -62,10 +65,10 @@ impl FirstCalls {
 impl Detector for FirstCalls {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         let least_ns = row.least_label_ns();
-        for (at, call) in row.calls.iter().enumerate().filter(|it| it.1.path_ns >= least_ns) {
+        for (at, call) in row.calls.iter().enumerate().filter(|entry| entry.1.path_ns >= least_ns) {
             let first = connection(row, call).and_then(|connection| self.first.get(&connection));
             let is_labelled =
-                |it: &Label| (it.pattern, it.call as usize) == (Pattern::FirstCall, at);
+                |label: &Label| (label.pattern, label.call as usize) == (Pattern::FirstCall, at);
             if let Some(&(_, peers_ns)) = first.filter(|(start_ns, _)| *start_ns == call.start_ns)
                 && !labels.iter().any(is_labelled)
             {

@@ -77,7 +77,9 @@ impl Locks {
             if parent.is_none() && !is_long(to_ns) {
                 continue;
             }
-            let Some(system) = CalledSystem::of(call.attribute_ids(), attributes) else { continue };
+            let Some(system) = CalledSystem::new(call.attribute_ids(), attributes) else {
+                continue;
+            };
             let write = Statement { system, operation: node.operation, from_ns, to_ns, trace_id };
             self.waits.extend(is_long(to_ns).then_some(write));
             let transaction = |(operation, end_ns)| Transaction { write, operation, end_ns };
@@ -89,7 +91,8 @@ impl Locks {
     pub(crate) fn end_period(&mut self) {
         let mut waits = std::mem::take(&mut self.waits);
         let mut transactions = std::mem::take(&mut self.transactions);
-        transactions.sort_unstable_by_key(|it| (it.end_ns, it.write.from_ns));
+        transactions
+            .sort_unstable_by_key(|transaction| (transaction.end_ns, transaction.write.from_ns));
         waits.sort_unstable_by_key(|wait| (wait.operation, wait.from_ns));
         for waits in waits.chunk_by(|a, b| a.operation == b.operation) {
             let blocked = blocked(waits, &transactions).unwrap_or_default();
@@ -127,19 +130,24 @@ fn blocked<'a>(
         let tolerance_ns = ((wait.to_ns - wait.from_ns) as f64 * TUNING.release_fraction) as u64;
         let tolerance_ns = tolerance_ns.max(TUNING.simultaneous_ns);
         tolerances_ns += 2.0 * tolerance_ns as f64;
-        let first =
-            transactions.partition_point(|it| it.end_ns.saturating_add(tolerance_ns) < wait.to_ns);
+        let first = transactions.partition_point(|transaction| {
+            transaction.end_ns.saturating_add(tolerance_ns) < wait.to_ns
+        });
         let ending = transactions[first..].iter();
-        let ending = ending.take_while(|it| it.end_ns <= wait.to_ns.saturating_add(tolerance_ns));
-        let others = ending
-            .filter(|it| it.write.system == wait.system && it.write.trace_id != wait.trace_id);
+        let ending = ending.take_while(|transaction| {
+            transaction.end_ns <= wait.to_ns.saturating_add(tolerance_ns)
+        });
+        let others = ending.filter(|transaction| {
+            transaction.write.system == wait.system && transaction.write.trace_id != wait.trace_id
+        });
         if let Some(holder) = holder_of(wait, others) {
             by_holder.entry(holder.operation).or_default().push((wait, holder));
         }
     }
     let (holder, blocked) = by_holder.into_iter().max_by_key(|(_, blocked)| blocked.len())?;
     // By coincidence, the holder's transactions end as a Poisson process.
-    let commits = transactions.iter().filter(|it| it.operation == holder).count() as f64;
+    let commits =
+        transactions.iter().filter(|transaction| transaction.operation == holder).count() as f64;
     let period_ns = (transactions.last()?.end_ns - transactions.first()?.end_ns).max(1) as f64;
     let coincidence = 1.0 - (-commits * tolerances_ns / waits.len() as f64 / period_ns).exp();
     let length_ns = |wait: &Statement| (wait.to_ns - wait.from_ns) as f64;
@@ -157,10 +165,13 @@ fn holder_of<'a>(
     wait: &Statement,
     ending: impl Iterator<Item = &'a Transaction>,
 ) -> Option<&'a Transaction> {
-    let had_written =
-        |it: &Transaction| it.write.to_ns.saturating_add(TUNING.min_wait_ns) <= wait.to_ns;
-    let candidates = ending.filter(|it| had_written(it) || it.write.from_ns <= wait.from_ns);
-    candidates.min_by_key(|it| (!had_written(it), it.write.from_ns))
+    let had_written = |transaction: &Transaction| {
+        transaction.write.to_ns.saturating_add(TUNING.min_wait_ns) <= wait.to_ns
+    };
+    let candidates = ending.filter(|transaction| {
+        had_written(transaction) || transaction.write.from_ns <= wait.from_ns
+    });
+    candidates.min_by_key(|transaction| (!had_written(transaction), transaction.write.from_ns))
 }
 
 /// Whether a span name, such as `UPDATE products`, is that of a write.

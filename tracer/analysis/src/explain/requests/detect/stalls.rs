@@ -85,16 +85,19 @@ impl Timeline {
             self.events += 2;
         }
         let is_long = |ns: u64| ns >= TUNING.min_wait_ns;
-        for step in
-            path.steps.iter().filter(|it| is_long(it.duration_ns()) && it.doing == Doing::Running)
+        for step in path
+            .steps
+            .iter()
+            .filter(|step| is_long(step.duration_ns()) && step.doing == Doing::Running)
         {
             let (Some(span), Some(at)) = (spans.view(step.span), request.place(step.span)) else {
                 continue;
             };
             // A client span waits for its own process once the server has responded, and for the
             // server's until that accepts the request.
-            let mut children = request.children(at).iter().filter_map(|it| spans.view(it.span));
-            let waited_for = match children.find(|it| it.kind() == SpanKind::Server) {
+            let mut children =
+                request.children(at).iter().filter_map(|child| spans.view(child.span));
+            let waited_for = match children.find(|child| child.kind() == SpanKind::Server) {
                 _ if span.kind() != SpanKind::Client => span,
                 Some(server) if server.end_ns() <= step.from_ns => span,
                 Some(server) if server.start_ns() == step.to_ns => server,
@@ -109,7 +112,7 @@ impl Timeline {
     }
 
     fn add_backend_call<'a>(&mut self, call: impl SpanView<'a>, attributes: &AttributeIds) {
-        let Some(system) = CalledSystem::of(call.attribute_ids(), attributes) else { return };
+        let Some(system) = CalledSystem::new(call.attribute_ids(), attributes) else { return };
         let activity = self.subjects.entry(Subject::Backend(system)).or_insert_with(|| {
             let stall =
                 Stall { name: system.name(attributes), is_backend: true, ..Stall::default() };
@@ -146,10 +149,10 @@ impl Timeline {
 
     /// Returns the detector for the subjects that paused more than once.
     pub(crate) fn into_detector(self, attributes: &AttributeIds) -> Stalls<'_> {
-        let stalled = self.subjects.into_iter().filter(|(_, it)| {
-            it.stall.count > 1
-                && it.delayed_ns > it.other_ns
-                && it.delayed >= it.stall.count + TUNING.min_peers
+        let stalled = self.subjects.into_iter().filter(|(_, activity)| {
+            activity.stall.count > 1
+                && activity.delayed_ns > activity.other_ns
+                && activity.delayed >= activity.stall.count + TUNING.min_peers
         });
         let share = |(subject, mut activity): (Subject, Activity)| {
             activity.stall.pauses.sort_unstable_by_key(|pause| pause.end);
@@ -226,18 +229,21 @@ impl Detector for Stalls<'_> {
             }
             let ends = std::iter::once(call).chain(row.call(call.callee));
             let backend =
-                CalledSystem::of(row.span_ids(call), self.attributes).map(Subject::Backend);
+                CalledSystem::new(row.span_ids(call), self.attributes).map(Subject::Backend);
             let subjects = ends.map(|end| Subject::Process(row.process_of(end))).chain(backend);
             let overlaps = subjects.filter_map(|subject| {
                 let stall = self.stalls.get(&subject)?;
                 let first = stall.pauses.partition_point(|pause| pause.end <= call.start_ns);
-                let pauses = stall.pauses[first..].iter().take_while(|it| it.start < call.end_ns());
-                let ns = pauses.map(|it| {
-                    it.end.min(call.end_ns()).saturating_sub(it.start.max(call.start_ns))
+                let pauses =
+                    stall.pauses[first..].iter().take_while(|paused| paused.start < call.end_ns());
+                let ns = pauses.map(|paused| {
+                    paused.end.min(call.end_ns()).saturating_sub(paused.start.max(call.start_ns))
                 });
                 Some((ns.sum::<u64>().min(call.path_ns), stall, first))
             });
-            if let Some((ns, stall, pause)) = overlaps.max_by_key(|it| it.0).filter(|it| it.0 > 0) {
+            if let Some((ns, stall, pause)) =
+                overlaps.max_by_key(|overlap| overlap.0).filter(|overlap| overlap.0 > 0)
+            {
                 let detail = Detail::Stall(Arc::clone(stall), pause);
                 labels.push(Label { detail, ..Label::new(Pattern::Standstill, at, ns) });
             }

@@ -40,10 +40,10 @@ mod tests {
         let timeout_ms = |waits_ms: Vec<u64>| {
             common_timeout(waits_ms.into_iter().map(|ms| ms * MS)).map(|ns| ns / MS)
         };
-        let late = |ms: u64| (0..20).map(move |it| ms + it % 9);
+        let late = |ms: u64| (0..20).map(move |number| ms + number % 9);
         assert_eq!(timeout_ms(late(5_000).chain(late(40)).collect()), Some(5_000));
         assert_eq!(timeout_ms(late(50_000).collect()), Some(50_000));
-        assert_eq!(timeout_ms((0..100).map(|it| 900 + it * 37).collect()), None);
+        assert_eq!(timeout_ms((0..100).map(|number| 900 + number * 37).collect()), None);
         assert_eq!(timeout_ms(vec![5_000; 4]), None, "too few");
     }
 }

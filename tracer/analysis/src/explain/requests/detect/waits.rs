@@ -12,14 +12,15 @@ pub(super) struct Waits;
 impl Detector for Waits {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         let least_ns = row.least_label_ns();
-        for (at, call) in row.calls.iter().enumerate().filter(|it| it.1.path_ns >= least_ns) {
+        for (at, call) in row.calls.iter().enumerate().filter(|entry| entry.1.path_ns >= least_ns) {
             let pattern = match call.part {
                 Part::Transit => Pattern::OnTheWay,
                 Part::Queue => Pattern::Queue,
                 Part::SelfTime | Part::Request => {
                     let first = row.children(call).first();
-                    let query =
-                        first.filter(|it| it.kind == SpanKind::Client && it.children.is_empty());
+                    let query = first.filter(|child| {
+                        child.kind == SpanKind::Client && child.children.is_empty()
+                    });
                     let gap_ns =
                         query.map_or(0, |query| query.start_ns.saturating_sub(call.start_ns));
                     if gap_ns >= least_ns {

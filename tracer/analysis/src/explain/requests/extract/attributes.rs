@@ -26,7 +26,7 @@ pub(crate) const NONE: u32 = u32::MAX;
 
 /// The value that an id stands for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum What {
+pub(crate) enum AttributeValue {
     Text(ArcStr),
     Bool(bool),
     Number(i64),
@@ -35,17 +35,17 @@ pub(crate) enum What {
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct InternedAttribute {
     key: u32,
-    what: What,
+    what: AttributeValue,
 }
 
 #[derive(Clone, Debug, Default)]
-struct KeyOf {
+struct KeyInfo {
     name: ArcStr,
     values: u32,
     buckets: u32,
-    /// How many numbers were seen, and how many of them equalled the duration of their span.
+    /// The count of numeric values, and of those that equalled the duration of their span.
     numbers: u64,
     durations: u64,
 }
@@ -53,43 +53,43 @@ struct KeyOf {
 /// The table of interned attributes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AttributeIds {
-    keys: Vec<KeyOf>,
-    known: Vec<Known>,
+    keys: Vec<KeyInfo>,
+    known: Vec<InternedAttribute>,
     /// Looked up for each attribute of each client span, so kept apart for cache locality.
     system_parts: Vec<Option<SystemPart>>,
 }
 
 impl AttributeIds {
     /// Assigns the next id.
-    fn push(&mut self, key: u32, what: What) -> u32 {
+    fn push(&mut self, key: u32, what: AttributeValue) -> u32 {
         self.system_parts.push(system_part(self.key_name(key), &what));
-        self.known.push(Known { key, what });
+        self.known.push(InternedAttribute { key, what });
         self.known.len() as u32 - 1
     }
 
-    /// Appends the ids from [`AttributeNumbering::news`].
-    pub(crate) fn learn(&mut self, News(mut news): News) {
-        self.keys = news.keys;
-        self.known.append(&mut news.known);
-        self.system_parts.append(&mut news.system_parts);
+    /// Appends the ids from [`AttributeNumbering::take_new`].
+    pub(crate) fn learn(&mut self, NewAttributes(mut take_new): NewAttributes) {
+        self.keys = take_new.keys;
+        self.known.append(&mut take_new.known);
+        self.system_parts.append(&mut take_new.system_parts);
     }
 
     /// Adds the attributes of another table, and returns their ids here by their ids there.
     pub(super) fn import(&mut self, other: &AttributeIds) -> Vec<u32> {
         let mut keys: HashMap<ArcStr, u32, RandomState> =
             self.keys.iter().map(|key| key.name.clone()).zip(0..).collect();
-        let known: HashMap<(u32, What), u32, RandomState> =
-            self.known.iter().map(|it| (it.key, it.what.clone())).zip(0..).collect();
-        let mut import = |it: &Known| {
-            let name = other.keys.get(it.key as usize)?.name.clone();
+        let known: HashMap<(u32, AttributeValue), u32, RandomState> =
+            self.known.iter().map(|entry| (entry.key, entry.what.clone())).zip(0..).collect();
+        let mut import = |entry: &InternedAttribute| {
+            let name = other.keys.get(entry.key as usize)?.name.clone();
             let key = *keys.entry(name.clone()).or_insert_with(|| {
-                self.keys.push(KeyOf::new(name));
+                self.keys.push(KeyInfo::new(name));
                 self.keys.len() as u32 - 1
             });
-            let id = known.get(&(key, it.what.clone())).copied();
-            Some(id.unwrap_or_else(|| self.push(key, it.what.clone())))
+            let id = known.get(&(key, entry.what.clone())).copied();
+            Some(id.unwrap_or_else(|| self.push(key, entry.what.clone())))
         };
-        other.known.iter().map(|it| import(it).unwrap_or(NONE)).collect()
+        other.known.iter().map(|entry| import(entry).unwrap_or(NONE)).collect()
     }
 
     /// Returns the number of ids.
@@ -107,21 +107,21 @@ impl AttributeIds {
     }
 
     /// Returns the key index and the value of an id.
-    pub(crate) fn get(&self, id: u32) -> Option<(u32, &What)> {
-        self.known.get(id as usize).map(|it| (it.key, &it.what))
+    pub(crate) fn get(&self, id: u32) -> Option<(u32, &AttributeValue)> {
+        self.known.get(id as usize).map(|entry| (entry.key, &entry.what))
     }
 
     pub(crate) fn key_name(&self, key: u32) -> &str {
-        self.keys.get(key as usize).map_or("", |it| &*it.name)
+        self.keys.get(key as usize).map_or("", |entry| &*entry.name)
     }
 
     /// Returns the value of an id as text; for a bucket, its lower bound.
     pub(crate) fn text(&self, id: u32) -> String {
         match self.get(id) {
-            Some((_, What::Text(text))) => text.to_string(),
-            Some((_, What::Bool(value))) => value.to_string(),
-            Some((_, What::Number(number))) => number.to_string(),
-            Some((_, What::Bucket(bucket))) => lower_bound(*bucket).to_string(),
+            Some((_, AttributeValue::Text(text))) => text.to_string(),
+            Some((_, AttributeValue::Bool(value))) => value.to_string(),
+            Some((_, AttributeValue::Number(number))) => number.to_string(),
+            Some((_, AttributeValue::Bucket(bucket))) => lower_bound(*bucket).to_string(),
             None => String::new(),
         }
     }
@@ -130,24 +130,24 @@ impl AttributeIds {
     pub(crate) fn find(&self, ids: &[u32], is_key: impl Fn(&str) -> bool) -> Option<u32> {
         ids.iter().copied().find(|id| {
             self.get(*id).is_some_and(|(key, what)| {
-                !matches!(what, What::Bucket(_)) && is_key(self.key_name(key))
+                !matches!(what, AttributeValue::Bucket(_)) && is_key(self.key_name(key))
             })
         })
     }
 
     /// Whether most numbers of a key are the duration of their span, and so no cause of it.
     pub(crate) fn is_duration(&self, key: u32) -> bool {
-        self.keys.get(key as usize).is_some_and(|it| it.durations * 2 > it.numbers)
+        self.keys.get(key as usize).is_some_and(|entry| entry.durations * 2 > entry.numbers)
     }
 }
 
-/// The ids assigned since the previous [`AttributeNumbering::news`], and all keys.
+/// The ids assigned since the previous [`AttributeNumbering::take_new`], and all keys.
 #[derive(Default)]
-pub(crate) struct News(AttributeIds);
+pub(crate) struct NewAttributes(AttributeIds);
 
-impl KeyOf {
+impl KeyInfo {
     fn new(name: ArcStr) -> Self {
-        KeyOf { name, ..KeyOf::default() }
+        KeyInfo { name, ..KeyInfo::default() }
     }
 }
 

@@ -8,7 +8,7 @@ use raftlens_model::view::{SpanSet, SpanView};
 /// The fraction of self time from which it counts as busy, and below whose complement as idle.
 const DOMINANT: f64 = 0.8;
 
-/// How a span spent its self time.
+/// The dominant kind of a span's self time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SelfTime {
     Busy,

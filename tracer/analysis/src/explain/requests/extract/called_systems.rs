@@ -1,6 +1,6 @@
 //! Identifies uninstrumented backends, such as databases, by the attributes of their client spans.
 
-use super::attributes::{AttributeIds, What};
+use super::attributes::{AttributeIds, AttributeValue};
 
 /// The keys of a backend's kind, address and port in the semantic conventions.
 const KINDS: [&str; 3] = ["db.system.name", "db.system", "messaging.system"];
@@ -23,11 +23,11 @@ pub(super) enum SystemPart {
 }
 
 /// Returns the part of a backend that an attribute names.
-pub(super) fn system_part(key: &str, what: &What) -> Option<SystemPart> {
+pub(super) fn system_part(key: &str, what: &AttributeValue) -> Option<SystemPart> {
     match what {
-        What::Text(_) if KINDS.contains(&key) => Some(SystemPart::Kind),
-        What::Text(_) if ADDRESSES.contains(&key) => Some(SystemPart::Address),
-        What::Number(_) if PORTS.contains(&key) => Some(SystemPart::Port),
+        AttributeValue::Text(_) if KINDS.contains(&key) => Some(SystemPart::Kind),
+        AttributeValue::Text(_) if ADDRESSES.contains(&key) => Some(SystemPart::Address),
+        AttributeValue::Number(_) if PORTS.contains(&key) => Some(SystemPart::Port),
         _ => None,
     }
 }
@@ -42,7 +42,7 @@ pub(crate) struct CalledSystem {
 
 impl CalledSystem {
     /// Returns the backend of a client span with these attributes.
-    pub(crate) fn of(ids: &[u32], all: &AttributeIds) -> Option<CalledSystem> {
+    pub(crate) fn new(ids: &[u32], all: &AttributeIds) -> Option<CalledSystem> {
         let mut found = CalledSystem::default();
         for id in ids {
             let place = match all.system_part(*id) {

@@ -107,11 +107,11 @@ impl Dataset {
     }
 
     pub(crate) fn service(&self, operation: u32) -> &str {
-        self.operations.get(operation as usize).map_or("", |it| &it.service)
+        self.operations.get(operation as usize).map_or("", |entry| &entry.service)
     }
 
     pub(crate) fn name(&self, operation: u32) -> &str {
-        self.operations.get(operation as usize).map_or("", |it| &it.name)
+        self.operations.get(operation as usize).map_or("", |entry| &entry.name)
     }
 
     /// Returns the service and the operation, such as `payment POST bank`.
@@ -131,7 +131,8 @@ impl Dataset {
 
     /// Returns the input's service graph, the most frequent edge first.
     pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
-        let has_services = self.operations.windows(2).any(|it| it[0].service != it[1].service);
+        let has_services =
+            self.operations.windows(2).any(|pair| pair[0].service != pair[1].service);
         let node = |id: u32| if has_services { self.service(id) } else { self.name(id) };
         let mut edges: BTreeMap<(&str, &str), f64> = BTreeMap::new();
         for row in self.current() {

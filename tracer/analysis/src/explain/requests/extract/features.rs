@@ -6,7 +6,7 @@
 //! calls that occur once in the request, except for their addresses. So a host is judged only by the calls that it served, and
 //! a large request that touches every host accuses none.
 
-use super::attributes::{NONE, What};
+use super::attributes::{AttributeValue, NONE};
 use super::dataset::Dataset;
 use super::row::{Call, Row};
 use crate::explain::requests::finding::Part;
@@ -54,22 +54,24 @@ impl Features {
         let mut seen = vec![(0_usize, NONE, false); attributes.len()];
         for (at, row) in (0..).zip(data.current()) {
             for id in &row.ids {
-                if let Some(it) = seen.get_mut(*id as usize).filter(|it| it.1 != at) {
-                    (it.0, it.1) = (it.0 + 1, at);
+                if let Some(counts) = seen.get_mut(*id as usize).filter(|entry| entry.1 != at) {
+                    (counts.0, counts.1) = (counts.0 + 1, at);
                 }
             }
             for id in row.calls.first().map_or(&[][..], |root| row.span_ids(root)) {
-                seen.get_mut(*id as usize).into_iter().for_each(|it| it.2 = true);
+                seen.get_mut(*id as usize).into_iter().for_each(|entry| entry.2 = true);
             }
         }
         let mut classes: Vec<Option<KeyClass>> = vec![None; attributes.key_count()];
         let (mut all, mut index) = (Vec::new(), vec![NONE; seen.len()]);
-        for (id, (rows, _, is_on_root)) in (0..).zip(seen).filter(|(_, it)| it.0 > 0) {
+        for (id, (rows, _, is_on_root)) in (0..).zip(seen).filter(|(_, entry)| entry.0 > 0) {
             let Some((key, what)) = attributes.get(id) else { continue };
-            let class = *classes[key as usize].get_or_insert_with(|| KeyClass::of(data, key));
+            let class = *classes[key as usize].get_or_insert_with(|| KeyClass::new(data, key));
             let (bucket, is_useful) = match what {
-                What::Bucket(bucket) => (Some(*bucket), !class.is_port),
-                What::Number(port) if class.is_port && keys::is_ephemeral(*port) => (None, false),
+                AttributeValue::Bucket(bucket) => (Some(*bucket), !class.is_port),
+                AttributeValue::Number(port) if class.is_port && keys::is_ephemeral(*port) => {
+                    (None, false)
+                }
                 _ => (None, rows >= TUNING.min_requests),
             };
             if class.is_input && is_useful {
@@ -78,7 +80,9 @@ impl Features {
                 all.push(Feature { id, key, bucket, is_on_root, describes_call, names_callee });
             }
         }
-        all.sort_unstable_by_key(|it| (it.key, std::cmp::Reverse(it.bucket), it.id));
+        all.sort_unstable_by_key(|feature| {
+            (feature.key, std::cmp::Reverse(feature.bucket), feature.id)
+        });
         (0..).zip(&all).for_each(|(at, feature)| index[feature.id as usize] = at);
         let key_count = attributes.key_count() * 2;
         let mut counts = vec![0_u32; data.operations().len()];
@@ -92,7 +96,7 @@ impl Features {
     fn request_scope(&self, at: usize, row: &Row) -> Vec<u32> {
         let mut scope = Vec::new();
         let mut process = NONE;
-        for (call, _) in row.calls.iter().zip(&self.is_repeated[at]).filter(|it| !it.1) {
+        for (call, _) in row.calls.iter().zip(&self.is_repeated[at]).filter(|entry| !entry.1) {
             self.extend(&mut scope, row.span_ids(call));
             if std::mem::replace(&mut process, call.process) != call.process {
                 self.extend(&mut scope, row.process_ids(call));
@@ -108,12 +112,17 @@ impl Features {
     }
 
     /// Returns the sorted request scope of a row.
-    pub(crate) fn of_request(&self, row: u32) -> &[u32] {
+    pub(crate) fn request_features(&self, row: u32) -> &[u32] {
         &self.of_requests[row as usize]
     }
 
     /// Writes the sorted call scope of a call to `scope`.
-    pub(crate) fn of_call(&self, data: &Dataset, (at, call): (u32, u32), scope: &mut Vec<u32>) {
+    pub(crate) fn call_features(
+        &self,
+        data: &Dataset,
+        (at, call): (u32, u32),
+        scope: &mut Vec<u32>,
+    ) {
         scope.clear();
         let row = data.row(at);
         let Some(own) = row.call(call) else { return };
@@ -124,15 +133,16 @@ impl Features {
         let (mut below, mut inherits_all) = (call, true);
         for _ in 0..ANCESTORS_MAX {
             let Some((index, ancestor)) =
-                row.call(below).and_then(|it| Some((it.parent, row.call(it.parent)?)))
+                row.call(below).and_then(|child| Some((child.parent, row.call(child.parent)?)))
             else {
                 break;
             };
             let is_client = ancestor.callee == below;
             inherits_all &=
                 is_client && below == call || self.is_repeated[at as usize][index as usize];
-            let is_same_instance = row.call(below).is_some_and(|it| it.process == own.process)
-                && (is_client || ancestor.process == own.process);
+            let is_same_instance =
+                row.call(below).is_some_and(|child| child.process == own.process)
+                    && (is_client || ancestor.process == own.process);
             if !inherits_all && !is_same_instance {
                 break;
             }
@@ -153,10 +163,9 @@ impl Features {
 
     fn extend_with_addresses(&self, scope: &mut Vec<u32>, ids: &[u32]) {
         let indices = ids.iter().filter_map(|id| self.index.get(*id as usize));
-        scope.extend(
-            indices
-                .filter(|index| self.all.get(**index as usize).is_some_and(|it| it.names_callee)),
-        );
+        scope.extend(indices.filter(|index| {
+            self.all.get(**index as usize).is_some_and(|feature| feature.names_callee)
+        }));
     }
 
     /// Sorts a scope, which groups it by key, and keeps only the highest bucket of each key.
@@ -169,7 +178,7 @@ impl Features {
     }
 }
 
-/// What the name and the values of a key say about it.
+/// The properties of a key, inferred from its name and values.
 #[derive(Clone, Copy)]
 struct KeyClass {
     is_input: bool,
@@ -179,7 +188,7 @@ struct KeyClass {
 }
 
 impl KeyClass {
-    fn of(data: &Dataset, key: u32) -> Self {
+    fn new(data: &Dataset, key: u32) -> Self {
         let name = data.attributes.key_name(key);
         KeyClass {
             is_input: !keys::is_outcome(name)
@@ -198,7 +207,8 @@ fn repeated_calls(row: &Row, counts: &mut [u32]) -> Vec<bool> {
     for call in spans() {
         counts.get_mut(call.operation as usize).into_iter().for_each(|count| *count += 1);
     }
-    let is_repeated = |call: &Call| counts.get(call.operation as usize).is_some_and(|it| *it > 1);
+    let is_repeated =
+        |call: &Call| counts.get(call.operation as usize).is_some_and(|count| *count > 1);
     let marks = row.calls.iter().map(is_repeated).collect();
     for call in spans() {
         counts.get_mut(call.operation as usize).into_iter().for_each(|count| *count = 0);

@@ -81,7 +81,7 @@ impl Label {
     }
 }
 
-/// What a detector knows beyond the call.
+/// A detector's additional data on a call.
 #[derive(Clone, Debug)]
 pub(crate) enum Detail {
     None,
@@ -148,7 +148,9 @@ impl Row {
             duration_ns: request.duration_ns.saturating_add(late_start_ns(assembly, request)),
             delayed_ack_ns: 0,
             has_failed: root.is_some_and(SpanView::has_failed),
-            is_random_sample: root.and_then(SpanView::sampling).is_some_and(|it| it.is_baseline),
+            is_random_sample: root
+                .and_then(SpanView::sampling)
+                .is_some_and(|sampling| sampling.is_baseline),
             weight: 1.0,
             calls: Vec::with_capacity(request.spans.len()),
             labels: Vec::new(),
@@ -401,7 +403,8 @@ fn queue_waits<S: SpanSet>(
     request.spans.iter().enumerate().filter_map(move |(at, node)| {
         let consumer = spans.view(node.span).filter(|span| span.kind() == SpanKind::Consumer)?;
         let linked = assembly.follows(node.span).iter().map(|link| link.from);
-        let mut senders = linked.chain(assembly.parent(node.span)).filter_map(|it| spans.view(it));
+        let mut senders =
+            linked.chain(assembly.parent(node.span)).filter_map(|index| spans.view(index));
         let producer = senders.find(|span| span.kind() == SpanKind::Producer)?;
         // The consumer may start while the producer still waits for the broker's response.
         Some((at, producer.end_ns().min(consumer.start_ns())..consumer.start_ns()))

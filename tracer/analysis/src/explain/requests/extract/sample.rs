@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(rows.iter().filter(|row| row.duration_ns == 1 << 30).count(), 3);
         assert_eq!(rows.iter().map(|row| row.weight).sum::<f64>().round(), 15_000.0);
         let keys =
-            |rows: &[Row]| rows.iter().map(|it| (it.trace_id, it.weight)).collect::<Vec<_>>();
+            |rows: &[Row]| rows.iter().map(|row| (row.trace_id, row.weight)).collect::<Vec<_>>();
         assert_eq!(keys(&rows), keys(&sample((0..15_000).rev())));
     }
 }

@@ -32,7 +32,7 @@ impl ComponentKey {
     /// The whole duration of requests of any operation.
     pub(crate) const REQUEST: Self = Self { operation: NONE, part: Part::Request, callee: NONE };
 
-    pub(crate) fn of(row: &Row, call: &Call) -> Self {
+    pub(crate) fn new(row: &Row, call: &Call) -> Self {
         let callee = row.call(call.callee).filter(|_| call.part == Part::Transit);
         let callee = callee.map_or(NONE, |callee| callee.operation);
         ComponentKey { operation: call.operation, part: call.part, callee }
@@ -50,7 +50,7 @@ pub(crate) struct Observation {
     /// The component's time, and the part of it on the critical path, in nanoseconds.
     pub(crate) ns: f64,
     pub(crate) path_ns: f64,
-    /// What splits are searched on: the log ratio of the time to the stratum's normal time, or, in
+    /// The value that splits are searched on: the log ratio of the time to the stratum's normal time, or, in
     /// a series of failures, 1 for a failed call and 0 for others.
     pub(crate) score: f64,
 }
@@ -68,7 +68,8 @@ pub(crate) struct Series {
 
 impl Series {
     fn new(data: &Dataset, key: ComponentKey, observations: Vec<Observation>) -> Series {
-        let current = observations.partition_point(|it| (it.row as usize) < data.current().len());
+        let current = observations
+            .partition_point(|observation| (observation.row as usize) < data.current().len());
         Series { key, observations, current, potential_ns: 0.0 }
     }
 
@@ -111,8 +112,8 @@ pub(crate) fn stratum_quantiles(
     least: usize,
 ) -> HashMap<u32, f64, RandomState> {
     let mut strata: HashMap<u32, Vec<(f64, f64)>, RandomState> = HashMap::default();
-    for it in observations {
-        strata.entry(it.stratum).or_default().push((it.ns, it.weight));
+    for observation in observations {
+        strata.entry(observation.stratum).or_default().push((observation.ns, observation.weight));
     }
     let large = strata.into_iter().filter(|(_, values)| values.len() >= least);
     large.map(|(key, values)| (key, Distribution::from_iter(values).quantile(quantile))).collect()
@@ -152,7 +153,7 @@ impl AllSeries {
             };
             requests.push(observe(0, row.net_ns(), row.net_ns()));
             for (at, call) in (0..).zip(&row.calls) {
-                let key = ComponentKey::of(row, call);
+                let key = ComponentKey::new(row, call);
                 let time = observe(at, call.self_ns, call.path_ns);
                 components
                     .entry(key)
@@ -202,19 +203,30 @@ fn adopt_unanswered_calls(data: &Dataset, all: &mut BTreeMap<ComponentKey, Vec<O
         {
             continue;
         }
-        let server_ns = all[&transit].iter().filter_map(|it| {
-            let row = data.row(it.row);
-            Some((row.call(row.call(it.call)?.callee)?.duration_ns as f64, it.weight))
+        let server_ns = all[&transit].iter().filter_map(|observation| {
+            let row = data.row(observation.row);
+            Some((
+                row.call(row.call(observation.call)?.callee)?.duration_ns as f64,
+                observation.weight,
+            ))
         });
         let server_ns = server_ns.collect::<Distribution>().median();
-        let transit_ns =
-            all[&transit].iter().map(|it| (it.ns, it.weight)).collect::<Distribution>().median();
-        let unanswered = all.remove(&own).unwrap_or_default().into_iter().filter_map(|it| {
-            let ns = it.ns - server_ns;
-            (ns > transit_ns).then(|| Observation { ns, path_ns: it.path_ns.min(ns), ..it })
-        });
+        let transit_ns = all[&transit]
+            .iter()
+            .map(|observation| (observation.ns, observation.weight))
+            .collect::<Distribution>()
+            .median();
+        let unanswered =
+            all.remove(&own).unwrap_or_default().into_iter().filter_map(|observation| {
+                let ns = observation.ns - server_ns;
+                (ns > transit_ns).then(|| Observation {
+                    ns,
+                    path_ns: observation.path_ns.min(ns),
+                    ..observation
+                })
+            });
         let observations = all.entry(transit).or_default();
         observations.extend(unanswered);
-        observations.sort_by_key(|it| (it.row, it.call));
+        observations.sort_by_key(|observation| (observation.row, observation.call));
     }
 }

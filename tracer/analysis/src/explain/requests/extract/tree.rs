@@ -129,12 +129,18 @@ impl Request {
 /// Returns a span's self time on the path within an interval, in nanoseconds.
 pub(crate) fn running_ns(path: &CriticalPath, span: usize, interval: Range<u64>) -> u64 {
     let steps = path.steps.iter().filter(|step| step.span == span && step.doing == Doing::Running);
-    steps.map(|it| it.to_ns.min(interval.end).saturating_sub(it.from_ns.max(interval.start))).sum()
+    steps
+        .map(|step| step.to_ns.min(interval.end).saturating_sub(step.from_ns.max(interval.start)))
+        .sum()
 }
 
 /// Returns the service name of a resource; empty if it has none.
 pub(crate) fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {
-    spans.resources().get(resource as usize).and_then(|it| it.service_name()).unwrap_or("")
+    spans
+        .resources()
+        .get(resource as usize)
+        .and_then(|resource| resource.service_name())
+        .unwrap_or("")
 }
 
 /// Returns the operation name of a span. A client span named only after its method takes the name
@@ -147,5 +153,7 @@ pub(crate) fn operation_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) 
         return name;
     }
     let mut children = assembly.children(span).iter().filter_map(|child| spans.view(*child));
-    children.find(|it| it.kind() == SpanKind::Server).map_or(name, |it| it.name().clone())
+    children
+        .find(|child| child.kind() == SpanKind::Server)
+        .map_or(name, |child| child.name().clone())
 }

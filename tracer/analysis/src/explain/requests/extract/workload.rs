@@ -5,7 +5,7 @@ const ALPHABET: &str = "bcdfghjklmnpqrstvwxz2456789";
 
 /// Returns `cart` for the pod `cart-579f59597d-wc2lz`, and other names unchanged.
 pub(super) fn workload(service: &str) -> &str {
-    let is_generated = |text: &str| text.chars().all(|it| ALPHABET.contains(it));
+    let is_generated = |text: &str| text.chars().all(|character| ALPHABET.contains(character));
     let mut parts = service.rsplitn(3, '-');
     match (parts.next(), parts.next(), parts.next()) {
         (Some(pod), Some(replica_set), Some(name))
@@ -14,7 +14,7 @@ pub(super) fn workload(service: &str) -> &str {
                 && (8..=10).contains(&replica_set.len())
                 && is_generated(pod)
                 && is_generated(replica_set)
-                && replica_set.contains(|it: char| it.is_ascii_digit()) =>
+                && replica_set.contains(|character: char| character.is_ascii_digit()) =>
         {
             name
         }

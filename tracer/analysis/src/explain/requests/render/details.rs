@@ -13,7 +13,7 @@ use crate::explain::requests::finding::{Part, Pattern, ReasonKind};
 use crate::explain::requests::tuning::TUNING;
 use raftlens_model::TraceId;
 
-/// What the calls of a candidate have in common.
+/// The common properties of a candidate's calls.
 pub(super) struct Details {
     /// The component to name: that of the pattern, if there is one.
     pub(super) key: ComponentKey,
@@ -36,9 +36,9 @@ impl Details {
         let mut labels = pattern_labels(cx, candidate);
         labels.sort_by_key(|(_, label)| label.ns);
         let median = labels.get(labels.len() / 2);
-        let of_label =
-            median.and_then(|(row, label)| Some(ComponentKey::of(row, row.call(label.call)?)));
-        let key = of_label.filter(|_| !candidate.is_outcome()).unwrap_or(candidate.key);
+        let explain_label =
+            median.and_then(|(row, label)| Some(ComponentKey::new(row, row.call(label.call)?)));
+        let key = explain_label.filter(|_| !candidate.is_outcome()).unwrap_or(candidate.key);
         let of_part = match key.part {
             Part::Transit => Some(Pattern::OnTheWay),
             Part::Queue => Some(Pattern::Queue),
@@ -49,12 +49,13 @@ impl Details {
             true => Some(cx.data.row(claim.row).call(claim.call)?.duration_ns),
             false => Some(claim.ns as u64),
         });
-        let is_of_requests = candidate.effects.first().filter(|it| it.key == ComponentKey::REQUEST);
+        let is_of_requests =
+            candidate.effects.first().filter(|effect| effect.key == ComponentKey::REQUEST);
         let is_extra_call =
             is_of_requests.zip(cx.series.get(key)).is_some_and(|(effect, series)| {
                 let callers = series.current().chunk_by(|a: &Observation, b| a.row == b.row);
                 let callers: f64 = callers.map(|calls| calls[0].weight).sum();
-                let [others, affected] = effect.latency.map(|it| it.count as f64);
+                let [others, affected] = effect.latency.map(|group| group.count as f64);
                 callers - affected < others * TUNING.label_share
             });
         let self_time = common_self_time(cx, own()).filter(|_| key.part == Part::SelfTime);
@@ -93,7 +94,8 @@ impl Details {
 
     /// Returns the trace that held a lock or ran during a stall, for one affected request.
     pub(super) fn culprit(&self, cx: &Context<'_>, row: u32) -> Option<TraceId> {
-        let labels = cx.data.row(row).labels.iter().filter(|it| Some(it.pattern) == self.pattern);
+        let labels =
+            cx.data.row(row).labels.iter().filter(|label| Some(label.pattern) == self.pattern);
         match &labels.max_by_key(|label| label.ns)?.detail {
             Detail::Lock(holder, _) => Some(*holder),
             Detail::Stall(_, pause) => {
@@ -102,7 +104,7 @@ impl Details {
                         && row.call(label.call).map(|call| call.operation) == self.running
                 };
                 let mut rows = cx.data.current().iter();
-                rows.find(|row| row.labels.iter().any(|it| is_running(row, it)))
+                rows.find(|row| row.labels.iter().any(|label| is_running(row, label)))
                     .map(|row| row.trace_id)
             }
             Detail::None | Detail::Gap(_) => None,
@@ -122,7 +124,7 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
         |row: &Row, label: &Label| row.call(label.call).map_or(NONE, |call| call.operation);
     if let Some((pattern, wanted)) = candidate.pattern {
         let mut claimed: Vec<(u32, u32)> =
-            candidate.claims.iter().map(|it| (it.row, it.call)).collect();
+            candidate.claims.iter().map(|claim| (claim.row, claim.call)).collect();
         claimed.sort_unstable();
         let rows =
             claimed.chunk_by(|a, b| a.0 == b.0).map(|claims| (claims, data.row(claims[0].0)));
@@ -141,12 +143,11 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
     for claim in candidate.claims.iter().filter(|claim| claim.ns > 0.0 && !candidate.is_outcome()) {
         let row = data.row(claim.row);
         let mut ancestors =
-            std::iter::successors(Some(claim.call), |at| row.call(*at).map(|it| it.parent));
-        let straggler = row.labels.iter().filter(|it| it.pattern == Pattern::OneSlowOfMany);
-        let straggler = straggler
-            .clone()
-            .next()
-            .and_then(|_| ancestors.find_map(|at| straggler.clone().find(|it| it.call == at)));
+            std::iter::successors(Some(claim.call), |at| row.call(*at).map(|call| call.parent));
+        let straggler = row.labels.iter().filter(|label| label.pattern == Pattern::OneSlowOfMany);
+        let straggler = straggler.clone().next().and_then(|_| {
+            ancestors.find_map(|at| straggler.clone().find(|label| label.call == at))
+        });
         let is_gap = |label: &&Label| {
             label.call == claim.call
                 && matches!(label.pattern, Pattern::BetweenMessages | Pattern::BeforeFirstCall)
@@ -169,15 +170,16 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
 /// Returns a rare operation that was running in most pauses, and so probably caused them.
 fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32> {
     let pairs = labels.iter().filter_map(|(row, label)| match &label.detail {
-        Detail::Stall(_, pause) => {
-            Some((row.call(label.call).filter(|it| it.part == Part::SelfTime)?.operation, *pause))
-        }
+        Detail::Stall(_, pause) => Some((
+            row.call(label.call).filter(|call| call.part == Part::SelfTime)?.operation,
+            *pause,
+        )),
         _ => None,
     });
     let mut pairs: Vec<(u32, usize)> = pairs.collect();
     pairs.sort_unstable();
     pairs.dedup();
-    let mut pauses: Vec<usize> = pairs.iter().map(|it| it.1).collect();
+    let mut pauses: Vec<usize> = pairs.iter().map(|pair| pair.1).collect();
     pauses.sort_unstable();
     pauses.dedup();
     let is_cause = |of_operation: &&[(u32, usize)]| {
@@ -186,7 +188,11 @@ fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32>
         of_operation.len() as f64 >= pauses.len() as f64 * TUNING.agreement
             && calls as f64 <= of_operation.len() as f64 * TUNING.novelty_ratio
     };
-    pairs.chunk_by(|a, b| a.0 == b.0).filter(is_cause).max_by_key(|it| it.len()).map(|it| it[0].0)
+    pairs
+        .chunk_by(|a, b| a.0 == b.0)
+        .filter(is_cause)
+        .max_by_key(|group| group.len())
+        .map(|group| group[0].0)
 }
 
 /// Returns the kind of self time that most of the claimed time has.

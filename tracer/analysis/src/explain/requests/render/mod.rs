@@ -58,7 +58,7 @@ pub(super) fn finding(
     // The clearest example is the one in which the finding takes the largest share.
     let clarity = |(row, ns): &(u32, f64)| ns / data.row(*row).duration_ns.max(1) as f64;
     affected.sort_by(|a, b| clarity(b).total_cmp(&clarity(a)));
-    let examples = affected.iter().map(|it| it.0).filter(|row| is_listed(*row as usize));
+    let examples = affected.iter().map(|entry| entry.0).filter(|row| is_listed(*row as usize));
     let examples: Vec<u32> = examples.take(EXAMPLES_MAX).collect();
     let details = Details::new(cx, candidate);
     let key = details.key;
@@ -114,12 +114,15 @@ fn members(cx: &Context<'_>, candidate: &Candidate) -> Option<Vec<bool>> {
     let condition = candidate.split.as_ref()?.condition;
     let mut scratch = Vec::new();
     let has = (0..).zip(cx.data.current()).map(|(at, row)| {
-        let calls = (0..).zip(&row.calls).filter(|(call, it)| match condition.scope {
+        let calls = (0..).zip(&row.calls).filter(|(call, member)| match condition.scope {
             Scope::Request => *call == 0,
             Scope::Call => {
                 *call == 0
-                    || it.operation == candidate.key.operation
-                    || candidate.effects.iter().any(|effect| effect.key.operation == it.operation)
+                    || member.operation == candidate.key.operation
+                    || candidate
+                        .effects
+                        .iter()
+                        .any(|effect| effect.key.operation == member.operation)
             }
         });
         calls
@@ -136,10 +139,10 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
         return None;
     }
     let mut roots = vec![0_usize; data.operations().len()];
-    for (row, _) in data.current().iter().zip(is_affected).filter(|it| *it.1) {
+    for (row, _) in data.current().iter().zip(is_affected).filter(|pair| *pair.1) {
         roots.get_mut(row.root as usize).into_iter().for_each(|count| *count += 1);
     }
-    let root = (0..).zip(roots).max_by_key(|it| it.1).map_or(NONE, |it| it.0);
+    let root = (0..).zip(roots).max_by_key(|entry| entry.1).map_or(NONE, |entry| entry.0);
     let is_over_time =
         matches!(candidate.basis, Basis::Regression | Basis::Global | Basis::MoreCalls(_));
     let side = |at: usize| match (is_over_time, candidate.window, is_affected.get(at)) {
@@ -159,8 +162,8 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
     });
     let effect = candidate.effects.first().filter(|effect| effect.key != ComponentKey::REQUEST);
     let mut rows: Vec<_> =
-        effect.map(|it| (text::place(cx, it.key), it.latency)).into_iter().collect();
-    rows.extend(of_root.iter().all(|it| it.count > 0).then(|| (data.label(root), of_root)));
+        effect.map(|effect| (text::place(cx, effect.key), effect.latency)).into_iter().collect();
+    rows.extend(of_root.iter().all(|group| group.count > 0).then(|| (data.label(root), of_root)));
     let columns = if is_over_time { ["before", "after"] } else { ["others", "affected"] };
     (!rows.is_empty()).then(|| FindingTable { columns: columns.map(str::to_owned), rows })
 }
@@ -169,7 +172,7 @@ fn parts(cx: &Context<'_>, candidate: &Candidate) -> Vec<ChangedPart> {
     let effects = candidate
         .effects
         .iter()
-        .filter(|it| candidate.blame.is_some() && it.key != ComponentKey::REQUEST);
+        .filter(|effect| candidate.blame.is_some() && effect.key != ComponentKey::REQUEST);
     let parts = effects.take(PARTS_MAX).map(|effect| {
         let component = cx.data.component(effect.key.operation, effect.key.part, effect.key.callee);
         ChangedPart {

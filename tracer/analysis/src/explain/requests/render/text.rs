@@ -192,7 +192,7 @@ impl Text<'_> {
         let Text { cx, candidate, details } = self;
         let subject = cx.data.label(details.key.operation);
         let predicate = finding.predicate.as_ref();
-        let condition = predicate.map(|it| format!(" for {it}")).unwrap_or_default();
+        let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
         let effect = candidate.effects.first();
         let change = if candidate.is_burst() { "burst" } else { "regression" };
         match (&candidate.basis, candidate.rates, &details.label, effect) {
@@ -224,8 +224,9 @@ impl Text<'_> {
                     Detail::Lock(_, holder) => cx.data.label(holder),
                     _ => cx.data.service(details.key.callee).to_owned(),
                 };
-                let running =
-                    details.running.map(|it| format!(", while {} ran", cx.data.label(it)));
+                let running = details
+                    .running
+                    .map(|operation| format!(", while {} ran", cx.data.label(operation)));
                 let sentence = pattern_sentence(&subject, label, &other);
                 (
                     label.pattern.label(),
@@ -240,8 +241,8 @@ impl Text<'_> {
                 (change, self.regression(finding, effect))
             }
             (.., Some(effect)) => {
-                let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
-                let [others, count] = effect.latency.map(|it| it.count);
+                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+                let [others, count] = effect.latency.map(|group| group.count);
                 let place = place(cx, candidate.key);
                 match predicate {
                     Some(predicate) => {
@@ -290,7 +291,8 @@ impl Text<'_> {
     fn errors(&self, finding: &Finding, rates: [f64; 2]) -> String {
         let subject = self.cx.data.label(self.details.key.operation);
         let [before, after] = rates.map(percent);
-        let callee = finding.suspects.first().filter(|it| **it != finding.component.service);
+        let callee =
+            finding.suspects.first().filter(|suspect| **suspect != finding.component.service);
         let callee = callee.map(|callee| format!(" -> {callee}")).unwrap_or_default();
         let rate = match (&finding.predicate, &self.candidate.basis) {
             (Some(predicate), _) => format!("{after} for {predicate} ({before} otherwise)"),
@@ -308,7 +310,7 @@ impl Text<'_> {
     }
 
     fn global(&self, label: &'static str, effect: &Effect) -> (&'static str, String) {
-        let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
+        let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
         match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
             Some([from, to]) => (
                 "higher load",
@@ -328,16 +330,22 @@ impl Text<'_> {
         let Blame { services, inbound_ns, outbound_ns, .. } =
             candidate.blame.clone().unwrap_or_default();
         let (mut service, added) = (services.join(" -> "), time(effect.shift_ns));
-        let mut condition =
-            finding.predicate.as_ref().map(|it| format!(" for {it}")).unwrap_or_default();
+        let mut condition = finding
+            .predicate
+            .as_ref()
+            .map(|predicate| format!(" for {predicate}"))
+            .unwrap_or_default();
         if let Some([_, version]) = self.versions(finding) {
             service = format!("{service} {version}");
-            condition =
-                if finding.predicate.as_ref().is_some_and(|it| keys::is_service_version(&it.key)) {
-                    String::new()
-                } else {
-                    condition
-                };
+            condition = if finding
+                .predicate
+                .as_ref()
+                .is_some_and(|predicate| keys::is_service_version(&predicate.key))
+            {
+                String::new()
+            } else {
+                condition
+            };
         }
         let operation = cx.data.name(effect.key.operation);
         let sentence = match effect.key.part {
@@ -362,12 +370,14 @@ impl Text<'_> {
         let series = cx.series.get(candidate.effects.first()?.key)?;
         if candidate.blame.is_none() {
             let claimed: BTreeSet<(u32, u32)> =
-                candidate.claims.iter().map(|it| (it.row, it.call)).collect();
+                candidate.claims.iter().map(|claim| (claim.row, claim.call)).collect();
             return Some(
                 series
                     .current()
                     .iter()
-                    .partition::<Vec<_>, _>(|it| !claimed.contains(&(it.row, it.call)))
+                    .partition::<Vec<_>, _>(|observation| {
+                        !claimed.contains(&(observation.row, observation.call))
+                    })
                     .into(),
             );
         }
@@ -383,9 +393,9 @@ impl Text<'_> {
     fn versions(&self, finding: &Finding) -> Option<[String; 2]> {
         let data = self.cx.data;
         let [service] = &finding.suspects[..] else { return None };
-        let version = |it: &Observation| {
-            let row = data.row(it.row);
-            let call = row.call(it.call)?;
+        let version = |observation: &Observation| {
+            let row = data.row(observation.row);
+            let call = row.call(observation.call)?;
             let mut ends = std::iter::once(call).chain(row.call(call.callee));
             let own = ends.find(|end| data.service(end.operation) == service)?;
             data.attributes
@@ -397,8 +407,9 @@ impl Text<'_> {
             all.sort_unstable();
             all
         });
-        let deployed = finding.predicate.as_ref().filter(|it| keys::is_service_version(&it.key));
-        let new = match deployed.map(|it| &it.test) {
+        let deployed =
+            finding.predicate.as_ref().filter(|predicate| keys::is_service_version(&predicate.key));
+        let new = match deployed.map(|predicate| &predicate.test) {
             Some(Test::Equals(version)) => version,
             _ => after.get(after.len() / 2)?,
         };
@@ -413,8 +424,10 @@ impl Text<'_> {
         let Text { cx, candidate, details } = self;
         let mut lines = Vec::new();
         if !candidate.more_values.is_empty() {
-            let values =
-                candidate.more_values.iter().map(|it| cx.splitter.predicate(*it).to_string());
+            let values = candidate
+                .more_values
+                .iter()
+                .map(|condition| cx.splitter.predicate(*condition).to_string());
             lines.push(format!("the same holds for {}", values.collect::<Vec<_>>().join(", ")));
         }
         if !finding.also.is_empty() {
@@ -424,7 +437,10 @@ impl Text<'_> {
             ));
         }
         if let Basis::MissingCalls(missing) = &candidate.basis {
-            lines.push(format!("missing: {}", list(missing.iter().map(|it| cx.data.label(*it)))));
+            lines.push(format!(
+                "missing: {}",
+                list(missing.iter().map(|operation| cx.data.label(*operation)))
+            ));
         }
         match &details.label {
             Some(Label { detail: Detail::Stall(..), .. }) => {
@@ -471,8 +487,9 @@ impl Text<'_> {
             ));
         }
         if let Some(others) = candidate.effects.get(1..).filter(|others| !others.is_empty()) {
-            let others =
-                others.iter().map(|it| format!("{} +{}", place(cx, it.key), time(it.shift_ns)));
+            let others = others
+                .iter()
+                .map(|effect| format!("{} +{}", place(cx, effect.key), time(effect.shift_ns)));
             lines.push(format!("also slower: {}", list(others)));
         }
         let load = candidate

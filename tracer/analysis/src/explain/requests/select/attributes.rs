@@ -25,7 +25,7 @@ pub(crate) enum Scope {
     Request,
 }
 
-/// How a feature is compared.
+/// The comparison that is applied to a feature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Relation {
     Equals,
@@ -59,8 +59,8 @@ struct Sums {
 }
 
 impl Sums {
-    fn of(it: &Observation) -> Sums {
-        Sums { count: 1, weight: it.weight, score: it.weight * it.score }
+    fn new(observation: &Observation) -> Sums {
+        Sums { count: 1, weight: observation.weight, score: observation.weight * observation.score }
     }
 
     fn add(&mut self, other: Sums) {
@@ -163,11 +163,15 @@ impl Splitter<'_> {
         for of_row in observations.chunk_by(|a, b| a.row == b.row) {
             let mut sums = Sums::default();
             for observation in of_row {
-                self.features.of_call(self.data, (observation.row, observation.call), &mut scope);
-                of_calls.add(all, &scope, Sums::of(observation));
-                sums.add(Sums::of(observation));
+                self.features.call_features(
+                    self.data,
+                    (observation.row, observation.call),
+                    &mut scope,
+                );
+                of_calls.add(all, &scope, Sums::new(observation));
+                sums.add(Sums::new(observation));
             }
-            of_requests.add(all, self.features.of_request(of_row[0].row), sums);
+            of_requests.add(all, self.features.request_features(of_row[0].row), sums);
             total.add(sums);
         }
         (total, [of_calls, of_requests])
@@ -180,11 +184,12 @@ impl Splitter<'_> {
             && let Some((_, best, _)) = scored.iter().max_by(|a, b| a.0.total_cmp(&b.0)).copied()
         {
             // Equal sums of real numbers mean equal groups.
-            let is_same = |it: &Sums| {
-                it.count == best.count && (it.score - best.score).abs() <= best.score.abs() * 1e-9
+            let is_same = |sums: &Sums| {
+                sums.count == best.count
+                    && (sums.score - best.score).abs() <= best.score.abs() * 1e-9
             };
             let mut same: Vec<Condition> =
-                scored.extract_if(.., |it| is_same(&it.1)).map(|it| it.2).collect();
+                scored.extract_if(.., |entry| is_same(&entry.1)).map(|entry| entry.2).collect();
             same.sort_by_cached_key(|condition| self.preference(*condition));
             let mut keys: Vec<u32> = Vec::new();
             same.retain(|condition| {
@@ -193,7 +198,7 @@ impl Splitter<'_> {
                 keys.extend(is_first.then_some(key));
                 is_first
             });
-            scored.retain(|it| !keys.contains(&(self.key_of(it.2) / 2)));
+            scored.retain(|entry| !keys.contains(&(self.key_of(entry.2) / 2)));
             let Some((condition, also)) = same.split_first() else { break };
             splits.push(Split { condition: *condition, also: also.to_vec() });
         }
@@ -222,9 +227,9 @@ impl Splitter<'_> {
         scratch: &mut Vec<u32>,
     ) -> Option<bool> {
         let scope = match condition.scope {
-            Scope::Request => self.features.of_request(row),
+            Scope::Request => self.features.request_features(row),
             Scope::Call => {
-                self.features.of_call(self.data, (row, call), scratch);
+                self.features.call_features(self.data, (row, call), scratch);
                 scratch
             }
         };

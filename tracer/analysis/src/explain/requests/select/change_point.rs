@@ -24,7 +24,8 @@ pub(crate) fn find_window(
     // One point per request: its start, and the cumulative weight and weighted score.
     let (mut starts_ns, mut sums, mut squares) = (Vec::new(), vec![(0.0, 0.0)], 0.0);
     for of_row in observations.chunk_by(|a, b| a.row == b.row) {
-        let score = of_row.iter().map(|it| it.score).sum::<f64>() / of_row.len() as f64;
+        let score =
+            of_row.iter().map(|observation| observation.score).sum::<f64>() / of_row.len() as f64;
         let (weight, (weights, scores)) = (of_row[0].weight, *sums.last()?);
         starts_ns.push(data.row(of_row[0].row).start_ns);
         sums.push((weights + weight, scores + weight * score));

@@ -75,12 +75,13 @@ impl Filter {
         };
         let is_wanted = self.service.as_deref().is_none_or(|wanted| Some(wanted) == service)
             && self.operation.as_ref().is_none_or(is_named);
-        let of_resource = resource.map_or(&[][..], |resource| &resource.attributes);
+        let resource_attribute_ids = resource.map_or(&[][..], |resource| &resource.attributes);
         let holds = |(key, value): &(String, String)| {
-            let mut attributes = span.attributes.iter().chain(of_resource);
+            let mut attributes = span.attributes.iter().chain(resource_attribute_ids);
             attributes.any(|attribute| *attribute.key == **key && equals(attribute, value))
         };
-        let bits = (1..).zip(&self.attributes).map(|(bit, it)| u16::from(holds(it)) << bit);
+        let bits =
+            (1..).zip(&self.attributes).map(|(bit, condition)| u16::from(holds(condition)) << bit);
         bits.sum::<u16>() | u16::from(is_wanted)
     }
 }

@@ -24,8 +24,9 @@ pub(crate) struct Mode {
 
 /// Returns the most significant second mode.
 pub(crate) fn second_mode(observations: &[Observation]) -> Option<Mode> {
-    let weighted: Distribution = observations.iter().map(|it| (it.score, it.weight)).collect();
-    let mut scores: Vec<f64> = observations.iter().map(|it| it.score).collect();
+    let weighted: Distribution =
+        observations.iter().map(|observation| (observation.score, observation.weight)).collect();
+    let mut scores: Vec<f64> = observations.iter().map(|observation| observation.score).collect();
     scores.sort_unstable_by(|a, b| b.total_cmp(a));
     let mut best: Option<Mode> = None;
     let mut count = TUNING.min_requests;
@@ -36,7 +37,8 @@ pub(crate) fn second_mode(observations: &[Observation]) -> Option<Mode> {
             let below = 1.0 - weighted.fraction_from(score - width.ln());
             let valley = (1.0 - above - below).max(0.0);
             let upper = above - weighted.fraction_from(score + width.ln());
-            let lower_count = scores.len() - scores.partition_point(|it| *it >= score - width.ln());
+            let lower_count =
+                scores.len() - scores.partition_point(|other| *other >= score - width.ln());
             if lower_count < TUNING.min_requests || valley > upper.min(below) * TUNING.max_valley {
                 continue;
             }
@@ -51,7 +53,7 @@ pub(crate) fn second_mode(observations: &[Observation]) -> Option<Mode> {
     }
     // The threshold may have been stepped into the mode; its lower edge is the widest gap nearby.
     let best = best?;
-    let first = scores.partition_point(|it| *it > best.score);
+    let first = scores.partition_point(|other| *other > best.score);
     let nearby =
         scores[first..].windows(2).take_while(|pair| pair[0] > best.score - WIDTHS[0].ln());
     let edge = nearby.max_by(|a, b| (a[0] - a[1]).total_cmp(&(b[0] - b[1])));

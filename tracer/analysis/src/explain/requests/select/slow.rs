@@ -29,13 +29,13 @@ pub(crate) struct Thresholds {
 }
 
 impl Thresholds {
-    fn of(&self, data: &Dataset, root: u32) -> Option<u64> {
+    fn get(&self, data: &Dataset, root: u32) -> Option<u64> {
         let get = |name: &str| self.counted_ns.get(&[data.service(root), name].map(str::to_owned));
         get(data.name(root)).or_else(|| get("")).copied().or(self.all_ns)
     }
 }
 
-/// How findings affect a request.
+/// The effect of findings on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Affected {
     No,
@@ -68,16 +68,19 @@ impl Slow {
                     .map(|row| (row.duration_ns as f64, row.weight))
                     .collect()
             };
-            let all = durations(&|it, _| it.is_some());
+            let all = durations(&|affected, _| affected.is_some());
             let normal = [
-                durations(&|it, _| it.is_none()),
-                durations(&|it, row| it == Some(&Affected::No) && row.is_random_sample),
-                durations(&|it, _| it == Some(&Affected::No)),
+                durations(&|affected, _| affected.is_none()),
+                durations(&|affected, row| affected == Some(&Affected::No) && row.is_random_sample),
+                durations(&|affected, _| affected == Some(&Affected::No)),
             ];
-            let normal = normal.iter().find(|it| it.len() >= TUNING.min_requests).unwrap_or(&all);
-            let first = durations(&|it, _| it == Some(&Affected::ByFirst));
+            let normal = normal
+                .iter()
+                .find(|candidate| candidate.len() >= TUNING.min_requests)
+                .unwrap_or(&all);
+            let first = durations(&|affected, _| affected == Some(&Affected::ByFirst));
             let limit_ns =
-                given.of(data, root).unwrap_or_else(|| automatic_ns(&all, normal, &first));
+                given.get(data, root).unwrap_or_else(|| automatic_ns(&all, normal, &first));
             let mut count = 0.0;
             for at in rows.iter().filter(|at| **at < affected.len()) {
                 let row = &data.rows[*at];

@@ -43,56 +43,56 @@ fn span(number: u64) -> Span {
 }
 
 #[track_caller]
-fn assert_same(span: &Span, brief: BriefView<'_>) {
-    assert_eq!(brief.trace_id(), span.trace_id);
-    assert_eq!(brief.span_id(), span.span_id);
-    assert_eq!(brief.parent_span_id(), span.parent_span_id);
-    assert_eq!((brief.name(), brief.kind()), (&span.name, span.kind));
-    assert_eq!((brief.start_ns(), brief.end_ns()), (span.start_ns, span.end_ns));
-    assert_eq!(brief.has_failed(), span.has_failed());
-    assert!(brief.links().eq(span.links()));
+fn assert_same(span: &Span, record: CompactSpanView<'_>) {
+    assert_eq!(record.trace_id(), span.trace_id);
+    assert_eq!(record.span_id(), span.span_id);
+    assert_eq!(record.parent_span_id(), span.parent_span_id);
+    assert_eq!((record.name(), record.kind()), (&span.name, span.kind));
+    assert_eq!((record.start_ns(), record.end_ns()), (span.start_ns, span.end_ns));
+    assert_eq!(record.has_failed(), span.has_failed());
+    assert!(record.links().eq(span.links()));
     for key in Key::ALL {
         if *key == Key::Function && *span.name != *WITH_FUNCTION {
             continue;
         }
-        assert_eq!(brief.has(*key), span.has(*key), "{key:?}");
-        assert_eq!(brief.number(*key), span.number(*key), "{key:?}");
-        assert_eq!(brief.nanoseconds(*key), span.nanoseconds(*key), "{key:?}");
-        assert_eq!(brief.text(*key), SpanView::text(span, *key), "{key:?}");
+        assert_eq!(record.has(*key), span.has(*key), "{key:?}");
+        assert_eq!(record.number(*key), span.number(*key), "{key:?}");
+        assert_eq!(record.nanoseconds(*key), span.nanoseconds(*key), "{key:?}");
+        assert_eq!(record.text(*key), SpanView::text(span, *key), "{key:?}");
     }
 }
 
 #[test]
 fn records_match_their_spans() {
     let spans: Vec<Span> = (0..60).map(span).collect();
-    let mut briefs = Briefs::default();
+    let mut records = CompactSpans::default();
     let mut ids = AttributeNumbering::default();
     for (at, span) in (0..).zip(&spans) {
-        assert!(briefs.add(span, at, &mut ids) >= size_of::<Brief>());
+        assert!(records.add(span, at, &mut ids) >= size_of::<CompactSpan>());
     }
-    spans.iter().zip(briefs.views()).for_each(|(span, brief)| assert_same(span, brief));
+    spans.iter().zip(records.views()).for_each(|(span, record)| assert_same(span, record));
 }
 
 #[test]
 fn retained_records_are_unchanged_by_eviction() {
     let spans: Vec<Span> = (0..60).map(span).collect();
-    let (mut briefs, mut ids) = (Briefs::default(), AttributeNumbering::default());
+    let (mut records, mut ids) = (CompactSpans::default(), AttributeNumbering::default());
     for (at, span) in (0..).zip(&spans) {
-        briefs.add(span, at / 7, &mut ids);
+        records.add(span, at / 7, &mut ids);
     }
-    briefs.take(Briefs::default(), |trace| trace % 2 == 1);
+    records.take(CompactSpans::default(), |trace| trace % 2 == 1);
     let stay: Vec<&Span> = spans.chunks(7).skip(1).step_by(2).flatten().collect();
-    assert_eq!((briefs.count(), briefs.traces().first()), (stay.len(), Some(&1)));
-    stay.into_iter().zip(briefs.views()).for_each(|(span, brief)| assert_same(span, brief));
-    let (noted, links) = (briefs.noted.len(), briefs.links.len());
-    briefs.add(&spans[4], 0, &mut ids);
-    assert_same(&spans[4], briefs.view(briefs.count() - 1).unwrap());
-    assert!(briefs.noted.len() > noted && briefs.links.len() == links + 4);
+    assert_eq!((records.count(), records.traces().first()), (stay.len(), Some(&1)));
+    stay.into_iter().zip(records.views()).for_each(|(span, record)| assert_same(span, record));
+    let (fields, links) = (records.fields.len(), records.links.len());
+    records.add(&spans[4], 0, &mut ids);
+    assert_same(&spans[4], records.view(records.count() - 1).unwrap());
+    assert!(records.fields.len() > fields && records.links.len() == links + 4);
 }
 
 #[test]
 fn attribute_ids_and_gaps_survive_eviction() {
-    let (mut briefs, mut all) = (Briefs::default(), AttributeNumbering::default());
+    let (mut records, mut all) = (CompactSpans::default(), AttributeNumbering::default());
     let event = |time_ns| SpanEvent {
         time_ns,
         name: "asked".into(),
@@ -108,13 +108,13 @@ fn attribute_ids_and_gaps_survive_eviction() {
             events: (at % 3 == 0).then(|| event(1_000 + at)).into_iter().collect(),
             ..Span::default()
         };
-        briefs.add(&span, at as u32 % 5, &mut all);
+        records.add(&span, at as u32 % 5, &mut all);
     }
-    briefs.take(Briefs::default(), |trace| trace != 2);
+    records.take(CompactSpans::default(), |trace| trace != 2);
     let stay = (0..40_u64).filter(|at| at % 5 != 2);
-    for (at, brief) in stay.zip(briefs.views()) {
-        assert_eq!(brief.attribute_ids(), (0..at as u32 % 4).collect::<Vec<_>>(), "{at}");
-        let from_ns = brief.longest_gap().map(|gap| gap.from_ns);
+    for (at, record) in stay.zip(records.views()) {
+        assert_eq!(record.attribute_ids(), (0..at as u32 % 4).collect::<Vec<_>>(), "{at}");
+        let from_ns = record.longest_gap().map(|gap| gap.from_ns);
         assert_eq!(from_ns, (at % 3 == 0).then_some(1_000 + at), "{at}");
     }
 }

@@ -9,7 +9,7 @@ use std::hash::BuildHasher as _;
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
-use super::{AttributeIds, KeyOf, NONE, News, What, bucket_of};
+use super::{AttributeIds, AttributeValue, KeyInfo, NONE, NewAttributes, bucket_of};
 use raftlens_model::{ArcStr, Attribute, Resource, Value};
 
 /// Most ids in all.
@@ -54,7 +54,7 @@ enum Number {
 #[derive(Debug, Default)]
 pub(crate) struct AttributeNumbering {
     ids: AttributeIds,
-    /// How many ids `news` has returned.
+    /// The number of ids that `take_new` has returned.
     reported: usize,
     keys: HashMap<ArcStr, u32, RandomState>,
     /// The ids of strings, each with part of its hash to avoid a cache miss per comparison.
@@ -72,11 +72,11 @@ pub(crate) struct AttributeNumbering {
 
 impl AttributeNumbering {
     /// Returns the ids assigned since the last call, for [`AttributeIds::learn`] on another thread.
-    pub(crate) fn news(&mut self) -> News {
+    pub(crate) fn take_new(&mut self) -> NewAttributes {
         let AttributeIds { keys, known, system_parts } = &self.ids;
         let first = std::mem::replace(&mut self.reported, known.len());
         let (known, system_parts) = (known[first..].to_vec(), system_parts[first..].to_vec());
-        News(AttributeIds { keys: keys.clone(), known, system_parts })
+        NewAttributes(AttributeIds { keys: keys.clone(), known, system_parts })
     }
 
     /// Passes the ids of an attribute to `add`; `duration_ns` is that of its span, if any.
@@ -93,17 +93,19 @@ impl AttributeNumbering {
         }
         let Attribute { key, value } = attribute;
         let ids = match value {
-            Value::Str(text) => self.of_text(key, text, duration_ns),
-            Value::Bool(flag) => self.key(key).map(|key| [self.id(key, What::Bool(*flag)), NONE]),
-            Value::Int(number) => self.of_number(key, Number::Whole(*number), duration_ns),
-            Value::Double(number) => self.of_number(key, Number::Fraction(*number), duration_ns),
+            Value::Str(text) => self.text_ids(key, text, duration_ns),
+            Value::Bool(flag) => {
+                self.key(key).map(|key| [self.id(key, AttributeValue::Bool(*flag)), NONE])
+            }
+            Value::Int(number) => self.number_ids(key, Number::Whole(*number), duration_ns),
+            Value::Double(number) => self.number_ids(key, Number::Fraction(*number), duration_ns),
             Value::Bytes(_) | Value::Array(_) | Value::Map(_) => None,
         };
         ids.unwrap_or([NONE; 2]).into_iter().filter(|id| *id != NONE).for_each(&mut add);
     }
 
     /// The ids of all attributes of a resource.
-    pub(crate) fn of_resource(&mut self, resource: &Resource) -> Vec<u32> {
+    pub(crate) fn resource_attribute_ids(&mut self, resource: &Resource) -> Vec<u32> {
         let mut ids = Vec::new();
         for attribute in &resource.attributes {
             self.each(attribute, None, |id| ids.push(id));
@@ -111,7 +113,7 @@ impl AttributeNumbering {
         ids
     }
 
-    fn of_number(
+    fn number_ids(
         &mut self,
         key: &ArcStr,
         number: Number,
@@ -122,22 +124,22 @@ impl AttributeNumbering {
             Number::Whole(whole) => (Some(whole), whole as f64),
             Number::Fraction(fraction) => (None, fraction),
         };
-        let at = cache_slot(key.into(), exact.map_or(about.to_bits(), |it| it as u64));
+        let at = cache_slot(key.into(), exact.map_or(about.to_bits(), |integer| integer as u64));
         if let Some(recent) =
-            self.recent_numbers[at].filter(|it| (it.key, it.number) == (key, number))
+            self.recent_numbers[at].filter(|cached| (cached.key, cached.number) == (key, number))
         {
             return Some(recent.ids);
         }
         let of_key = self.ids.keys.get_mut(key as usize)?;
         of_key.numbers += 1;
-        of_key.durations += u64::from(duration_ns.is_some_and(|it| is_duration(about, it)));
-        let exact = exact.map_or(NONE, |it| self.id(key, What::Number(it)));
-        let ids = [exact, self.id(key, What::Bucket(bucket_of(about)))];
+        of_key.durations += u64::from(duration_ns.is_some_and(|ns| is_duration(about, ns)));
+        let exact = exact.map_or(NONE, |integer| self.id(key, AttributeValue::Number(integer)));
+        let ids = [exact, self.id(key, AttributeValue::Bucket(bucket_of(about)))];
         self.recent_numbers[at] = Some(RecentNumber { key, number, ids });
         Some(ids)
     }
 
-    fn of_text(
+    fn text_ids(
         &mut self,
         name: &ArcStr,
         text: &ArcStr,
@@ -151,8 +153,8 @@ impl AttributeNumbering {
         if ArcStr::ptr_eq(&recent.text, text) && ArcStr::ptr_eq(&recent.key, name) {
             return Some(recent.ids);
         }
-        if text.len() <= 15 && text.bytes().all(|it| it.is_ascii_digit()) {
-            return self.of_number(name, Number::Whole(text.parse().ok()?), duration_ns);
+        if text.len() <= 15 && text.bytes().all(|byte| byte.is_ascii_digit()) {
+            return self.number_ids(name, Number::Whole(text.parse().ok()?), duration_ns);
         }
         let key = self.key(name)?;
         let ids = [self.text_id(key, text, || text.clone()), self.host_of(text)];
@@ -193,7 +195,7 @@ impl AttributeNumbering {
         }
         self.text_bytes += name.len();
         let key = self.ids.keys.len() as u32;
-        self.ids.keys.push(KeyOf::new(name.clone()));
+        self.ids.keys.push(KeyInfo::new(name.clone()));
         self.keys.insert(name.clone(), key);
         Some(key)
     }
@@ -205,7 +207,7 @@ impl AttributeNumbering {
         let hash = self.hasher.hash_one((key, text)) as u32;
         let is_it = |(known, id): &(u32, u32)| {
             *known == hash
-                && matches!(self.ids.get(*id), Some((of, What::Text(it))) if of == key && **it == *text)
+                && matches!(self.ids.get(*id), Some((of, AttributeValue::Text(known_text))) if of == key && **known_text == *text)
         };
         if let Some((_, id)) = self.texts.find(spread(hash), is_it) {
             return *id;
@@ -213,31 +215,31 @@ impl AttributeNumbering {
         if !self.reserve(key, false, text.len()) {
             return NONE;
         }
-        let id = self.ids.push(key, What::Text(shared()));
+        let id = self.ids.push(key, AttributeValue::Text(shared()));
         self.texts.insert_unique(spread(hash), (hash, id), |(hash, _)| spread(*hash));
         id
     }
 
     /// Interns any value.
-    fn id(&mut self, key: u32, what: What) -> u32 {
+    fn id(&mut self, key: u32, what: AttributeValue) -> u32 {
         let known = match what {
-            What::Number(number) => self.numbers.get(&(key, number)),
-            What::Bucket(place) => self.buckets.get(&(key, place)),
-            What::Bool(flag) => self.booleans.get(&(key, flag)),
-            What::Text(text) => return self.text_id(key, &text, || text.clone()),
+            AttributeValue::Number(number) => self.numbers.get(&(key, number)),
+            AttributeValue::Bucket(place) => self.buckets.get(&(key, place)),
+            AttributeValue::Bool(flag) => self.booleans.get(&(key, flag)),
+            AttributeValue::Text(text) => return self.text_id(key, &text, || text.clone()),
         };
         if let Some(id) = known {
             return *id;
         }
-        if !self.reserve(key, matches!(what, What::Bucket(_)), 0) {
+        if !self.reserve(key, matches!(what, AttributeValue::Bucket(_)), 0) {
             return NONE;
         }
         let id = self.ids.push(key, what.clone());
         match what {
-            What::Number(number) => self.numbers.insert((key, number), id),
-            What::Bucket(place) => self.buckets.insert((key, place), id),
-            What::Bool(flag) => self.booleans.insert((key, flag), id),
-            What::Text(_) => None,
+            AttributeValue::Number(number) => self.numbers.insert((key, number), id),
+            AttributeValue::Bucket(place) => self.buckets.insert((key, place), id),
+            AttributeValue::Bool(flag) => self.booleans.insert((key, flag), id),
+            AttributeValue::Text(_) => None,
         };
         id
     }
@@ -298,7 +300,7 @@ mod tests {
         assert_eq!(ids(&mut all, "n", Value::Int(7)).len(), 2);
         assert!(ids(&mut all, "list", Value::from(vec![Value::Int(1)])).is_empty());
         let (key, what) = all.ids.get(eu[0]).unwrap();
-        assert_eq!((all.ids.key_name(key), what), ("region", &What::Text("eu".into())));
+        assert_eq!((all.ids.key_name(key), what), ("region", &AttributeValue::Text("eu".into())));
     }
 
     #[test]
@@ -331,10 +333,13 @@ mod tests {
         let (mut all, mut learned) = (AttributeNumbering::default(), AttributeIds::default());
         for number in 0..3 {
             let given = ids(&mut all, &format!("key {number}"), Value::Int(number));
-            learned.learn(all.news());
+            learned.learn(all.take_new());
             let key = number as u32;
-            assert_eq!(learned.get(given[0]), Some((key, &What::Number(number))));
-            assert_eq!(learned.get(given[1]), Some((key, &What::Bucket(bucket_of(number as f64)))));
+            assert_eq!(learned.get(given[0]), Some((key, &AttributeValue::Number(number))));
+            assert_eq!(
+                learned.get(given[1]),
+                Some((key, &AttributeValue::Bucket(bucket_of(number as f64))))
+            );
             assert_eq!(learned.key_name(key), format!("key {number}"));
         }
     }

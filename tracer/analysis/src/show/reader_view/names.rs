@@ -1,6 +1,6 @@
 //! Span names and attributes of the reader's view.
 
-use super::sheet::text;
+use super::builder::text;
 use crate::explain::{Asked, Cause, Facts, Share, Stay, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Value};

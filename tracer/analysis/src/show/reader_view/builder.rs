@@ -46,7 +46,7 @@ impl<'a> Services<'a> {
         let recorded = self.recorded.get(service.recorded as usize);
         self.traces.resources.push(match service.store {
             None if service.is_kept => recorded.cloned().unwrap_or_default(),
-            None => recorded.map(of_node).unwrap_or_default(),
+            None => recorded.map(node_resource).unwrap_or_default(),
             Some(store) => {
                 let name = recorded.and_then(Resource::service_name);
                 let namespace = name.map(|name| text(SERVICE_NAMESPACE, name));
@@ -73,7 +73,7 @@ impl<'a> Services<'a> {
 }
 
 /// Makes a node whose spans come from a log a service of its own, like a store.
-fn of_node(recorded: &Resource) -> Resource {
+fn node_resource(recorded: &Resource) -> Resource {
     let mut resource = recorded.clone();
     if is_of_log(recorded) {
         name_after_node(&mut resource);
@@ -105,7 +105,7 @@ impl Bar {
 }
 
 /// The bars of one request.
-pub(super) struct Sheet<'a, 'b> {
+pub(super) struct TraceBuilder<'a, 'b> {
     pub(super) services: &'b mut Services<'a>,
     trace_id: TraceId,
     root: SpanId,
@@ -116,7 +116,7 @@ pub(super) struct Sheet<'a, 'b> {
     bars: u64,
 }
 
-impl<'a, 'b> Sheet<'a, 'b> {
+impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// Starts a request with its root span, whose ids are preserved.
     pub(super) fn begin(services: &'b mut Services<'a>, root: Span, store: Option<i64>) -> Self {
         let recorded = root.resource;
@@ -131,7 +131,7 @@ impl<'a, 'b> Sheet<'a, 'b> {
             end_ns: floor_to_us(root.end_ns),
             ..root
         });
-        Sheet { services, trace_id, root: root_id, recorded, min_part_ns, bars: 0 }
+        TraceBuilder { services, trace_id, root: root_id, recorded, min_part_ns, bars: 0 }
     }
 
     /// Returns the id of the root span.

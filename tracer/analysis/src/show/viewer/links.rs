@@ -10,7 +10,7 @@ use raftlens_model::{Span, TraceSet};
 /// [`format`](mod@raftlens_formats::format) restores it.
 pub fn mended(traces: &TraceSet) -> TraceSet {
     let parents = Parents::of(traces);
-    let mend = |(at, span): (usize, &Span)| {
+    let fix = |(at, span): (usize, &Span)| {
         let is_shown = |link: &usize| !parents.hides(at, *link);
         let shown: Vec<_> = (0..span.links.len()).filter(is_shown).collect();
         if shown.len() == span.links.len() || *span.scope_name == *SCOPE {
@@ -20,7 +20,7 @@ pub fn mended(traces: &TraceSet) -> TraceSet {
     };
     TraceSet {
         resources: traces.resources.clone(),
-        spans: traces.spans.iter().enumerate().map(mend).collect(),
+        spans: traces.spans.iter().enumerate().map(fix).collect(),
     }
 }
 

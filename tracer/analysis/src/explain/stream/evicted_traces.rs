@@ -16,14 +16,14 @@ const ROW: usize = 4;
 
 /// The set of recently evicted traces.
 #[derive(Default)]
-pub(crate) struct Gone {
+pub(crate) struct EvictedTraces {
     /// Rows of hashes, newest first, indexed by the top bits of the hash. Allocated on first
     /// insert.
     rows: Vec<[u64; ROW]>,
     hasher: RandomState,
 }
 
-impl Gone {
+impl EvictedTraces {
     /// Returns the hash of a trace id and its row. The hash is never zero, which marks a free slot.
     fn hash(&self, id: TraceId) -> (u64, usize) {
         let hash = self.hasher.hash_one(id) | 1;
@@ -54,12 +54,12 @@ mod tests {
 
     #[test]
     fn recently_evicted_traces_are_retained() {
-        let mut gone = Gone::default();
-        assert!(!gone.contains(TraceId(1)));
+        let mut evicted = EvictedTraces::default();
+        assert!(!evicted.contains(TraceId(1)));
         for id in 0..1_000_000 {
-            gone.insert(TraceId(id));
+            evicted.insert(TraceId(id));
         }
-        let known = |from: u128| (from..from + 10_000).filter(|id| gone.contains(TraceId(*id)));
+        let known = |from: u128| (from..from + 10_000).filter(|id| evicted.contains(TraceId(*id)));
         assert!(known(990_000).count() > 9_990);
         assert!(known(900_000).count() > 9_000);
         assert!(known(0).count() < 100);
