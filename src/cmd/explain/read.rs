@@ -126,7 +126,7 @@ pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
         .iter()
         .map(|ack| format!("store {} after {}", ack.store, since(ack.at_ns)))
         .collect();
-    let requests: Vec<_> = facts.requests_ns.iter().map(|at| since(*at)).collect();
+    let requests: Vec<_> = facts.questions_ns.iter().map(|at| since(*at)).collect();
     let retries = match (requests.len(), &facts.error) {
         (0 | 1, None) => "none recorded".to_owned(),
         (0 | 1, Some(error)) => error.to_string(),

@@ -7,7 +7,7 @@ use foldhash::fast::RandomState;
 use crate::explain::totals::Outcomes;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::path_totals::Operation;
-use crate::explain::totals::slack::{Times, add_up, room_ns};
+use crate::explain::totals::slack::{Times, add_up, headroom_ns};
 use crate::explain::totals::walked::WalkedRequest;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use raftlens_model::assemble::Assembly;
@@ -105,7 +105,7 @@ impl OnPaths {
             });
             let (mut change, mut is_with) = (0, false);
             for (at, ns) in of_it {
-                let room = i128::from(room_ns(assembly, *at));
+                let room = i128::from(headroom_ns(assembly, *at));
                 change += outcome.what_if.change_ns(*ns).max(-room);
                 is_with = true;
             }
