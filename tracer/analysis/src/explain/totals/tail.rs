@@ -5,7 +5,7 @@
 //! A cause stands out if any of these holds:
 //!
 //! - CPU scheduling cannot imitate it: a failure, a retry, or an event of the protocol or the engine.
-//! - One of its reads is extreme: 20 times the median, and 50 ms.
+//! - One of its reads is extreme: 20 times the median and 50 ms, or 100 ms above the median.
 //! - Its reads are slower than a tail allows. As in `requests/select/outliers.rs`, the null hypothesis
 //!   is a Pareto tail with index 1, in which one in `w` slow reads exceeds `w` times the threshold.
 //!   A binomial test rejects it. Only reads longer than a scheduler time slice count.
@@ -24,6 +24,9 @@ use crate::explain::requests::{TUNING, ln_binomial_tail};
 const WIDTHS: [u64; 6] = [2, 3, 4, 8, 16, 32];
 /// Minimum latency of an extreme read, in nanoseconds: the shortest stall that the adapters record.
 const MIN_EXTREME_NS: u64 = 50_000_000;
+/// A read that exceeds the median by this much is extreme at any ratio, in nanoseconds: one period of
+/// Linux's CPU bandwidth control. Hiding a fault costs more than reporting an overloaded machine.
+const EXTREME_EXCESS_NS: f64 = 100e6;
 
 /// Whether a thread that waits for a CPU gets this verdict too.
 fn resembles_scheduling(cause: Cause) -> bool {
@@ -60,8 +63,9 @@ impl TailTest {
         let Some(threshold_ns) = threshold_ns.filter(|_| resembles_scheduling(cause)) else {
             return self.decide();
         };
-        let slowdown = latency_ns as f64 / threshold_ns.max(1) as f64 * TUNING.slow_ratio;
-        self.is_decided |= latency_ns >= MIN_EXTREME_NS && slowdown >= TUNING.extreme_slowdown;
+        let (latency, median) = (latency_ns as f64, threshold_ns as f64 / TUNING.slow_ratio);
+        self.is_decided |= latency - median >= EXTREME_EXCESS_NS
+            || latency_ns >= MIN_EXTREME_NS && latency >= median * TUNING.extreme_slowdown;
         self.reads += 1;
         for (count, width) in self.beyond.iter_mut().zip(WIDTHS) {
             let limit_ns = threshold_ns.saturating_mul(width).max(TUNING.min_wait_ns);
@@ -159,7 +163,8 @@ mod tests {
         assert!(stands_out(Cause::QuorumNetwork, 1, &[2, 2, 60]));
         assert!(!stands_out(Cause::QuorumNetwork, 1, &[2, 2, 40]), "one short hiccup");
         assert!(!stands_out(Cause::QuorumNetwork, 1, &[4; 100]), "one time slice each");
-        assert!(!stands_out(Cause::QuorumNetwork, 30, &[40, 60, 150]), "5 times the threshold");
+        assert!(!stands_out(Cause::QuorumNetwork, 30, &[40, 60, 90]), "a noisy machine");
+        assert!(stands_out(Cause::QuorumNetwork, 240, &[250, 400]), "a fault on a noisy machine");
     }
 
     #[test]
