@@ -79,6 +79,8 @@ export interface Why {
   title: string;
   /** What to do next. */
   next: string;
+  /** Whether its reads are only the ordinary latency tail, which is no finding. */
+  tail?: boolean;
 }
 
 /** What counts as slow among requests of one kind. */

@@ -44,11 +44,12 @@ export function Headline({ store }: { store: Store }) {
       </Banner>
     );
   }
-  const [first] = groups;
+  const first = groups.find((group) => !group.why.tail);
   if (!first) {
-    const text = data.answers
-      ? "No statistically significant cause of slow requests"
-      : "No slow or failed requests";
+    const text =
+      data.answers || groups.length > 0
+        ? "No statistically significant cause of slow requests"
+        : "No slow or failed requests";
     return (
       <section class="headline none" aria-label="Main finding">
         <h2>{text}</h2>

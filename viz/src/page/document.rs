@@ -65,6 +65,8 @@ pub(super) struct CauseInfo<'a> {
     pub(super) cause: &'a str,
     pub(super) title: &'a str,
     pub(super) next: &'a str,
+    /// Whether its reads are only the ordinary latency tail.
+    pub(super) tail: bool,
 }
 
 /// Counts of the requests that are reads of a store; `raftlens slow` reports only on those.

@@ -40,15 +40,19 @@ pub(super) struct FlaggedRequests {
     pub(super) traces: HashSet<TraceId>,
     /// Whether these are all; the analysis keeps only the slowest few thousand of each cause.
     pub(super) is_complete: bool,
+    /// The causes whose reads are only the ordinary latency tail.
+    pub(super) tail_causes: Vec<String>,
 }
 
 impl FlaggedRequests {
     fn from_analysis(explained: &Explained) -> FlaggedRequests {
-        let mut flagged = FlaggedRequests { traces: HashSet::default(), is_complete: true };
-        for (_, group) in explained.reads.groups().into_iter().chain(explained.writes.groups()) {
+        let mut flagged = FlaggedRequests { is_complete: true, ..FlaggedRequests::default() };
+        for (cause, group) in explained.reads.groups().into_iter().chain(explained.writes.groups())
+        {
             let traces = group.slowest_traces(usize::MAX);
             flagged.is_complete &= traces.len() == group.count;
             flagged.traces.extend(traces);
+            flagged.tail_causes.extend((!group.stands_out()).then(|| cause.to_owned()));
         }
         flagged
     }

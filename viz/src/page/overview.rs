@@ -92,6 +92,7 @@ impl<'a> Rows<'a> {
                     cause: &reason.cause,
                     title: &reason.title,
                     next: &reason.next,
+                    tail: reason.is_tail,
                 })
                 .collect(),
             sentences: sentences.reasons.iter().map(|reason| &*reason.sentence).collect(),

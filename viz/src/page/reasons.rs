@@ -40,6 +40,8 @@ pub(super) struct Reason {
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,
     pub(super) next: String,
+    /// Whether the reads with this cause are only the ordinary latency tail.
+    pub(super) is_tail: bool,
 }
 
 /// The baseline over all requests so far.
@@ -127,12 +129,14 @@ fn verdicts_of_reads(
         }
         let verdict = judge_read(read, &typical);
         let next = read.facts.next_step(verdict.cause);
+        let mut tail_causes = baseline.flagged.iter().flat_map(|flagged| &flagged.tail_causes);
         Some(Arc::new(Reason {
             cause: verdict.cause.as_str().to_owned(),
             title: title(verdict.cause),
             sentence: verdict.sentence,
             evidence: verdict.evidence,
             next: next.to_owned(),
+            is_tail: tail_causes.any(|cause| cause == verdict.cause.as_str()),
         }))
     };
     all.iter().map(|read| (read.root, reason(read))).collect()
@@ -168,6 +172,7 @@ fn failure_reason(batch: &Batch, request: &Request, operations: &Operations) -> 
     let root = operation.map_or("", |operation| &*operation.name);
     let detail = if message.is_empty() { String::new() } else { format!(": {message}") };
     Reason {
+        is_tail: false,
         cause: format!("failed {name}"),
         title: format!("{what} failed"),
         sentence: format!("{what} failed{detail}"),
@@ -259,6 +264,7 @@ impl Baseline {
         let calls = (dominant.calls > 1)
             .then(|| format!("{} calls of {name}, {took} on the critical path", dominant.calls));
         Some(Reason {
+            is_tail: false,
             cause: format!("slow {service} {name}"),
             title: what.clone(),
             sentence: format!("{what}: {took} self time of {whole} (baseline {baseline})"),
