@@ -15,7 +15,7 @@ pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top:
     let is_new = |finding: &&Finding| finding.novelty != Some(Novelty::Preexisting);
     let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
     let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
-    if found.reasons.is_empty() && found.requests > 1 {
+    if found.reasons.is_empty() && found.requests > 1 && found.explained_by_reads == 0 {
         report.blank().paragraph(match findings.is_empty() {
             true => "no statistically significant cause of slow requests",
             false => "nothing new against the baseline",

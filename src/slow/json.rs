@@ -71,7 +71,9 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
         return report;
     }
     let mut others = requests(explained, top);
-    for key in ["requests", "slow", "findings", "reasons", "operations", "renamed"] {
+    for key in
+        ["requests", "slow", "findings", "explained_by_reads", "reasons", "operations", "renamed"]
+    {
         report[key] = others[key].take();
     }
     for key in ["failed", "sampled_traces", "limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
@@ -105,6 +107,7 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         "requests": paths.reasons().requests,
         "sampled_traces": sampled,
         "failed": failed,
+        "explained_by_reads": paths.reasons().explained_by_reads,
         "findings": findings.iter().take(top).collect::<Vec<_>>(),
         "slow": paths.reasons().slow,
         "reasons": reasons.iter().take(top).collect::<Vec<_>>(),

@@ -221,6 +221,11 @@ pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_co
         Some(found.failed),
     ));
     crate::repairs::render(&mut report);
+    if found.explained_by_reads > 0 && found.findings.is_empty() && !is_verbose() {
+        report.detail("the slow ones waited for the Raft reads above");
+        what_if(&mut report, paths.outcomes());
+        return report.print();
+    }
     findings::render(&mut report, found, inputs, top);
     if is_verbose() || durations.is_none() {
         thresholds(&mut report, found);

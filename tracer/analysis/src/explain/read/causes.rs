@@ -137,3 +137,10 @@ causes! {
     /// No recorded span accounts for the time.
     Unknown = "unknown", "add spans for the missing stages; `raftlens check --trace` lists them";
 }
+
+impl Cause {
+    /// Whether it only says that spans are missing.
+    pub(crate) fn is_coarse(self) -> bool {
+        matches!(self, Cause::QuorumSlow | Cause::Unknown)
+    }
+}

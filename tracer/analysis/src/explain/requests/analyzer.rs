@@ -1,9 +1,10 @@
 //! Runs the five stages: [`Collector`] the first two while spans stream in, and [`Analyzer`] the
 //! others on the result.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::compare::candidate::Context;
+use super::compare::candidate::{Candidate, Context};
 use super::detect::first_calls::FirstCalls;
 use super::detect::locks::Locks;
 use super::detect::stalls::Timeline;
@@ -17,8 +18,10 @@ use super::extract::tree::Request;
 use super::reason::{CallsBetween, Reasons};
 use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
-use super::{compare, detect, render};
+use super::tuning::TUNING;
+use super::{compare, detect, keys, render};
 use crate::explain::critical_path::CriticalPath;
+use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
@@ -143,6 +146,8 @@ pub(crate) struct Analyzer {
     pub(crate) is_restricted: bool,
     /// Whether findings list their requests.
     pub(crate) keeps_requests: bool,
+    /// The traces with a slow Raft read that has a specific verdict.
+    pub(crate) judged_reads: BTreeSet<TraceId>,
     pub(crate) threads: Threads,
 }
 
@@ -169,7 +174,7 @@ impl Analyzer {
             data,
             series: &series,
             splitter: Splitter { data, features: &features },
-            threshold_ns: self.thresholds.all_ns,
+            threshold_ns: self.thresholds.all_ns.or_else(|| recorder_threshold_ns(rows)),
             requests: total(|_| 1.0),
             total_ns: total(|row| row.duration_ns as f64),
         };
@@ -186,6 +191,8 @@ impl Analyzer {
             }
         }
         let slow = Slow::new(data, &self.thresholds, &affected);
+        let (restated, candidates): (Vec<_>, Vec<_>) =
+            candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
         let findings = candidates
             .iter()
             .map(|candidate| render::finding(&cx, candidate, &slow, self.keeps_requests));
@@ -203,10 +210,36 @@ impl Analyzer {
                 .filter(|_| self.keeps_requests)
                 .map(|row| row.trace_id)
                 .collect(),
+            explained_by_reads: restated.len() as u64,
             limits: slow.limits,
             ..Reasons::default()
         };
         report.set_findings(findings);
         report
     }
+
+    /// Whether a candidate is about requests whose Raft reads have a verdict, and adds neither a time
+    /// nor an attribute to it. The verdict sees all nodes, so it is the more exact of the two.
+    fn restates_reads(&self, cx: &Context<'_>, candidate: &Candidate) -> bool {
+        let predicate =
+            candidate.split.as_ref().map(|split| cx.splitter.predicate(split.condition));
+        if self.judged_reads.is_empty()
+            || self.data.has_baseline()
+            || candidate.window.is_some()
+            || predicate.is_some_and(|predicate| !keys::is_instance(&predicate.key))
+        {
+            return false;
+        }
+        let rows = render::affected_rows(cx, candidate);
+        let is_judged = |row: u32| self.judged_reads.contains(&self.data.row(row).trace_id);
+        let judged_ns: f64 = rows.iter().filter(|(row, _)| is_judged(*row)).map(|(_, ns)| ns).sum();
+        judged_ns > rows.iter().map(|(_, ns)| ns).sum::<f64>() * TUNING.agreement
+    }
+}
+
+/// Returns the threshold that a flight recorder applied, in nanoseconds: the shortest request that it
+/// kept as slow. A dump has too few normal requests to show a second mode.
+fn recorder_threshold_ns(rows: &[Row]) -> Option<u64> {
+    let kept_ns = rows.iter().filter(|row| row.is_kept_as_slow).map(|row| row.duration_ns);
+    kept_ns.clone().min().filter(|_| kept_ns.count() >= TUNING.min_requests)
 }

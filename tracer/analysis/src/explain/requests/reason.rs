@@ -213,6 +213,8 @@ pub struct Reasons {
     /// The number of requests that were compared, if the input has too many to keep all. Counts in
     /// findings are then estimates.
     pub compared: Option<u64>,
+    /// The number of findings that were omitted because they restate the verdicts on Raft reads.
+    pub explained_by_reads: u64,
     /// The thresholds, the operation with the most slow requests first.
     pub limits: Vec<RequestLimit>,
     /// The findings by excess time. Those that are chronic or already in the baseline come last.

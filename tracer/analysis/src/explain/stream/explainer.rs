@@ -275,10 +275,12 @@ impl Explainer {
         if !found.spare.filter.is_empty() {
             found.paths.set_restricted();
         }
+        let reads = found.reads.finish();
+        found.paths.set_judged_reads(reads.traces_with_specific_cause());
         Explained {
             spans: self.spans,
             sent_again: found.sent_again,
-            reads: found.reads.finish(),
+            reads,
             writes: found.writes.finish(),
             paths: found.paths,
             clocks: found.clocks,

@@ -15,10 +15,10 @@ use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
 use crate::explain::read::RETRIED;
+use crate::explain::read::SpanContext;
 use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::facts::Asked;
 use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
-use crate::explain::read::{Cause, SpanContext};
 use crate::explain::requests::TUNING;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
@@ -187,11 +187,11 @@ impl ReadJudge {
                 let is_kept = |verdict: &_| self.totals.is_among_slowest(&read, verdict);
                 let judged = usual.around.logs.judge_and_count(&read, is_kept);
                 let judged = judged.unwrap_or_else(|| judge(&read, &usual));
-                let is_coarse = matches!(judged.cause, Cause::QuorumSlow | Cause::Unknown);
-                let verdict = match stored_verdict.filter(|_| !is_sampled || is_coarse) {
-                    Some(stored_verdict) => judged.replaced_by(stored_verdict),
-                    None => judged,
-                };
+                let verdict =
+                    match stored_verdict.filter(|_| !is_sampled || judged.cause.is_coarse()) {
+                        Some(stored_verdict) => judged.replaced_by(stored_verdict),
+                        None => judged,
+                    };
                 usual.around.spans.forget(&read);
                 runs.add(&read, Some(verdict.cause));
                 let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);

@@ -2,7 +2,7 @@
 //!
 //! An operation is a span name within a service.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::mem;
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -27,7 +27,7 @@ use raftlens_model::redact::Redaction;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
-use raftlens_model::{ArcStr, TraceSet};
+use raftlens_model::{ArcStr, TraceId, TraceSet};
 
 /// The aggregates of one operation over all critical paths.
 #[derive(Clone, Debug, Default)]
@@ -217,6 +217,11 @@ impl PathTotals {
         self.analyzer.is_stationary = self.is_baseline;
         self.analyzer.keeps_requests = self.keeps_requests;
         self.analyzer.threads = threads.clone();
+    }
+
+    /// Sets the traces whose Raft read has a specific verdict, which findings must not restate.
+    pub(crate) fn set_judged_reads(&mut self, traces: BTreeSet<TraceId>) {
+        self.analyzer.judged_reads = traces;
     }
 
     /// Explains the slowest request, if there are too few to compare.

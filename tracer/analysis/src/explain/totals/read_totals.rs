@@ -2,7 +2,7 @@
 //! state. `stream/judge_reads.rs` decides which are slow.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use crate::explain::logged::Logs;
 use crate::explain::read::attribution::Attribution;
@@ -246,6 +246,16 @@ impl ReadTotals {
     /// Returns the [groups](Self::groups) that [stand out](Group::stands_out).
     pub fn findings(&self) -> Vec<(&str, &Group)> {
         self.groups().into_iter().filter(|(_, group)| group.stands_out()).collect()
+    }
+
+    /// Returns the retained traces of the findings whose cause is more than a wait state.
+    pub(crate) fn traces_with_specific_cause(&self) -> BTreeSet<TraceId> {
+        let is_specific = |group: &&Group| {
+            let cause = group.slowest.first().map(|slowest| slowest.verdict.cause);
+            group.stands_out() && cause.is_some_and(|cause| !cause.is_coarse())
+        };
+        let groups = self.groups.values().filter(|_| self.group_by == GroupBy::Cause);
+        groups.filter(is_specific).flat_map(|group| group.slowest_traces(MAX_IDS)).collect()
     }
 
     /// Returns the number of slow and failed reads beyond the group limit.

@@ -201,8 +201,8 @@ fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool
         >= (labels.len() as f64 * TUNING.label_share).max(TUNING.min_requests as f64)
 }
 
-/// Whether a process was only idle because all its requests waited in one normally brief span. A
-/// pause stops requests wherever they are, so mostly in the spans that take most of their time.
+/// Whether a process was only idle because all its requests waited in one span. A pause stops requests
+/// wherever they are, so mostly in the spans that take most of their time, and it admits no new ones.
 fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
     let mut lost_ns: BTreeMap<ComponentKey, f64> = BTreeMap::new();
     for (row, label) in labels.iter().map(|(at, label)| (cx.data.row(*at), label)) {
@@ -228,5 +228,35 @@ fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
         .components
         .iter()
         .filter(|component| cx.data.service(component.key.operation) == service);
-    cx.series.get(*key).map_or(0.0, normal_ns) < own.map(normal_ns).sum::<f64>() * TUNING.min_share
+    let in_span_ns = cx.series.get(*key).map_or(0.0, normal_ns);
+    in_span_ns < own.map(normal_ns).sum::<f64>() * TUNING.min_share
+        || admitted_requests(cx, labels, total_ns, in_span_ns)
+}
+
+/// Whether requests kept entering a process during its supposed pauses, in which they lost
+/// `inside_ns`. By Little's law, a pause catches as many as are normally inside: their total time
+/// `normal_ns` over the length of the input. Later ones wait in transit, which traced callers show.
+fn admitted_requests(
+    cx: &Context<'_>,
+    labels: &[Labelled<'_>],
+    inside_ns: f64,
+    normal_ns: f64,
+) -> bool {
+    let Some(Detail::Stall(stall, _)) = labels.first().map(|(_, label)| &label.detail) else {
+        return false;
+    };
+    let (mut called_ns, mut transit_ns) = (0.0, 0.0);
+    for (row, label) in labels.iter().map(|(at, label)| (cx.data.row(*at), label)) {
+        let (Some(root), Some(call)) = (row.calls.first(), row.call(label.call)) else { continue };
+        match call.kind {
+            SpanKind::Client => transit_ns += label.ns as f64,
+            _ if call.process != root.process => called_ns += row.weight * label.ns as f64,
+            _ => {}
+        }
+    }
+    let starts_ns = || cx.data.current().iter().map(|row| row.start_ns);
+    let period_ns = starts_ns().max().unwrap_or(0) - starts_ns().min().unwrap_or(0);
+    let caught = called_ns / stall.total_ns.max(1) as f64;
+    let expected = (normal_ns / period_ns.max(1) as f64).max(1.0);
+    transit_ns < inside_ns * TUNING.label_share && caught >= expected * TUNING.novelty_ratio
 }

@@ -6,6 +6,8 @@
 //! calls that occur once in the request, except for their addresses. So a host is judged only by the calls that it served, and
 //! a large request that touches every host accuses none.
 
+use std::collections::BTreeSet;
+
 use super::attributes::{AttributeValue, NONE};
 use super::dataset::Dataset;
 use super::row::{Call, Row};
@@ -62,6 +64,7 @@ impl Features {
                 seen.get_mut(*id as usize).into_iter().for_each(|entry| entry.2 = true);
             }
         }
+        let fragment_ids = fragment_ids(data);
         let mut classes: Vec<Option<KeyClass>> = vec![None; attributes.key_count()];
         let (mut all, mut index) = (Vec::new(), vec![NONE; seen.len()]);
         for (id, (rows, _, is_on_root)) in (0..).zip(seen).filter(|(_, entry)| entry.0 > 0) {
@@ -74,7 +77,7 @@ impl Features {
                 }
                 _ => (None, rows >= TUNING.min_requests),
             };
-            if class.is_input && is_useful {
+            if class.is_input && is_useful && !fragment_ids.contains(&id) {
                 let key = key * 2 + u32::from(bucket.is_some());
                 let KeyClass { describes_call, names_callee, .. } = class;
                 all.push(Feature { id, key, bucket, is_on_root, describes_call, names_callee });
@@ -176,6 +179,21 @@ impl Features {
             next == kept || a.key == b.key && a.bucket.is_some()
         });
     }
+}
+
+/// In a flight recorder's dumps, returns the attribute ids of the callee processes that all requests
+/// across processes have. A request lacks them only because the callee did not keep its fragment.
+fn fragment_ids(data: &Dataset) -> BTreeSet<u32> {
+    if !data.current().iter().any(|row| row.is_random_sample) {
+        return BTreeSet::new();
+    }
+    let callee_ids = |row: &Row| -> BTreeSet<u32> {
+        let remote = row.calls.iter().filter(|call| call.process > 0);
+        remote.flat_map(|call| row.process_ids(call)).copied().collect()
+    };
+    let joined = data.current().iter().filter(|row| row.processes.len() > 1).map(callee_ids);
+    let common = joined.reduce(|common, ids| &common & &ids);
+    common.unwrap_or_default()
 }
 
 /// The properties of a key, inferred from its name and values.

@@ -121,6 +121,8 @@ pub(crate) struct Row {
     pub(crate) has_failed: bool,
     /// Whether the flight recorder kept it regardless of its latency.
     pub(crate) is_random_sample: bool,
+    /// Whether the flight recorder kept it for exceeding a latency threshold.
+    pub(crate) is_kept_as_slow: bool,
     /// The number of requests that this row stands for.
     pub(crate) weight: f64,
     /// In the order of [`Request::spans`], followed by queue waits.
@@ -141,6 +143,7 @@ impl Row {
     ) -> Row {
         let spans = assembly.traces();
         let root = spans.view(path.root);
+        let sampling = root.and_then(SpanView::sampling);
         let mut row = Row {
             trace_id: root.map(SpanView::trace_id).unwrap_or_default(),
             root: request.spans.first().map_or(NONE, |node| node.operation),
@@ -148,9 +151,8 @@ impl Row {
             duration_ns: request.duration_ns.saturating_add(late_start_ns(assembly, request)),
             delayed_ack_ns: 0,
             has_failed: root.is_some_and(SpanView::has_failed),
-            is_random_sample: root
-                .and_then(SpanView::sampling)
-                .is_some_and(|sampling| sampling.is_baseline),
+            is_random_sample: sampling.is_some_and(|sampling| sampling.is_baseline),
+            is_kept_as_slow: sampling.is_some_and(|sampling| sampling.is_slow),
             weight: 1.0,
             calls: Vec::with_capacity(request.spans.len()),
             labels: Vec::new(),

@@ -155,6 +155,7 @@ mod tests {
                 delayed_ack_ns: 0,
                 has_failed: false,
                 is_random_sample: false,
+                is_kept_as_slow: false,
                 weight: 1.0,
                 calls: Vec::new(),
                 labels: Vec::new(),

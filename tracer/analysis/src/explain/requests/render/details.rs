@@ -1,6 +1,6 @@
 //! Gathers what the calls of a candidate have in common: a pattern, an error message, a timeout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explain::requests::compare::candidate::{Basis, Candidate, Context};
 use crate::explain::requests::compare::effect::Claim;
@@ -167,32 +167,31 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
         .unwrap_or_default()
 }
 
-/// Returns a rare operation that was running in most pauses, and so probably caused them.
+/// Returns a rare operation that was running for most of the paused time, and so probably caused the
+/// pauses. Counting time instead of pauses ignores the short ones of a busy machine.
 fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32> {
-    let pairs = labels.iter().filter_map(|(row, label)| match &label.detail {
-        Detail::Stall(_, pause) => Some((
-            row.call(label.call).filter(|call| call.part == Part::SelfTime)?.operation,
-            *pause,
-        )),
-        _ => None,
-    });
-    let mut pairs: Vec<(u32, usize)> = pairs.collect();
-    pairs.sort_unstable();
-    pairs.dedup();
-    let mut pauses: Vec<usize> = pairs.iter().map(|pair| pair.1).collect();
-    pauses.sort_unstable();
-    pauses.dedup();
-    let is_cause = |of_operation: &&[(u32, usize)]| {
-        let key = ComponentKey { operation: of_operation[0].0, part: Part::SelfTime, callee: NONE };
+    // The length of each pause in nanoseconds, and the pauses in which each operation was running.
+    let mut lengths_ns: BTreeMap<usize, f64> = BTreeMap::new();
+    let mut running: BTreeMap<u32, BTreeSet<usize>> = BTreeMap::new();
+    for (row, label) in labels {
+        if let Detail::Stall(stall, index) = &label.detail
+            && let Some(pause) = stall.pauses.get(*index)
+            && let Some(call) = row.call(label.call).filter(|call| call.part == Part::SelfTime)
+        {
+            lengths_ns.insert(*index, (pause.end - pause.start) as f64);
+            running.entry(call.operation).or_default().insert(*index);
+        }
+    }
+    let min_ns = lengths_ns.values().sum::<f64>() * TUNING.agreement;
+    let covered_ns = |(operation, pauses): (u32, BTreeSet<usize>)| {
+        let key = ComponentKey { operation, part: Part::SelfTime, callee: NONE };
         let calls = cx.series.get(key).map_or(0, |series| series.current().len());
-        of_operation.len() as f64 >= pauses.len() as f64 * TUNING.agreement
-            && calls as f64 <= of_operation.len() as f64 * TUNING.novelty_ratio
+        let ns: f64 = pauses.iter().filter_map(|pause| lengths_ns.get(pause)).sum();
+        let is_rare = calls as f64 <= pauses.len() as f64 * TUNING.novelty_ratio;
+        (is_rare && ns >= min_ns).then_some((operation, ns))
     };
-    pairs
-        .chunk_by(|a, b| a.0 == b.0)
-        .filter(is_cause)
-        .max_by_key(|group| group.len())
-        .map(|group| group[0].0)
+    let causes = running.into_iter().filter_map(covered_ns);
+    causes.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(operation, _)| operation)
 }
 
 /// Returns the kind of self time that most of the claimed time has.
