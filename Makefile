@@ -1,82 +1,118 @@
-# The commands of this project. `make demo` and `make test` are all that a fresh machine needs:
-# git, make, a C and C++ compiler and Rust must be there; what else is missing gets installed.
+# Build, test and benchmark commands. A fresh machine needs git, make, a C compiler and Rust;
+# `make setup`, which every target runs first, installs or names the rest.
 
-# One for each clone: cargo tells neither clones nor their commits apart, and would test one with what it
-# built for the other.
+# One target directory per clone. Cargo does not distinguish clones, so with a shared directory it
+# could test one clone with the artifacts of another.
 export CARGO_TARGET_DIR ?= $(CURDIR)/target
 
-# One profile for testing, packing and measuring, for the same reason; `quick` is for whoever only looks.
 CARGO := cargo
-PROFILE := --release --locked
+RELEASE := --release --locked
 
-# Cargo with the RocksDB that .ci/rocksdb compiles once for each machine.
-BUILD = settings=$$(CARGO="$(CARGO)" sh .ci/rocksdb) && eval "$$settings" && $(CARGO)
+# raft-rs bundles no protoc for Apple silicon.
+ifeq ($(PROTOC)$(shell uname -sm),Darwin arm64)
+export PROTOC := $(shell CARGO="$(CARGO)" sh .ci/protoc)
+endif
 
-.PHONY: dist env charts demo test test-clickhouse test-jaeger test-etcd test-stores test-browser mutants check bench loom miri fuzz questions setup soak bench-reads pictures
+# Sets up the RocksDB that .ci/rocksdb compiles once per machine.
+ROCKSDB = settings=$$(CARGO="$(CARGO)" sh .ci/rocksdb) && eval "$$settings"
+BUILD = $(ROCKSDB) && $(CARGO)
 
-## Start a three-store cluster, read through every path, and draw what ran into out/.
+# Every test target selects the same profile, packages and features, so that nothing is compiled twice.
+TESTED := --profile ci --locked --workspace --features rocksdb,raftlens-store/sim
+TEST = $(BUILD) test $(TESTED)
+# Runs a script of .ci/, which gets the test command in CARGO_TEST.
+TEST_SCRIPT = $(ROCKSDB) && CARGO_TEST="$(CARGO) test $(TESTED)" sh
+# The CLI as the tests run it; `test-cli` builds it.
+RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
+# Name filters of the long searches, which `test-full` runs and `test` skips.
+SEARCHES := mutants:: in_five_hundred_runs
+
+.PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
+.PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-jaeger test-openraft test-page
+.PHONY: test-prost test-stores
+
+## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
 	@$(BUILD) run --profile quick --locked --no-default-features --features rocksdb --bin raftlens -- demo
-	@echo "Why the slow reads were slow: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
-	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. For all of it: cargo install --path ."
+	@echo "To explain the slow reads: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
+	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. Full build: cargo install --locked --path ."
 
-## Do the charts say what the code does, and what the demonstration did?
-charts: setup
-	$(BUILD) run $(PROFILE) --features rocksdb --bin raftlens -- demo
-	$(BUILD) run $(PROFILE) --features rocksdb --bin raftlens -- check dot/ --source core/src --trace out/traces.otlp.jsonl
+## Run the tests of the workspace, except the long searches.
+test: setup
+	$(TEST) -- $(addprefix --skip ,$(SEARCHES))
 
-## Draw the pictures of the charts again.
-pictures: setup
-	export UPDATE_GOLDENFILES=1; $(BUILD) test $(PROFILE) --test cli chart_pictures::
+## Run `test`, the long searches, and the tests of the packages outside the workspace.
+test-full: test loom test-openraft test-prost
+	$(TEST) --tests -- $(SEARCHES)
 
-## Run all tests.
-test: setup loom
-	$(BUILD) test $(PROFILE) --workspace --features rocksdb,raftlens-core/sim
+## Disable each safety rule in turn, and check that the simulator notices.
+mutants: setup
+	$(TEST) --test sim mutants::
+
+## Test the openraft adapter.
+test-openraft: setup
 	$(CARGO) test --manifest-path tracer/openraft/Cargo.toml
 
-## Send traces to a real Jaeger and read them back. Builds Jaeger once, if Go is there to do it.
-test-jaeger: setup
-	@settings=$$(sh .ci/rocksdb) && eval "$$settings" && sh .ci/jaeger
+## Check that `raftlens-core` compiles with the prost codec and has the released API.
+test-prost: setup
+	PROTOC=$${PROTOC:-$$(CARGO="$(CARGO)" sh .ci/protoc)} && export PROTOC && \
+		$(BUILD) check --profile ci --locked --manifest-path core/Cargo.toml --features sim --all-targets
 
-## Ask ClickHouse's own engine why requests are slow. Gets it once, if Python is there to run it.
-test-clickhouse: setup
-	@settings=$$(sh .ci/rocksdb) && eval "$$settings" && sh .ci/clickhouse
-
-## Real etcd clusters with planted faults, and what their logs say. Gets etcd once, if Go is there to do it.
-test-etcd: setup
-	@settings=$$(sh .ci/rocksdb) && eval "$$settings" && sh .ci/etcd
-
-## Real clusters on hashicorp/raft and of NATS, one fault in each, and what their logs say. Builds both once,
-## if Go is there to do it.
-test-stores: setup
-	@settings=$$(sh .ci/rocksdb) && eval "$$settings" && sh .ci/stores
-
-## The same charts in Chromium, rsvg-convert and resvg with three fonts: text stays in its box; and in
-## Mermaid's own parser. Says SKIPPED for a viewer, a script's font or a parser that is not installed.
-test-browser: setup
-	$(CARGO) test $(PROFILE) -p raftlens-viz --features pdf --test drawing -- viewers:: mermaid_parser:: --ignored --nocapture
-
-## The page of `raftlens view`: its source, whether its built form is what that gives, and visits in
-## Chromium. Installs Node and Chromium if apt-get is there, and says SKIPPED where they cannot be had.
-.PHONY: test-page
-test-page: setup
-	$(BUILD) build $(PROFILE) --features rocksdb --bin raftlens
-	RAFTLENS="$(CARGO_TARGET_DIR)/release/raftlens" sh .ci/page
-
-## Every interleaving of the leader's lease between its raft thread and two readers, and of what
-## threads do to a block of the flight recorder.
+## Model-check the leader lease and the flight recorder's blocks with loom.
 loom: setup
 	CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/loom" RUSTFLAGS="--cfg loom" \
-		$(CARGO) run $(PROFILE) --manifest-path tracer/loom/Cargo.toml
+		$(CARGO) run $(RELEASE) --manifest-path tracer/loom/Cargo.toml
 	CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/loom" RUSTFLAGS="--cfg loom" \
-		$(CARGO) run $(PROFILE) --manifest-path core/loom/Cargo.toml
+		$(CARGO) run $(RELEASE) --manifest-path core/loom/Cargo.toml
 
-## The flight recorder in an interpreter that finds undefined behaviour and races: what has `unsafe` in
-## it, and what threads do without locks. Needs nightly Rust with Miri, and says SKIPPED without.
+# Cargo builds the CLI for any integration test of its package.
+test-cli: setup
+	$(TEST) --test backends --no-run
+
+## Check the reference charts against the source and against a trace of the demo.
+charts: test-cli
+	"$(RAFTLENS)" demo
+	"$(RAFTLENS)" check dot/ --source core/src --trace out/traces.otlp.jsonl
+
+## Regenerate the SVG files of the reference charts.
+pictures: setup
+	export UPDATE_GOLDENFILES=1; $(TEST) --test cli chart_pictures::
+
+## Regenerate the pictures of dot/QUESTIONS.md from simulated runs.
+questions: test-cli
+	"$(RAFTLENS)" sim --question all -o dot/questions
+
+## Send traces to a real Jaeger and read them back. Builds Jaeger once; needs Go.
+test-jaeger: setup
+	@$(TEST_SCRIPT) .ci/jaeger
+
+## Run the queries of `slow` in embedded ClickHouse. Downloads it once; needs Python.
+test-clickhouse: setup
+	@$(TEST_SCRIPT) .ci/clickhouse
+
+## Inject faults into real etcd clusters and analyse their logs. Builds etcd once; needs Go.
+test-etcd: setup
+	@$(TEST_SCRIPT) .ci/etcd
+
+## The same for a hashicorp/raft store and for NATS. Builds both once; needs Go.
+test-stores: setup
+	@$(TEST_SCRIPT) .ci/stores
+
+## Check that text fits its box in Chromium, rsvg-convert and resvg, and that Mermaid parses our output.
+## Prints SKIPPED for a viewer, font or parser that is not installed.
+test-browser: setup
+	$(TEST) --test drawing -- viewers:: mermaid_parser:: --ignored --nocapture
+
+## Lint and test the page of `raftlens view`, also in Chromium. Installs Node and Chromium with
+## apt-get where possible, and otherwise prints SKIPPED.
+test-page: test-cli
+	RAFTLENS="$(RAFTLENS)" sh .ci/page
+
+## Check the flight recorder's unsafe and lock-free code with Miri. Prints SKIPPED without nightly Miri.
 miri: setup
 	@if ! $(CARGO) +nightly miri --version >/dev/null 2>&1; then \
-		echo "SKIPPED: there is no Miri, NOTHING was tried in it." \
-			"To have it: rustup toolchain install nightly --component miri,rust-src" >&2; \
+		echo "SKIPPED: Miri is not installed." \
+			"Install it with: rustup toolchain install nightly --component miri,rust-src" >&2; \
 		exit 0; \
 	fi; \
 	miri() { CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/miri" MIRIFLAGS=-Zmiri-disable-isolation \
@@ -86,19 +122,15 @@ miri: setup
 		flight_recorder::handoffs flight_recorder::open_traces && \
 	miri -p raftlens-tracer --features otel,recorder --test recording -- in_a_tee contexts_come
 
-## The flight recorder at full load for ten minutes, and as long real stores whose process is killed at
-## random moments while regions are split, merged and moved. Then the simulator on fresh seeds.
+## Ten minutes each of the flight recorder at full load, and of stores that are killed at random
+## during splits, merges and moves. Then the simulator on fresh seeds.
 soak: setup
-	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(PROFILE) -p raftlens-tracer --test soak -- --nocapture
-	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(PROFILE) -p raftlens-core --features sim --test stores soak:: -- --nocapture
-	$(BUILD) test $(PROFILE) -p raftlens-core --features sim --test sim seeds::fresh -- --ignored
+	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-tracer --test soak -- --nocapture
+	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores soak:: -- --nocapture
+	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
 
-## Take away each safety rule in turn, and see who notices; about three minutes.
-mutants: setup
-	$(BUILD) test $(PROFILE) -p raftlens-core --features sim --test sim mutants::
-
-## A minute for each reader of trace files, for DOT, for Rust source and for the layout to meet any bytes; needs nightly Rust and cargo-fuzz.
-## Without `cfg(fuzzing)`, under which the tokens of Rust source have no lines.
+## Fuzz each reader and the layout for a minute. Needs nightly Rust and cargo-fuzz.
+## `cfg(fuzzing)` is off, because proc-macro2 drops line numbers under it.
 fuzz: setup
 	for crate in tracer viz; do cd $$crate && for target in $$($(CARGO) +nightly fuzz list); do \
 		mkdir -p fuzz/corpus/$$target; \
@@ -109,47 +141,44 @@ fuzz: setup
 		CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" $(CARGO) +nightly fuzz run --no-cfg-fuzzing --fuzz-dir fuzz-layout \
 			--sanitizer none place fuzz-layout/corpus/place fuzz-layout/seeds/place -- -max_total_time=60
 
-## What must be clean besides the tests: formatting, lints, documentation.
+## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
 	$(CARGO) fmt --manifest-path tracer/openraft/Cargo.toml --check
-	$(BUILD) clippy $(PROFILE) --workspace --features rocksdb,raftlens-core/sim --all-targets -- -D warnings
-	$(BUILD) check --profile quick --locked --no-default-features --features rocksdb --bin raftlens
-	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(PROFILE) --workspace --features rocksdb --no-deps
+	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
+	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
+	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(TESTED) --no-deps
 
-## Draw the pictures of dot/QUESTIONS.md again, from simulated runs.
-questions: setup
-	$(BUILD) run $(PROFILE) --features rocksdb --bin raftlens -- sim --question all -o dot/questions
-
-## Measure; see BENCHMARKS.md.
+## Run the benchmarks; see BENCHMARKS.md.
 bench: setup
-	$(BUILD) bench --locked -p raftlens-core --bench read_path
+	$(BUILD) bench --locked -p raftlens-store --bench read_path
 	$(CARGO) bench --locked -p raftlens-tracer --bench ingest
 	$(BUILD) bench --locked -p raftlens --bench spans
 	$(BUILD) bench --locked -p raftlens --bench growth
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
-	$(BUILD) bench --locked -p raftlens-core --features sim --bench sim
+	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
 	$(CARGO) bench --locked -p raftlens-viz --bench layout
 	$(CARGO) bench --locked -p raftlens-viz --features source --bench source
 	$(CARGO) bench --locked -p raftlens-viz --features source --bench views
 
-## What the flight recorder costs a store, against the same program without instrumentation.
+## Measure the overhead of the flight recorder on a store, against a build without instrumentation.
 bench-reads: setup
 	program() { $(BUILD) bench --locked --bench recorded_reads --no-run "$$@" 2>&1 \
 		| sed -n 's/.*Executable.*(\(.*\))/\1/p'; }; \
 	peer=$$(program --features compiled-out) && "$$(program)" --compiled-out "$$peer" $(ARGS)
 
-## The settings of the builds above, for a cargo that is called by hand: eval "$$(make -s env)"
+## Print the environment of these builds, for running cargo directly: eval "$$(make -s env)"
 env: setup
 	@CARGO="$(CARGO)" sh .ci/rocksdb
 	@echo "export CARGO_TARGET_DIR='$(CARGO_TARGET_DIR)'"
+	@[ -z "$(PROTOC)" ] || echo "export PROTOC='$(PROTOC)'"
 
-## Install what a build needs and is missing.
+## Install missing build dependencies.
 setup:
 	@sh .ci/setup
 
-## Pack the command for machines without Rust into out/.
+## Write a binary archive of the CLI to out/.
 dist: setup
-	@$(BUILD) build $(PROFILE) -p raftlens --features rocksdb --bin raftlens
+	@$(BUILD) build $(RELEASE) -p raftlens --features rocksdb --bin raftlens
 	@CARGO="$(CARGO)" sh .ci/dist "$(CARGO_TARGET_DIR)/release/raftlens" out

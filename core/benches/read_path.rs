@@ -1,7 +1,7 @@
 //! The overhead of a lease read: reads per second through [`RaftKv`] against a bare RocksDB
 //! snapshot and get, with the same data and thread count.
 //!
-//! `cargo bench -p raftlens-core --bench read_path -- [--json] [--quick]` prints a table or JSON
+//! `cargo bench -p raftlens-store --bench read_path -- [--json] [--quick]` prints a table or JSON
 //! lines.
 //!
 //! The two sides alternate so that background load affects both. The result is the median of the

@@ -1,7 +1,7 @@
 //! Transfers a region between two RocksDB instances as a snapshot. Measures memory, the cost of an
 //! interruption, and the time against a plain copy.
 //!
-//! `cargo bench -p raftlens-core --features sim --bench snapshot -- [--json] [--mb 1024]`
+//! `cargo bench -p raftlens-store --features sim --bench snapshot -- [--json] [--mb 1024]`
 
 #![allow(clippy::print_stdout, clippy::disallowed_methods, clippy::unwrap_used)]
 

@@ -46,14 +46,20 @@
 //!
 //! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them.
 
+#![allow(
+    clippy::useless_conversion,
+    reason = "the field types of raft-rs messages depend on its codec; see `codec`"
+)]
+
 /// Compiles and runs the example in the README.
 #[cfg(doctest)]
-#[doc = include_str!("../README.md")]
+#[doc = include_str!("README.md")]
 struct Readme;
 
 mod apply;
 mod clock;
 mod cluster;
+mod codec;
 mod config;
 pub mod engine;
 mod error;

@@ -1,8 +1,8 @@
 //! Persisted merge records: [`MergedRegion`] on the target and [`MergeState`] on the source.
 
 use prost::Message;
-use raft::eraftpb::Entry;
 
+use crate::codec::StoredEntry;
 use crate::region::Region;
 
 /// A region that was merged into another, with what a lagging peer needs to catch up.
@@ -16,7 +16,7 @@ pub(crate) struct MergedRegion {
     pub(crate) commit: u64,
     /// The tail of the source's log, from the first entry that some peer lacked.
     #[prost(message, repeated, tag = "3")]
-    pub(crate) entries: Vec<Entry>,
+    pub(crate) entries: Vec<StoredEntry>,
     /// The ID of the target region.
     #[prost(uint64, tag = "4")]
     pub(crate) into: u64,

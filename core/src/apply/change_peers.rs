@@ -41,7 +41,9 @@ pub(crate) fn conf_change(change: &ChangePeers) -> ConfChangeV2 {
                 ConfChangeType::AddNode
             }
         };
-        ConfChangeSingle { change_type: kind as i32, node_id: change.peer.id }
+        let mut single = ConfChangeSingle { node_id: change.peer.id, ..Default::default() };
+        single.set_change_type(kind);
+        single
     };
     let changes: Vec<_> = change.changes.iter().map(single).collect();
     let transition = match changes.len() {
@@ -49,7 +51,9 @@ pub(crate) fn conf_change(change: &ChangePeers) -> ConfChangeV2 {
         2.. => ConfChangeTransition::Explicit,
         _ => ConfChangeTransition::Auto,
     };
-    ConfChangeV2 { transition: transition as i32, changes, context: Vec::new() }
+    let mut conf_change = ConfChangeV2 { changes: changes.into(), ..Default::default() };
+    conf_change.set_transition(transition);
+    conf_change
 }
 
 /// The region after a membership change.
@@ -215,11 +219,11 @@ mod tests {
     fn conf_change_matches_region_change() {
         let swap = ChangePeers { changes: vec![put(3, PeerRole::Voter), remove(9)] };
         let change = conf_change(&swap);
-        assert_eq!(change.transition(), ConfChangeTransition::Explicit);
+        assert_eq!(change.get_transition(), ConfChangeTransition::Explicit);
         let kinds: Vec<_> =
-            change.changes.iter().map(|one| (one.change_type(), one.node_id)).collect();
+            change.changes.iter().map(|one| (one.get_change_type(), one.node_id)).collect();
         assert_eq!(kinds, [(ConfChangeType::AddNode, 3), (ConfChangeType::RemoveNode, 9)]);
         let leave = conf_change(&ChangePeers::default());
-        assert!(leave.changes.is_empty() && leave.transition() == ConfChangeTransition::Auto);
+        assert!(leave.changes.is_empty() && leave.get_transition() == ConfChangeTransition::Auto);
     }
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use raft::eraftpb::Entry;
 
 use super::{ApplyContext, RegionChange};
+use crate::codec::StoredEntry;
 use crate::error::Error;
 use crate::peer_storage::{
     MergeState, MergedRegion, RegionState, TombstoneReason, put_region_state,
@@ -59,6 +60,7 @@ pub(super) fn apply_commit_merge(
     put_region_state(&last.tombstone(TombstoneReason::Merged), &mut ctx.batch);
     let into = merged.id;
     ctx.taken.extend(taken.iter().cloned());
+    let entries = entries.iter().map(StoredEntry::from).collect();
     ctx.taken.push(MergedRegion { source, commit, entries, into });
     ctx.set_region(merged);
     let (region, source) = (Arc::clone(&ctx.region), merge.source.region_id());

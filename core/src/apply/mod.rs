@@ -15,6 +15,7 @@ use std::sync::Arc;
 use prost::Message as _;
 use raft::eraftpb::{ConfChangeV2, Entry, EntryType};
 
+use crate::codec::conf_change_context;
 use crate::engine::{Durability, Engine, Family, WriteBatch};
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId};
@@ -312,10 +313,10 @@ fn decode(entry: &Entry) -> Result<Option<LogCommand>, Error> {
         let Entry { index, term, .. } = entry;
         Error::Engine(format!("the log entry {index} of term {term} is damaged: {error}"))
     };
-    let bytes = match entry.entry_type() {
-        EntryType::EntryNormal => std::borrow::Cow::Borrowed(entry.data.as_slice()),
+    let bytes = match entry.get_entry_type() {
+        EntryType::EntryNormal => std::borrow::Cow::Borrowed(entry.get_data()),
         EntryType::EntryConfChangeV2 => {
-            ConfChangeV2::decode(entry.data.as_slice()).map_err(damaged)?.context.into()
+            conf_change_context(entry.get_data()).map_err(damaged)?.into()
         }
         // This crate never proposes these.
         EntryType::EntryConfChange => return Ok(None),

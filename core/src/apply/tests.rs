@@ -35,7 +35,7 @@ fn applied(engine: &MemoryEngine, commands: &[LogCommand]) -> Vec<Result<(), Err
     let entry = |(index, command): (u64, &LogCommand)| Entry {
         index,
         term: 6,
-        data: command.encode_to_vec(),
+        data: command.encode_to_vec().into(),
         ..Entry::default()
     };
     let work = ApplyWork::Entries((6..).zip(commands).map(entry).collect());
@@ -106,7 +106,7 @@ fn entries_overtaken_by_flashback_are_skipped() {
 }
 
 fn task(data: Vec<u8>) -> ApplyTask {
-    let entry = Entry { index: 7, term: 6, data, ..Entry::default() };
+    let entry = Entry { index: 7, term: 6, data: data.into(), ..Entry::default() };
     let work = ApplyWork::Entries(vec![entry]);
     ApplyTask { region_id: RegionId(1), peer_id: PeerId(1), work, rules: Rules::ALL_ON }
 }

@@ -94,7 +94,7 @@ fn try_create<E: Engine>(
     }
     let is_initial = match &message.payload {
         Payload::Raft(raft) => matches!(
-            raft.msg_type(),
+            raft.get_msg_type(),
             raft::eraftpb::MessageType::MsgAppend
                 | raft::eraftpb::MessageType::MsgHeartbeat
                 | raft::eraftpb::MessageType::MsgSnapshot

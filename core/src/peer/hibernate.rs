@@ -220,7 +220,7 @@ impl<E: Engine> Peer<E> {
             | Payload::HibernateAgreed(_)
             | Payload::Removed
             | Payload::Fate(_) => return,
-            Payload::Raft(raft) => Some(raft.msg_type()),
+            Payload::Raft(raft) => Some(raft.get_msg_type()),
             Payload::RegionWakeUp
             | Payload::ReadIndexDropped(_)
             | Payload::SnapshotAsk(_)

@@ -1,6 +1,7 @@
 //! Steps incoming Raft messages into raft-rs and sends outgoing ones. Includes the leader's lease
 //! shortcut for replica reads.
 
+use crate::codec::message_type_name;
 use crate::ids::PeerId;
 use raft::eraftpb::{Message, MessageType};
 use raft::{SnapshotStatus, Storage as _};
@@ -68,7 +69,9 @@ impl<E: Engine> Peer<E> {
             Payload::Removed | Payload::Fate(_) => {}
             Payload::SnapshotAsk(ask) => self.on_snapshot_ask(ctx, from, &ask),
             Payload::SnapshotPiece(piece) => self.on_snapshot_piece(ctx, *piece),
-            Payload::Raft(raft_message) if raft_message.msg_type() == MessageType::MsgSnapshot => {
+            Payload::Raft(raft_message)
+                if raft_message.get_msg_type() == MessageType::MsgSnapshot =>
+            {
                 self.on_snapshot_offered(ctx, from, raft_message);
             }
             Payload::Hibernate(at) => self.on_hibernate(ctx, from, at),
@@ -83,7 +86,7 @@ impl<E: Engine> Peer<E> {
                     raft.store_id = ctx.store_id.0 as i64,
                     raft.region_id = self.region().id as i64,
                     raft.role = self.role_name(),
-                    message.type = raft_message.msg_type().as_str_name(),
+                    message.type = message_type_name(raft_message.get_msg_type()),
                     message.from_store = from.store_id as i64,
                     wait.mailbox_ns = tracing::field::Empty,
                     wait.disk_ns = tracing::field::Empty,
@@ -123,12 +126,12 @@ impl<E: Engine> Peer<E> {
         let (Some(context), Some(trace)) = (read_context(message), trace) else { return };
         // Ignore a response to a request that is already complete.
         let is_expired = matches!(
-            message.msg_type(),
+            message.get_msg_type(),
             MessageType::MsgHeartbeatResponse | MessageType::MsgReadIndexResp
         ) && !self.message_traces.has(context);
         // If two heartbeats of one request arrive together, keep the trace of the first.
         let is_own = read_id(context).is_some_and(|id| self.pending_reads.has(id));
-        let is_duplicate = message.msg_type() == MessageType::MsgHeartbeat
+        let is_duplicate = message.get_msg_type() == MessageType::MsgHeartbeat
             && self.message_traces.has(context)
             && !is_own;
         if !is_expired && !is_duplicate {
@@ -142,7 +145,7 @@ impl<E: Engine> Peer<E> {
         mut message: Message,
         from_lease: bool,
     ) {
-        let kind = message.msg_type();
+        let kind = message.get_msg_type();
         let is_vote = matches!(kind, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote);
         if is_vote && self.must_withhold_vote(ctx) {
             return;
@@ -225,7 +228,7 @@ impl<E: Engine> Peer<E> {
             && message.context.is_empty()
             && let Some(newest) = self.pending_reads.back_mut()
         {
-            message.context = newest.id.as_bytes().to_vec();
+            message.context = newest.id.as_bytes().to_vec().into();
         }
     }
 
@@ -267,11 +270,11 @@ impl<E: Engine> Peer<E> {
         for message in messages {
             // Its receiver campaigns and voters grant their votes immediately, so the lease must be
             // suspect before it is sent (rule L6).
-            let is_timeout_now = message.msg_type() == MessageType::MsgTimeoutNow;
+            let is_timeout_now = message.get_msg_type() == MessageType::MsgTimeoutNow;
             if is_timeout_now && self.rules.holds(Rule::L6) {
                 self.suspect_lease(ctx);
             }
-            if message.msg_type() == MessageType::MsgReadIndexResp
+            if message.get_msg_type() == MessageType::MsgReadIndexResp
                 && let Some(context) = read_context(&message)
             {
                 self.forwarded_reads.answered(context);
@@ -292,7 +295,7 @@ impl<E: Engine> Peer<E> {
         message: Message,
     ) -> RaftMessage {
         let is_response = matches!(
-            message.msg_type(),
+            message.get_msg_type(),
             MessageType::MsgHeartbeatResponse | MessageType::MsgReadIndexResp
         );
         let sent = read_context(&message).and_then(|context| {
@@ -336,7 +339,7 @@ const LEASE_RESPONSES_MAX: usize = 4096;
 
 /// The ReadIndex context of a message.
 fn read_context(message: &Message) -> Option<&[u8]> {
-    let context = match message.msg_type() {
+    let context = match message.get_msg_type() {
         MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse => &message.context,
         MessageType::MsgReadIndex | MessageType::MsgReadIndexResp => &message.entries.first()?.data,
         _ => return None,

@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 
-use prost::Message;
 use raft::eraftpb::Entry;
+
+use crate::codec::encoded_len;
 
 /// A contiguous tail of the log, bounded in bytes.
 #[derive(Debug)]
@@ -45,16 +46,16 @@ impl EntryCache {
         while self.entries.back().is_some_and(|last| last.index >= first.index)
             && let Some(last) = self.entries.pop_back()
         {
-            self.bytes -= last.encoded_len();
+            self.bytes -= encoded_len(&last);
         }
         for entry in new {
-            self.bytes += entry.encoded_len();
+            self.bytes += encoded_len(entry);
             self.entries.push_back(entry.clone());
         }
         while self.bytes > self.max_bytes
             && let Some(oldest) = self.entries.pop_front()
         {
-            self.bytes -= oldest.encoded_len();
+            self.bytes -= encoded_len(&oldest);
         }
     }
 
@@ -63,7 +64,7 @@ impl EntryCache {
         while self.entries.front().is_some_and(|first| first.index <= index)
             && let Some(first) = self.entries.pop_front()
         {
-            self.bytes -= first.encoded_len();
+            self.bytes -= encoded_len(&first);
         }
     }
 

@@ -10,6 +10,7 @@ use super::{
     ApplyState, ENTRY_CACHE_BYTES, EntryCache, LogDamage, PeerStorage, RaftState, RegionState,
     TruncatedState, checksum,
 };
+use crate::codec::StoredEntry;
 use crate::engine::{Durability, Engine, EngineError, EngineSnapshot, Family, WriteBatch, keys};
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId};
@@ -291,7 +292,9 @@ fn read_tail<E: Engine>(
 pub(super) fn decode_entry(region: RegionId, index: u64, bytes: &[u8]) -> Result<Entry, LogDamage> {
     let damage = |what| LogDamage { region, index, what };
     let bytes = checksum::open(bytes).map_err(|error| damage(error.to_string()))?;
-    let entry = Entry::decode(bytes).map_err(|error| damage(format!("unreadable: {error}")))?;
+    let entry = StoredEntry::decode(bytes)
+        .map(Entry::from)
+        .map_err(|error| damage(format!("unreadable: {error}")))?;
     if entry.index != index {
         return Err(damage(format!("missing, the next one found is {}", entry.index)));
     }

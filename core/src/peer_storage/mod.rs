@@ -18,10 +18,10 @@ mod tests;
 
 use std::sync::Arc;
 
-use prost::Message;
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, Storage, StorageError};
 
+use crate::codec::{StoredHardState, encode_entry, encoded_len};
 use crate::engine::{Engine, Family, WriteBatch, keys};
 use crate::ids::{PeerId, RegionId};
 use crate::region::Region;
@@ -171,7 +171,7 @@ impl<E: Engine> PeerStorage<E> {
 
     /// Term, vote and commit index.
     #[cfg(test)]
-    pub(crate) fn hard_state(&self) -> &HardState {
+    pub(crate) fn hard_state(&self) -> &StoredHardState {
         &self.raft_state.hard_state
     }
 
@@ -203,7 +203,7 @@ impl<E: Engine> PeerStorage<E> {
         let region = self.region_id();
         for entry in entries {
             let key = keys::raft_entry(region, entry.index);
-            checksum::put_checksummed(batch, Family::Raft, key, entry.encode_to_vec());
+            checksum::put_checksummed(batch, Family::Raft, key, encode_entry(entry));
         }
         for replaced in last.index + 1..=self.last_index() {
             batch.delete(Family::Raft, keys::raft_entry(region, replaced));
@@ -235,7 +235,7 @@ impl<E: Engine> PeerStorage<E> {
     pub(crate) fn set_hard_state(&mut self, state: &HardState, batch: &mut WriteBatch) {
         // A published commit index never decreases.
         let commit = state.commit.max(self.commit_index());
-        self.raft_state.hard_state = HardState { commit, ..state.clone() };
+        self.raft_state.hard_state = StoredHardState { term: state.term, vote: state.vote, commit };
         state::put_raft_state(self.region_id(), &self.raft_state, batch);
     }
 
@@ -303,7 +303,7 @@ impl Bounded {
 
     /// Adds the entry if it fits, and returns whether it did.
     fn push(&mut self, entry: Entry) -> bool {
-        let bytes = entry.encoded_len() as u64;
+        let bytes = encoded_len(&entry) as u64;
         self.is_full = bytes > self.bytes_left && !self.entries.is_empty();
         if !self.is_full {
             self.bytes_left = self.bytes_left.saturating_sub(bytes);
@@ -315,7 +315,7 @@ impl Bounded {
 
 impl<E: Engine> Storage for PeerStorage<E> {
     fn initial_state(&self) -> raft::Result<raft::RaftState> {
-        Ok(raft::RaftState::new(self.raft_state.hard_state.clone(), self.conf_state()))
+        Ok(raft::RaftState::new(self.raft_state.hard_state.into(), self.conf_state()))
     }
 
     fn entries(

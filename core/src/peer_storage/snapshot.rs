@@ -57,11 +57,10 @@ impl<E: Engine> PeerStorage<E> {
             merging: state.merging,
             taken: state.taken,
         };
-        let conf_state = Some(conf_state(&meta.region));
-        let raft = Snapshot {
-            data: meta.encode_to_vec(),
-            metadata: Some(SnapshotMetadata { conf_state, index, term }),
-        };
+        let mut metadata = SnapshotMetadata { index, term, ..SnapshotMetadata::default() };
+        metadata.set_conf_state(conf_state(&meta.region));
+        let mut raft = Snapshot { data: meta.encode_to_vec().into(), ..Snapshot::default() };
+        raft.set_metadata(metadata);
         *outgoing = Some(Outgoing::new(meta, raft.clone(), snapshot));
         Ok(raft)
     }

@@ -1,9 +1,10 @@
 //! The persisted states of a region other than its log, and their initial values.
 
 use prost::Message;
-use raft::eraftpb::{ConfState, HardState};
+use raft::eraftpb::ConfState;
 
 use super::checksum::put_checksummed;
+use crate::codec::StoredHardState;
 use crate::engine::{Family, WriteBatch, keys};
 use crate::ids::RegionId;
 pub(crate) use crate::merged_region::{MergeState, MergedRegion};
@@ -25,7 +26,7 @@ pub(super) const INITIAL_TERM: u64 = 5;
 pub(crate) struct RaftState {
     /// Term, vote and commit index.
     #[prost(message, required, tag = "1")]
-    pub(crate) hard_state: HardState,
+    pub(crate) hard_state: StoredHardState,
     /// The index of the last entry.
     #[prost(uint64, tag = "2")]
     pub(crate) last_index: u64,
@@ -164,7 +165,7 @@ pub(super) fn put_raft_state(region: RegionId, state: &RaftState, batch: &mut Wr
 
 /// Reduces a region's Raft state to its term and vote.
 pub(crate) fn put_vote(region: RegionId, state: RaftState, batch: &mut WriteBatch) {
-    let hard_state = HardState { commit: 0, ..state.hard_state };
+    let hard_state = StoredHardState { commit: 0, ..state.hard_state };
     put_raft_state(region, &RaftState { hard_state, last_index: 0 }, batch);
 }
 
@@ -187,7 +188,7 @@ pub(super) fn put_truncated_state(
 pub(super) fn after_split(voted: Option<RaftState>) -> RaftState {
     let voted = voted.unwrap_or_default().hard_state;
     let term = voted.term.max(INITIAL_TERM);
-    let hard_state = HardState { term, vote: voted.vote, commit: INITIAL_INDEX };
+    let hard_state = StoredHardState { term, vote: voted.vote, commit: INITIAL_INDEX };
     RaftState { hard_state, last_index: INITIAL_INDEX }
 }
 
@@ -199,7 +200,7 @@ pub(crate) fn put_region_state(state: &RegionState, batch: &mut WriteBatch) {
 
 /// The Raft state of a newly bootstrapped peer.
 pub(super) fn first_raft_state() -> RaftState {
-    let hard_state = HardState { term: INITIAL_TERM, vote: 0, commit: INITIAL_INDEX };
+    let hard_state = StoredHardState { term: INITIAL_TERM, vote: 0, commit: INITIAL_INDEX };
     RaftState { hard_state, last_index: INITIAL_INDEX }
 }
 

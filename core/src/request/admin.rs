@@ -3,9 +3,12 @@
 //!
 //! `peer/` validates and proposes them; `apply/` executes them, with one file per command.
 
-use prost::Message;
+use prost::bytes::{Buf, BufMut};
+use prost::encoding::{DecodeContext, WireType, key_len, message, skip_field, uint64};
+use prost::{DecodeError, Message};
 use raft::eraftpb::Entry;
 
+use crate::codec::{self, StoredEntry};
 use crate::region::{PeerMeta, Region};
 
 /// A command that changes a region's range, membership, log or flashback state.
@@ -87,17 +90,58 @@ pub struct PrepareMerge {
 }
 
 /// Second phase of a merge: the target region absorbs `source`.
-#[derive(Clone, PartialEq, Message)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct CommitMerge {
     /// The source region after its `PrepareMerge` was applied.
-    #[prost(message, required, tag = "1")]
     pub source: Region,
     /// The index of the source's `PrepareMerge`, where its committed log ends.
-    #[prost(uint64, tag = "2")]
     pub commit: u64,
     /// The tail of the source's log, for peers that lack it.
-    #[prost(message, repeated, tag = "3")]
     pub entries: Vec<Entry>,
+}
+
+// Not derived, because `Entry` is a prost message with only one of the raft-rs codecs.
+impl Message for CommitMerge {
+    fn encode_raw<B: BufMut>(&self, buffer: &mut B) {
+        message::encode(1, &self.source, buffer);
+        if self.commit != 0 {
+            uint64::encode(2, &self.commit, buffer);
+        }
+        for entry in &self.entries {
+            message::encode(3, &StoredEntry::from(entry), buffer);
+        }
+    }
+
+    fn merge_field<B: Buf>(
+        &mut self,
+        tag: u32,
+        wire_type: WireType,
+        buffer: &mut B,
+        context: DecodeContext,
+    ) -> Result<(), DecodeError> {
+        match tag {
+            1 => message::merge(wire_type, &mut self.source, buffer, context),
+            2 => uint64::merge(wire_type, &mut self.commit, buffer, context),
+            3 => {
+                let mut entry = StoredEntry::default();
+                message::merge(wire_type, &mut entry, buffer, context)?;
+                self.entries.push(entry.into());
+                Ok(())
+            }
+            _ => skip_field(wire_type, tag, buffer, context),
+        }
+    }
+
+    fn encoded_len(&self) -> usize {
+        let commit = if self.commit == 0 { 0 } else { uint64::encoded_len(2, &self.commit) };
+        let entry_field = |length: usize| key_len(3) + prost::length_delimiter_len(length) + length;
+        let entries: usize = self.entries.iter().map(codec::encoded_len).map(entry_field).sum();
+        message::encoded_len(1, &self.source) + commit + entries
+    }
+
+    fn clear(&mut self) {
+        *self = CommitMerge::default();
+    }
 }
 
 /// Rolls back a prepared merge.

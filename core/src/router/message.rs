@@ -8,6 +8,7 @@ use raft::eraftpb;
 
 use crate::apply::ApplyRes;
 use crate::clock::Instant;
+use crate::codec::message_type_name;
 use crate::ids::RegionId;
 use crate::peer_storage::MergedRegion;
 use crate::region::{PeerMeta, Region, RegionEpoch};
@@ -160,7 +161,7 @@ pub struct SleepPoint {
 
 /// The ReadIndex context that a heartbeat response acknowledges.
 pub(crate) fn acknowledged_read(message: &eraftpb::Message) -> Option<&[u8]> {
-    let is_response = message.msg_type() == eraftpb::MessageType::MsgHeartbeatResponse;
+    let is_response = message.get_msg_type() == eraftpb::MessageType::MsgHeartbeatResponse;
     (is_response && !message.context.is_empty()).then_some(&message.context)
 }
 
@@ -168,7 +169,7 @@ impl RaftMessage {
     /// The type of the message.
     pub fn kind(&self) -> MessageKind {
         match &self.payload {
-            Payload::Raft(message) => MessageKind::Raft(message.msg_type()),
+            Payload::Raft(message) => MessageKind::Raft(message.get_msg_type()),
             Payload::RegionWakeUp => MessageKind::RegionWakeUp,
             Payload::ReadIndexDropped(_) => MessageKind::ReadIndexDropped,
             Payload::Removed => MessageKind::Removed,
@@ -220,7 +221,7 @@ impl MessageKind {
     /// The name of the type, such as `MsgHeartbeat`.
     pub fn as_str(self) -> &'static str {
         match self {
-            MessageKind::Raft(kind) => kind.as_str_name(),
+            MessageKind::Raft(kind) => message_type_name(kind),
             MessageKind::RegionWakeUp => "RegionWakeUp",
             MessageKind::ReadIndexDropped => "ReadIndexDropped",
             MessageKind::Removed => "Removed",

@@ -289,7 +289,7 @@ fn every_mutant_is_detected_as_expected() {
 fn write_table(searches: &[Search], seconds: u64) {
     const BEGIN: &str = "<!-- rules -->\n";
     const END: &str = "<!-- end of rules -->";
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/simulation.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/simulation.md");
     let text = std::fs::read_to_string(&path).expect("the page");
     let (before, rest) = text.split_once(BEGIN).expect("where the table begins");
     let (_, after) = rest.split_once(END).expect("where it ends");

@@ -13,8 +13,9 @@ use raftlens_core::Rule;
 
 use crate::walk::{cells, walk, walk_faults};
 
+/// The directory `core`; the manifest is in its `src`.
 fn crate_folder() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }
 
 fn page() -> String {

@@ -176,15 +176,27 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 /// What the crates must not know; a name that ends in `*` stands for all that begin like it.
 const FORBIDDEN: [(&str, &[&str]); 5] = [
     (
-        "core",
+        "core/src",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
     ),
-    ("tracer", &["raftlens", "raftlens-core", "raftlens-viz", "raft", "rocksdb"]),
-    ("tracer/openraft", &["raftlens", "raftlens-core", "raftlens-viz", "raft", "rocksdb"]),
-    ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-viz", "rocksdb"]),
+    ("tracer", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"]),
+    (
+        "tracer/openraft",
+        &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"],
+    ),
+    ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "rocksdb"]),
     (
         "viz",
-        &["raftlens", "raftlens-core", "raft", "rocksdb", "opentelemetry*", "tracing*", "tokio"],
+        &[
+            "raftlens",
+            "raftlens-core",
+            "raftlens-store",
+            "raft",
+            "rocksdb",
+            "opentelemetry*",
+            "tracing*",
+            "tokio",
+        ],
     ),
 ];
 
@@ -240,10 +252,10 @@ fn a_forbidden_dependency_is_noticed() {
         "[target.'cfg(unix)'.dependencies]\nopentelemetry_sdk = \"1\"\n",
         "[dependencies.raftlens-tracer]\nworkspace = true\n",
     ] {
-        assert_eq!(edge_faults("core", bad).len(), 1, "{bad}");
+        assert_eq!(edge_faults("core/src", bad).len(), 1, "{bad}");
     }
     let good = "[package]\nraftlens-viz = 1\n[dependencies]\n# raftlens-viz = 1\ntracing = \"1\"\n";
-    assert_eq!(edge_faults("core", good), Vec::<String>::new());
+    assert_eq!(edge_faults("core/src", good), Vec::<String>::new());
     assert_eq!(edge_faults("viz", "[dependencies]\nraftlens-core = \"1\"\n").len(), 1);
     assert_eq!(edge_faults("tracer", "[dependencies]\nraftlens-core = \"1\"\n").len(), 1);
 

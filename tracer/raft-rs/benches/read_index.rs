@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 use std::net::{SocketAddr, UdpSocket};
 use std::time::Instant;
 
-use prost::Message as _;
+use protobuf::Message as _;
 use raft::eraftpb::Message;
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
@@ -73,7 +73,7 @@ impl Group {
         messages.extend(node.advance(ready).take_messages());
         for message in messages {
             let message = if self.is_traced { node.outgoing(message) } else { message };
-            self.in_flight.push_back((message.to as usize - 1, message.encode_to_vec()));
+            self.in_flight.push_back((message.to as usize - 1, message.write_to_bytes().unwrap()));
         }
     }
 
@@ -85,7 +85,7 @@ impl Group {
                 sockets[0].0.send_to(&bytes, sockets[to].1).unwrap();
                 sockets[to].0.recv(&mut bytes).unwrap();
             }
-            let (node, message) = (&mut self.nodes[to], Message::decode(&bytes[..]).unwrap());
+            let (node, message) = (&mut self.nodes[to], Message::parse_from_bytes(&bytes).unwrap());
             if self.is_traced { node.step(message) } else { RawNode::step(node, message) }.unwrap();
             self.handle_ready(to);
         }

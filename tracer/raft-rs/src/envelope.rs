@@ -113,10 +113,10 @@ mod tests {
             let mut original = Message::default();
             original.set_msg_type(kind);
             match is_heartbeat(&original) {
-                true => original.context = b"read".to_vec(),
-                false => {
-                    original.entries.push(Entry { data: b"read".to_vec(), ..Entry::default() })
-                }
+                true => original.context = b"read".to_vec().into(),
+                false => original
+                    .entries
+                    .push(Entry { data: b"read".to_vec().into(), ..Entry::default() }),
             }
             let mut message = original.clone();
             assert_eq!(Envelope::detach(&mut message), None);

@@ -134,5 +134,5 @@ impl<E: Engine> Peer<E> {
 }
 
 fn context(message: &Message) -> Option<&[u8]> {
-    message.entries.first().map(|entry| entry.data.as_slice()).filter(|data| !data.is_empty())
+    message.entries.first().map(|entry| entry.get_data()).filter(|data| !data.is_empty())
 }

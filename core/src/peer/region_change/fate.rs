@@ -107,7 +107,7 @@ impl<E: Engine> Peer<E> {
                         merged,
                         message.from,
                         &taken,
-                        merged.entries.clone(),
+                        merged.entries.iter().cloned().map(Entry::from).collect(),
                     );
                 }
             }

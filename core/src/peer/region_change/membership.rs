@@ -54,7 +54,7 @@ impl<E: Engine> Peer<E> {
             admin: Some(AdminCommand::ChangePeers(change.clone())),
             ..LogCommand::default()
         };
-        let change = ConfChangeV2 { context: log.encode_to_vec(), ..conf_change(change) };
+        let change = ConfChangeV2 { context: log.encode_to_vec().into(), ..conf_change(change) };
         let index = self.raft_group.raft.raft_log.last_index() + 1;
         let region = self.region_id();
         self.raft_group

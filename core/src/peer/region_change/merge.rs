@@ -302,7 +302,7 @@ impl<E: Engine> Peer<E> {
 
     /// Handles a merge request forwarded by a follower.
     pub(crate) fn on_forwarded_merge_request(&mut self, ctx: &PollContext<E>, entry: &Entry) {
-        let command = LogCommand::decode(entry.data.as_slice());
+        let command = LogCommand::decode(entry.get_data());
         if self.is_leader()
             && let Ok(LogCommand { epoch, admin, taken, .. }) = command
             && let Some(AdminCommand::CommitMerge(merge)) = admin
@@ -337,7 +337,7 @@ impl<E: Engine> Peer<E> {
             return self.merging.held.append(&mut entries);
         }
         if let Some(position) =
-            entries.iter().position(|entry| entry.context == COMMIT_MERGE_CONTEXT)
+            entries.iter().position(|entry| entry.get_context() == COMMIT_MERGE_CONTEXT)
         {
             self.merging.held = entries.split_off(position);
         }
@@ -353,8 +353,10 @@ impl<E: Engine> Peer<E> {
             }
             self.merging.source_is_ready = false;
             let mut entries = std::mem::take(&mut self.merging.held);
-            let next =
-                entries.iter().skip(1).position(|entry| entry.context == COMMIT_MERGE_CONTEXT);
+            let next = entries
+                .iter()
+                .skip(1)
+                .position(|entry| entry.get_context() == COMMIT_MERGE_CONTEXT);
             if let Some(position) = next {
                 self.merging.held = entries.split_off(position + 1);
             }
@@ -422,7 +424,7 @@ fn commit_merge(epoch: RegionEpoch, merge: CommitMerge, taken: Vec<MergedRegion>
 /// Decodes an entry marked [`COMMIT_MERGE_CONTEXT`] into the required target epoch and the merge.
 /// `None` if it is corrupt, which stops the apply worker.
 fn decode_commit_merge(entry: &Entry) -> Option<(RegionEpoch, CommitMerge)> {
-    let command = LogCommand::decode(entry.data.as_slice()).ok()?;
+    let command = LogCommand::decode(entry.get_data()).ok()?;
     match command.admin {
         Some(AdminCommand::CommitMerge(merge)) => Some((command.epoch, merge)),
         _ => None,

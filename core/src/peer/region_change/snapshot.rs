@@ -133,9 +133,9 @@ impl<E: Engine> Peer<E> {
             self.snapshots.next = Some((from, message));
             return;
         }
-        let snapshot = message.snapshot.clone().unwrap_or_default();
+        let snapshot = message.get_snapshot().clone();
         let index = snapshot.metadata.as_ref().map_or(0, |metadata| metadata.index);
-        let Ok(meta) = SnapshotMeta::decode(snapshot.data.as_slice()) else {
+        let Ok(meta) = SnapshotMeta::decode(snapshot.get_data()) else {
             tracing::warn!(region = self.region().id, "dropped a snapshot without metadata");
             return;
         };
@@ -353,8 +353,8 @@ impl<E: Engine> Peer<E> {
         ctx: &mut PollContext<E>,
         snapshot: &raft::eraftpb::Snapshot,
     ) {
-        let Ok(meta) = SnapshotMeta::decode(snapshot.data.as_slice()) else { return };
-        let metadata = snapshot.metadata.clone().unwrap_or_default();
+        let Ok(meta) = SnapshotMeta::decode(snapshot.get_data()) else { return };
+        let metadata = snapshot.get_metadata();
         let (index, term) = (metadata.index, metadata.term);
         let was_initialized = self.is_initialized();
         let region = std::sync::Arc::new(meta.region.clone());

@@ -373,7 +373,7 @@ impl Group {
         let to = leader % NODES as u64 + 1;
         let carries_read = |message: &&RaftMessage| match &message.payload {
             crate::router::message::Payload::Raft(raft) => {
-                raft.msg_type() == MessageType::MsgHeartbeat && !raft.context.is_empty()
+                raft.get_msg_type() == MessageType::MsgHeartbeat && !raft.context.is_empty()
             }
             _ => false,
         };

@@ -18,7 +18,8 @@ fn number(rng: &mut SmallRng) -> u64 {
 /// A random message that may be invalid.
 fn nonsense(rng: &mut SmallRng, template: &RaftMessage) -> RaftMessage {
     let mut raft = Message::default();
-    let kind = MessageType::from_i32(rng.random_range(0..20)).unwrap_or(MessageType::MsgAppend);
+    let kind = crate::codec::MESSAGE_TYPES.get(rng.random_range(0..20_i32) as usize);
+    let kind = kind.copied().unwrap_or(MessageType::MsgAppend);
     raft.set_msg_type(kind);
     (raft.from, raft.to) = (template.from.id, template.to.id);
     if rng.random_range(0..10) == 0 {
@@ -30,10 +31,10 @@ fn nonsense(rng: &mut SmallRng, template: &RaftMessage) -> RaftMessage {
     raft.commit_term = number(rng);
     for _ in 0..rng.random_range(0..4) {
         let mut entry = Entry { term: number(rng), index: number(rng), ..Entry::default() };
-        entry.data = vec![0; rng.random_range(0..20)];
+        entry.data = vec![0; rng.random_range(0..20)].into();
         raft.entries.push(entry);
     }
-    raft.context = vec![0; rng.random_range(0..20)];
+    raft.context = vec![0; rng.random_range(0..20)].into();
     let mut message = template.clone();
     message.epoch.conf_ver = rng.random_range(0..3);
     message.payload = Payload::Raft(Box::new(raft));

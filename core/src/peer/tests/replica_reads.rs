@@ -181,7 +181,8 @@ fn read_index_returned_to_sender_is_dropped() {
     let mut message = raft::eraftpb::Message::default();
     message.set_msg_type(MessageType::MsgReadIndex);
     (message.from, message.to) = (1, 1);
-    message.entries = vec![raft::eraftpb::Entry { data: vec![9; 16], ..Default::default() }];
+    message.entries =
+        vec![raft::eraftpb::Entry { data: vec![9; 16].into(), ..Default::default() }].into();
     let meta = *region().peer(PeerId(1)).unwrap();
     let bounced = RaftMessage {
         cluster: Default::default(),

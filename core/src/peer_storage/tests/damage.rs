@@ -27,9 +27,9 @@ fn write_log<E: Engine>(engine: &E) {
     let mut storage = PeerStorage::load(engine.clone(), REGION, PEER).unwrap().unwrap();
     for index in 6..=10 {
         let mut batch = WriteBatch::new();
-        let entry = Entry { index, term: 6, data: vec![b'x'; 20], ..Entry::default() };
+        let entry = Entry { index, term: 6, data: vec![b'x'; 20].into(), ..Entry::default() };
         storage.append(&[entry], &mut batch).unwrap();
-        let state = HardState { term: 6, vote: PEER.0, commit: index - 1 };
+        let state = StoredHardState { term: 6, vote: PEER.0, commit: index - 1 }.into();
         storage.set_hard_state(&state, &mut batch);
         engine.write(&batch, Durability::Synced).unwrap();
     }

@@ -52,11 +52,11 @@ fn load_error(engine: &MemoryEngine) -> StorageLoadError {
 }
 
 fn entry(index: u64, term: u64, bytes: usize) -> Entry {
-    Entry { index, term, data: vec![b'x'; bytes], ..Entry::default() }
+    Entry { index, term, data: vec![b'x'; bytes].into(), ..Entry::default() }
 }
 
 fn hard_state(term: u64, commit: u64) -> HardState {
-    HardState { term, vote: 0, commit }
+    StoredHardState { term, vote: 0, commit }.into()
 }
 
 /// A storage with the entries 6 to 10 of term 6, committed up to 8 and applied up to 7.
@@ -91,7 +91,10 @@ fn a_new_region_starts_behind_the_same_entry_everywhere() {
     assert_eq!(state.conf_state.voters, [71, 72]);
     assert_eq!(state.conf_state.learners, [73]);
     let snapshot = storage.snapshot(0, 72).unwrap();
-    assert_eq!(snapshot.metadata.map(|metadata| (metadata.index, metadata.term)), Some((5, 5)));
+    assert_eq!(
+        snapshot.metadata.as_ref().map(|metadata| (metadata.index, metadata.term)),
+        Some((5, 5))
+    );
     assert_eq!(storage.snapshot(6, 72), Err(temporarily_no_snapshot()), "it has applied 5");
     assert_eq!(storage.term(4), Err(StorageError::Compacted.into()));
     assert_eq!(storage.term(6), Err(StorageError::Unavailable.into()));
@@ -235,7 +238,7 @@ fn entries_behind_the_end_are_removed() {
     let mut batch = WriteBatch::new();
     for index in [11, 13] {
         let key = keys::raft_entry(REGION, index);
-        batch.put(Family::Raft, key, entry(index, 6, 1).encode_to_vec());
+        batch.put(Family::Raft, key, encode_entry(&entry(index, 6, 1)));
     }
     // The adjacent region's log must be left alone.
     let neighbour = keys::raft_entry(RegionId(REGION.0 + 1), 11);
@@ -377,8 +380,9 @@ fn the_cache_stays_within_its_bytes() {
 /// A `MemStorage` in the bootstrapped state.
 fn mem_storage() -> MemStorage {
     let storage = MemStorage::new();
-    let conf_state = Some(conf_state(&region()));
-    let metadata = Some(SnapshotMetadata { conf_state, index: 5, term: 5 });
+    let conf_state = Some(conf_state(&region())).into();
+    let metadata =
+        Some(SnapshotMetadata { conf_state, index: 5, term: 5, ..Default::default() }).into();
     let snapshot = Snapshot { metadata, ..Snapshot::default() };
     storage.wl().apply_snapshot(snapshot).unwrap();
     storage

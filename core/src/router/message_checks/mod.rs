@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use raft::eraftpb::{Message, MessageType};
 
 use crate::clock::ClockHandle;
+use crate::codec::message_type_name;
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::region::{PeerMeta, Region, RegionEpoch};
 use crate::request::COMMIT_MERGE_CONTEXT;
@@ -293,7 +294,7 @@ fn check_content(
     message: &RaftMessage,
     raft: &Message,
 ) -> Result<(), RefusedMessage> {
-    let (region, kind) = (message.region_id, raft.msg_type());
+    let (region, kind) = (message.region_id, raft.get_msg_type());
     let content = (raft.from, raft.to);
     let envelope = (message.from.id, message.to.id);
     // A forwarded `MsgReadIndex` keeps its original sender (rule R7).
@@ -302,7 +303,7 @@ fn check_content(
         return Err(RefusedMessage::ForgedSender { region, envelope, content });
     }
     let is_merge_request = kind == MessageType::MsgPropose
-        && matches!(raft.entries.as_slice(), [entry] if entry.context == COMMIT_MERGE_CONTEXT);
+        && matches!(raft.entries.as_slice(), [entry] if entry.get_context() == COMMIT_MERGE_CONTEXT);
     match kind {
         MessageType::MsgPropose if is_merge_request => {}
         MessageType::MsgHup
@@ -311,7 +312,7 @@ fn check_content(
         | MessageType::MsgTransferLeader
         | MessageType::MsgUnreachable
         | MessageType::MsgCheckQuorum => {
-            let kind = kind.as_str_name();
+            let kind = message_type_name(kind);
             return Err(RefusedMessage::NotForTheWire { region, kind });
         }
         _ => {}

@@ -69,7 +69,7 @@ fn each_bad_message_is_refused_for_its_own_reason_and_good_ones_are_taken() {
     let append = |index, log_term, list: &[(u64, u64)]| {
         let entries = entries(list);
         message(MsgAppend, |_, raft| {
-            (raft.index, raft.log_term, raft.entries) = (index, log_term, entries);
+            (raft.index, raft.log_term, raft.entries) = (index, log_term, entries.into());
         })
     };
     let epoch = |conf_ver| RegionEpoch { conf_ver, version: 2 };

@@ -18,11 +18,11 @@ pub(in crate::sim) fn flashback(
 ) -> Result<(), String> {
     let is_done = |entry: &&Entry| {
         let result = results.iter().find(|result| result.index == entry.index);
-        entry.entry_type() == EntryType::EntryNormal
+        entry.get_entry_type() == EntryType::EntryNormal
             && result.is_some_and(|applied| applied.result.is_ok())
     };
     for entry in entries.iter().filter(is_done) {
-        let Ok(command) = LogCommand::decode(entry.data.as_slice()) else { continue };
+        let Ok(command) = LogCommand::decode(entry.get_data()) else { continue };
         if is_in_flashback && let Some(mutation) = command.mutations.first() {
             let (key, index) = (mutation.key.escape_ascii(), entry.index);
             return Err(format!("{key} was written by entry {index} during a flashback"));
@@ -52,7 +52,7 @@ mod tests {
         let judge = |is_in, commands: [&LogCommand; 2], refused| {
             let entry = |(index, command): (u64, &&LogCommand)| Entry {
                 index,
-                data: command.encode_to_vec(),
+                data: command.encode_to_vec().into(),
                 ..Entry::default()
             };
             let result = |index| match Some(index) == refused {

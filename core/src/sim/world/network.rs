@@ -6,10 +6,10 @@
 use std::fmt;
 use std::ops::Range;
 
-use raft::eraftpb::MessageType;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
+use crate::codec::{MESSAGE_TYPES, message_type_name};
 use crate::router::message::{MessageKind, Payload, RaftMessage};
 use crate::sim::world::tally::Tally;
 
@@ -45,8 +45,7 @@ impl MessagePattern {
         if let Some(own) = MessageKind::OWN.into_iter().find(|kind| kind.as_str() == name) {
             return Ok(MessagePattern { kind: Some(own), region: None });
         }
-        let mut known = (0..=i32::from(u8::MAX)).filter_map(MessageType::from_i32);
-        let found = known.find(|kind| kind.as_str_name() == name);
+        let found = MESSAGE_TYPES.iter().copied().find(|kind| message_type_name(*kind) == name);
         let found = found.ok_or_else(|| UnknownMessage(name.to_owned()))?;
         Ok(MessagePattern { kind: Some(MessageKind::Raft(found)), region: None })
     }
@@ -308,6 +307,8 @@ fn number(f: &mut fmt::Formatter<'_>, mut rest: u64) -> fmt::Result {
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng;
+
+    use raft::eraftpb::MessageType;
 
     use super::*;
     use crate::ids::RegionId;

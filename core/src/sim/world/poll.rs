@@ -92,7 +92,7 @@ impl EffectSink<Disk> for Simulated<'_> {
         let fsm = self.ended.get(&region).or_else(|| self.fsms.get(&region));
         let term = fsm.map_or(0, |fsm| fsm.peer.term());
         for entry in task.entries() {
-            let digest = mix(mix(0, &entry.data), &entry.entry_type.to_le_bytes());
+            let digest = mix(mix(0, &entry.data), &(entry.get_entry_type() as i32).to_le_bytes());
             let entry = Entry { index: entry.index, term: entry.term, digest };
             let found = self.committed.committed(region.0, self.node, term, entry);
             self.found = std::mem::replace(&mut self.found, Ok(())).and(found);

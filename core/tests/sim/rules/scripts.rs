@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use raftlens_core::Rule;
 
 pub(crate) fn folder() -> PathBuf {
-    Path::new(".").join("tests/sim/scenarios")
+    Path::new("..").join("tests/sim/scenarios")
 }
 
 /// The name, path and text of every script.

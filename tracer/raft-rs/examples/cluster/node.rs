@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
-use prost::Message as _;
+use protobuf::Message as _;
 use raft::eraftpb::{Entry, Message};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
@@ -66,7 +66,7 @@ impl Store {
     fn send(&mut self, messages: Vec<Message>) {
         for message in messages {
             let message = self.node.outgoing(message); // raftlens
-            self.network.send(message.to, &message.encode_to_vec());
+            self.network.send(message.to, &message.write_to_bytes().expect("no required fields"));
         }
     }
 
@@ -124,7 +124,7 @@ pub(crate) async fn run(network: Network) -> Result<()> {
             }
             // Stale messages and writes without a leader are dropped.
             datagram = network.receive() => match datagram? {
-                (RAFT, body, _) => drop(store.node.step(Message::decode(&body[..])?)),
+                (RAFT, body, _) => drop(store.node.step(Message::parse_from_bytes(&body)?)),
                 (PUT, ..) => drop(store.node.propose(Vec::new(), vec![1])),
                 (GET, body, client) => {
                     network.serve(&body, client, read(read_sender.clone(), applied.clone()));
