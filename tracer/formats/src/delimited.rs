@@ -1,72 +1,107 @@
-//! Splits a row of CSV, TSV or a console table into cells.
-//!
-//! Quoting follows RFC 4180. `csv-core` is not used because it cannot split at the box-drawing
-//! characters of console tables, which are three bytes long.
+//! Splits a row of CSV, TSV or a console table into cells. `csv-core` handles the quoting.
+
+use std::cell::RefCell;
+
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
 /// Returns the cells of the first row and its length in bytes, or `None` if it has no line end yet.
 pub(crate) fn row(text: &[u8], separator: u8) -> Option<(Vec<String>, usize)> {
-    let (cells, length) = split(text, separator, true);
-    Some((cells, length?))
+    let (cells, line_end) = split(text, separator);
+    let line_end = line_end?;
+    Some((cells, line_end + if text[line_end..].starts_with(b"\r\n") { 2 } else { 1 }))
 }
 
-/// Returns the cells of a single record without its line end. The last cell may be truncated.
-pub(crate) fn cells(record: &[u8], separator: u8) -> Vec<String> {
-    split(record, separator, false).0
+/// Returns the cells of the first row, which need not be complete.
+pub(crate) fn cells(text: &[u8], separator: u8) -> Vec<String> {
+    split(text, separator).0
 }
 
-/// Returns the cells, and the length of the row if it ended at a line end.
-fn split(text: &[u8], separator: u8, stops_at_line_end: bool) -> (Vec<String>, Option<usize>) {
-    let mut cells = Vec::new();
-    let mut cell = Vec::new();
-    let mut at = 0;
-    let mut is_quoted = false;
-    while let Some(&byte) = text.get(at) {
-        at += 1;
-        let drawn = if separator == b'|' && byte == 0xe2 { drawn(&text[at - 1..]) } else { None };
-        match byte {
-            b'"' if is_quoted && text.get(at) == Some(&b'"') => {
-                cell.push(b'"');
-                at += 1;
-            }
-            b'"' if is_quoted => is_quoted = false,
-            b'"' if cell.is_empty() => is_quoted = true,
-            byte if is_quoted => cell.push(byte),
-            b'\n' | b'\r' if stops_at_line_end => {
-                cells.push(String::from_utf8_lossy(&cell).into_owned());
-                at += usize::from(byte == b'\r' && text.get(at) == Some(&b'\n'));
-                return (cells, Some(at));
-            }
-            byte if byte == separator || drawn == Some(Drawn::Between) => {
+/// Returns the cells of the first row, and the offset of its line end if it has one.
+fn split(text: &[u8], separator: u8) -> (Vec<String>, Option<usize>) {
+    thread_local! {
+        /// The last separator and its parser, whose DFA takes microseconds to build.
+        static PARSER: RefCell<(u8, Reader)> = RefCell::new((b',', Reader::new()));
+    }
+    let line_end = memchr::memchr2(b'\n', b'\r', text);
+    let line = &text[..line_end.unwrap_or(text.len())];
+    // `csv-core` skips empty lines, and our callers count them.
+    if line.is_empty() {
+        return (vec![String::new()], line_end);
+    }
+    if separator == b'|'
+        && let Some(cells) = box_drawn_cells(line)
+    {
+        return (cells, line_end);
+    }
+    PARSER.with_borrow_mut(|(current, parser)| {
+        if *current != separator {
+            (*current, *parser) = (separator, ReaderBuilder::new().delimiter(separator).build());
+        }
+        parser.reset();
+        quoted_cells(parser, text)
+    })
+}
+
+fn quoted_cells(parser: &mut Reader, text: &[u8]) -> (Vec<String>, Option<usize>) {
+    let (mut cells, mut cell, mut buffer, mut offset) = (Vec::new(), Vec::new(), [0; 256], 0);
+    while offset < text.len() {
+        let (result, read, written) = parser.read_field(&text[offset..], &mut buffer);
+        offset += read;
+        cell.extend_from_slice(&buffer[..written]);
+        match result {
+            ReadFieldResult::InputEmpty | ReadFieldResult::OutputFull => {}
+            ReadFieldResult::Field { record_end } => {
                 cells.push(String::from_utf8_lossy(&cell).into_owned());
                 cell.clear();
-                at += if drawn.is_some() { Drawn::BYTES - 1 } else { 0 };
+                if record_end {
+                    return (cells, offset.checked_sub(1));
+                }
             }
-            _ if drawn.is_some() => at += Drawn::BYTES - 1,
-            byte => cell.push(byte),
+            ReadFieldResult::End => break,
         }
     }
     cells.push(String::from_utf8_lossy(&cell).into_owned());
     (cells, None)
 }
 
-/// A box-drawing character of a console table: `\u{2502}` between cells, `\u{2500}` along them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Drawn {
-    Between,
-    Along,
+/// Splits a line of a console table with Unicode box-drawing characters. Such tables have no quoting,
+/// so a line with a quoted cell gives `None`.
+fn box_drawn_cells(line: &[u8]) -> Option<Vec<String>> {
+    /// The first UTF-8 byte of these characters.
+    const LEAD_BYTE: u8 = 0xe2;
+    memchr::memchr(LEAD_BYTE, line)?;
+    let line = String::from_utf8_lossy(line);
+    let is_drawing = |character| matches!(character, '\u{2500}'..='\u{257f}');
+    let has_quoted_cell = line.starts_with('"') || line.contains("|\"");
+    (line.contains(is_drawing) && !has_quoted_cell).then(|| {
+        let without_rules = line.replace(['\u{2500}', '\u{2501}', '\u{2550}'], "");
+        without_rules
+            .split(|character| character == '|' || is_drawing(character))
+            .map(str::to_owned)
+            .collect()
+    })
 }
 
-impl Drawn {
-    /// The length of each such character in UTF-8.
-    const BYTES: usize = 3;
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Returns the box-drawing character that starts `text`, if one does.
-fn drawn(text: &[u8]) -> Option<Drawn> {
-    let letter = str::from_utf8(text.get(..Drawn::BYTES)?).ok()?.chars().next()?;
-    match letter {
-        '\u{2500}' | '\u{2501}' | '\u{2550}' => Some(Drawn::Along),
-        '\u{2502}'..='\u{257f}' => Some(Drawn::Between),
-        _ => None,
+    #[test]
+    fn rows_end_at_the_first_unquoted_line_end() {
+        let long = "x".repeat(1_000);
+        for (first, separator, expected) in [
+            ("a,\"b,\n\"\"c\"\"\",\r\n", b',', &["a", "b,\n\"c\"", ""][..]),
+            ("a;b\"c\r", b';', &["a", "b\"c"]),
+            ("\r\n", b',', &[""]),
+            (&format!("{long}\t1\n"), b'\t', &[&long, "1"]),
+            ("\u{250c}\u{2500}a\u{2500}\u{252c}b\u{2510}\n", b'|', &["", "a", "b", ""]),
+            ("a|\"\u{2502}\"\n", b'|', &["a", "\u{2502}"]),
+        ] {
+            let (cells, length) = row(format!("{first}next\n").as_bytes(), separator).unwrap();
+            assert_eq!(cells, expected);
+            assert_eq!(length, first.len(), "{first}");
+        }
+        assert_eq!(row(b"a,\"b\n", b','), None);
+        assert_eq!(cells(b"a,\"b", b','), ["a", "b"]);
     }
 }

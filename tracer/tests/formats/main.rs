@@ -28,3 +28,15 @@ mod tidb_logs;
 mod ugly;
 mod what_spans_lack;
 mod zipkin;
+
+/// Returns the stem and the text of each of the `count` files in a directory of `samples/`.
+fn samples(directory: &str, count: usize) -> Vec<(String, String)> {
+    let files = std::fs::read_dir(format!("tests/formats/samples/{directory}")).unwrap();
+    let read = |path: std::path::PathBuf| {
+        let stem = path.file_stem().unwrap().to_str().unwrap().to_owned();
+        (stem, std::fs::read_to_string(path).unwrap())
+    };
+    let samples: Vec<_> = files.map(|file| read(file.unwrap().path())).collect();
+    assert_eq!(samples.len(), count, "{directory}");
+    samples
+}

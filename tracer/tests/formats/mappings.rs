@@ -74,27 +74,77 @@ fn the_documented_example_reads_an_unknown_format() {
 }
 
 #[test]
-fn each_built_in_mapping_reads_its_fixture_when_detected_named_or_passed() {
-    let mappings = files("formats/mappings");
-    assert_eq!(mappings.len(), files("tests/formats/vendors").len());
-    for path in mappings {
-        let name = path.file_stem().unwrap().to_str().unwrap();
-        let fixture = fs::read(format!("tests/formats/vendors/{name}.json")).unwrap();
-        let (traces, _) = read(&fixture, &InputFormat::default());
+fn each_vendor_fixture_is_read_when_detected_named_or_passed() {
+    let mut unused_mappings = files("formats/mappings");
+    for path in files("tests/formats/vendors") {
+        let (name, fixture) =
+            (path.file_stem().unwrap().to_str().unwrap(), fs::read(&path).unwrap());
+        let (traces, notices) = read(&fixture, &InputFormat::default());
+        let (root, child) = match name {
+            "alibaba" => ("http cart", "db postgres"),
+            "xray" => ("shop", "postgres"),
+            _ => ("GET /cart/{id}", "postgres"),
+        };
         assert_eq!(
             outline(&traces),
-            ["GET /cart/{id} 0+9", "postgres 2+5 <GET /cart/{id}"],
+            [format!("{root} 0+9"), format!("{child} 2+5 <{root}")],
             "{name}"
         );
         assert_eq!(traces.resources[0].service_name(), Some("shop"), "{name}");
-        assert!(matches!(traces.spans[1].status, Status::Error(_)), "{name}");
+        // Alibaba's data has no status.
+        assert_eq!(matches!(traces.spans[1].status, Status::Error(_)), name != "alibaba", "{name}");
         assert_eq!(read(&fixture, &name.parse().unwrap()).0, traces, "{name}");
-        assert_eq!(
-            read(&fixture, &mapping(&fs::read_to_string(&path).unwrap())).0,
-            traces,
-            "{name}"
-        );
+
+        let Some(index) =
+            unused_mappings.iter().position(|file| file.file_stem() == path.file_stem())
+        else {
+            continue;
+        };
+        let toml = fs::read_to_string(unused_mappings.swap_remove(index)).unwrap();
+        assert_eq!(read(&fixture, &mapping(&toml)).0, traces, "{name}");
+        // `skywalking` has no mapping, so that the generic reader is on its own.
+        let unaided =
+            stream_as(&fixture[..], &"skywalking".parse().unwrap(), ReadOptions::default());
+        let (report, unaided_notices) = unaided.unwrap().read_to_end();
+        assert_ne!((report.traces, unaided_notices), (traces, notices), "{name} needs no mapping");
     }
+    assert_eq!(unused_mappings, [] as [PathBuf; 0], "these have no fixture");
+}
+
+#[test]
+fn hints_match_in_any_spelling_and_rank_around_the_common_names() {
+    let toml = r#"
+        partial = true
+        [[hints]]
+        match = "box_id"
+        when = { box_id = "b?" }
+        name = { template = "{Verb} {target.path}" }
+        duration_unit = "s"
+        drop = "verb"
+        [[hints]]
+        match = "box_id"
+        fallback = true
+        name = "box_id"
+        duration = { path = "cost", unit = "ms" }
+        [[envelopes]]
+        match = "batch.0.*"
+        trace_id = "ref"
+        skip = "copy""#;
+    let span = |id: u8, rest: &str| format!(r#"{{"span_id":{id},"start":1790000000000,{rest}}}"#);
+    let json = format!(
+        r#"{{"ref":"0a","batch":[{},{},{}],"Copy":[{}]}}"#,
+        span(1, r#""boxId":"b1","name":"no","VERB":"GET","target":{"path":"/a"},"duration":2"#),
+        span(
+            2,
+            r#""boxId":"b10","name":"own","verb":"GET","target":{"path":"/b"},"duration_ms":3,"cost":9"#
+        ),
+        span(3, r#""boxId":"c","cost":4"#),
+        span(4, r#""name":"copy","duration_ms":1"#),
+    );
+    let (traces, _) = read(json.as_bytes(), &mapping(toml));
+    assert_eq!(outline(&traces), ["GET /a 0+2000", "own 0+3", "c 0+4"]);
+    assert!(traces.spans.iter().all(|span| span.trace_id.0 == 10));
+    assert_eq!((traces.spans[0].text("VERB"), traces.spans[1].text("verb")), (None, Some("GET")));
 }
 
 /// Infers a mapping and reads the input again with it; returns whether there was one.
@@ -227,10 +277,49 @@ fn entries_that_match_nothing_are_reported() {
     let toml = "[[spans]]\nname = 'opp'\nduration = 'd'\n[[spans]]\npath = 'jobs'\nduration = 'd'";
     let (traces, notices) = read(b"op,d\nget,5ms\nput,\n", &mapping(toml));
     assert_eq!(traces.spans.len(), 1);
-    let unused = |entry: &str| Notice::UnusedMapping(entry.to_owned());
-    let expected =
-        [unused(r#"name = "opp""#), unused(r#"[[spans]] with path = "jobs""#), Notice::NoSpans(1)];
+    let unused = |entry: &str, keys: &[&str]| Notice::UnusedMapping {
+        entry: entry.to_owned(),
+        available: keys.iter().map(|key| key.to_string()).collect(),
+    };
+    let expected = [
+        unused(r#"name = "opp""#, &["op", "d"]),
+        unused(r#"[[spans]] with path = "jobs""#, &["."]),
+        Notice::NoSpans(1),
+    ];
     assert_eq!(notices[..3], expected);
+}
+
+#[test]
+fn values_of_the_wrong_kind_are_reported_with_an_example() {
+    let toml = "[[spans]]\nname = 'op'\nstart = 'ok'\nduration = 'd'";
+    let (_, notices) = read(br#"{"op":{"verb":"get"},"ok":"Y","d":"5ms"}"#, &mapping(toml));
+    let invalid = |entry: &str, example: &str| Notice::InvalidMappedValue {
+        entry: entry.to_owned(),
+        example: example.to_owned(),
+    };
+    let expected = [
+        invalid(r#"name = "op""#, "an object with the keys verb"),
+        invalid(r#"start = "ok""#, r#""Y""#),
+    ];
+    assert_eq!(notices[..2], expected);
+}
+
+#[test]
+fn times_may_have_any_unit_and_epoch() {
+    // .NET counts ticks of 100 ns from the year 1.
+    const TICKS: &str = "start = { path = 'a', unit = '100ns', epoch = -62135596800 }\nend = 'b'";
+    const OFFSET: &str = "start = { path = 'a', unit = 'ms', epoch = { path = '../t0' } }";
+    let minutes = format!("{OFFSET}\nduration = {{ path = 'b', unit = 'min' }}");
+    for (fields, row, expected) in [
+        (TICKS, r#""a":639255968000000001,"b":639255968000050001"#, (100, 5 * MS)),
+        (&minutes, r#""a":2,"b":1.5"#, (502 * MS, 90_000 * MS)),
+        (&format!("{OFFSET}\nend = 'b'"), r#""a":2.5,"b":7.5"#, (502_500_000, 5 * MS)),
+    ] {
+        let json = format!(r#"{{"t0":"2026-09-21T14:13:20.5Z","rows":[{{{row}}}]}}"#);
+        let toml = format!("[[spans]]\npath = 'rows'\n{fields}");
+        let span = &read(json.as_bytes(), &mapping(&toml)).0.spans[0];
+        assert_eq!((span.start_ns - START_NS, span.duration_ns()), expected, "{toml}");
+    }
 }
 
 #[test]
@@ -249,6 +338,9 @@ fn invalid_mappings_are_rejected_with_their_line() {
         ("[[spans]]\nstatus = { path = 's', values = { 1 = 'bad' } }", "`1` must be \"ok\""),
         ("[[spans]]\nduration = 'd'\nparent_id = 'p'", "`parent_id` needs `span_id`"),
         ("partial = true\n[[spans]]\nname = 'n'", "needs `match`"),
+        ("[[hints]]\nmatch = 'a'", "line 1: this table needs `partial = true`"),
+        ("partial = true\n[[hints]]\nmatch = 'a'\nskip = 'b'", "line 4: unknown key `skip`"),
+        ("[[spans]]\nduration = { path = 'd', unit = '0ms' }", "a multiple such as"),
         ("partial = true\n[[spans]]\npath = 'a'", "line 3: `path` must be absent"),
     ] {
         let error = toml.parse::<Mapping>().unwrap_err().to_string();

@@ -24,158 +24,18 @@ fn two(name: &str, text: &str) -> (ReadReport, Span, Span) {
     assert_eq!(inner.parent_span_id, Some(outer.span_id), "{name}");
     assert_eq!(inner.trace_id, outer.trace_id, "{name}");
     let service = report.traces.resources[outer.resource as usize].service_name();
-    assert_eq!(service, Some("shop").filter(|_| name != "Sentry" && name != "LangSmith"), "{name}");
+    assert_eq!(
+        service,
+        Some("shop").filter(|_| !["sentry-transaction", "langsmith-runs"].contains(&name)),
+        "{name}"
+    );
     (report, outer, inner)
 }
 
 #[test]
 fn each_tracer_has_its_own_words_for_callers() {
-    for (name, text) in [
-        (
-            "Sentry",
-            r#"{"type":"transaction","transaction":"GET /cart","start_timestamp":1790000000.0,"timestamp":1790000000.005,
-            "contexts":{"trace":{"trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","span_id":"00f067aa0ba902b7","op":"http.server"}},
-            "spans":[{"trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","span_id":"10f067aa0ba902b7","parent_span_id":"00f067aa0ba902b7",
-            "op":"db","description":"SELECT 1","start_timestamp":1790000000.001,"timestamp":1790000000.003}]}"#,
-        ),
-        (
-            "LangSmith",
-            r#"[{"id":"018f3b1c-1111-7000-8000-000000000001","trace_id":"018f3b1c-1111-7000-8000-000000000001","parent_run_id":null,
-            "name":"GET /cart","run_type":"chain","start_time":"2026-09-21T14:13:20.000000","end_time":"2026-09-21T14:13:20.005000"},
-            {"id":"018f3b1c-1111-7000-8000-000000000002","trace_id":"018f3b1c-1111-7000-8000-000000000001",
-            "parent_run_id":"018f3b1c-1111-7000-8000-000000000001","name":"ask","run_type":"llm",
-            "start_time":"2026-09-21T14:13:20.001000","end_time":"2026-09-21T14:13:20.003000"}]"#,
-        ),
-        (
-            "LangSmith's batches",
-            r#"{"post":[{"id":"018f3b1c-1111-7000-8000-000000000001","trace_id":"018f3b1c-1111-7000-8000-000000000001",
-            "name":"GET /cart","service":"shop","start_time":"2026-09-21T14:13:20.000000"},
-            {"id":"018f3b1c-1111-7000-8000-000000000002","trace_id":"018f3b1c-1111-7000-8000-000000000001",
-            "parent_run_id":"018f3b1c-1111-7000-8000-000000000001","name":"ask","start_time":"2026-09-21T14:13:20.001000"}],
-            "patch":[{"id":"018f3b1c-1111-7000-8000-000000000002","trace_id":"018f3b1c-1111-7000-8000-000000000001","end_time":"2026-09-21T14:13:20.003000"},
-            {"dotted_order":"20260921T141320000000Z018f3b1c-1111-7000-8000-000000000001","trace_id":"018f3b1c-1111-7000-8000-000000000001",
-            "end_time":"2026-09-21T14:13:20.005000"}]}"#,
-        ),
-        (
-            "Langfuse",
-            r#"[{"id":"a1","traceId":"t1","parentObservationId":null,"name":"GET /cart","service":"shop","type":"SPAN",
-            "startTime":"2026-09-21T14:13:20.000Z","endTime":"2026-09-21T14:13:20.005Z"},
-            {"id":"a2","traceId":"t1","parentObservationId":"a1","name":"ask","type":"GENERATION",
-            "startTime":"2026-09-21T14:13:20.001Z","endTime":"2026-09-21T14:13:20.003Z"}]"#,
-        ),
-        (
-            "MLflow",
-            r#"{"info":{"trace_id":"tr-1"},"data":{"spans":[{"name":"GET /cart","service":"shop","context":{"span_id":"0x0a","trace_id":"0x01"},
-            "parent_id":null,"start_time":1790000000000000000,"end_time":1790000000005000000,"status_code":"OK"},
-            {"name":"ask","context":{"span_id":"0x0b","trace_id":"0x01"},"parent_id":"0x0a",
-            "start_time":1790000000001000000,"end_time":1790000000003000000,"status_code":"OK"}]}}"#,
-        ),
-        (
-            "New Relic",
-            r#"[{"common":{"attributes":{"service.name":"shop"}},"spans":[{"trace.id":"0a","id":"01","timestamp":1790000000000,
-            "attributes":{"name":"GET /cart","duration.ms":5.0}},{"trace.id":"0a","id":"02","timestamp":1790000000001,
-            "attributes":{"name":"query","parent.id":"01","duration.ms":2.0}}]}]"#,
-        ),
-        (
-            "Datadog",
-            r#"{"data":[{"id":"AAA","type":"spans","attributes":{"trace_id":"0a","span_id":"01","parent_id":"0","service":"shop",
-            "resource_name":"GET /cart","start_timestamp":"2026-09-21T14:13:20.000Z","end_timestamp":"2026-09-21T14:13:20.005Z"}},
-            {"id":"AAB","type":"spans","attributes":{"trace_id":"0a","span_id":"02","parent_id":"01","service":"shop",
-            "resource_name":"query","start_timestamp":"2026-09-21T14:13:20.001Z","end_timestamp":"2026-09-21T14:13:20.003Z"}}]}"#,
-        ),
-        (
-            "SigNoz, with the start around the span",
-            r#"{"result":[{"list":[{"timestamp":"1790000000000000000","data":{"traceID":"0a","spanID":"01","parentSpanID":"","name":"GET /cart",
-            "serviceName":"shop","durationNano":"5000000"}},{"timestamp":"1790000000001000000","data":{"traceID":"0a","spanID":"02",
-            "parentSpanID":"01","name":"query","serviceName":"shop","durationNano":"2000000"}}]}]}"#,
-        ),
-        (
-            "Highlight, with starts that count from the trace's",
-            r#"[{"timestamp":"2026-09-21T14:13:20Z","traceID":"0a","spanID":"01","parentSpanID":"","spanName":"GET /cart","startTime":0,
-            "duration_ns":5000000,"serviceName":"shop"},{"timestamp":"2026-09-21T14:13:20.001Z","traceID":"0a","spanID":"02",
-            "parentSpanID":"01","spanName":"query","startTime":483481846,"duration_ns":2000000,"serviceName":"shop"}]"#,
-        ),
-        (
-            "Tempo's search, with the service among the attributes",
-            r#"{"traces":[{"traceID":"0a","spanSet":{"spans":[{"spanID":"01","name":"GET /cart","startTimeUnixNano":"1790000000000000000",
-            "durationNanos":"5000000","attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},
-            {"spanID":"02","parentSpanID":"01","name":"query","startTimeUnixNano":"1790000000001000000","durationNanos":"2000000"}]}}]}"#,
-        ),
-        (
-            "Tempo's search, with the numbers of its tree",
-            r#"{"traces":[{"traceID":"0a","rootServiceName":"shop","spanSet":{"spans":[{"spanID":"01","name":"GET /cart",
-            "startTimeUnixNano":"1790000000000000000","durationNanos":"5000000","attributes":[{"key":"service.name","value":{"stringValue":"shop"}},
-            {"key":"nestedSetLeft","value":{"intValue":"1"}},{"key":"nestedSetParent","value":{"intValue":"-1"}}]},
-            {"spanID":"02","name":"query","startTimeUnixNano":"1790000000001000000","durationNanos":"2000000","attributes":[
-            {"key":"nestedSetLeft","value":{"intValue":"2"}},{"key":"nestedSetParent","value":{"intValue":"1"}}]}]}}]}"#,
-        ),
-        (
-            "Jaeger's table in Cassandra, where ids may be negative",
-            r#"[{"trace_id":"0x0a","span_id":-8653841837735325300,"parent_id":"0","operation_name":"GET /cart","duration":5000,
-            "start_time":1790000000000000,"process":{"service_name":"shop"},"tags":[]},
-            {"trace_id":"0x0a","span_id":8653841837735325300,"parent_id":"-8653841837735325300","operation_name":"query","duration":2000,
-            "start_time":1790000000001000,"process":{"service_name":"shop"},"tags":[{"key":"rows","value_type":"int64","value_string":"",
-            "value_bool":false,"value_long":3}]}]"#,
-        ),
-        (
-            "Instana",
-            r#"[{"t":"0a","s":"01","n":"node.http.server","k":1,"ts":1790000000000,"d":5,"ec":0,"f":{"e":"12"},
-            "data":{"service":"shop","http":{"method":"GET","path_tpl":"/cart","url":"/cart?n=1"}}},
-            {"t":"0a","s":"02","p":"01","n":"postgres","k":2,"ts":1790000000001,"d":2,"ec":0,"data":{"service":"shop","pg":{"stmt":"SELECT 1"}}}]"#,
-        ),
-        (
-            "SOFATracer, which numbers spans in their callers and writes the time of their end",
-            r#"{"time":"2026-09-21 14:13:20.005","local.app":"shop","traceId":"0a","spanId":"0","span.kind":"server","result.code":"200",
-            "time.cost.milliseconds":"5ms","request.url":"http://127.0.0.1:8080/cart?n=1","method":"GET"}
-            {"time":"2026-09-21 14:13:20.003","local.app":"shop","traceId":"0a","spanId":"0.1","span.kind":"client",
-            "time.cost.milliseconds":"2ms","request.url":"http://127.0.0.1:8081/stock","method":"GET"}"#,
-        ),
-        (
-            "the SDK for JavaScript, whose microseconds have fractions",
-            r#"{"traceId":"0a","name":"GET /cart","id":"01","kind":1,"timestamp":1790000000000000,"duration":5000.0,"attributes":{},
-            "status":{"code":0},"events":[],"resource":{"_attributes":{"service.name":"shop"}}}
-            {"traceId":"0a","parentId":"01","name":"query","id":"02","kind":2,"timestamp":1790000000001000,"duration":2000.0,"attributes":{},
-            "status":{"code":0},"events":[],"resource":{"_attributes":{"service.name":"shop"}}}"#,
-        ),
-        (
-            "a logger, which writes a span when it has ended",
-            r#"{"timestamp":"2026-09-21T14:13:20.003Z","event":"span_end","trace_id":"0a","span_id":"02","parent_id":"01","name":"query","service":"shop",
-            "duration_ms":2}
-            {"timestamp":"2026-09-21T14:13:20.005Z","event":"span_end","trace_id":"0a","span_id":"01","name":"GET /cart","service":"shop","duration_ms":5}"#,
-        ),
-        (
-            "a logger for Go, with other lines in between",
-            "time=2026-09-21T14:13:20.000Z level=INFO msg=listening port=8080
-time=2026-09-21T14:13:20.003Z level=INFO msg=span trace_id=0a span_id=02 parent_id=01 name=query service=shop duration=2ms
-time=2026-09-21T14:13:20.005Z level=INFO msg=span trace_id=0a span_id=01 parent_id= name=\"GET /cart\" service=shop duration=5ms
-",
-        ),
-        (
-            "Sentry's traces, whose ids are those of events",
-            r#"[{"event_id":"01","parent_span_id":null,"trace_id":"0a","description":"GET /cart","project_slug":"shop","start_timestamp":1790000000.0,
-            "end_timestamp":1790000000.005,"children":[{"event_id":"02","parent_span_id":"01","trace_id":"0a","description":"query",
-            "project_slug":"shop","start_timestamp":1790000000.001,"end_timestamp":1790000000.003,"children":[]}]}]"#,
-        ),
-        (
-            "LangChain, with the runs inside each other",
-            r#"{"id":"01","trace_id":"0a","name":"GET /cart","run_type":"chain","service":"shop","start_time":"2026-09-21T14:13:20.000Z",
-            "end_time":"2026-09-21T14:13:20.005Z","child_runs":[{"id":"02","trace_id":"0a","parent_run_id":"01","name":"ask","run_type":"llm",
-            "service":"shop","start_time":"2026-09-21T14:13:20.001Z","end_time":"2026-09-21T14:13:20.003Z","child_runs":[]}]}"#,
-        ),
-        (
-            "Wavefront, with notes beside each span",
-            r#"{"traceId":"0a","spans":[{"name":"GET /cart","host":"h","startMs":1790000000000,"durationMs":5,"spanId":"01","traceId":"0a",
-            "annotations":[{"service":"shop"}]},{"name":"query","host":"h","startMs":1790000000001,"durationMs":2,"spanId":"02","traceId":"0a",
-            "annotations":[{"parent":"01"},{"service":"shop"}]}]}"#,
-        ),
-        (
-            "pandas, which makes fractions of numbers beside missing ones",
-            r#"[{"traceId":"0a","segmentId":"a","spanId":0.0,"parentSpanId":-1.0,"endpointName":"GET /cart","startTime":1790000000000.0,
-            "endTime":1790000000005.0,"serviceCode":"shop","type":"Entry"},{"traceId":"0a","segmentId":"a","spanId":1.0,"parentSpanId":0.0,
-            "endpointName":"query","startTime":1790000000001.0,"endTime":1790000000003.0,"serviceCode":"shop","type":"Exit"}]"#,
-        ),
-    ] {
-        let (_, _, inner) = two(name, text);
+    for (name, text) in crate::samples("two_spans", 21) {
+        let (_, _, inner) = two(&name, &text);
         if let Some(rows) = inner.attribute("rows") {
             assert_eq!(rows, &Value::Int(3), "the value of the type that it names");
         }
@@ -200,6 +60,22 @@ fn agents_of_new_relic_send_each_span_in_three_parts() {
     assert_eq!(outer.status, Status::Error("no such cart".into()));
     assert_eq!((&inner.status, inner.parent_span_id), (&Status::Unset, Some(outer.span_id)));
     assert_eq!(inner.attribute("http.statusCode"), Some(&Value::Int(200)));
+}
+
+#[test]
+fn a_brace_in_a_new_relic_name_does_not_detach_the_attributes() {
+    let text = r#"[[{"type":"Span","traceId":"0a","guid":"01","name":"/cart/{id}","timestamp":1790000000000,
+        "duration":0.005},{},{"error.class":"KeyError"}]]"#;
+    let spans = read(text.as_bytes()).unwrap().traces.spans;
+    assert!(matches!(spans[0].status, Status::Error(_)), "{spans:?}");
+}
+
+#[test]
+fn fields_that_only_some_vendors_use_remain_attributes() {
+    let text = r#"{"trace_id":"0a","span_id":"01","name":"read","resource":"disk","type":"io",
+        "start":1790000000000,"duration_ms":5}"#;
+    let span = &read(text.as_bytes()).unwrap().traces.spans[0];
+    assert_eq!((span.text("resource"), span.text("type")), (Some("disk"), Some("io")));
 }
 
 #[test]
@@ -256,13 +132,7 @@ fn a_long_reply_of_tempos_search_is_read_to_its_spans() {
 }
 
 /// Two segments of SkyWalking: each numbers its spans from 0.
-const SEGMENTS: &str = r#"{"data":{"trace":{"spans":[
-    {"traceId":"t.1","segmentId":"a.1","spanId":0,"parentSpanId":-1,"refs":[],"serviceCode":"shop","startTime":1790000000000,
-    "endTime":1790000000005,"endpointName":"GET /cart","type":"Entry","peer":"","component":"Tomcat","isError":false,"tags":[],"logs":[]},
-    {"traceId":"t.1","segmentId":"b.1","spanId":0,"parentSpanId":-1,"refs":[{"traceId":"t.1","parentSegmentId":"a.1","parentSpanId":0,
-    "type":"CROSS_PROCESS"}],"serviceCode":"stock","startTime":1790000000001,"endTime":1790000000003,"endpointName":"/stock",
-    "type":"Entry","isError":true,"tags":[{"key":"http.status_code","value":"500"}],
-    "logs":[{"time":1790000000002,"data":[{"key":"event","value":"error"}]}]}]}}}"#;
+const SEGMENTS: &str = include_str!("samples/skywalking-query.json");
 
 #[test]
 fn spans_of_skywalking_are_numbered_within_their_segment() {
@@ -303,26 +173,7 @@ fn frames_of_grafana_have_a_list_for_each_column() {
     );
 }
 
-const RUBY: &str = r##"#<struct OpenTelemetry::SDK::Trace::SpanData
- name="GET /cart",
- kind=:server,
- status=
-  #<OpenTelemetry::Trace::Status:0x000000013eb22160 @code=1, @description="">,
- parent_span_id="\x00\x00\x00\x00\x00\x00\x00\x00",
- total_recorded_attributes=1,
- start_timestamp=1790000000000000000,
- end_timestamp=1790000000005000000,
- attributes={"http.method"=>"GET", :items=>3},
- links=[#<struct OpenTelemetry::Trace::Link span_context=#<OpenTelemetry::Trace::SpanContext:0x0000
-   @span_id="\x00\x00\x00\x00\x00\x00\x00\x07", @trace_id="\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\t">, attributes={}>],
- events=[#<struct OpenTelemetry::SDK::Trace::Event name="retry", attributes={}, timestamp=1790000000001000000>],
- resource=#<OpenTelemetry::SDK::Resources::Resource:0x0000 @attributes={"service.name"=>"shop"}>,
- instrumentation_scope=#<struct OpenTelemetry::SDK::InstrumentationScope name="rack", version="1">,
- span_id="\x00\xF0g\xAA\v\xA9\x02\xB7",
- trace_id="K\xF9/5w\xB3M\xA6\xA3\xCE\x92\x9D\x0E\x0EG6",
- trace_flags=#<OpenTelemetry::Trace::TraceFlags:0x0000 @flags=1>,
- tracestate=#<OpenTelemetry::Trace::Tracestate:0x0000 @hash={}>>
-"##;
+const RUBY: &str = include_str!("samples/otel-ruby.txt");
 
 #[test]
 fn what_ruby_prints_has_the_bytes_of_ids() {
@@ -364,13 +215,7 @@ fn logs_without_times_are_refused_with_what_has_them() {
 }
 
 /// A step of a test with an action in it that failed, as Playwright writes them: 5 ms, and 2 ms from 1 ms on.
-const PLAYWRIGHT: &str = r#"{"version":7,"type":"context-options","origin":"library","browserName":"shop","platform":"linux","wallTime":1790000000000,"monotonicTime":500.5,"options":{},"title":"buys"}
-{"type":"before","callId":"call@1","startTime":500.5,"apiName":"GET /cart","class":"Page","method":"goto","params":{"url":"http://127.0.0.1/cart"}}
-{"type":"before","callId":"call@2","startTime":501.5,"apiName":"page.click","class":"Frame","method":"click","params":{"selector":"b"},"parentId":"call@1"}
-{"type":"log","callId":"call@2","time":502,"message":"waiting"}
-{"type":"after","callId":"call@2","endTime":503.5,"error":{"name":"Error","message":"no such button"}}
-{"type":"after","callId":"call@1","endTime":505.5}
-"#;
+const PLAYWRIGHT: &str = include_str!("samples/playwright.trace");
 
 /// A ZIP archive of files that are not compressed, without checksums.
 fn zip(files: &[(&str, &str)]) -> Vec<u8> {

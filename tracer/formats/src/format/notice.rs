@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use super::time::Unit;
-use crate::logs::{Overlap, Unread};
+use crate::logs::Overlap;
 
 /// Data that a reader skipped, or an assumption that it made. Anomalies in the returned spans are a
 /// [`Warning`](super::builder::report::Warning) instead.
@@ -123,70 +122,19 @@ pub enum Notice {
     /// and reading the input with it gives the same spans.
     InferredMapping(String),
     /// An entry of the caller's mapping that matched nothing in the input.
-    UnusedMapping(String),
-}
-
-/// The inferred meaning of a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Meaning {
-    Parent,
-    Child,
-    Name,
-    Failure,
-    Success,
-    /// The field holds the span of a row that also has other data.
-    Span,
-    /// The line ends a span that an earlier line started.
-    End,
-    /// The span's only timestamp is its end time.
-    TimeOfEnd,
-    /// A start time in this unit.
-    Start(Unit),
-}
-
-impl Meaning {
-    fn describe(self) -> &'static str {
-        match self {
-            Meaning::Parent => "a parent reference",
-            Meaning::Name => "the name",
-            Meaning::Child => "a list of child spans",
-            Meaning::Span => "the name and the duration",
-            Meaning::Success => "success",
-            Meaning::End => "the end of the last matching start",
-            Meaning::TimeOfEnd => "the end time, which fits the related spans",
-            Meaning::Failure => "a failure",
-            Meaning::Start(Unit::Nanos) => "nanoseconds, like the duration",
-            Meaning::Start(Unit::Micros) => "microseconds, like the duration",
-            Meaning::Start(Unit::Millis) => "milliseconds, like the duration",
-            Meaning::Start(Unit::Seconds) => "seconds, like the duration",
-        }
-    }
-}
-
-/// Maximum number of fields reported per kind of notice.
-const MAX_FIELDS: usize = 4;
-
-/// Truncates a field name for display.
-fn shown(field: &str) -> String {
-    const MAX_CHARS: usize = 48;
-    field.chars().filter(|character| !character.is_control()).take(MAX_CHARS).collect()
-}
-
-/// Limit for the members of an archive that are reported one by one.
-const MAX_NAMED_MEMBERS: usize = 20;
-
-/// Returns a path as text without control characters, cut to the usual limit for a file name.
-pub(crate) fn printable(path: &[u8]) -> String {
-    String::from_utf8_lossy(path).chars().filter(|char| !char.is_control()).take(255).collect()
-}
-
-/// A field to be reported.
-#[derive(Clone, Debug)]
-struct ReportedField {
-    name: String,
-    meaning: Meaning,
-    is_taken: bool,
-    count: usize,
+    UnusedMapping {
+        /// The entry, as TOML.
+        entry: String,
+        /// Some of the keys that the input has there.
+        available: Vec<String>,
+    },
+    /// An entry of the caller's mapping that matched only values of the wrong kind.
+    InvalidMappedValue {
+        /// The entry, as TOML.
+        entry: String,
+        /// The first such value, or a description of it.
+        example: String,
+    },
 }
 
 impl fmt::Display for Notice {
@@ -203,6 +151,7 @@ impl fmt::Display for Notice {
             Notice::OtherSignals(count) => {
                 write!(f, "skipped {count} log records, metrics or groups of them")
             }
+            Notice::NoSpans(1) => f.write_str("skipped 1 entry that holds no span"),
             Notice::NoSpans(count) => write!(f, "skipped {count} entries that hold no span"),
             Notice::WithoutUnit(count) => write!(
                 f,
@@ -326,9 +275,16 @@ impl fmt::Display for Notice {
                 spans(count)
             ),
             Notice::InferredMapping(toml) => f.write_str(toml.trim_end()),
-            Notice::UnusedMapping(entry) => {
-                write!(f, "the mapping's `{entry}` matches nothing; check its spelling")
-            }
+            Notice::UnusedMapping { entry, available } => write!(
+                f,
+                "the mapping's `{entry}` matches nothing; the keys there include: {}",
+                available.join(", ")
+            ),
+            Notice::InvalidMappedValue { entry, example } => write!(
+                f,
+                "the mapping's `{entry}` gives {example}, which that field cannot use; names and \
+                 ids need text or a number, and times a number, a date or text such as 5ms"
+            ),
             Notice::WithoutTrace(count) => {
                 write!(f, "{} without a trace id; assumed to be one trace", spans(count))
             }
@@ -339,196 +295,5 @@ impl fmt::Display for Notice {
                 spans(count)
             ),
         }
-    }
-}
-
-/// Accumulates notices during a read.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Notices {
-    pub(crate) without_id: usize,
-    pub(crate) sent_again: usize,
-    pub(crate) other_signals: usize,
-    pub(crate) no_spans: usize,
-    pub(crate) without_times: usize,
-    pub(crate) without_start: usize,
-    pub(crate) without_trace: usize,
-    pub(crate) not_utf8: usize,
-    pub(crate) sequential: usize,
-    pub(crate) times_left_out: usize,
-    pub(crate) without_parents: usize,
-    pub(crate) without_name: usize,
-    pub(crate) mixed_zones: usize,
-    skipped_records: usize,
-    wrapped_records: usize,
-    /// Log lines with incomplete syntax, and lines of the width at which the log was cut. Many are both.
-    incomplete_lines: usize,
-    pub(crate) full_width_lines: usize,
-    skipped_members: usize,
-    /// Notices that are more than a count.
-    detailed: Vec<Notice>,
-    inferred: usize,
-    roles: Vec<(String, &'static str)>,
-    inferred_mapping: String,
-    fields: Vec<ReportedField>,
-    /// The error message of an API response, which is reported if the response has no spans.
-    pub(crate) reply_error: Option<String>,
-}
-
-impl Notices {
-    /// Counts `text` if it is not valid UTF-8; it is read regardless.
-    pub(crate) fn check_utf8(&mut self, text: &[u8]) {
-        self.not_utf8 += usize::from(std::str::from_utf8(text).is_err());
-    }
-
-    /// Records that a field's meaning was guessed.
-    pub(crate) fn took(&mut self, field: &str, meaning: Meaning) {
-        self.count(field, meaning, true);
-    }
-
-    /// Records that a field may have this meaning but was not understood.
-    pub(crate) fn ignored_field(&mut self, field: &str, meaning: Meaning) {
-        self.count(field, meaning, false);
-    }
-
-    /// Records a span of unknown format, with the inferred role of each field.
-    pub(crate) fn inferred<'a>(&mut self, roles: impl Iterator<Item = (&'a str, &'static str)>) {
-        self.inferred += 1;
-        for (field, role) in roles {
-            let next = (shown(field), role);
-            let alike = self.roles.iter().filter(|field| field.1 == role).count();
-            if alike < MAX_FIELDS && !self.roles.contains(&next) {
-                self.roles.push(next);
-            }
-        }
-    }
-
-    /// Records the current inferred mapping.
-    pub(crate) fn inferred_mapping(&mut self, toml: String) {
-        self.inferred_mapping = toml;
-    }
-
-    /// Adds a notice that is more than a count.
-    pub(crate) fn add(&mut self, notice: Notice) {
-        self.detailed.push(notice);
-    }
-
-    /// Counts the records that a reader of logs could not use.
-    pub(crate) fn add_unread(&mut self, unread: Unread) {
-        self.incomplete_lines += unread.truncated;
-        self.skipped_records += unread.skipped;
-        self.wrapped_records += unread.rejoined;
-    }
-
-    /// Reports a member of an archive that was not read to its end.
-    pub(crate) fn skip_member(&mut self, name: &str, reason: &str) {
-        self.skipped_members += 1;
-        if self.skipped_members <= MAX_NAMED_MEMBERS {
-            self.add(Notice::SkippedMember { name: name.to_owned(), reason: reason.to_owned() });
-        }
-    }
-
-    /// Reports a member of an archive that has no known format.
-    pub(crate) fn other_member(&mut self, name: &str) {
-        for notice in &mut self.detailed {
-            if let Notice::OtherMembers { count, names } = notice {
-                *count += 1;
-                names.extend((names.len() < MAX_FIELDS).then(|| name.to_owned()));
-                return;
-            }
-        }
-        self.add(Notice::OtherMembers { count: 1, names: vec![name.to_owned()] });
-    }
-
-    /// Returns the text of the first notice about damage in an archive.
-    pub(crate) fn first_archive_fault(&self) -> Option<String> {
-        let is_fault = |notice: &&Notice| {
-            matches!(notice, Notice::SkippedMember { .. } | Notice::TruncatedArchive { .. })
-        };
-        self.detailed.iter().find(is_fault).map(Notice::to_string)
-    }
-
-    /// Reports a column with an ambiguous format, once for each way in which it was read.
-    pub(crate) fn ambiguous_column(&mut self, name: &str, example: &str, how: &'static str) {
-        let name = shown(name);
-        let is_known = self.detailed.iter().any(|notice| {
-            matches!(notice, Notice::AmbiguousColumn { column, reading, .. } if *column == name && *reading == how)
-        });
-        if !is_known {
-            self.add(Notice::AmbiguousColumn {
-                column: name,
-                example: shown(example),
-                reading: how,
-            });
-        }
-    }
-
-    /// Counts a span with an unknown time zone. Beyond a few names, it counts for the last one.
-    pub(crate) fn unknown_zone(&mut self, name: &str) {
-        let (name, mut zones) = (shown(name), 0);
-        for notice in &mut self.detailed {
-            if let Notice::UnknownZone { spans, zone } = notice {
-                zones += 1;
-                if *zone == name || zones == MAX_FIELDS {
-                    *spans += 1;
-                    return;
-                }
-            }
-        }
-        self.add(Notice::UnknownZone { spans: 1, zone: name });
-    }
-
-    fn count(&mut self, field: &str, meaning: Meaning, is_taken: bool) {
-        let name = shown(field);
-        let is_alike = |it: &ReportedField| (it.meaning, it.is_taken) == (meaning, is_taken);
-        if let Some(known) =
-            self.fields.iter_mut().find(|field| is_alike(field) && field.name == name)
-        {
-            known.count += 1;
-        } else if self.fields.iter().filter(|field| is_alike(field)).count() < MAX_FIELDS {
-            self.fields.push(ReportedField { name, meaning, is_taken, count: 1 });
-        }
-    }
-
-    /// Returns the notices that occurred.
-    pub(crate) fn list(&self) -> Vec<Notice> {
-        let all = [
-            (self.without_id, Notice::WithoutId as fn(usize) -> Notice),
-            (self.sent_again, Notice::SentAgain),
-            (self.other_signals, Notice::OtherSignals),
-            (self.no_spans, Notice::NoSpans),
-            (self.without_times, Notice::WithoutTimes),
-            (self.without_start, Notice::WithoutStart),
-            (self.without_trace, Notice::WithoutTrace),
-            (self.not_utf8, Notice::NotUtf8),
-            (self.sequential, Notice::StartsInTurn),
-            (self.times_left_out, Notice::TimesLeftOut),
-            (self.without_parents, Notice::WithoutCallers),
-            (self.without_name, Notice::WithoutName),
-            (self.mixed_zones, Notice::MixedZones),
-            (self.incomplete_lines.max(self.full_width_lines), Notice::TruncatedLines),
-            (self.wrapped_records, Notice::WrappedRecords),
-            (self.skipped_records, Notice::SkippedRecords),
-            (self.skipped_members.saturating_sub(MAX_NAMED_MEMBERS), Notice::MoreSkippedMembers),
-        ];
-        let counted = all.into_iter().filter(|(count, _)| *count > 0);
-        let fields = self.fields.iter().map(|it| {
-            let (spans, field, meaning) = (it.count, it.name.clone(), it.meaning.describe());
-            match it.is_taken {
-                true => Notice::FieldTaken { spans, field, meaning },
-                false => Notice::FieldPassedOver { spans, field, meaning },
-            }
-        });
-        let inferred = (self.inferred > 0).then(|| {
-            let summary = Notice::Inferred { spans: self.inferred, fields: self.roles.clone() };
-            [summary, Notice::InferredMapping(self.inferred_mapping.clone())]
-        });
-        let counted = counted.map(|(count, kind)| kind(count));
-        inferred
-            .into_iter()
-            .flatten()
-            .chain(self.detailed.clone())
-            .chain(counted)
-            .chain(fields)
-            .collect()
     }
 }

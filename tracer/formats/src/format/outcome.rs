@@ -1,7 +1,7 @@
 //! Derives a span's error status from the field names and values that different producers use.
 //!
 //! A producer reports failure in one of three ways: a status field, an error field that is present
-//! or true on failure, or a success flag. Field names are normalized as in [`Record`](super::generic):
+//! or true on failure, or a success flag. Field names are normalized as in [`fields`](super::fields):
 //! lowercase, without separators.
 
 use raftlens_model::{Attribute, Value};

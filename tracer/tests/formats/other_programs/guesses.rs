@@ -244,7 +244,7 @@ fn what_holds_steps_together_is_their_caller() {
 #[test]
 fn a_step_that_is_left_out_is_counted() {
     let text = r#"{"name":"buy","start":1790000000000,"end":1790000000009,"steps":[{"start":1790000000002,"end":1790000000007}]}"#;
-    assert_eq!(said(text), "skipped 1 entries that hold no span");
+    assert_eq!(said(text), "skipped 1 entry that holds no span");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
-use crate::format::generic::inside;
+use crate::format::fields::values::inside;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
 use crate::format::parse::loose::Loose;

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use super::open_spans::Ids;
 use super::unitless_durations::UnitlessDurations;
-use crate::format::notice::{Meaning, Notices};
+use crate::format::notice_collector::{Meaning, Notices};
 use raftlens_model::Span;
 use raftlens_model::sorting::Order as _;
 
@@ -82,7 +82,7 @@ impl LoggedTimes {
             }
         }
         if let (Some(true), Some(field)) = (self.are_ends, &self.field) {
-            held.iter().for_each(|_| notices.took(field, Meaning::TimeOfEnd));
+            held.iter().for_each(|_| notices.guessed_field(field, Meaning::TimeOfEnd));
         }
     }
 }

@@ -16,7 +16,8 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 
 use super::mapping::Mapping;
-use super::notice::{Notice, Notices};
+use super::notice::Notice;
+use super::notice_collector::Notices;
 pub use super::parse::interner::Interner;
 use super::parse::interner::Values;
 use super::time::Unit;

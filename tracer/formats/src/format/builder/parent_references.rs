@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use super::open_spans::Ids;
-use crate::format::notice::{Meaning, Notices};
+use crate::format::notice_collector::{Meaning, Notices};
 use crate::format::parse::ids::{bare_id, foreign_span_id};
 use crate::format::parse::keys::key_matches;
 use raftlens_model::sorting::Order as _;
@@ -115,7 +115,7 @@ impl ParentReferences {
             let is_free = naming == Naming::Taken || spans[child].parent_span_id.is_none();
             if is_free && spans[parent].parent_span_id != Some(spans[child].span_id) {
                 spans[child].parent_span_id = Some(spans[parent].span_id);
-                notices.took(&field, Meaning::Parent);
+                notices.guessed_field(&field, Meaning::Parent);
             }
         }
         for (at, other, field) in mentions {

@@ -7,8 +7,10 @@ use raftlens_model::sorting::Order as _;
 
 use super::kinds::{INFERRED, KINDS, Kind, MAPPED};
 use crate::format::file_format::Format;
-use crate::format::mapping::{BUILT_IN, Mapping};
+use crate::format::mapping::Mapping;
 use crate::format::probe::prefix::InputPrefix;
+use crate::format::table;
+use crate::format::vendors::catalog;
 
 /// The format in which to read an input: detected (the default), a [`Format`], any reader by its
 /// [name](Self::names), or a [`Mapping`].
@@ -34,7 +36,7 @@ impl InputFormat {
     /// Returns the names that [`FromStr`] accepts, in alphabetical order.
     pub fn names() -> Vec<&'static str> {
         let readers = KINDS.iter().chain([&INFERRED]).map(|kind| kind.id);
-        let mut names: Vec<_> = readers.chain(BUILT_IN.map(|(name, _)| name)).collect();
+        let mut names: Vec<_> = readers.chain(catalog::names()).collect();
         names.order();
         names.dedup();
         names
@@ -56,16 +58,23 @@ impl InputFormat {
 
     /// Returns the chosen kind, in the variant that fits `prefix`.
     pub(crate) fn kind(&self, prefix: &[u8]) -> Option<&'static Kind> {
+        let prefix = || InputPrefix::new(prefix);
         let id = match &self.0 {
             Choice::Detect => return None,
             Choice::Format(format) => {
                 return KINDS.iter().find(|kind| kind.id == format.name());
             }
             Choice::Reader(id) => id,
-            Choice::Mapping(mapping) if mapping.is_partial => "json",
+            Choice::Mapping(mapping) if mapping.is_partial => {
+                if table::recognizes(&prefix()) {
+                    "csv"
+                } else {
+                    "json"
+                }
+            }
             Choice::Mapping(_) => return Some(&MAPPED),
         };
-        let prefix = InputPrefix::new(prefix);
+        let prefix = prefix();
         let variants = || KINDS.iter().chain([&INFERRED]).filter(|kind| kind.id == id);
         variants().skip(1).find(|kind| (kind.recognizes)(&prefix)).or_else(|| variants().next())
     }
@@ -87,10 +96,10 @@ impl FromStr for InputFormat {
     type Err = UnknownInputFormat;
 
     fn from_str(name: &str) -> Result<Self, UnknownInputFormat> {
-        let built_in = BUILT_IN.iter().find(|(known, _)| *known == name);
-        let mapping = built_in.and_then(|(_, text)| text.parse::<Mapping>().ok());
         let kind = KINDS.iter().chain([&INFERRED]).find(|kind| kind.id == name);
         let reader = kind.map(|kind| InputFormat(Choice::Reader(kind.id)));
-        reader.or(mapping.map(InputFormat::from)).ok_or_else(|| UnknownInputFormat(name.to_owned()))
+        reader
+            .or_else(|| catalog::named(name).map(InputFormat::from))
+            .ok_or_else(|| UnknownInputFormat(name.to_owned()))
     }
 }

@@ -3,13 +3,15 @@
 
 use super::children::{holds_bare_steps, holds_children, holds_further_down};
 use super::durations::{has_explicit_unit, names_duration};
-use super::names::{END, RUN_ID, SPAN_ID, START, TRACE_ID, names_time, unit_of_time};
-use super::record::Record;
-use super::request_names::{URL_KEYS, is_logged, name_of, step_name};
+use super::request_names::{is_logged, step_name};
 use super::span::Enclosing;
 use super::span_times::{begins, plain_offset_times};
 use super::undated::undated_times;
 use crate::format::builder::Builder;
+use crate::format::fields::names::{
+    END, RUN_ID, START, TRACE_ID, URL_KEYS, names_time, unit_of_time,
+};
+use crate::format::fields::record::Record;
 use crate::format::parse::ids::fnv1a_128;
 use crate::format::time::values::timestamp;
 use raftlens_model::{Attribute, Value};
@@ -24,7 +26,7 @@ pub(super) struct GeneratedIds {
 fn has_id(value: Option<&Value>) -> bool {
     let Some(Value::Map(entries)) = value else { return false };
     let record = Record::new(entries);
-    SPAN_ID.iter().any(|path| record.has(path))
+    record.has_span_id()
 }
 
 /// Returns whether an object has all the fields of its `children` except an id.
@@ -44,7 +46,7 @@ pub(super) fn call_without_id(
     /// ranges.
     const CLOCKS_BEGIN_NS: u64 = 1_000_000_000_000_000_000;
     // Most spans have ids and need no further checks.
-    if SPAN_ID.iter().any(|path| record.has(path)) {
+    if record.has_span_id() {
         return None;
     }
     let has_children = entries.iter().any(|entry| match &entry.value {
@@ -97,7 +99,7 @@ pub(super) fn call_without_id(
         .filter(|start| start.0 > CLOCKS_BEGIN_NS)
         .or_else(|| is_counted().then_some((0, None)))?;
     let has_end = end.is_some() || record.has_path(|path| unit_of_time(path, END).is_some());
-    let name = name_of(record).or_else(|| {
+    let name = record.name().or_else(|| {
         step_name(record).filter(|_| has_explicit_unit(record) || enclosing.parent_id.is_some())
     });
     let is_row_of_trace = || enclosing.is_part && TRACE_ID.iter().any(|path| record.has(path));

@@ -1,10 +1,10 @@
 //! Recognizes the fields of a span or an enclosing object that contain child spans.
 
 use super::durations::{has_explicit_unit, names_duration};
-use super::names::{END, SPAN_ID, START, names_time};
-use super::record::Record;
-use super::request_names::{name_of, step_name};
+use super::request_names::step_name;
 use super::span_times::begins;
+use crate::format::fields::names::{END, SPAN_ID, START, names_time};
+use crate::format::fields::record::Record;
 use crate::format::parse::keys::key_matches;
 use raftlens_model::{Attribute, Value, find};
 
@@ -20,7 +20,7 @@ pub(super) fn holds_children(entry: &Attribute) -> bool {
     is_of_spans(&entry.key) || holds_steps(entry) || holds_further_down(entry)
 }
 
-/// Returns whether a field holds a root span, or deeply nested spans as in Sentry's API.
+/// Returns whether a field holds a root span, or deeply nested spans.
 pub(super) fn holds_further_down(entry: &Attribute) -> bool {
     /// Span fields that may quote other spans.
     const QUOTING: [&str; 12] = [
@@ -48,7 +48,7 @@ pub(super) fn holds_further_down(entry: &Attribute) -> bool {
 
 fn is_span(value: &Value) -> bool {
     let Value::Map(entries) = value else { return false };
-    // Sentry's spans use `timestamp` for their end.
+    // Next to `start_timestamp`, the end may have any name.
     entries.iter().any(|entry| key_matches(&entry.key, "spanid"))
         && (has_times(value) || find(entries, "start_timestamp").is_some())
 }
@@ -69,7 +69,7 @@ pub(super) fn holds_bare_steps(entries: &[Attribute]) -> bool {
         let Value::Map(fields) = part else { return false };
         let record = Record::new(fields);
         // An unnamed object with times may be the transit time between two spans.
-        name_of(&record).or_else(|| step_name(&record)).is_some()
+        record.name().or_else(|| step_name(&record)).is_some()
             && !record.has_path(|path| path.starts_with("parent"))
             && !fields.iter().any(holds_children)
             && if has_times(part) {
@@ -132,16 +132,8 @@ pub(super) fn has_times(value: &Value) -> bool {
 /// Whether an object has a list of objects that stand for spans.
 pub(super) fn holds_spans(entries: &[Attribute]) -> bool {
     entries.iter().any(|entry| holds_children(entry) && is_list_of_objects(&entry.value))
-        || is_trace_of_langfuse(entries)
 }
 
 fn is_list_of_objects(value: &Value) -> bool {
     matches!(value, Value::Array(values) if matches!(values.first(), Some(Value::Map(_))))
-}
-
-/// Recognizes a Langfuse trace, which has a name and a duration but duplicates its first
-/// observation.
-pub(super) fn is_trace_of_langfuse(entries: &[Attribute]) -> bool {
-    let is_match = |entry: &Attribute| entry.key.eq_ignore_ascii_case("observations");
-    entries.iter().any(|entry| is_match(entry) && is_list_of_objects(&entry.value))
 }

@@ -4,13 +4,13 @@
 use std::collections::HashMap;
 
 use super::durations::{names_duration, unit_of_any};
-use super::names::{
+use crate::format::fields::names::URL_KEYS;
+use crate::format::fields::names::{
     END, NAME, PARENT_ID, RUN_ID, SPAN_ID, SPAN_ID_ALONE, START, TRACE_ID, names_time,
     unit_of_duration,
 };
-use super::request_names::URL_KEYS;
-use super::translate::are_alibaba_columns;
 use crate::format::parse::keys::normalize_key;
+use crate::format::vendors;
 use raftlens_model::{ArcStr, Attribute, Value};
 
 /// Paths of the column names and of the rows, normalized by [`normalize_key`].
@@ -54,13 +54,7 @@ pub(super) fn rows<'a>(entries: &'a [Attribute]) -> Option<Vec<Vec<Attribute>>> 
 
 /// Transposes a Grafana data frame, which has one array per column.
 fn data_frame_rows(mut columns: Vec<ArcStr>, lists: &[&Value]) -> Option<Vec<Vec<Attribute>>> {
-    // Its trace frames are in milliseconds.
-    if columns.iter().any(|column| &**column == "operationName") {
-        columns
-            .iter_mut()
-            .filter(|column| &***column == "duration")
-            .for_each(|column| *column = "duration_ms".into());
-    }
+    vendors::add_frame_units(&mut columns);
     let length =
         lists.iter().map(|list| if let Value::Array(list) = list { list.len() } else { 0 }).max();
     let row = |index| {
@@ -127,7 +121,7 @@ fn names_of(value: &Value) -> Option<Vec<ArcStr>> {
 /// Whether columns of these names can describe spans.
 pub(crate) fn can_be_spans<'a>(columns: impl Iterator<Item = &'a str>) -> bool {
     let columns: Vec<&str> = columns.collect();
-    if are_alibaba_columns(columns.iter().copied()) {
+    if vendors::has_known_columns(&columns) {
         return true;
     }
     let columns: Vec<String> = columns.into_iter().map(normalize_key).collect();

@@ -1,13 +1,15 @@
 //! Finds the duration, and its unit, of a span that has no end time.
 
-use super::names::{DURATION, unit_named, unit_of_duration, unit_suffix};
-use super::record::Record;
-use super::span::{Enclosing, is_of_javascript};
-use super::span_times::{Extent, FAR_NS, Timestamp};
+use super::span::Enclosing;
+use super::span_times::{Extent, Timestamp, parse_timestamp};
 use crate::format::builder::unitless_durations::Anchor;
+use crate::format::fields::names::{DURATION, unit_named, unit_of_duration, unit_suffix};
+use crate::format::fields::record::Record;
+use crate::format::mapping::rule::Field;
 use crate::format::parse::scalars::number;
 use crate::format::time::values::{counted, duration_ns, timestamp};
-use crate::format::time::{FIRST_NS, Unit};
+use crate::format::time::{FIRST_NS, MAX_SPAN_NS, Unit};
+use crate::format::vendors::Rank;
 use raftlens_model::{Value, find};
 
 /// Names of unitless durations.
@@ -66,6 +68,12 @@ pub(super) fn duration(
     enclosing: &Enclosing,
     (start_ns, start_unit): Timestamp,
 ) -> Option<Extent> {
+    let vendors = &enclosing.vendors;
+    let hinted =
+        |rank| vendors.hint((Field::Duration, rank), record, parse_duration).map(Extent::Known);
+    if let Some(duration) = hinted(Rank::Preferred) {
+        return Some(duration);
+    }
     // A cell may repeat the unit: `250.5 ms`.
     let in_unit = |value: &Value, unit| counted(value, unit).or_else(|| stated(value));
     let in_parts =
@@ -83,34 +91,42 @@ pub(super) fn duration(
     let plain = |names: &[&str]| {
         let number = record.first(names, number).filter(|duration| *duration >= 0.0)?;
         // `response_time` may be the timestamp of the response.
-        let end = timestamp(&Value::Double(number))
-            .filter(|timestamp| start_ns >= FIRST_NS && timestamp.0.abs_diff(start_ns) < FAR_NS);
+        let end = timestamp(&Value::Double(number)).filter(|timestamp| {
+            start_ns >= FIRST_NS && timestamp.0.abs_diff(start_ns) < MAX_SPAN_NS
+        });
         if let Some((end_ns, _)) = end.filter(|start| start.1 == start_unit) {
             return Some(Extent::Until(end_ns));
         }
         let beside = || record.first(&["durationunit", "timeunit", "unit"], unit_in);
-        let unit = enclosing.unit.or_else(beside);
-        Some(match unit.or_else(|| unit_of_program(record, (start_ns, start_unit))) {
+        Some(match beside().or_else(|| vendors.duration_unit(record, (start_ns, start_unit))) {
             Some(unit) => Extent::Known(unit.to_ns(number)),
             None => Extent::Plain { number, start_unit, anchor: Anchor::Start },
         })
     };
-    // Sentry calls the end `timestamp`, beside `start_timestamp`.
-    let of_sentry = || {
-        let end = record.first(&["timestamp"], timestamp).filter(|_| record.has("starttimestamp"));
+    let fallback_end = || {
+        let end = vendors.hint((Field::End, Rank::Fallback), record, parse_timestamp);
         end.map(|(end_ns, _)| Extent::Until(end_ns))
     };
     let of_others = || {
         // `time_ms` is the start if there is no other.
         let is_time = |path: &str| unit_suffix(path, &["time"]).filter(|_| start_ns >= FIRST_NS);
-        let is_short = |it: &u64| *it < FAR_NS;
+        let is_short = |it: &u64| *it < MAX_SPAN_NS;
         let of_time =
             || record.find_by_path(is_time, |value, unit| counted(value, unit).filter(is_short));
         let known =
             record.find_by_path(unit_of_other, in_unit).or_else(|| record.first(OTHERS, stated));
         known.or_else(of_time).map(Extent::Known)
     };
-    plain(UNITLESS).or_else(of_sentry).or_else(of_others).or_else(|| plain(OTHERS))
+    plain(UNITLESS)
+        .or_else(fallback_end)
+        .or_else(of_others)
+        .or_else(|| plain(OTHERS))
+        .or_else(|| hinted(Rank::Fallback))
+}
+
+/// Parses a duration in nanoseconds from a number in `unit`, or from a value that states its own.
+pub(super) fn parse_duration(value: &Value, unit: Option<Unit>) -> Option<u64> {
+    unit.and_then(|unit| counted(value, unit)).or_else(|| stated(value))
 }
 
 fn unit_in(value: &Value) -> Option<Unit> {
@@ -141,46 +157,6 @@ pub(crate) fn stated(value: &Value) -> Option<u64> {
 /// Returns whether a duration is split into separate seconds and nanoseconds fields.
 fn is_in_parts(record: &Record<'_>) -> bool {
     record.has("duration.nanos") && (record.has("duration.secs") || record.has("duration.seconds"))
-}
-
-/// Returns the duration unit of a producer that is recognized by its other fields.
-fn unit_of_program(record: &Record<'_>, (start_ns, start_unit): Timestamp) -> Option<Unit> {
-    let has_all = |paths: &[&str]| paths.iter().all(|path| record.has(path));
-    let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
-    let is_other_clock = |value: &Value| {
-        number(value).is_some()
-            && timestamp(value).is_none_or(|(time_ns, _)| time_ns.abs_diff(start_ns) > FAR_NS)
-    };
-    let units = [
-        // Application Insights, the collector's tables in ClickHouse, New Relic.
-        ("operationid", Unit::Millis),
-        ("resourceattributes", Unit::Nanos),
-        ("guid", Unit::Seconds),
-    ];
-    let known = units.into_iter().find(|(field, _)| record.has(field)).map(|(_, unit)| unit);
-    // The JavaScript SDK, and Zipkin, whose field names it adopted.
-    let is_micros = |value: &Value| matches!(timestamp(value), Some((_, Some(Unit::Micros))));
-    let known = known.or_else(|| {
-        let is_match = is_of_javascript(record) && record.sees(&["timestamp"], is_micros);
-        is_match.then_some(Unit::Micros)
-    });
-    // Jaeger and Datadog use the same unit for durations and starts.
-    let known = known.or_else(|| {
-        start_unit.filter(|unit| match unit {
-            Unit::Micros => record.has("operationname") && has_any(&["process", "processid"]),
-            Unit::Nanos => has_all(&["resource", "service", "start"]),
-            Unit::Millis | Unit::Seconds => false,
-        })
-    });
-    // Jaeger's own model has dates, and Go's durations.
-    let is_of_jaeger = start_unit.is_none()
-        && has_all(&["operationname", "process.servicename", "traceid", "spanid", "starttime"])
-        && record.sees(&["duration"], |value| matches!(value, Value::Int(1_000..)));
-    let known = known.or(is_of_jaeger.then_some(Unit::Nanos));
-    // Next.js gives the start in two units, and durations in the finer one.
-    let has_two_clocks =
-        || has_all(&["starttime", "timestamp"]) && record.sees(&["timestamp"], is_other_clock);
-    known.or_else(|| has_two_clocks().then_some(Unit::Micros))
 }
 
 /// Returns whether a record describes an LLM call, judging by its usage counters or inputs.

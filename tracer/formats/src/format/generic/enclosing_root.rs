@@ -2,11 +2,10 @@
 //! its duration uncovered. Usually it only duplicates their root span.
 
 use super::children::holds_children;
-use super::record::Record;
-use super::request_names::name_of;
 use super::span::{Enclosing, span};
 use super::span_times::{Extent, times};
 use crate::format::builder::Builder;
+use crate::format::fields::record::Record;
 use crate::format::time::FIRST_NS;
 use raftlens_model::Attribute;
 
@@ -38,7 +37,7 @@ fn has_more_detail(entries: &[Attribute], builder: &Builder, first: usize) -> bo
     /// Smaller gaps are instrumentation overhead.
     const LEAST_NS: u64 = 1_000_000;
     let record = Record::new(entries);
-    let own = times(&record, &Enclosing::default()).filter(|_| name_of(&record).is_some());
+    let own = times(&record, &Enclosing::new(builder)).filter(|_| record.name().is_some());
     let duration_ns = own.and_then(|own| match own.duration {
         Extent::Known(duration_ns) => Some(duration_ns),
         Extent::Until(end_ns) => end_ns.checked_sub(own.start_ns),

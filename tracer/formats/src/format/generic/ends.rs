@@ -1,14 +1,14 @@
-//! Applies end records to spans whose start was written earlier. LangSmith and Langfuse ingest the
-//! two separately.
+//! Applies end records to spans whose start was written earlier.
 
-use super::names::{END, NAME, SPAN_ID, TRACE_ID, names_time};
-use super::record::Record;
 use super::span::Enclosing;
 use super::status::status;
 use super::translate::translate;
 use crate::format::builder::Builder;
+use crate::format::fields::names::{END, NAME, SPAN_ID, TRACE_ID, names_time};
+use crate::format::fields::record::Record;
 use crate::format::parse::ids::{bare_id, foreign_span_id, foreign_trace_id};
 use crate::format::time::values::timestamp;
+use crate::format::vendors;
 use raftlens_model::{Attribute, Status};
 
 /// Ends the open span that an object refers to; returns whether there was one.
@@ -21,14 +21,11 @@ pub(super) fn end_open_span(
 }
 
 fn end(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> Option<()> {
-    let common = translate(entries, builder);
+    let common = translate(entries, enclosing, builder);
     let entries = common.as_deref().unwrap_or(entries);
     let record = Record::new(entries);
     let trace_id = record.text(TRACE_ID).or_else(|| enclosing.trace_id.clone())?;
-    // LangSmith may only give a run's path: the time and id of each ancestor and of the run itself.
-    let last_id = |order: String| order.rsplit_once('Z').map(|(_, id)| id.to_owned());
-    let span_id =
-        record.text(SPAN_ID).or_else(|| record.text(&["dottedorder"]).and_then(last_id))?;
+    let span_id = record.text(SPAN_ID).or_else(|| vendors::embedded_span_id(&record))?;
     let is_end = |path: &str| names_time(path, END).then_some(());
     let (end_ns, _) = record.find_by_path(is_end, |value, ()| timestamp(value))?;
     let ids = (foreign_trace_id(&bare_id(&trace_id)), foreign_span_id(&bare_id(&span_id)));
@@ -37,7 +34,8 @@ fn end(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> O
     span.end_ns = end_ns.max(span.start_ns);
     // The start record already had the name.
     let _ = record.text(NAME);
-    let end_status = status(&record, span, &mut builder.interner, &mut builder.notices);
+    let end_status =
+        status(&record, span, &enclosing.vendors, (&mut builder.interner, &mut builder.notices));
     if end_status != Status::Unset {
         span.status = end_status;
     }

@@ -1,7 +1,7 @@
 //! Guesses a field's role from the words in its key: `start_usecs` is a start time in microseconds,
 //! for any producer.
 
-use super::names::unit_named;
+use crate::format::fields::names::unit_named;
 use crate::format::time::Unit;
 
 /// The lowercase words of a key.

@@ -1,10 +1,8 @@
-//! The generic reader for spans that are self-contained objects, with any envelope and key
-//! spelling. It covers the console exporters of the OpenTelemetry SDKs (Go, JavaScript, Python,
-//! PHP), the documents and API responses of Datadog, X-Ray, Elastic APM, Jaeger's Elasticsearch
-//! storage, ClickHouse and others, and hand-written variants.
+//! The generic reader for spans that are self-contained objects, with any envelope and key spelling.
 //!
 //! An object is a span if it has ids, a name and times. Enclosing objects may supply the trace id
-//! and the service. [`record`] looks up fields by normalized name, and [`span_times`] infers units.
+//! and the service. [`Record`] looks up fields by normalized name, and [`span_times`] infers units.
+//! Rules for particular producers belong in [`vendors`], not here.
 
 mod calls;
 mod children;
@@ -15,21 +13,14 @@ pub(super) mod durations;
 mod enclosing_root;
 mod ends;
 pub(super) mod key_words;
-pub(super) mod names;
-mod new_relic;
 mod pairs;
 mod parents;
 mod parts;
-mod prompt_flow;
-mod record;
-mod repeated;
 pub(super) mod request_names;
 mod services;
-mod skywalking;
 mod span;
 mod span_times;
 mod status;
-mod tempo;
 mod translate;
 mod undated;
 mod unread;
@@ -37,7 +28,9 @@ mod wrapped;
 mod zones;
 
 use super::builder::Builder;
-use super::notice::Meaning;
+use super::fields::names::holds_parts;
+use super::fields::record::Record;
+use super::notice_collector::Meaning;
 use super::otlp;
 use super::outcome::was_not_started;
 use super::parse::chunk::Chunk;
@@ -45,7 +38,7 @@ use super::parse::ids::bare_id;
 use super::parse::ids::foreign_trace_id;
 use super::parse::loose::Loose;
 use super::reader::Reader;
-use super::time::Unit;
+use super::vendors;
 use crate::fault::{Fault, Parsed};
 use crate::format::parse::keys::key_matches;
 use children::{has_times, holds_children, holds_timed_events, is_of_spans};
@@ -55,15 +48,10 @@ pub(super) use columns::{
 };
 use enclosing_root::take_as_root;
 use ends::end_open_span;
-use names::holds_parts;
 use pairs::Pairs;
 use parts::entries_of_pairs;
 use raftlens_model::{Attribute, Value};
-use record::Record;
-use repeated::is_repeated;
 use span::{Enclosing, span};
-use tempo::find_parents;
-pub(super) use translate::inside;
 use translate::{Part, part_of_span};
 use unread::is_named_time;
 use wrapped::unwrapped;
@@ -74,7 +62,7 @@ pub(super) const MAX_DEPTH: usize = 128;
 /// Incremental reader for span objects.
 #[derive(Default)]
 pub(super) struct GenericSpans {
-    /// The service from a metadata line that applies to all spans, as Elastic's agents write it.
+    /// The service from a metadata line that applies to all spans, if there is one.
     service: Option<String>,
     pairs: Pairs,
     formats: ColumnFormats,
@@ -135,10 +123,14 @@ impl GenericSpans {
             builder.notices.check_utf8(&chunk.bytes[at..end]);
             at = end;
             if let Some(value) = value {
-                let service = service_of_all(&value);
+                let service = vendors::header_service(&value);
                 let has_service = service.is_some();
                 self.service = service.or(self.service.take());
-                let enclosing = Enclosing { service: self.service.clone(), ..Enclosing::top() };
+                let enclosing = Enclosing {
+                    service: self.service.clone(),
+                    is_top: true,
+                    ..Enclosing::new(builder)
+                };
                 let before = builder.traces.spans.len();
                 let left_out = builder.notices.times_left_out;
                 let found = take(&value, &enclosing, (builder, 0));
@@ -147,9 +139,10 @@ impl GenericSpans {
                     builder.notices.times_left_out = left_out;
                 }
                 let found = found.max(take_pair(found, &value, &mut self.pairs, builder));
-                find_parents(&mut builder.traces.spans[before..]);
+                vendors::link_parents(&mut builder.traces.spans[before..]);
                 let is_object = matches!(value, Value::Map(_) | Value::Array(_));
-                let is_missed = found == 0 && is_object && !has_service && !is_bulk_action(&value);
+                let is_missed =
+                    found == 0 && is_object && !has_service && !vendors::is_control_line(&value);
                 builder.notices.no_spans += usize::from(is_missed);
             }
         }
@@ -165,24 +158,10 @@ fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Build
     if !take_request(&all, builder) {
         return 0;
     }
-    builder.notices.took(&field, Meaning::End);
+    builder.notices.guessed_field(&field, Meaning::End);
     // Its start record was counted as a non-span.
     builder.notices.no_spans = builder.notices.no_spans.saturating_sub(1);
     1
-}
-
-/// The service in `{"metadata": {"service": {"name": "shop"}}}`.
-fn service_of_all(value: &Value) -> Option<String> {
-    let Value::Map(entries) = value else { return None };
-    let entries = entries.first().filter(|first| &*first.key == "metadata").map(|_| entries)?;
-    Record::new(entries).text(&["metadata.service.name"])
-}
-
-/// Returns whether an object is an action line of Elasticsearch's bulk API.
-fn is_bulk_action(value: &Value) -> bool {
-    let Value::Map(entries) = value else { return false };
-    let is_verb = |key: &str| matches!(key, "index" | "create" | "update" | "delete");
-    matches!(&entries[..], [only] if is_verb(&only.key) && matches!(only.value, Value::Map(_)))
 }
 
 /// Returns the offset of the next object, skipping enclosing arrays, which may be truncated. An
@@ -202,7 +181,7 @@ pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
         object.get(..5).is_some_and(|key| key.eq_ignore_ascii_case(b"\"key\""))
     };
     let list = rest[..length].trim_ascii_end();
-    if list.ends_with(b"[") && (begins_with_pair() || new_relic::begins(&rest[length..])) {
+    if list.ends_with(b"[") && (begins_with_pair() || vendors::starts_span_array(&rest[length..])) {
         return at + list.len() - 1;
     }
     at + length
@@ -223,7 +202,8 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
         if formats.observe_json(&value) {
             formats.normalize_json(&mut value, &mut builder.notices);
         }
-        let found = take(&value, &Enclosing::top(), (&mut builder, 0));
+        let enclosing = Enclosing { is_top: true, ..Enclosing::new(&builder) };
+        let found = take(&value, &enclosing, (&mut builder, 0));
         if found + take_pair(found, &value, &mut pairs, &mut builder) > 0 {
             return true;
         }
@@ -233,7 +213,7 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
 
 /// Adds the span that an object describes; returns whether there was one.
 pub(super) fn take_span(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_with(entries, &Enclosing::default(), builder)
+    take_with(entries, &Enclosing::new(builder), builder)
 }
 
 /// Like [`take_span`], for an object whose ids and name come from a mapping.
@@ -247,12 +227,12 @@ pub(super) fn take_mapped(entries: &[Attribute], builder: &mut Builder) -> bool 
 
 /// Adds a log line's span, or its start or end; returns whether the line had any of these.
 pub(super) fn take_line(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_object(entries, &Enclosing::default(), builder, 0) > 0
+    take_object(entries, &Enclosing::new(builder), builder, 0) > 0
 }
 
 /// Adds a request that has no id; returns whether there was one.
 pub(super) fn take_request(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_with(entries, &Enclosing { is_part: true, ..Enclosing::default() }, builder)
+    take_with(entries, &Enclosing { is_part: true, ..Enclosing::new(builder) }, builder)
 }
 
 fn take_with(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> bool {
@@ -286,7 +266,7 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
     }
     match value {
         Value::Array(values) => {
-            let entries = entries_of_pairs(values).or_else(|| new_relic::merge_parts(values));
+            let entries = entries_of_pairs(values).or_else(|| vendors::merge_span_array(values));
             if let Some(entries) = entries {
                 return take_object(&entries, enclosing, builder, depth + 1);
             }
@@ -307,7 +287,7 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
             found
         }
         Value::Map(entries) => take_object(entries, enclosing, builder, depth),
-        // X-Ray and Docker's log format embed documents in strings.
+        // APIs and container logs embed documents in strings.
         Value::Str(text) if text.trim_start().starts_with('{') => {
             let text = text.trim();
             if text.contains("\"resourceSpans\"") || text.contains("\"scopeSpans\"") {
@@ -331,7 +311,7 @@ fn take_object(
     builder: &mut Builder,
     depth: usize,
 ) -> usize {
-    let opened = open_texts(entries, builder).or_else(|| prompt_flow::with_nodes(entries));
+    let opened = open_texts(entries, builder).or_else(|| vendors::restructure(entries));
     let entries = opened.as_deref().unwrap_or(entries);
     if part_of_span(entries) == Some(Part::End) && end_open_span(entries, enclosing, builder) {
         return 1;
@@ -361,24 +341,15 @@ fn take_object(
         return rows.iter().map(|row| take_object(row, &inside, builder, depth + 1)).sum();
     }
     let (mut found, first) = (0, builder.traces.spans.len());
-    for entry in entries.iter().filter(|entry| !is_repeated(&entry.key, entries)) {
-        // Elastic's agents send milliseconds here, next to a start in microseconds.
-        let is_of_elastic = matches!(&*entry.key, "span" | "transaction")
-            && matches!(&entry.value, Value::Map(inner) if inner.iter().any(|entry| matches!(&*entry.key, "transaction_id" | "span_count" | "type")));
-        let unit = if is_of_elastic { Some(Unit::Millis) } else { inside.unit };
-        let key = matches!(entry.value, Value::Map(_)).then(|| entry.key.clone());
-        let trace_id = inside.trace_id.clone().or_else(|| trace_in_key(entry));
-        found += take(
-            &entry.value,
-            &Enclosing {
-                trace_id,
-                unit,
-                key,
-                is_part: holds_children(entry) || holds_timed_events(entry),
-                ..inside.clone()
-            },
-            (builder, depth + 1),
-        );
+    for entry in entries.iter().filter(|entry| !inside.vendors.skips(&entry.key, entries)) {
+        let mut nested = Enclosing {
+            trace_id: inside.trace_id.clone().or_else(|| trace_in_key(entry)),
+            key: matches!(entry.value, Value::Map(_)).then(|| entry.key.clone()),
+            is_part: holds_children(entry) || holds_timed_events(entry),
+            ..inside.clone()
+        };
+        nested.vendors.enter(entry);
+        found += take(&entry.value, &nested, (builder, depth + 1));
     }
     if found > 0 && take_as_root(entries, &inside, builder, first) {
         return found + 1;

@@ -1,10 +1,10 @@
 //! Pairs start and end events that have no span id, such as `tool_start` and `tool_end`. An end
 //! matches the latest start of the same kind with the same run and name.
 
-use super::names::{NAME, RUN_ID, TRACE_ID};
-use super::record::Record;
 use super::request_names::step_name;
 use super::translate::{Part, TIMES, event_of};
+use crate::format::fields::names::{NAME, RUN_ID, TRACE_ID};
+use crate::format::fields::record::Record;
 use crate::format::parse::keys::key_matches;
 use raftlens_model::{ArcStr, Attribute, Value};
 

@@ -1,12 +1,13 @@
 //! Finds the parent reference of a span object.
 
-use super::names::{PARENT_ID, SPAN_ID};
-use super::record::Record;
 use super::span::Enclosing;
 use super::wrapped::is_wrapper;
 use crate::format::builder::parent_references::{Named, Naming, ParentReferences};
+use crate::format::fields::names::{PARENT_ID, SPAN_ID};
+use crate::format::fields::record::Record;
 use crate::format::parse::keys::normalize_key;
 use crate::format::parse::scalars::text_of;
+use crate::format::vendors;
 use raftlens_model::{Attribute, Span, Value};
 
 /// Returns the raw parent id, if any. Zeros and similar placeholders mean no parent, unless a span
@@ -29,9 +30,7 @@ pub(super) fn parent_id(
     {
         return Some(parent.to_owned());
     }
-    // In Application Insights, the root span's parent is the operation itself.
-    let is_operation = |id: &String| record.has("operationid") && id == trace_id;
-    parent.filter(|id| is_id(id) && !is_operation(id))
+    parent.filter(|id| is_id(id) && !vendors::is_root_reference(record, id, trace_id))
 }
 
 /// Returns the parent `0.1` of the hierarchical id `0.1.2`, as used by SOFATracer and EagleEye.

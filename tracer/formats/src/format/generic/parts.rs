@@ -1,19 +1,15 @@
 //! Extracts the attributes, events and links of a span object.
 
-use super::names::{SPAN_ID_ALONE, TRACE_ID};
-use super::record::{Record, in_union};
-use super::span::kind;
 use crate::format::builder::span_parts::{new_event, new_link};
+use crate::format::fields::names::{SPAN_ID_ALONE, TRACE_ID};
+use crate::format::fields::record::Record;
+use crate::format::fields::values::{in_union, list, parse_kind, untyped};
 use crate::format::parse::ids::{bare_id, foreign_span_id, foreign_trace_id};
 use crate::format::parse::interner::Interner;
 use crate::format::parse::keys::normalize_key;
 use crate::format::parse::scalars::text_of;
 use crate::format::time::values::timestamp;
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Value, find};
-
-pub(super) fn list(value: &Value) -> Option<&Vec<Value>> {
-    if let Value::Array(values) = value { Some(values) } else { None }
-}
 
 /// Parses attributes from an object, or from an array of optionally typed key-value pairs.
 pub(super) fn attributes(value: &Value) -> Option<Vec<Attribute>> {
@@ -23,8 +19,8 @@ pub(super) fn attributes(value: &Value) -> Option<Vec<Attribute>> {
             attributes(find(entries, "map")?)
         }
         Value::Map(entries) => Some(
-            google_attributes(entries)
-                .unwrap_or_else(|| entries.iter().map(unwrap_sentry_value).collect()),
+            attribute_map(entries)
+                .unwrap_or_else(|| entries.iter().map(unwrap_typed_value).collect()),
         ),
         Value::Array(values) => Some(values.iter().filter_map(pair).collect()),
         _ => None,
@@ -32,7 +28,7 @@ pub(super) fn attributes(value: &Value) -> Option<Vec<Attribute>> {
 }
 
 /// Parses `attributes` in the format of Google Cloud Trace and, earlier, OpenCensus.
-fn google_attributes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
+fn attribute_map(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     let map = find(entries, "attributeMap").or_else(|| find(entries, "attribute_map"))?;
     let Value::Map(map) = map else { return None };
     Some(
@@ -42,8 +38,8 @@ fn google_attributes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     )
 }
 
-/// Sentry has `{"type": "string", "value": "a"}` for the value of an attribute.
-fn unwrap_sentry_value(attribute: &Attribute) -> Attribute {
+/// Unwraps an attribute value of the form `{"type": "string", "value": "a"}`.
+fn unwrap_typed_value(attribute: &Attribute) -> Attribute {
     let value = match &attribute.value {
         Value::Map(entries) if entries.len() == 2 && find(entries, "type").is_some() => {
             find(entries, "value")
@@ -89,33 +85,11 @@ fn value_of(entry: &[Attribute]) -> Option<&Value> {
     typed.or_else(|| of_values().next()).map(|(_, value)| value)
 }
 
-/// The value in `{"Type":"INT64","Value":5}`, `{"stringValue":"a"}`, `{"stringValue":{"value":"a"}}` or
-/// Swift's `{"description":"a"}`.
-pub(super) fn untyped(value: &Value) -> Value {
-    let Value::Map(entries) = value else { return value.clone() };
-    match &entries[..] {
-        [only] if &*only.key == "description" => only.value.clone(),
-        [only] if only.key.ends_with("Value") || only.key.ends_with("_value") => {
-            untyped(&only.value)
-        }
-        // Google adds the number of truncated bytes to a string.
-        [first, rest @ ..] if &*first.key == "value" && rest.iter().all(is_of_cut) => {
-            in_union(&first.value).unwrap_or(&first.value).clone()
-        }
-        _ => find(entries, "Value").map_or_else(|| value.clone(), untyped),
-    }
-}
-
-fn is_of_cut(entry: &Attribute) -> bool {
-    entry.key.to_ascii_lowercase().starts_with("truncated")
-}
-
-/// Moves the tags that Jaeger and others use for OpenTelemetry's span fields into those fields.
-pub(super) fn take_tags(span: &mut Span, record: &Record<'_>) {
-    let name = if is_of_tempo(record) { "kind" } else { "span.kind" };
+/// Takes a missing span kind from the attribute `name`, or else from the events.
+pub(super) fn take_tags(span: &mut Span, name: &str) {
     if span.kind == SpanKind::Unspecified
         && let Some(at) = span.attributes.iter().position(|attribute| &*attribute.key == name)
-        && let Some(kind) = kind(&span.attributes[at].value, false)
+        && let Some(kind) = parse_kind(&span.attributes[at].value)
     {
         span.kind = kind;
         span.attributes.remove(at);
@@ -130,12 +104,6 @@ pub(super) fn take_tags(span: &mut Span, record: &Record<'_>) {
     if span.kind == SpanKind::Unspecified {
         span.kind = span.events.iter().find_map(side).unwrap_or_default();
     }
-}
-
-/// Returns whether the span is a Tempo search result, which has only ids, times and the queried
-/// attributes.
-pub(super) fn is_of_tempo(record: &Record<'_>) -> bool {
-    record.has("durationnanos")
 }
 
 pub(super) fn event(value: &Value, interner: &mut Interner) -> Option<SpanEvent> {

@@ -1,33 +1,13 @@
-//! Derives names such as `GET /cart` for unnamed request spans.
+//! Derives names for spans that have no name field.
 
 use super::durations::names_duration;
 use super::key_words::Words;
-use super::names::{NAME, PARENT_ID, SERVICE, SPAN_ID_ALONE};
-use super::record::Record;
 use super::span_times::begins;
+use crate::format::fields::names::{PARENT_ID, SERVICE, SPAN_ID_ALONE};
+use crate::format::fields::record::Record;
 use crate::format::parse::scalars::{number, text_of};
 use crate::format::time::values::timestamp;
 use raftlens_model::Value;
-
-/// Fields that hold a request's route or URL.
-pub(super) const URL_KEYS: &[&str] = &["route", "path", "endpoint", "uri", "url"];
-
-/// Returns a record's name, or one derived from its request.
-pub(super) fn name_of(record: &Record<'_>) -> Option<String> {
-    let of_request = || {
-        let place = record.text(URL_KEYS)?;
-        let method = record.text(&["method", "httpmethod"]);
-        Some(method.map_or_else(String::new, |method| format!("{method} ")) + path_of(&place))
-    };
-    // InfluxDB names each row after its table.
-    let beside_table = || record.text(&NAME[1..]);
-    let name = record.text(NAME);
-    name.as_ref()
-        .filter(|name| *name == "spans")
-        .and_then(|_| beside_table())
-        .or(name)
-        .or_else(of_request)
-}
 
 /// Returns whether a nameless record is a span. Dropping it would orphan its children.
 pub(super) fn is_nameless_span(record: &Record<'_>) -> bool {
@@ -106,12 +86,4 @@ pub(super) fn is_logged(record: &Record<'_>) -> bool {
     let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
     has_any(&["level", "severity", "severitytext", "loglevel"])
         && has_any(&["msg", "message", "body"])
-}
-
-/// Returns the path of a URL, without the query string.
-pub(super) fn path_of(address: &str) -> &str {
-    let place = address
-        .split_once("://")
-        .map_or(address, |(_, place)| place.find('/').map_or(place, |at| &place[at..]));
-    place.split('?').next().unwrap_or(place)
 }

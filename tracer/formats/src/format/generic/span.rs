@@ -1,25 +1,14 @@
 //! Converts an object to a span, if it has ids and times.
 
 use super::calls::call_without_id;
-use super::children::{
-    holds_bare_steps, holds_children, holds_dated, holds_spans, holds_steps, is_trace_of_langfuse,
-};
+use super::children::{holds_bare_steps, holds_children, holds_dated, holds_spans, holds_steps};
 use super::dotted::{OF_RESOURCE, OF_SPAN, flattened, is_flattened, restore_dots};
 use super::durations::is_llm_call;
-use super::names::{
-    ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
-};
 use super::parents::{is_id, note_parents, parent_id};
-use super::parts::{attributes, event, is_of_tempo, list, take_links, take_tags, untyped};
-use super::record::Record;
-use super::request_names::{
-    Origin, fallback_name, is_nameless_span, name_by_words, name_of, step_name,
-};
-use super::services::{reporters, resource, service};
-use super::skywalking::{SEGMENT, id_in_segment};
-use super::span_times::{
-    Extent, Times, field_of_time, is_of_swift, may_be_end, relative_times, times,
-};
+use super::parts::{attributes, event, take_links, take_tags};
+use super::request_names::{Origin, fallback_name, is_nameless_span, name_by_words, step_name};
+use super::services::{resource, service};
+use super::span_times::{Extent, Times, field_of_time, may_be_end, relative_times, times};
 use super::status::status;
 use super::translate::translate;
 use super::undated::{Undated, undated_times};
@@ -29,14 +18,20 @@ use super::zones::report_zones;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::builder::unitless_durations::Plain;
-use crate::format::notice::Meaning;
+use crate::format::fields::names::{
+    ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
+};
+use crate::format::fields::record::Record;
+use crate::format::fields::values::{list, parse_kind};
+use crate::format::mapping::rule::Field;
+use crate::format::notice_collector::Meaning;
 use crate::format::outcome;
 use crate::format::parse::ids::{bare_id, foreign_span_id, foreign_trace_id, keep_foreign_ids};
 use crate::format::parse::keys::key_matches;
-use crate::format::parse::scalars::integer;
 use crate::format::time::Unit;
 use crate::format::time::values::timestamp;
-use raftlens_model::{ArcStr, Attribute, Span, SpanKind, Value};
+use crate::format::vendors::{self, Rank, Vendors};
+use raftlens_model::{ArcStr, Attribute, Span, Value};
 
 /// Context that a span inherits from its enclosing objects.
 #[derive(Clone, Default)]
@@ -44,8 +39,6 @@ pub(super) struct Enclosing {
     pub(super) trace_id: Option<String>,
     pub(super) parent_id: Option<String>,
     pub(super) service: Option<String>,
-    /// SkyWalking's segment, within which spans are numbered.
-    pub(super) segment: Option<String>,
     /// Whether it is in the enclosing object's list of jobs or steps.
     pub(super) is_part: bool,
     /// Whether a mapping has determined its ids and its name.
@@ -58,40 +51,33 @@ pub(super) struct Enclosing {
     pub(super) first_start: Option<(u64, Option<Unit>)>,
     /// The key whose value it is.
     pub(super) key: Option<ArcStr>,
-    /// The unit of unitless durations in this context.
-    pub(super) unit: Option<Unit>,
-    /// The services of Lightstep's reporters, which spans name.
-    pub(super) reporters: Vec<(String, String)>,
-    /// The timestamp of the directly enclosing object, where SigNoz puts it.
+    /// The timestamp of the directly enclosing object, which a span without one inherits.
     pub(super) start: Option<(u64, Option<Unit>)>,
+    pub(super) vendors: Vendors,
 }
 
 impl Enclosing {
-    /// Returns the context of top-level objects.
-    pub(super) fn top() -> Enclosing {
-        Enclosing { is_top: true, ..Enclosing::default() }
+    /// Returns the context of an object that inherits nothing.
+    pub(super) fn new(builder: &Builder) -> Enclosing {
+        Enclosing { vendors: Vendors::new(builder.mapping.as_ref()), ..Enclosing::default() }
     }
 
     /// Returns the context inside an object with these entries.
     pub(super) fn inside(&self, entries: &[Attribute]) -> Enclosing {
         let record = Record::new(entries);
-        // Tracetest calls a trace's id `ID`.
-        let of_tracetest = || record.text(&["id"]).filter(|_| record.has("rootspan"));
-        let trace_id = record.text(TRACE_ID).or_else(of_tracetest);
-        let trace_id = trace_id.or_else(|| self.trace_id.clone());
-        let trace_id = trace_id.or_else(|| record.text(RUN_ID));
-        // An X-Ray trace has segments.
-        let is_trace = || {
-            holds_spans(entries)
-                || record.has("segments")
-                || record.text(&["type"]).is_some_and(|text| text == "trace")
-        };
-        let reporters = reporters(&record);
+        let is_trace =
+            || holds_spans(entries) || record.text(&["type"]).is_some_and(|text| text == "trace");
+        let trace_id = record
+            .text(TRACE_ID)
+            .or_else(|| self.vendors.envelope_trace_id(Rank::Preferred, &record))
+            .or_else(|| self.trace_id.clone())
+            .or_else(|| record.text(RUN_ID))
+            .or_else(|| record.text(&["id"]).filter(|_| is_trace()))
+            .or_else(|| self.vendors.envelope_trace_id(Rank::Fallback, &record));
         Enclosing {
-            trace_id: trace_id.or_else(|| record.text(&["id"]).filter(|_| is_trace())),
-            reporters: if reporters.is_empty() { self.reporters.clone() } else { reporters },
+            trace_id,
             service: service(&record, self),
-            segment: record.text(SEGMENT).or_else(|| self.segment.clone()),
+            vendors: self.vendors.inside(&record),
             start: record.first(&["timestamp"], timestamp),
             is_part: false,
             is_top: false,
@@ -100,13 +86,6 @@ impl Enclosing {
             ..self.clone()
         }
     }
-}
-
-/// Extracts the trace id from a span name of Google's version 2: `projects/P/traces/T/spans/S`.
-fn trace_in_name(record: &Record<'_>) -> Option<String> {
-    let name = record.text(&["name"])?;
-    let mut parts = name.strip_prefix("projects/")?.split('/').skip(1);
-    (parts.next() == Some("traces")).then(|| parts.next().map(str::to_owned))?
 }
 
 /// Trace id for spans that reference each other but have no trace id.
@@ -129,7 +108,7 @@ fn trace_of_tree(record: &Record<'_>, entries: &[Attribute]) -> Option<String> {
             || record.has("attributes") && record.has("starttime") && record.has("endtime")
     };
     let has_id = SPAN_ID_ALONE.iter().any(|path| record.has(path))
-        || has_own_id(record) && !holds_spans(entries) && (is_job() || may_call());
+        || record.has_span_id() && !holds_spans(entries) && (is_job() || may_call());
     of_root().or_else(|| has_id.then(|| ONLY_TRACE.to_owned()))
 }
 
@@ -140,29 +119,30 @@ pub(super) fn span(
     builder: &mut Builder,
 ) -> Option<(Span, String)> {
     let is_mapped = enclosing.is_mapped;
-    if !is_mapped && is_trace_of_langfuse(entries) {
-        return None;
-    }
-    let common = if is_mapped { None } else { translate(entries, builder) };
+    let vendors = &enclosing.vendors;
+    let common = if is_mapped { None } else { translate(entries, enclosing, builder) };
     let entries = common.as_deref().unwrap_or(entries);
     let record = Record::new(entries);
-    // Ids next to the SDK's own were added later, and parent references do not use them.
-    let has_context = !is_mapped && record.has("context.traceid") && record.has("context.spanid");
-    let of_context = |path| has_context.then(|| record.text(&[path])).flatten();
-    let trace_id = of_context("context.traceid").or_else(|| record.text(TRACE_ID));
+    if vendors.is_summary(&record) {
+        return None;
+    }
+    let preferred = |field| vendors.text((field, Rank::Preferred), &record);
+    let fallback = |field| vendors.text((field, Rank::Fallback), &record);
+    let trace_id = preferred(Field::TraceId).or_else(|| record.text(TRACE_ID));
     let trace_id = trace_id.or_else(|| enclosing.trace_id.clone());
-    let trace_in_name = trace_in_name(&record);
-    let trace_id = trace_id.or_else(|| trace_in_name.clone());
+    let trace_id = trace_id.or_else(|| vendors::embedded_trace_id(&record));
+    let trace_id = trace_id.or_else(|| fallback(Field::TraceId));
     let trace_id = trace_id.or_else(|| record.text(RUN_ID));
     let is_stated = trace_id.is_some();
     let call = call_without_id(&record, entries, enclosing, builder);
     let trace_id = trace_id.or_else(|| trace_of_tree(&record, entries));
     let trace_id = trace_id.or_else(|| call.as_ref().map(|call| call.trace_id.clone()))?;
     let has_generated_id = call.is_some();
-    let numbered = if is_mapped { None } else { id_in_segment(&record, enclosing) };
-    let is_numbered = numbered.is_some();
-    let (span_id, parent_id) = match numbered {
-        Some(ids) => ids,
+    let identity =
+        (!is_mapped).then(|| vendors.identity(&record, enclosing.trace_id.as_deref())).flatten();
+    let known_kind = identity.as_ref().map(|identity| identity.kind);
+    let (span_id, parent_id) = match identity {
+        Some(identity) => (identity.span_id, identity.parent_id),
         None if is_mapped => {
             let parent_id = record.text(&["parentspanid"]);
             let is_root = |id: &String| {
@@ -174,25 +154,19 @@ pub(super) fn span(
             (record.text(&["spanid"])?, parent_id.filter(|id| is_id(id) || is_root(id)))
         }
         None => {
-            let span_id = of_context("context.spanid").or_else(|| record.text(SPAN_ID));
+            let span_id = preferred(Field::SpanId).or_else(|| record.text(SPAN_ID));
+            let span_id = span_id.or_else(|| fallback(Field::SpanId));
             let span_id = span_id.or_else(|| call.map(|call| call.span_id))?;
             let parent_id =
                 parent_id(&record, enclosing, &trace_id, builder.placeholder_root.as_ref());
             (span_id, parent_id)
         }
     };
-    // A transaction of Elastic's agents may have its type alone.
-    let of_elastic = || record.text(&["type"]).filter(|_| record.has("spancount"));
-    // Tempo's search returns names only on request.
-    let of_tempo = || Some("span".to_owned()).filter(|_| is_of_tempo(&record));
-    let google_attributes =
-        || record.text(&["displayname.value"]).filter(|_| trace_in_name.is_some());
     let name = is_mapped.then(|| record.text(&["name"])).flatten();
     let name = name
-        .or_else(|| name_of_datadog(&record))
-        .or_else(google_attributes)
-        .or_else(|| name_of(&record));
-    let name = name.or_else(of_elastic).or_else(of_tempo);
+        .or_else(|| preferred(Field::Name))
+        .or_else(|| record.name())
+        .or_else(|| fallback(Field::Name));
     let is_nameless = name.is_none() && is_nameless_span(&record);
     let is_step = enclosing.is_part || enclosing.parent_id.is_some();
     let name =
@@ -245,7 +219,7 @@ pub(super) fn span(
     span.name = builder.interner.text(&name);
     match origin {
         Origin::Standard => {}
-        Origin::Field(field) => builder.notices.took(&field, Meaning::Name),
+        Origin::Field(field) => builder.notices.guessed_field(&field, Meaning::Name),
         Origin::Missing => builder.notices.without_name += 1,
     }
     span.start_ns = times.start_ns;
@@ -278,7 +252,9 @@ pub(super) fn span(
     let is_sequential = matches!(undated, Some(Undated::Sequential));
     match &undated {
         Some(Undated::Sequential) => builder.sequential_starts.take(place),
-        Some(Undated::Counted(field, unit)) => builder.notices.took(field, Meaning::Start(*unit)),
+        Some(Undated::Counted(field, unit)) => {
+            builder.notices.guessed_field(field, Meaning::Start(*unit))
+        }
         None => {}
     }
     if !matches!(times.duration, Extent::Open) && !is_sequential && !builder.open_spans.is_empty() {
@@ -295,10 +271,13 @@ pub(super) fn span(
     builder.notices.without_trace += usize::from(!is_stated && trace_id == ONLY_TRACE);
     let is_timeless = own.is_none() && undated.is_none() && (span.start_ns, span.end_ns) == (0, 0);
     builder.notices.without_times += usize::from(is_timeless);
-    // Node.js has its own numbering, which starts with "internal".
-    let is_of_javascript = is_of_javascript(&record);
-    let kinds = if is_numbered { &["type", "spantype"] } else { KIND };
-    span.kind = record.first(kinds, |value| kind(value, is_of_javascript)).unwrap_or_default();
+    let hinted_kind =
+        |rank| vendors.hint((Field::Kind, rank), &record, |value, _| parse_kind(value));
+    span.kind = known_kind
+        .or_else(|| hinted_kind(Rank::Preferred))
+        .or_else(|| record.first(KIND, parse_kind))
+        .or_else(|| hinted_kind(Rank::Fallback))
+        .unwrap_or_default();
     span.scope_name = shared(record.text(SCOPE), builder);
     span.scope_version = shared(record.text(SCOPE_VERSION), builder);
     span.events = record
@@ -313,13 +292,9 @@ pub(super) fn span(
     }
     span.attributes.extend(flattened(entries, OF_SPAN, &mut builder.interner));
     restore_dots(&mut span.attributes, &mut builder.interner);
-    take_tags(&mut span, &record);
-    span.status = status(&record, &span, &mut builder.interner, &mut builder.notices);
-    if is_of_swift(&record) {
-        span.attributes
-            .iter_mut()
-            .for_each(|attribute| attribute.value = untyped(&attribute.value));
-    }
+    take_tags(&mut span, vendors.attribute(Field::Kind, &record).unwrap_or("span.kind"));
+    span.status = status(&record, &span, vendors, (&mut builder.interner, &mut builder.notices));
+    vendors::decode_attributes(&record, &mut span.attributes);
     let of_resource = flattened(entries, OF_RESOURCE, &mut builder.interner);
     span.resource = resource(&record, of_resource, (&span.attributes, enclosing), builder);
     // Other fields are kept as attributes under their original names.
@@ -347,30 +322,10 @@ fn ended_further_down(
     span(&all, &enclosing, builder)
 }
 
-/// Whether an object has an id of a span.
-pub(super) fn has_own_id(record: &Record<'_>) -> bool {
-    SPAN_ID.iter().any(|path| record.has(path))
-}
-
 /// Returns whether an object is marked as part of a trace, unlike parts of a text or a video, which
 /// also have starts and ends.
 fn is_of_trace(record: &Record<'_>) -> bool {
     SPAN_ID_ALONE.iter().chain(PARENT_ID).any(|path| record.has(path))
-}
-
-/// Names a Datadog span by its `resource`, since all requests of a kind share one name
-/// (`web.request`).
-fn name_of_datadog(record: &Record<'_>) -> Option<String> {
-    let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
-    // Steps of a framework may have neither tags nor numbers.
-    let is_step = || record.has("start") && record.has("duration") && record.has("parentid");
-    let is_match = record.has("resource")
-        && record.has("service")
-        && (has_any(&["meta", "metrics"]) || is_step());
-    let is_of_api = has_any(&["resourcename", "attributes.resourcename"])
-        && has_any(&["operationname", "attributes.operationname", "service", "attributes.service"]);
-    let paths = ["resource", "resourcename", "attributes.resourcename"];
-    record.text(&paths).filter(|_| is_match || is_of_api)
 }
 
 fn shared(text: Option<String>, builder: &mut Builder) -> ArcStr {
@@ -384,33 +339,4 @@ fn is_empty(value: &Value) -> bool {
         Value::Map(entries) => entries.is_empty(),
         _ => false,
     }
-}
-
-/// Whether the SDK for JavaScript printed it, which calls the span's id `id`.
-pub(super) fn is_of_javascript(record: &Record<'_>) -> bool {
-    !record.has("spanid") && record.has("traceid") && record.has("id")
-}
-
-/// The kind of a span, by its name or number.
-pub(super) fn kind(value: &Value, is_of_javascript: bool) -> Option<SpanKind> {
-    let number = match (integer(value), value) {
-        (Some(number), _) => number + i64::from(is_of_javascript),
-        (None, Value::Str(text)) => match &*last_word(text) {
-            "unspecified" => 0,
-            // The second names are those of SkyWalking, the third ones those of Application Insights.
-            "internal" | "local" => 1,
-            "server" | "entry" | "request" => 2,
-            "client" | "exit" | "dependency" => 3,
-            "producer" => 4,
-            "consumer" => 5,
-            _ => return None,
-        },
-        _ => return None,
-    };
-    Some(crate::format::otlp::json_span::kind(number))
-}
-
-/// `server` in `SpanKind.SERVER` and `SPAN_KIND_SERVER`.
-fn last_word(text: &str) -> String {
-    text.trim().rsplit(['.', '_']).next().unwrap_or_default().to_ascii_lowercase()
 }

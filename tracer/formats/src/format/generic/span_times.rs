@@ -1,23 +1,22 @@
 //! Extracts a span's start and end from whichever time fields it has.
 
-use super::durations::{UNITLESS, duration};
-use super::names::{END, START, names_time, unit_of_duration, unit_of_offset, unit_of_time};
-use super::record::{Field, Record};
-use super::span::{Enclosing, is_of_javascript};
+use super::durations::{UNITLESS, duration, parse_duration};
+use super::span::Enclosing;
 use super::zones::exact_timestamp;
 use crate::format::builder::relative_clocks::RelativeTimes;
 use crate::format::builder::unitless_durations::Anchor;
+use crate::format::fields::names::{
+    END, START, names_time, unit_of_duration, unit_of_offset, unit_of_time,
+};
+use crate::format::fields::record::Record;
 use crate::format::mapping::resolve::TRACE_OFFSET;
+use crate::format::mapping::rule::Field;
 use crate::format::parse::ids::{bare_id, foreign_span_id};
 use crate::format::parse::scalars::number;
 use crate::format::time::values::{counted, timestamp};
-use crate::format::time::{FIRST_NS, LAST_NS, Unit};
+use crate::format::time::{FIRST_NS, LAST_NS, MAX_SPAN_NS, Unit};
+use crate::format::vendors::{self, Rank, Vendors};
 use raftlens_model::{SpanId, Value};
-
-/// Whether the SDK for Swift printed it, which calls the span's name `span`.
-pub(super) fn is_of_swift(record: &Record<'_>) -> bool {
-    record.has("span") && record.has("traceflags.sampled") && !record.has("name")
-}
 
 /// The start and duration of a span.
 pub(super) struct Times {
@@ -43,9 +42,6 @@ pub(super) enum Extent {
 pub(super) type Timestamp = (u64, Option<Unit>);
 
 const SECOND_NS: u64 = 1_000_000_000;
-
-/// Upper bound on the distance between a span's start and its other timestamps, in nanoseconds.
-pub(super) const FAR_NS: u64 = 30 * 86_400_000_000_000;
 
 /// Names of unitless numeric starts and ends.
 pub(super) const STARTS: &[&str] = &[
@@ -75,6 +71,14 @@ const ENDS: &[&str] = &[
     "finishtime",
 ];
 
+/// Parses a timestamp from a number in `unit` since 1970, or from a value that shows its own unit.
+pub(super) fn parse_timestamp(value: &Value, unit: Option<Unit>) -> Option<Timestamp> {
+    match unit {
+        Some(unit) => Some((counted(value, unit)?, Some(unit))),
+        None => timestamp(value),
+    }
+}
+
 /// Returns a span's explicit start time.
 pub(super) fn start(record: &Record<'_>) -> Option<Timestamp> {
     let (start_ns, unit) = named(record, START)?;
@@ -83,16 +87,16 @@ pub(super) fn start(record: &Record<'_>) -> Option<Timestamp> {
         counted(value, Unit::Nanos).filter(|nanos| *nanos < SECOND_NS && start_ns % SECOND_NS == 0)
     };
     let start_ns = start_ns.saturating_add(record.first(&["nanosecond"], rest).unwrap_or(0));
-    // Highlight counts `startTime` from the beginning of the trace, and has a date besides.
+    // A number that is far from the date next to it counts from another origin.
     let date = |value: &Value| timestamp(value).filter(|(_, unit)| unit.is_none());
     match record.first(&["timestamp"], date).filter(|_| unit.is_some()) {
-        Some(date) if date.0.abs_diff(start_ns) > FAR_NS => Some(date),
+        Some(date) if date.0.abs_diff(start_ns) > MAX_SPAN_NS => Some(date),
         // If the start is given in two units, the finer one is exact and is the unit of durations.
         _ => Some(finer_start(record, unit).unwrap_or((start_ns, unit))),
     }
 }
 
-/// Returns the start in microseconds next to one in milliseconds, as in some Next.js spans.
+/// Returns the start in microseconds next to one in milliseconds.
 fn finer_start(record: &Record<'_>, unit: Option<Unit>) -> Option<Timestamp> {
     let is_finer = |it: &Timestamp| unit == Some(Unit::Millis) && it.1 == Some(Unit::Micros);
     let has_both = record.has("starttime") && record.has("timestamp");
@@ -116,7 +120,7 @@ pub(super) fn relative_times(record: &Record<'_>, known: Option<&Times>) -> Opti
         return None;
     }
     let is_recent = known.is_some_and(|times| {
-        let is_far = matches!(times.duration, Extent::Until(end_ns) if end_ns.saturating_sub(times.start_ns) > FAR_NS);
+        let is_far = matches!(times.duration, Extent::Until(end_ns) if end_ns.saturating_sub(times.start_ns) > MAX_SPAN_NS);
         (FIRST_NS..LAST_NS).contains(&times.start_ns) && !is_far
     });
     // The number must be the one that was read as a date.
@@ -148,8 +152,11 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
         let duration = duration(record, enclosing, (start_ns, None))?;
         return Some(Times { start_ns, duration, since: Some(SpanId(0)) });
     }
-    if let Some(times) = times_in_transaction(record, enclosing) {
-        return Some(times);
+    let vendors = &enclosing.vendors;
+    if let Some((start_ns, since)) = vendors.relative_start(record)
+        && let Some(duration) = duration(record, enclosing, (start_ns, Some(Unit::Millis)))
+    {
+        return Some(Times { start_ns, duration, since: Some(foreign_span_id(&bare_id(&since))) });
     }
     if let Some(times) = times_of_relative_clock(record, enclosing) {
         return Some(times);
@@ -157,32 +164,25 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
     if let Some(times) = plain_offset_times(record, enclosing) {
         return Some(times);
     }
-    let micros = |value: &Value| Some((counted(value, Unit::Micros)?, Some(Unit::Micros)));
-    // The parts of an object do not all start with it.
-    let of_enclosing =
-        enclosing.start.filter(|_| !enclosing.is_part && enclosing.parent_id.is_none());
-    let start = record.first(&["timestamp.us"], micros).or_else(|| start(record)).or(of_enclosing);
-    // In truncated output, the duration is useful even without a start.
-    let is_shortened = is_of_javascript(record) && !record.has("start") && record.has("duration");
-    let end = named(record, END);
-    let shortened = Some((0, Some(Unit::Micros))).filter(|_| is_shortened && end.is_none());
-    let Some((mut start_ns, start_unit)) = start.or(shortened) else {
+    let hinted = |field, rank| vendors.hint((field, rank), record, parse_timestamp);
+    // The steps of an object do not all start with it.
+    let inherited = enclosing.start.filter(|_| !enclosing.is_part && enclosing.parent_id.is_none());
+    let start = hinted(Field::Start, Rank::Preferred).or_else(|| start(record)).or(inherited);
+    let end = hinted(Field::End, Rank::Preferred).or_else(|| named(record, END));
+    // An end and a duration give a better start than a fallback does.
+    let fallback = || end.is_none().then(|| hinted(Field::Start, Rank::Fallback))?;
+    let Some((start_ns, start_unit)) = start.or_else(fallback) else {
         return offset_times(record, enclosing).or_else(|| times_before(record, enclosing, end?));
     };
-    if !record.has("timestamp.us") {
-        // Elastic's first servers gave spans the time of their transaction.
-        let offset = record.first(&["span.start.us"], |value| counted(value, Unit::Micros));
-        start_ns = start_ns.saturating_add(offset.unwrap_or(0));
-    }
+    let mut start_ns = start_ns.saturating_add(vendors::start_offset_ns(record));
     let duration = match end {
         Some((end_ns, Some(Unit::Seconds))) if start_unit == Some(Unit::Seconds) => {
             let (start, end_ns) = finer((start_ns, end_ns));
             start_ns = start;
             Extent::Until(end_ns)
         }
-        Some((end_ns, _)) => {
-            finer_duration(record, start_ns, end_ns).map_or(Extent::Until(end_ns), Extent::Known)
-        }
+        Some((end_ns, _)) => finer_duration(record, vendors, start_ns, end_ns)
+            .map_or(Extent::Until(end_ns), Extent::Known),
         None => match duration(record, enclosing, (start_ns, start_unit)) {
             Some(duration) => duration,
             // A log line also has ids and one timestamp, but does not call it a start.
@@ -194,15 +194,20 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
 }
 
 /// Returns the duration if it is consistent with the rounded start and end, and more precise.
-fn finer_duration(record: &Record<'_>, start_ns: u64, end_ns: u64) -> Option<u64> {
+fn finer_duration(
+    record: &Record<'_>,
+    vendors: &Vendors,
+    start_ns: u64,
+    end_ns: u64,
+) -> Option<u64> {
     let is_grain = |grain: &u64| start_ns.is_multiple_of(*grain) && end_ns.is_multiple_of(*grain);
     let resolution_ns = [SECOND_NS, 1_000_000].into_iter().find(is_grain)?;
     let agrees = |it: &u64| {
         it.abs_diff(end_ns.saturating_sub(start_ns)) < resolution_ns
             && !it.is_multiple_of(resolution_ns)
     };
-    let of_datadog = record.peek("custom.duration").and_then(|value| counted(value, Unit::Nanos));
-    of_datadog.filter(agrees).or_else(|| {
+    let hinted = |value: &Value, unit| parse_duration(value, unit).filter(agrees);
+    vendors.hint((Field::Duration, Rank::Preferred), record, hinted).or_else(|| {
         record.find_by_path(unit_of_duration, |value, unit| counted(value, unit).filter(agrees))
     })
 }
@@ -220,20 +225,20 @@ pub(super) fn begins(record: &Record<'_>) -> bool {
 /// Returns whether a span's timestamp may be the time of logging: it is not named as a start, and
 /// there is no end.
 pub(super) fn may_be_end(record: &Record<'_>, times: &Times, enclosing: &Enclosing) -> bool {
-    let is_of_elastic = enclosing.unit.is_some() || record.has("timestamp.us");
     matches!(times.duration, Extent::Known(_) | Extent::Plain { anchor: Anchor::Start, .. })
         && times.since.is_none()
         && times.start_ns >= FIRST_NS
-        && !is_of_elastic
+        && !enclosing.vendors.states_start(record)
         && !begins(record)
         && named(record, END).is_none()
 }
 
 /// Returns the original name of a span's time field.
 pub(super) fn field_of_time(record: &Record<'_>) -> Option<String> {
-    let is_match =
-        |field: &&Field<'_>| names_time(&field.path, START) && timestamp(field.value).is_some();
-    record.fields().iter().find(is_match).map(|field| record.spelling(field))
+    let mut fields = record.fields().iter();
+    fields
+        .find(|field| names_time(&field.path, START) && timestamp(field.value).is_some())
+        .map(|field| record.spelling(field))
 }
 
 /// Returns whether there is a duration field, even an unparsable one.
@@ -247,7 +252,7 @@ fn has_duration_field(record: &Record<'_>) -> bool {
 /// relative to process start or synthetic.
 fn finer((start_ns, end_ns): (u64, u64)) -> (u64, u64) {
     let are_whole = start_ns % SECOND_NS == 0 && end_ns % SECOND_NS == 0;
-    match are_whole && end_ns.saturating_sub(start_ns) > FAR_NS {
+    match are_whole && end_ns.saturating_sub(start_ns) > MAX_SPAN_NS {
         true => (start_ns / SECOND_NS, end_ns / SECOND_NS),
         false => (start_ns, end_ns),
     }
@@ -310,23 +315,4 @@ fn times_of_relative_clock(record: &Record<'_>, enclosing: &Enclosing) -> Option
         None => duration(record, enclosing, (start_ns, None))?,
     };
     Some(Times { start_ns, duration, since: Some(SpanId(0)) })
-}
-
-/// Returns the times of a span whose start is relative to its transaction, as from Elastic's
-/// agents: in milliseconds, or in microseconds in Elasticsearch.
-fn times_in_transaction(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times> {
-    /// Below any timestamp since 1970, and above any offset.
-    const MAX: f64 = 1e8;
-    if record.has("timestamp.us") || record.first(&["timestamp"], timestamp).is_some() {
-        return None;
-    }
-    let of_agent = || record.text(&["parentid"]).filter(|_| enclosing.unit.is_some());
-    let transaction = record.text(&["transactionid", "transaction.id"]).or_else(of_agent)?;
-    let of = |paths: &[&str], unit: Unit| {
-        let offset = record.first(paths, number).filter(|offset| (0.0..MAX).contains(offset))?;
-        Some(unit.to_ns(offset))
-    };
-    let start_ns = of(&["start"], Unit::Millis).or_else(|| of(&["span.start.us"], Unit::Micros))?;
-    let duration = duration(record, enclosing, (start_ns, Some(Unit::Millis)))?;
-    Some(Times { start_ns, duration, since: Some(foreign_span_id(&bare_id(&transaction))) })
 }

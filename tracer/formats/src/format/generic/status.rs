@@ -1,31 +1,35 @@
 //! Extracts a span's status from known fields, falling back to any field that looks like a status.
 
-use super::names::STATUS_MESSAGE;
-use super::parts::is_of_tempo;
-use super::record::Record;
 use super::unread::unread_failure;
 use super::wrapped::WRAPPERS;
-use crate::format::notice::{Meaning, Notices};
+use crate::format::fields::names::STATUS_MESSAGE;
+use crate::format::fields::record::Record;
+use crate::format::mapping::rule::Field;
+use crate::format::notice_collector::{Meaning, Notices};
 use crate::format::outcome;
 use crate::format::outcome::Outcome;
 use crate::format::parse::interner::Interner;
 use crate::format::parse::scalars::{integer, text_of};
+use crate::format::vendors::{Rank, Vendors};
 use raftlens_model::{Span, Status, Value, find};
 
 /// Returns a span's status from whichever fields it has.
 pub(super) fn status(
     record: &Record<'_>,
     span: &Span,
-    interner: &mut Interner,
-    notices: &mut Notices,
+    vendors: &Vendors,
+    (interner, notices): (&mut Interner, &mut Notices),
 ) -> Status {
     note_bare_number(record, notices);
-    let of_tempo = || find(&span.attributes, "status").filter(|_| is_of_tempo(record));
-    let explicit =
-        go_status(record).or_else(|| record.first(outcome::STATUS, outcome::parse_status));
-    let explicit = explicit.or_else(|| of_tempo().and_then(outcome::parse_status));
+    let hinted =
+        |rank| vendors.hint((Field::Status, rank), record, |value, _| outcome::parse_status(value));
+    let attribute = || find(&span.attributes, vendors.attribute(Field::Status, record)?);
     let as_word = |value: &Value| value.as_str().and_then(outcome::parse_status_word);
-    let explicit = explicit.or_else(|| record.first(outcome::RESULT, as_word));
+    let explicit = hinted(Rank::Preferred)
+        .or_else(|| record.first(outcome::STATUS, outcome::parse_status))
+        .or_else(|| attribute().and_then(outcome::parse_status))
+        .or_else(|| record.first(outcome::RESULT, as_word))
+        .or_else(|| hinted(Rank::Fallback));
     // Keep the error field as an attribute if it is more than a flag.
     let is_flag = |value: &Value| matches!(value, Value::Bool(_) | Value::Int(0 | 1));
     let is_flagged = |value: &Value| (is_flag(value) && outcome::is_fault(value)).then_some(());
@@ -57,22 +61,14 @@ pub(super) fn status(
     Status::Error(interner.text(&message.unwrap_or_default()))
 }
 
-/// Parses the Go SDK's status codes, in which OTLP's two are swapped.
-fn go_status(record: &Record<'_>) -> Option<Outcome> {
-    let is_match = record.has("childspancount") && record.has("status.description");
-    match record.first(&["status.code"], |code| integer(code).filter(|_| is_match))? {
-        1 => Some(Outcome::Failed),
-        2 => Some(Outcome::Good),
-        _ => None,
-    }
-}
-
 /// Reports that a bare small number was read as an OpenTelemetry status code, since producers
 /// number their states differently.
 fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
     match record.peek("status").and_then(integer) {
-        Some(number @ 2..=16) => notices.took(&format!("status: {number}"), Meaning::Failure),
-        Some(1) => notices.took("status: 1", Meaning::Success),
+        Some(number @ 2..=16) => {
+            notices.guessed_field(&format!("status: {number}"), Meaning::Failure)
+        }
+        Some(1) => notices.guessed_field("status: 1", Meaning::Success),
         Some(number @ (..=-1 | 17..=99 | 600..)) => {
             notices.ignored_field(&format!("status: {number}"), Meaning::Failure);
         }
@@ -103,14 +99,14 @@ fn failure_in_unlisted_field<'a>(
         indicates_failure(inside.map_or(&field.path, |(_, name)| name), field.value)
     });
     if let Some(field) = found {
-        notices.took(&record.spelling(field), Meaning::Failure);
+        notices.guessed_field(&record.spelling(field), Meaning::Failure);
         return Some(field.value);
     }
     let is_exception = |event: &Value| matches!(event, Value::Map(it) if find(it, "name").and_then(Value::as_str) == Some("exception"));
     if let Some(events @ Value::Array(all)) = record.peek("events")
         && all.iter().any(is_exception)
     {
-        notices.took("events: exception", Meaning::Failure);
+        notices.guessed_field("events: exception", Meaning::Failure);
         return Some(events);
     }
     let word =

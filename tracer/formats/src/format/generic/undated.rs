@@ -3,11 +3,11 @@
 
 use super::children::holds_dated;
 use super::durations::{duration, unit_of_any};
-use super::names::{END, START, names_time};
-use super::record::Record;
 use super::span::Enclosing;
 use super::span_times::{Extent, STARTS, Times};
 use super::wrapped::{WRAPPERS, is_wrapper};
+use crate::format::fields::names::{END, START, names_time};
+use crate::format::fields::record::Record;
 use crate::format::parse::scalars::number;
 use crate::format::time::Unit;
 use crate::format::time::values::counted;

@@ -6,7 +6,7 @@ use super::status::indicates_failure;
 use super::wrapped::is_wrapper;
 use crate::format::builder::Builder;
 use crate::format::builder::parent_references::{Named, Naming};
-use crate::format::notice::Meaning;
+use crate::format::notice_collector::Meaning;
 use crate::format::outcome;
 use crate::format::parse::keys::{key_matches, normalize_key};
 use crate::format::parse::scalars::integer;

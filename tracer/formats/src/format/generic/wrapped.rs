@@ -1,8 +1,7 @@
 //! Flattens spans that have some fields one level down, such as a request in a logger's `message`,
 //! or times in `timing` or `metadata`.
 
-use super::record::Record;
-use super::request_names::name_of;
+use crate::format::fields::record::Record;
 use crate::format::parse::keys::key_matches;
 use raftlens_model::{ArcStr, Attribute, Value};
 
@@ -39,7 +38,7 @@ pub(super) fn unwrapped(entries: &[Attribute], key: Option<&ArcStr>) -> Option<V
     };
     let inner = entries.iter().filter_map(inside).flatten().cloned();
     let mut all: Vec<Attribute> = entries.iter().map(emptied).chain(inner).collect();
-    if let Some(key) = key.filter(|_| name_of(&Record::new(&all)).is_none()) {
+    if let Some(key) = key.filter(|_| Record::new(&all).name().is_none()) {
         all.push(Attribute { key: "name".into(), value: Value::Str(key.clone()) });
     }
     Some(all)

@@ -1,9 +1,9 @@
 //! Dates without a known time zone: prefers an exact field beside them, and reports what remains.
 
-use super::names::{END, START, names_time};
-use super::record::{Field, Record};
 use super::span_times::Timestamp;
-use crate::format::notice::Notices;
+use crate::format::fields::names::{END, START, names_time};
+use crate::format::fields::record::{Field, Record};
+use crate::format::notice_collector::Notices;
 use crate::format::parse::scalars::number;
 use crate::format::time::dates::{Zone, date_and_zone};
 use crate::format::time::values::timestamp;

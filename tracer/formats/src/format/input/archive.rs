@@ -2,6 +2,9 @@
 //!
 //! Offsets are those of PKWARE's APPNOTE, section 4.3. Members are listed by the central directory.
 //! A truncated archive has lost that, so its members are found by their local headers.
+//!
+//! The `zip` crate cannot do that for members whose sizes follow their data, as every streaming
+//! writer stores them. It would replace only the 35 lines that parse the central directory.
 
 use std::io::{self, Read};
 
@@ -9,7 +12,8 @@ use flate2::Crc;
 use flate2::bufread::DeflateDecoder;
 use memchr::memmem;
 
-use crate::format::notice::{Notice, Notices, printable};
+use crate::format::notice::Notice;
+use crate::format::notice_collector::{Notices, printable};
 
 /// The signature of a local file header, with which an archive begins.
 pub(crate) const ZIP: [u8; 4] = *b"PK\x03\x04";

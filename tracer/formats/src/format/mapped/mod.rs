@@ -9,14 +9,14 @@ mod links;
 mod record;
 mod roles;
 mod rows;
+mod usage;
 
 use std::collections::HashSet;
 
 use super::builder::Builder;
 use super::generic::{ColumnFormats, GenericSpans, next_object};
-use super::mapping::rule::{Field, Origin, PerField, RECORD_KEY};
-use super::mapping::{Mapping, print};
-use super::notice::Notice;
+use super::mapping::Mapping;
+use super::mapping::rule::{Field, Origin, RECORD_KEY};
 use super::parse::chunk::Chunk;
 use super::parse::ids::fnv1a_128;
 use super::parse::interner::Interner;
@@ -29,6 +29,7 @@ use links::{Node, link};
 use raftlens_model::{Span, Value};
 use record::Forest;
 use rows::Rows;
+use usage::Usage;
 
 /// Number of bytes read together, unless a single object is longer.
 const CHUNK_BYTES: usize = 16 << 20;
@@ -82,8 +83,7 @@ fn trial(text: &[u8]) -> Builder {
 pub(super) struct MappedSpans {
     /// The mapping that was inferred so far, unless the builder has one.
     inferred: Mapping,
-    /// For each rule, the number of rows that it applied to, and how many of them had each field.
-    usage: Vec<(usize, PerField<usize>)>,
+    usage: Usage,
     /// Whether the input is JSON, once that is known.
     is_json: Option<bool>,
     table: AnyTable,
@@ -115,24 +115,7 @@ impl Reader for MappedSpans {
     /// Reports the parts of the caller's mapping that matched nothing, which are likely typos.
     fn finish(&mut self, builder: &mut Builder) {
         let Some(mapping) = &builder.mapping else { return };
-        for (rule, (rows, found)) in mapping.rules.iter().zip(std::mem::take(&mut self.usage)) {
-            let mut unused = Vec::new();
-            if rows == 0 {
-                let paths = Vec::from_iter(rule.paths.iter().map(|path| print::quote(path)));
-                unused.push(format!("[[spans]] with path = {}", paths.join(", ")));
-            }
-            for (field, key) in Field::ALL {
-                // An input without failures has no status messages.
-                if rows > 0
-                    && rule.maps(field)
-                    && found[field] == 0
-                    && field != Field::StatusMessage
-                {
-                    unused.push(format!("{key} = {}", print::sources(&rule.fields[field])));
-                }
-            }
-            unused.into_iter().for_each(|entry| builder.notices.add(Notice::UnusedMapping(entry)));
-        }
+        std::mem::take(&mut self.usage).report(&mapping.rules, &mut builder.notices);
     }
 }
 
@@ -167,18 +150,12 @@ impl MappedSpans {
             builder.notices.inferred_mapping(self.inferred.to_string());
         }
         let rules = &given.as_deref().unwrap_or(&self.inferred).rules;
-        self.usage.resize_with(rules.len(), Default::default);
         let all = Rows::new(values, rules);
+        self.usage.begin_chunk(rules.len(), &all);
         let mut has_rule = vec![false; all.lists.len()];
         let nodes = all.rows.iter().enumerate().map(|(at, row)| {
             let (rule, record) = all.resolve(row)?;
-            let (rows, found) = &mut self.usage[rule];
-            *rows += 1;
-            found
-                .0
-                .iter_mut()
-                .zip(&record.fields.0)
-                .for_each(|(count, field)| *count += usize::from(field.is_some()));
+            self.usage.observe(rule, row.entries, &record);
             has_rule[row.list] = true;
             Node::new(at, record)
         });
@@ -208,7 +185,7 @@ fn objects(text: &[u8], values: &mut Vec<Value>, interner: &mut Interner) -> (us
     (at, Ok(()))
 }
 
-/// Returns the fields that a span was read from, with their roles in [`Notice::Inferred`].
+/// Returns the fields that a span was read from, with their roles in [`Notice::Inferred`](super::Notice::Inferred).
 fn roles_of<'a>(node: &'a Node<'_>) -> impl Iterator<Item = (&'a str, &'static str)> {
     const ROLES: [(Field, &str); 8] = [
         (Field::Name, "name"),

@@ -1,14 +1,12 @@
 //! Mappings: TOML files that say where a format keeps its spans and their fields.
 //!
 //! [`syntax`] parses a file into [`rule`]s, and [`mod@print`] writes them back. [`resolve`] applies a
-//! rule to one record. The mappings of known vendors are in `mappings/` and are compiled in.
+//! rule to one record.
 
 pub(super) mod print;
 pub(super) mod resolve;
 pub(super) mod rule;
 mod syntax;
-
-use std::sync::LazyLock;
 
 use rule::Rule;
 pub use syntax::{MappingError, MappingErrorKind};
@@ -45,23 +43,8 @@ pub struct Mapping {
     pub(crate) is_partial: bool,
     /// The `[[spans]]` tables. The first one that matches a record applies.
     pub(crate) rules: Vec<Rule>,
-}
-
-/// The name and the text of each built-in mapping, in the order in which they are tried.
-pub(super) const BUILT_IN: [(&str, &str); 6] = [
-    ("instana", include_str!("../../../mappings/instana.toml")),
-    ("wavefront", include_str!("../../../mappings/wavefront.toml")),
-    ("osprofiler", include_str!("../../../mappings/osprofiler.toml")),
-    ("sentry-search", include_str!("../../../mappings/sentry-search.toml")),
-    ("application-insights", include_str!("../../../mappings/application-insights.toml")),
-    ("otel-swift", include_str!("../../../mappings/otel-swift.toml")),
-];
-
-/// Returns the rules of all built-in mappings. A test ensures that each one parses.
-pub(super) fn built_in_rules() -> &'static [Rule] {
-    static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
-        let mappings = BUILT_IN.iter().filter_map(|(_, text)| text.parse::<Mapping>().ok());
-        mappings.flat_map(|mapping| mapping.rules).collect()
-    });
-    &RULES
+    /// The `[[hints]]` tables. All that match a span apply; for each field, the first value wins.
+    pub(crate) hints: Vec<Rule>,
+    /// The `[[envelopes]]` tables, which apply like the hints.
+    pub(crate) envelopes: Vec<Rule>,
 }

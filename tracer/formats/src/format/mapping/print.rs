@@ -3,27 +3,45 @@
 use std::fmt::{self, Write as _};
 
 use super::Mapping;
-use super::rule::{Epoch, Field, Origin, Rule, Source, UNITS};
+use super::rule::{Epoch, Field, Origin, Rule, Section, Source, UNITS};
+use crate::format::time::Unit;
 
 impl fmt::Display for Mapping {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut sections = Vec::from_iter(self.is_partial.then(|| "partial = true\n".to_owned()));
-        sections.extend(self.rules.iter().map(|rule| table(rule, self.is_partial)));
+        for (section, rules) in [
+            (Section::Spans, &self.rules),
+            (Section::Hints, &self.hints),
+            (Section::Envelopes, &self.envelopes),
+        ] {
+            sections.extend(rules.iter().map(|rule| table(rule, section, self.is_partial)));
+        }
         f.write_str(&sections.join("\n"))
     }
 }
 
-fn table(rule: &Rule, is_partial: bool) -> String {
+fn table(rule: &Rule, section: Section, is_partial: bool) -> String {
+    let flag = |is_set: bool| if is_set { "true".to_owned() } else { String::new() };
     let strings = |texts: &[String]| list(texts.iter().map(|text| quote(text)));
     let groups = Vec::from_iter(rule.required.iter().map(|group| strings(group)));
     let conditions = rule.conditions.iter().map(|(path, values)| (path, strings(values)));
     let mut entries = vec![
         ("path", if is_partial { String::new() } else { strings(&rule.paths) }),
-        ("nested", if rule.is_nested { "true".to_owned() } else { String::new() }),
+        ("nested", flag(rule.is_nested)),
         // A single group would be read as a list of groups without the outer brackets.
         ("match", if groups.is_empty() { String::new() } else { array(&groups) }),
         ("unless", strings(&rule.excluded)),
         ("when", inline_table(conditions)),
+        (
+            "when_unit",
+            inline_table(
+                rule.unit_conditions.iter().map(|(path, unit)| (path, unit_name(*unit, 1))),
+            ),
+        ),
+        ("fallback", flag(rule.is_fallback)),
+        ("summary", flag(rule.is_summary)),
+        ("skip", strings(&rule.skipped)),
+        ("duration_unit", rule.duration_unit.map(|unit| unit_name(unit, 1)).unwrap_or_default()),
     ];
     entries.extend(Field::ALL.map(|(field, key)| (key, sources(&rule.fields[field]))));
     entries.extend([
@@ -34,7 +52,7 @@ fn table(rule: &Rule, is_partial: bool) -> String {
     ]);
     entries.retain(|(_, value)| !value.is_empty());
     let lines = entries.iter().map(|(key, value)| format!("{key} = {value}\n"));
-    lines.fold("[[spans]]\n".to_owned(), |text, line| text + &line)
+    lines.fold(format!("[[{}]]\n", section.key()), |text, line| text + &line)
 }
 
 /// Formats the alternative sources of a field.
@@ -42,12 +60,17 @@ pub(crate) fn sources(sources: &[Source]) -> String {
     list(sources.iter().map(source))
 }
 
+fn unit_name(unit: Unit, scale: u32) -> String {
+    let name = UNITS.iter().find(|(known, _)| *known == unit).map_or("", |(_, name)| name);
+    if scale == 1 { quote(name) } else { quote(&format!("{scale}{name}")) }
+}
+
 fn source(source: &Source) -> String {
     let mut options = Vec::new();
-    let unit = UNITS.iter().find(|(unit, _)| Some(*unit) == source.unit);
-    options.extend(unit.map(|(_, name)| format!("unit = \"{name}\"")));
-    options.extend(source.epoch.map(|epoch| match epoch {
+    options.extend(source.unit.map(|unit| format!("unit = {}", unit_name(unit, source.scale))));
+    options.extend(source.epoch.as_ref().map(|epoch| match epoch {
         Epoch::Seconds(seconds) => format!("epoch = {seconds}"),
+        Epoch::Path(path) => format!("epoch = {{ path = {} }}", quote(path)),
         Epoch::Trace => "epoch = \"trace\"".to_owned(),
     }));
     options.extend(source.may_be_end.then(|| "may_be_end = true".to_owned()));

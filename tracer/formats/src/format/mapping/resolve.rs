@@ -5,9 +5,11 @@ use std::ptr;
 
 use raftlens_model::{Attribute, Value};
 
-use super::rule::{ANY, Epoch, Field, Origin, PerField, RECORD_KEY, Rule, Source};
+use super::rule::{ANY, Epoch, Field, Origin, PerField, RECORD_KEY, Rule, Source, normalize_path};
+use crate::format::fields::record::{Record, read_single};
+use crate::format::parse::keys::key_matches;
 use crate::format::parse::scalars::{integer, number, text_of};
-use crate::format::time::values::counted;
+use crate::format::time::values::{counted, timestamp};
 use crate::format::time::{FIRST_NS, Unit};
 
 /// The field name of a start in nanoseconds since the start of the trace. No producer uses it, so
@@ -36,8 +38,8 @@ pub(crate) struct Object<'a> {
     pub(crate) scope: Option<usize>,
 }
 
-impl<'a> Object<'a> {
-    /// Returns the value at `path`. After `../`, the nearest enclosing object that has it is used.
+impl<'a> Lookup<'a> for Object<'a> {
+    /// After `../`, the nearest enclosing object that has the path is used.
     fn get(&self, path: &str) -> Option<Cow<'a, Value>> {
         let in_scopes = || {
             let path = path.strip_prefix("../")?.trim_start_matches("../");
@@ -47,6 +49,40 @@ impl<'a> Object<'a> {
         let own_key = || Some(Value::Str(self.key.filter(|_| path == RECORD_KEY)?.into()));
         let found = in_object(self.entries, path).or_else(in_scopes);
         found.map(Cow::Borrowed).or_else(|| own_key().map(Cow::Owned))
+    }
+}
+
+impl<'a> Lookup<'a> for Record<'a> {
+    /// `path` is normalized. After an array index, `*` stands for any key.
+    fn get(&self, path: &str) -> Option<Cow<'a, Value>> {
+        let in_array = || {
+            let is_index = |pair: &[u8]| pair[0] == b'.' && pair[1].is_ascii_digit();
+            let (array, rest) = path.split_at(path.as_bytes().windows(2).position(is_index)?);
+            rest[1..].split('.').try_fold(self.peek(array)?, |value, key| match value {
+                Value::Array(values) => values.get(key.parse::<usize>().ok()?),
+                Value::Map(entries) => {
+                    let is_key = |entry: &&Attribute| key == ANY || key_matches(&entry.key, key);
+                    entries.iter().find(is_key).map(|entry| &entry.value)
+                }
+                _ => None,
+            })
+        };
+        self.peek(path).or_else(in_array).map(Cow::Borrowed)
+    }
+
+    fn placeholder(&self, path: &str) -> Option<Cow<'a, Value>> {
+        self.value(&normalize_path(path))
+    }
+}
+
+/// A record in which the paths of a rule are looked up.
+pub(crate) trait Lookup<'a> {
+    /// Returns the value at `path`.
+    fn get(&self, path: &str) -> Option<Cow<'a, Value>>;
+
+    /// Returns the value for a path in a template.
+    fn placeholder(&self, path: &str) -> Option<Cow<'a, Value>> {
+        self.value(path)
     }
 
     /// Like `get`, but an empty string is no value.
@@ -59,13 +95,14 @@ impl<'a> Object<'a> {
         let mut text = parts.next()?.to_owned();
         for part in parts {
             let (path, literal) = part.split_once('}')?;
-            text += &scalar_text(&*self.value(path)?)?;
+            text += &scalar_text(&*self.placeholder(path)?)?;
             text += literal;
         }
         Some(Value::Str(text.into()))
     }
 
-    fn find(&self, source: &'a Source) -> Option<Found<'a>> {
+    /// Returns the value of a source, after its replacements.
+    fn evaluate(&self, source: &'a Source) -> Option<Found<'a>> {
         let value = match &source.origin {
             Origin::Path(path) => self.value(path)?,
             Origin::Template(template) => Cow::Owned(self.fill_template(template)?),
@@ -77,7 +114,12 @@ impl<'a> Object<'a> {
             Some((_, new)) => Cow::Owned(Value::Str(new.into())),
             None => value,
         };
-        Some(Found { source, value, original })
+        let epoch_ns = match &source.epoch {
+            Some(Epoch::Seconds(seconds)) => i128::from(*seconds) * i128::from(SECOND_NS),
+            Some(Epoch::Path(path)) => timestamp(&*self.value(path)?)?.0.into(),
+            Some(Epoch::Trace) | None => 0,
+        };
+        Some(Found { source, value, original, epoch_ns })
     }
 }
 
@@ -101,6 +143,14 @@ fn in_value<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
     }
 }
 
+/// Compares a text with a value of `when`, in which `?` stands for any one character.
+fn fits(text: &str, pattern: &str) -> bool {
+    let mut characters = text.chars();
+    let is_next =
+        |expected| characters.next().is_some_and(|found| expected == '?' || expected == found);
+    pattern.chars().all(is_next) && characters.next().is_none()
+}
+
 fn scalar_text(value: &Value) -> Option<String> {
     match value {
         Value::Bool(flag) => Some(flag.to_string()),
@@ -115,6 +165,8 @@ pub(crate) struct Found<'a> {
     pub(crate) value: Cow<'a, Value>,
     /// The value in the record, unless it was computed.
     original: Option<&'a Value>,
+    /// The source's epoch in nanoseconds since 1970.
+    epoch_ns: i128,
 }
 
 /// A record and the values of its mapped fields.
@@ -125,22 +177,27 @@ pub(crate) struct Resolved<'a> {
 }
 
 impl Rule {
-    /// Returns whether a record satisfies `match`, `unless` and `when`.
-    pub(crate) fn matches(&self, object: &Object<'_>) -> bool {
+    /// Returns whether a record satisfies `match`, `unless`, `when` and `when_unit`.
+    pub(crate) fn matches<'a>(&self, object: &impl Lookup<'a>) -> bool {
         let has = |path: &String| object.get(path).is_some();
         let holds = |(path, values): &(String, Vec<String>)| {
             let text = object.get(path).and_then(|value| scalar_text(&value));
-            text.is_some_and(|text| values.contains(&text))
+            text.is_some_and(|text| values.iter().any(|pattern| fits(&text, pattern)))
+        };
+        let has_unit = |(path, unit): &(String, Unit)| {
+            let found = object.get(path).and_then(|value| read_single(&value, timestamp));
+            found.is_some_and(|(_, found)| found == Some(*unit))
         };
         self.required.iter().all(|group| group.iter().any(has))
             && !self.excluded.iter().any(has)
             && self.conditions.iter().all(holds)
+            && self.unit_conditions.iter().all(has_unit)
     }
 
     /// Looks up all mapped fields in a record.
     pub(crate) fn resolve<'a>(&'a self, object: Object<'a>) -> Resolved<'a> {
         let fields = Field::ALL.map(|(field, _)| {
-            let found = || self.fields[field].iter().filter_map(|source| object.find(source));
+            let found = || self.fields[field].iter().filter_map(|source| object.evaluate(source));
             // In a table with several kinds of rows, the durations of the other kinds are zero.
             let is_used =
                 |found: &Found<'_>| field != Field::Duration || number(&found.value) != Some(0.0);
@@ -193,7 +250,7 @@ impl<'a> Resolved<'a> {
         self.push_start_and_end(entries);
         if let Some(Found { source, value, .. }) = &self.fields[Field::Duration] {
             let unit = source.unit.filter(|_| number(value).is_some()).map_or("", Unit::name);
-            entries.push(entry(&format!("duration{unit}"), Value::clone(value)));
+            entries.push(entry(&format!("duration{unit}"), scaled(value, source.scale)));
         }
         for (field, key) in [
             (Field::Service, "service.name"),
@@ -208,11 +265,23 @@ impl<'a> Resolved<'a> {
     fn push_start_and_end(&self, entries: &mut Vec<Attribute>) {
         let [start, end] = [Field::Start, Field::End].map(|field| self.fields[field].as_ref());
         // The end has the unit and the epoch of the start, unless it states its own.
-        let unit = |found: &Found<'_>| found.source.unit.or_else(|| start?.source.unit);
-        let epoch = |found: &Found<'_>| found.source.epoch.or_else(|| start?.source.epoch);
-        let exact_ns = |found: &Found<'_>| timestamp_ns(&found.value, unit(found)?, epoch(found));
+        let with_unit = |found| {
+            [Some(found), start]
+                .into_iter()
+                .flatten()
+                .find(|found: &&Found<'_>| found.source.unit.is_some())
+        };
+        let exact_ns = |found| {
+            let Source { unit, scale, .. } = *with_unit(found)?.source;
+            let epoch_ns = if found.source.epoch.is_some() {
+                found.epoch_ns
+            } else {
+                start.map_or(0, |start| start.epoch_ns)
+            };
+            timestamp_ns(&found.value, (unit?, scale), epoch_ns)
+        };
         let as_int = |ns: u64| Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
-        let offset = start.filter(|start| epoch(start) == Some(Epoch::Trace));
+        let offset = start.filter(|start| start.source.epoch == Some(Epoch::Trace));
         if let Some(offset_ns) = offset.and_then(exact_ns) {
             entries.push(entry(TRACE_OFFSET, as_int(offset_ns)));
             let duration_ns = end.and_then(exact_ns).and_then(|ns| ns.checked_sub(offset_ns));
@@ -275,19 +344,25 @@ impl<'a> Resolved<'a> {
     }
 
     fn first(&self, sources: &'a [Source]) -> Option<Found<'a>> {
-        sources.iter().find_map(|source| self.object.find(source))
+        sources.iter().find_map(|source| self.object.evaluate(source))
     }
 }
 
-/// Converts a number in `unit` since `epoch` to nanoseconds since 1970, or since the start of the
-/// trace.
-fn timestamp_ns(value: &Value, unit: Unit, epoch: Option<Epoch>) -> Option<u64> {
-    let epoch_s = if let Some(Epoch::Seconds(seconds)) = epoch { seconds } else { 0 };
-    let epoch_ns = i128::from(epoch_s) * i128::from(SECOND_NS);
+/// Multiplies a number; any other value is returned as it is.
+fn scaled(value: &Value, scale: u32) -> Value {
+    let exact = || integer(value)?.checked_mul(scale.into()).map(Value::Int);
+    let product = || exact().or_else(|| Some(Value::Double(number(value)? * f64::from(scale))));
+    (scale != 1).then(product).flatten().unwrap_or_else(|| value.clone())
+}
+
+/// Converts a count of `scale` times `unit` to nanoseconds, and adds `epoch_ns`.
+fn timestamp_ns(value: &Value, (unit, scale): (Unit, u32), epoch_ns: i128) -> Option<u64> {
     if let Some(integer) = integer(value) {
-        return u64::try_from(i128::from(integer) * unit.nanoseconds() + epoch_ns).ok();
+        let count_ns = unit.nanoseconds() * i128::from(scale);
+        return u64::try_from(i128::from(integer).checked_mul(count_ns)?.checked_add(epoch_ns)?)
+            .ok();
     }
-    let in_unit = number(value)? + (epoch_ns / unit.nanoseconds()) as f64;
+    let in_unit = number(value)? * f64::from(scale) + epoch_ns as f64 / unit.nanoseconds() as f64;
     let ns = counted(&Value::Double(in_unit), unit)?;
     // A double of the magnitude of a date has only microsecond precision.
     let micros = (in_unit * unit.nanoseconds() as f64 / 1e3).round() as u64;

@@ -1,7 +1,8 @@
-//! One `[[spans]]` table of a mapping.
+//! One table of a mapping.
 
 use std::ops::{Index, IndexMut};
 
+use crate::format::parse::keys::normalize_key;
 use crate::format::time::Unit;
 
 /// The `path` of the top-level records: lines, elements of the outermost array, or table rows.
@@ -10,8 +11,32 @@ pub(crate) const TOP_LEVEL: &str = ".";
 pub(crate) const ANY: &str = "*";
 /// The field path of the key under which a record is stored.
 pub(crate) const RECORD_KEY: &str = "$key";
+/// The prefix of a hint's path that names a decoded attribute of the span.
+pub(crate) const ATTRIBUTE_PREFIX: &str = "$attribute.";
 /// Maximum length of a `path` in bytes, which bounds the time to match it.
 pub(crate) const MAX_PATH_BYTES: usize = 1_024;
+
+/// The kind of a table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Section {
+    /// Describes or rewrites a record.
+    Spans,
+    /// Guides the generic reader in a span.
+    Hints,
+    /// Guides the generic reader in an object that encloses spans.
+    Envelopes,
+}
+
+impl Section {
+    /// Returns the TOML key.
+    pub(crate) fn key(self) -> &'static str {
+        match self {
+            Section::Spans => "spans",
+            Section::Hints => "hints",
+            Section::Envelopes => "envelopes",
+        }
+    }
+}
 
 /// A field of a span that a rule can map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,6 +111,8 @@ pub(crate) struct Rule {
     pub(crate) excluded: Vec<String>,
     /// `when`: each path has one of the values.
     pub(crate) conditions: Vec<(String, Vec<String>)>,
+    /// `when_unit`: each path has a numeric timestamp whose magnitude shows this unit.
+    pub(crate) unit_conditions: Vec<(String, Unit)>,
     /// `nested`: the records are the steps of the enclosing record, and share one trace.
     pub(crate) is_nested: bool,
     /// The sources of each field; the first one that has a value is used.
@@ -98,13 +125,48 @@ pub(crate) struct Rule {
     pub(crate) inlined: Vec<String>,
     /// `drop`: unmapped fields that do not become attributes.
     pub(crate) dropped: Vec<String>,
+    /// `fallback`: the sources apply only if the common field names give no value.
+    pub(crate) is_fallback: bool,
+    /// `duration_unit`: the unit of a duration that states none.
+    pub(crate) duration_unit: Option<Unit>,
+    /// `skip`: the keys of an envelope that are not searched for spans.
+    pub(crate) skipped: Vec<String>,
+    /// `summary`: the envelope is not a span, even if it has a name and times.
+    pub(crate) is_summary: bool,
 }
 
 impl Rule {
+    /// Normalizes the paths of a hint, which match in any spelling.
+    pub(super) fn normalize_paths(&mut self) {
+        let normalize = |path: &mut String| *path = normalize_path(path);
+        let lists = self.required.iter_mut().chain([
+            &mut self.excluded,
+            &mut self.dropped,
+            &mut self.skipped,
+        ]);
+        lists.flatten().for_each(normalize);
+        self.conditions.iter_mut().for_each(|(path, _)| normalize(path));
+        self.unit_conditions.iter_mut().for_each(|(path, _)| normalize(path));
+        for source in self.fields.0.iter_mut().flatten() {
+            if let Origin::Path(path) = &mut source.origin {
+                normalize(path);
+            }
+        }
+    }
+
     /// Returns whether the rule has a source for `field`.
     pub(crate) fn maps(&self, field: Field) -> bool {
         !self.fields[field].is_empty()
     }
+}
+
+/// Normalizes each key of a path.
+pub(super) fn normalize_path(path: &str) -> String {
+    if path.starts_with(ATTRIBUTE_PREFIX) {
+        return path.to_owned();
+    }
+    let keys = path.split('.').map(|key| if key == ANY { ANY.into() } else { normalize_key(key) });
+    keys.collect::<Vec<_>>().join(".")
 }
 
 /// The location and the interpretation of a value.
@@ -113,6 +175,8 @@ pub(crate) struct Source {
     pub(crate) origin: Origin,
     /// The unit of a numeric time.
     pub(crate) unit: Option<Unit>,
+    /// The number of `unit`s in one count: 60 seconds for minutes.
+    pub(crate) scale: u32,
     /// The zero point of a numeric timestamp, if that is not 1970.
     pub(crate) epoch: Option<Epoch>,
     /// Whether a start may be the time of logging; related spans then decide.
@@ -124,7 +188,7 @@ pub(crate) struct Source {
 impl Source {
     /// Returns a source that takes the value as it is.
     pub(crate) fn new(origin: Origin) -> Source {
-        Source { origin, unit: None, epoch: None, may_be_end: false, values: Vec::new() }
+        Source { origin, unit: None, scale: 1, epoch: None, may_be_end: false, values: Vec::new() }
     }
 }
 
@@ -138,12 +202,14 @@ pub(crate) enum Origin {
 }
 
 /// The zero point of a timestamp.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Epoch {
     /// Seconds since the Unix epoch.
     Seconds(i64),
     /// The start of the first dated span of the trace, if there is one.
     Trace,
+    /// The timestamp at this path.
+    Path(String),
 }
 
 /// The TOML name of each unit.

@@ -7,7 +7,8 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::Mapping;
-use super::rule::{Epoch, Field, MAX_PATH_BYTES, Origin, Rule, Source, TOP_LEVEL, UNITS};
+use super::rule::{Epoch, Field, MAX_PATH_BYTES, Origin, Rule, Section, Source, TOP_LEVEL, UNITS};
+use crate::format::time::Unit;
 
 /// An error in a mapping file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -53,9 +54,25 @@ pub enum MappingErrorKind {
     },
 }
 
+/// The keys that select records, in any table.
+const SELECTORS: [&str; 4] = ["match", "unless", "when", "when_unit"];
 /// The keys of a `[[spans]]` table, other than those of [`Field`].
-const RULE_KEYS: [&str; 9] =
-    ["path", "nested", "match", "unless", "when", "attributes", "rename", "inline", "drop"];
+const SPAN_KEYS: [&str; 6] = ["path", "nested", "attributes", "rename", "inline", "drop"];
+const HINT_KEYS: [&str; 12] = [
+    "fallback",
+    "trace_id",
+    "span_id",
+    "name",
+    "start",
+    "end",
+    "duration",
+    "duration_unit",
+    "service",
+    "kind",
+    "status",
+    "drop",
+];
+const ENVELOPE_KEYS: [&str; 4] = ["fallback", "trace_id", "skip", "summary"];
 /// Fields that relate several records. A partial mapping sees one record at a time.
 const RELATIONS: [Field; 4] = [Field::Key, Field::ParentKey, Field::ParentIndex, Field::Depth];
 
@@ -155,50 +172,78 @@ impl<'a> Item<'a> {
 }
 
 fn mapping<'a>(document: &'a DeTable<'a>) -> Checked<Mapping> {
-    let (mut is_partial, mut spans) = (false, None);
-    for item in items(document) {
-        match item.key {
-            "partial" => is_partial = item.boolean()?,
-            "spans" => spans = Some(item),
-            _ => return item.unknown(vec!["[[spans]]", "partial"]),
-        }
+    let (items, mut mapping) = (items(document), Mapping::default());
+    if let Some(item) = items.iter().find(|item| item.key == "partial") {
+        mapping.is_partial = item.boolean()?;
     }
-    let missing = MappingErrorKind::Missing { subject: "a mapping", missing: "a [[spans]] table" };
-    let rules = spans.ok_or((0, missing))?.list(|table| rule(table, is_partial))?;
-    Ok(Mapping { is_partial, rules })
+    let is_partial = mapping.is_partial;
+    for item in items {
+        let (section, rules) = match item.key {
+            "partial" => continue,
+            "spans" => (Section::Spans, &mut mapping.rules),
+            "hints" if is_partial => (Section::Hints, &mut mapping.hints),
+            "envelopes" if is_partial => (Section::Envelopes, &mut mapping.envelopes),
+            "hints" | "envelopes" => return item.missing("this table", "`partial = true`"),
+            _ => return item.unknown(vec!["[[spans]]", "partial", "[[hints]]", "[[envelopes]]"]),
+        };
+        *rules = item.list(|table| rule(table, section, is_partial))?;
+    }
+    if mapping.rules.is_empty() && mapping.hints.is_empty() && mapping.envelopes.is_empty() {
+        let missing = "a [[spans]] table";
+        return Err((0, MappingErrorKind::Missing { subject: "a mapping", missing }));
+    }
+    Ok(mapping)
 }
 
-fn rule(table: Item<'_>, is_partial: bool) -> Checked<Rule> {
+/// Returns the keys that a table of this section may have.
+fn allowed_keys(section: Section) -> Vec<&'static str> {
+    let keys = match section {
+        Section::Spans => [&Field::ALL.map(|(_, key)| key)[..], &SPAN_KEYS].concat(),
+        Section::Hints => HINT_KEYS.to_vec(),
+        Section::Envelopes => ENVELOPE_KEYS.to_vec(),
+    };
+    [&keys[..], &SELECTORS].concat()
+}
+
+fn rule(table: Item<'_>, section: Section, is_partial: bool) -> Checked<Rule> {
     let mut rule = Rule { paths: vec![TOP_LEVEL.to_owned()], ..Rule::default() };
+    let allowed = allowed_keys(section);
     for item in table.table()? {
         let field = Field::ALL.iter().find(|(_, key)| *key == item.key).map(|(field, _)| *field);
         let is_relation = field.is_some_and(|field| RELATIONS.contains(&field));
-        if is_partial && (is_relation || matches!(item.key, "path" | "nested")) {
-            return item.invalid("absent from a partial mapping");
-        }
         match (item.key, field) {
-            (_, Some(field)) => rule.fields[field] = item.list(|item| source(item, Some(field)))?,
+            (key, _) if !allowed.contains(&key) => return item.unknown(allowed),
+            (key, _) if is_partial && (is_relation || matches!(key, "path" | "nested")) => {
+                return item.invalid("absent from a partial mapping");
+            }
+            (_, Some(field)) => {
+                rule.fields[field] = item.list(|item| source(item, Some(field), section))?;
+            }
             ("path", _) => rule.paths = item.list(record_path)?,
             ("nested", _) => rule.is_nested = item.boolean()?,
             ("match", _) => rule.required = item.list(|group| group.list(Item::string))?,
             ("unless", _) => rule.excluded = item.list(Item::string)?,
             ("when", _) => rule.conditions = item.pairs(|values| values.list(Item::scalar))?,
             ("attributes", _) => {
-                rule.attributes = item.pairs(|sources| sources.list(|item| source(item, None)))?;
+                rule.attributes = item.pairs(|all| all.list(|item| source(item, None, section)))?;
             }
             ("rename", _) => rule.renamed = item.pairs(Item::string)?,
             ("inline", _) => rule.inlined = item.list(Item::string)?,
             ("drop", _) => rule.dropped = item.list(Item::string)?,
-            _ => {
-                return item.unknown(
-                    Field::ALL.map(|(_, key)| key).into_iter().chain(RULE_KEYS).collect(),
-                );
-            }
+            ("fallback", _) => rule.is_fallback = item.boolean()?,
+            ("duration_unit", _) => rule.duration_unit = Some(unit(item)?),
+            ("when_unit", _) => rule.unit_conditions = item.pairs(unit)?,
+            ("skip", _) => rule.skipped = item.list(Item::string)?,
+            ("summary", _) => rule.is_summary = item.boolean()?,
+            _ => return item.unknown(allowed),
         }
+    }
+    if section != Section::Spans {
+        rule.normalize_paths();
     }
     let has_times = rule.maps(Field::Duration) || rule.maps(Field::Start) && rule.maps(Field::End);
     if is_partial && rule.required.is_empty() {
-        table.missing("[[spans]] of a partial mapping", "`match`")
+        table.missing("each table of a partial mapping", "`match`")
     } else if !is_partial && !has_times {
         table.missing("[[spans]]", "`duration`, or `start` and `end`")
     } else if !is_partial && rule.maps(Field::ParentId) && !rule.maps(Field::SpanId) {
@@ -216,12 +261,15 @@ fn record_path(item: Item<'_>) -> Checked<String> {
 }
 
 /// Parses a source of `field`, or of an attribute.
-fn source(item: Item<'_>, field: Option<Field>) -> Checked<Source> {
+fn source(item: Item<'_>, field: Option<Field>, section: Section) -> Checked<Source> {
     if !item.value.is_table() {
         let path = item.string().or_else(|_| item.invalid("a path in quotes, or a table"))?;
         return Ok(Source::new(Origin::Path(path)));
     }
     let options: &[&'static str] = match field {
+        Some(Field::Start | Field::End) if section == Section::Hints => {
+            &["path", "template", "unit"]
+        }
         Some(Field::Start) => &["path", "template", "unit", "epoch", "may_be_end"],
         Some(Field::End) => &["path", "template", "unit", "epoch"],
         Some(Field::Duration) => &["path", "template", "unit"],
@@ -233,10 +281,11 @@ fn source(item: Item<'_>, field: Option<Field>) -> Checked<Source> {
             key if !options.contains(&key) => return option.unknown(options.to_vec()),
             "path" => origins.push(Origin::Path(option.string()?)),
             "template" => origins.push(template(option)?),
-            "unit" => match UNITS.iter().find(|(_, name)| option.value.as_str() == Some(name)) {
-                Some((unit, _)) => source.unit = Some(*unit),
-                None => return option.invalid(r#""ns", "us", "ms" or "s""#),
-            },
+            "unit" if section == Section::Hints => source.unit = Some(unit(option)?),
+            "unit" => {
+                let (unit, scale) = scaled_unit(option)?;
+                (source.unit, source.scale) = (Some(unit), scale);
+            }
             "epoch" => source.epoch = Some(epoch(option)?),
             "may_be_end" => source.may_be_end = option.boolean()?,
             _ => source.values = option.pairs(|value| replacement(value, field))?,
@@ -247,6 +296,32 @@ fn source(item: Item<'_>, field: Option<Field>) -> Checked<Source> {
         (Some(origin), true) => Ok(Source { origin, ..source }),
         _ => item.invalid("a table with either `path` or `template`"),
     }
+}
+
+fn unit(item: Item<'_>) -> Checked<Unit> {
+    match UNITS.iter().find(|(_, name)| item.value.as_str() == Some(name)) {
+        Some((unit, _)) => Ok(*unit),
+        None => item.invalid(r#""ns", "us", "ms" or "s""#),
+    }
+}
+
+/// Parses a unit with an optional factor, such as `100ns`, to a base unit and a multiple of it.
+fn scaled_unit(item: Item<'_>) -> Checked<(Unit, u32)> {
+    let parse = |text: &str| {
+        let (digits, name) =
+            text.split_at(text.find(|character: char| !character.is_ascii_digit())?);
+        let factor: u32 =
+            if digits.is_empty() { 1 } else { digits.parse().ok().filter(|factor| *factor > 0)? };
+        let (unit, scale) = match name {
+            "min" => (Unit::Seconds, 60),
+            "h" => (Unit::Seconds, 3_600),
+            "d" => (Unit::Seconds, 86_400),
+            _ => (UNITS.iter().find(|(_, known)| *known == name)?.0, 1),
+        };
+        Some((unit, factor.checked_mul(scale)?))
+    };
+    let expected = r#""ns", "us", "ms", "s", "min", "h" or "d", or a multiple such as "100ns""#;
+    item.value.as_str().and_then(parse).map_or_else(|| item.invalid(expected), Ok)
 }
 
 fn template(item: Item<'_>) -> Checked<Origin> {
@@ -261,7 +336,10 @@ fn epoch(item: Item<'_>) -> Checked<Epoch> {
     match (item.integer(), item.value.as_str()) {
         (Some(seconds), _) => Ok(Epoch::Seconds(seconds)),
         (_, Some("trace")) => Ok(Epoch::Trace),
-        _ => item.invalid(r#"seconds since 1970, or "trace""#),
+        _ => match item.table().as_deref() {
+            Ok([path]) if path.key == "path" => Ok(Epoch::Path(path.string()?)),
+            _ => item.invalid(r#"seconds since 1970, "trace", or { path = "..." }"#),
+        },
     }
 }
 

@@ -2,9 +2,7 @@
 //! semicolons or tabs, a preamble above the header, or a row of types below it), console tables,
 //! and rows that are JSON arrays.
 //!
-//! Each row is converted to an object and passed to the [`flat`] reader.
-//!
-//! [`flat`]: super::generic
+//! Each row is converted to an object and passed to the [`generic`](super::generic) reader.
 
 pub(super) mod objects;
 mod type_row;
@@ -14,7 +12,7 @@ use super::generic::{
     ColumnFormats, Lookahead, can_be_requests, can_be_spans, can_hold_spans, must_be_exact,
     names_id, take_line, take_request, take_span, without_prefix,
 };
-use super::notice::Meaning;
+use super::notice_collector::Meaning;
 use super::parse::chunk::Chunk;
 use super::parse::interner::Interner;
 use super::parse::loose::Loose;
@@ -89,7 +87,7 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
                 return Some((Table { form, columns, take, prefix }, begin));
             }
         }
-        at += row(&text[at..], b'\n')?.1;
+        at += row(&text[at..], 0)?.1;
     }
     None
 }
@@ -289,7 +287,7 @@ impl Table {
         }
         if (self.take)(entries, builder) {
             if let Some(prefix) = &self.prefix {
-                builder.notices.took(&format!("{prefix}..."), Meaning::Span);
+                builder.notices.guessed_field(&format!("{prefix}..."), Meaning::Span);
             }
             return Ok(true);
         }

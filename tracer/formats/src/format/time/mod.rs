@@ -9,6 +9,9 @@ pub(crate) const FIRST_NS: u64 = 1_262_304_000_000_000_000;
 /// Latest plausible timestamp: the start of 2100.
 pub(crate) const LAST_NS: u64 = 4_102_444_800_000_000_000;
 
+/// Upper bound on the distance between the timestamps of one span, in nanoseconds: 30 days.
+pub(crate) const MAX_SPAN_NS: u64 = 30 * 86_400_000_000_000;
+
 /// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Unit {

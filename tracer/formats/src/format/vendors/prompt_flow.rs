@@ -1,11 +1,11 @@
-//! Reads Prompt flow runs, which have a call tree and a separate list of nodes.
+//! Adapter for Prompt flow runs, which have a call tree and a separate list of nodes.
 
-use super::parts::list;
+use crate::format::fields::values::{inside, list};
 use raftlens_model::{Attribute, Value, find};
 
 /// Inserts the nodes into the call tree if calls were not recorded, so that the tree has only the
 /// flow. Returns `None` for other entries.
-pub(super) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
+pub(crate) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     let nodes = list(find(entries, "node_runs")?)?;
     let [Value::Map(run)] = &list(find(entries, "flow_runs")?)?[..] else { return None };
     let [Value::Map(flow)] = &list(find(run, "api_calls")?)?[..] else { return None };
@@ -22,6 +22,15 @@ pub(super) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     let flow = with(flow, "children", nodes.iter().filter_map(as_call).collect());
     let run = with(run, "api_calls", vec![Value::Map(flow.into())]);
     Some(with(entries, "flow_runs", vec![Value::Map(run.into())]))
+}
+
+/// Returns whether a key among `entries` holds the nodes, and the call tree has them too.
+pub(super) fn repeats_calls(key: &str, entries: &[Attribute]) -> bool {
+    let has_calls = |run: &Value| {
+        inside(Some(run), &["api_calls"]).and_then(list).is_some_and(|calls| !calls.is_empty())
+    };
+    key == "node_runs"
+        && find(entries, "flow_runs").and_then(list).is_some_and(|runs| runs.iter().any(has_calls))
 }
 
 fn with(entries: &[Attribute], key: &str, values: Vec<Value>) -> Vec<Attribute> {

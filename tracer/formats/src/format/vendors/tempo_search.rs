@@ -1,4 +1,4 @@
-//! Resolves parents in Tempo search results. These have no parent ids but, on request, nested set
+//! Adapter for Tempo search results, which have no parent ids but, on request, nested set
 //! numbers for each span and its parent.
 
 use std::collections::HashMap;
@@ -10,7 +10,7 @@ const OWN: &str = "nestedSetLeft";
 const PARENT: &str = "nestedSetParent";
 
 /// Sets the parents of one response's spans from their nested set numbers.
-pub(super) fn find_parents(spans: &mut [Span]) {
+pub(crate) fn link_parents(spans: &mut [Span]) {
     let number = |span: &Span, key| find(&span.attributes, key).and_then(integer);
     let numbered: HashMap<_, _> = spans
         .iter()

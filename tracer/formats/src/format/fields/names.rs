@@ -125,6 +125,8 @@ pub(crate) const NAME: &[&str] = &[
     "stage",
     "job",
 ];
+/// Fields that hold a request's route or URL.
+pub(crate) const URL_KEYS: &[&str] = &["route", "path", "endpoint", "uri", "url"];
 pub(crate) const START: &[&str] = &[
     "starttimeunixnano",
     "starttime",

@@ -3,6 +3,8 @@
 
 use std::cell::Cell;
 
+use super::names::{NAME, SPAN_ID, URL_KEYS};
+use super::values::{in_union, url_path};
 use crate::format::parse::keys::normalize_key;
 use crate::format::parse::scalars::text_of;
 use raftlens_model::{Attribute, Value};
@@ -11,18 +13,18 @@ use raftlens_model::{Attribute, Value};
 const MAX_DEPTH: usize = 4;
 
 /// A value in an object, at any depth.
-pub(super) struct Field<'a> {
+pub(crate) struct Field<'a> {
     /// The normalized path: lowercase keys without separators, joined by dots.
-    pub(super) path: String,
+    pub(crate) path: String,
     /// The last key, in its original spelling.
     key: &'a str,
-    pub(super) value: &'a Value,
+    pub(crate) value: &'a Value,
     /// Index of the top-level entry that contains it.
     entry: usize,
 }
 
 /// The fields of an object.
-pub(super) struct Record<'a> {
+pub(crate) struct Record<'a> {
     entries: &'a [Attribute],
     fields: Vec<Field<'a>>,
     /// Union of the [marks](mark) of all fields: a one-word Bloom filter, since most lookups miss.
@@ -32,7 +34,7 @@ pub(super) struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
-    pub(super) fn new(entries: &'a [Attribute]) -> Self {
+    pub(crate) fn new(entries: &'a [Attribute]) -> Self {
         let mut fields = Vec::new();
         // A key with a leading underscore is database metadata, and ranks after a field of the same
         // name.
@@ -53,17 +55,17 @@ impl<'a> Record<'a> {
     }
 
     /// Returns all fields without marking them as used.
-    pub(super) fn fields(&self) -> &[Field<'a>] {
+    pub(crate) fn fields(&self) -> &[Field<'a>] {
         &self.fields
     }
 
     /// The object itself.
-    pub(super) fn entries(&self) -> &'a [Attribute] {
+    pub(crate) fn entries(&self) -> &'a [Attribute] {
         self.entries
     }
 
     /// Returns a field's name as it is spelled in the file.
-    pub(super) fn spelling(&self, field: &Field<'a>) -> String {
+    pub(crate) fn spelling(&self, field: &Field<'a>) -> String {
         match self.entries.get(field.entry).filter(|entry| !std::ptr::eq(&entry.value, field.value))
         {
             Some(enclosing) => format!("{}.{}", enclosing.key, field.key),
@@ -72,22 +74,41 @@ impl<'a> Record<'a> {
     }
 
     /// Whether there is a field of this name.
-    pub(super) fn has(&self, path: &str) -> bool {
+    pub(crate) fn has(&self, path: &str) -> bool {
         self.find(path).is_some()
     }
 
     /// Returns a field's value without marking it as used, so its entry is kept.
-    pub(super) fn peek(&self, path: &str) -> Option<&'a Value> {
+    pub(crate) fn peek(&self, path: &str) -> Option<&'a Value> {
         self.find(path).map(|field| field.value)
     }
 
+    /// Marks the entry that has this field as used, so that it does not become an attribute.
+    pub(crate) fn mark_used(&self, path: &str) {
+        self.first(&[path], Some);
+    }
+
+    /// Returns whether there is a span id under any of its names.
+    pub(crate) fn has_span_id(&self) -> bool {
+        SPAN_ID.iter().any(|path| self.has(path))
+    }
+
+    /// Returns the name, or else the method and the path of a request: `GET /cart`.
+    pub(crate) fn name(&self) -> Option<String> {
+        self.text(NAME).or_else(|| {
+            let url = self.text(URL_KEYS)?;
+            let method = self.text(&["method", "httpmethod"]);
+            Some(method.map_or_else(String::new, |method| format!("{method} ")) + url_path(&url))
+        })
+    }
+
     /// Returns whether any field's path satisfies the predicate.
-    pub(super) fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
+    pub(crate) fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
         self.fields.iter().any(|field| predicate(&field.path))
     }
 
     /// Returns the first of `paths` that is present and that `read` can parse.
-    pub(super) fn first<T>(
+    pub(crate) fn first<T>(
         &self,
         paths: &[&str],
         read: impl Fn(&'a Value) -> Option<T>,
@@ -101,12 +122,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns whether any of `paths` satisfies the predicate, without marking it as used.
-    pub(super) fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
+    pub(crate) fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
         paths.iter().filter_map(|path| self.find(path)).any(|field| predicate(field.value))
     }
 
     /// Returns the first field whose path `choose` accepts and that `read` can parse.
-    pub(super) fn find_by_path<P: Copy, T>(
+    pub(crate) fn find_by_path<P: Copy, T>(
         &self,
         choose: impl Fn(&str) -> Option<P>,
         read: impl Fn(&'a Value, P) -> Option<T>,
@@ -120,12 +141,12 @@ impl<'a> Record<'a> {
     }
 
     /// Returns the first non-empty string among `paths`; a number is converted to its digits.
-    pub(super) fn text(&self, paths: &[&str]) -> Option<String> {
+    pub(crate) fn text(&self, paths: &[&str]) -> Option<String> {
         self.first(paths, text_of).filter(|text| !text.is_empty())
     }
 
     /// Returns the entries that no lookup has used.
-    pub(super) fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
+    pub(crate) fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
         self.entries
             .iter()
             .zip(&self.is_used)
@@ -143,22 +164,15 @@ fn mark(path: &str) -> u64 {
 
 /// Applies `read` to a value, or to the only element of an array, as Elasticsearch returns for
 /// `fields`.
-fn read_single<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
+pub(crate) fn read_single<'a, T>(
+    value: &'a Value,
+    read: impl Fn(&'a Value) -> Option<T>,
+) -> Option<T> {
     let only = || match value {
         Value::Array(values) if values.len() == 1 => read(&values[0]),
         _ => in_union(value).and_then(&read),
     };
     read(value).or_else(only)
-}
-
-/// Unwraps `{"string": "a"}`, Avro's JSON encoding of an optional value.
-pub(super) fn in_union(value: &Value) -> Option<&Value> {
-    let Value::Map(entries) = value else { return None };
-    let [only] = &entries[..] else { return None };
-    let is_record = matches!(only.value, Value::Map(_))
-        && only.key.rsplit_once('.').is_some_and(|(_, name)| name.starts_with(char::is_uppercase));
-    (is_record || matches!(&*only.key, "string" | "int" | "long" | "double" | "boolean"))
-        .then_some(&only.value)
 }
 
 fn add<'a>(

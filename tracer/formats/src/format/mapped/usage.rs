@@ -1,0 +1,117 @@
+//! Finds the mistakes in a caller's mapping: entries that match nothing, or values of the wrong kind.
+
+use raftlens_model::{Attribute, Value};
+
+use super::rows::Rows;
+use crate::format::generic::durations::stated;
+use crate::format::mapping::print;
+use crate::format::mapping::resolve::Resolved;
+use crate::format::mapping::rule::{Field, PerField, Rule, TOP_LEVEL};
+use crate::format::notice::Notice;
+use crate::format::notice_collector::{Notices, abbreviate};
+use crate::format::parse::scalars::number;
+use crate::format::time::values::timestamp;
+
+/// Maximum number of keys that a notice suggests.
+const MAX_KEYS: usize = 12;
+
+/// The use of a mapping in the input so far.
+#[derive(Default)]
+pub(super) struct Usage {
+    rules: Vec<RuleUsage>,
+    /// The keys of the lists in the first chunk.
+    lists: Vec<String>,
+}
+
+#[derive(Default)]
+struct RuleUsage {
+    /// The keys of the first record that the rule applied to.
+    keys: Option<Vec<String>>,
+    fields: PerField<FieldUsage>,
+}
+
+#[derive(Default)]
+enum FieldUsage {
+    #[default]
+    Missing,
+    /// No value was usable; holds the first one.
+    Invalid(String),
+    Valid,
+}
+
+impl Usage {
+    pub(super) fn begin_chunk(&mut self, rules: usize, rows: &Rows<'_>) {
+        self.rules.resize_with(rules, RuleUsage::default);
+        if self.lists.is_empty() {
+            let keys = rows
+                .lists
+                .iter()
+                .map(|list| if list.key.is_empty() { TOP_LEVEL } else { list.key });
+            self.lists = keys.take(MAX_KEYS).map(abbreviate).collect();
+        }
+    }
+
+    /// Records that the rule with this index applied to a record.
+    pub(super) fn observe(&mut self, rule: usize, entries: &[Attribute], record: &Resolved<'_>) {
+        let usage = &mut self.rules[rule];
+        usage.keys.get_or_insert_with(|| {
+            entries.iter().take(MAX_KEYS).map(|entry| abbreviate(&entry.key)).collect()
+        });
+        for (field, _) in Field::ALL {
+            let usage = &mut usage.fields[field];
+            match (&*usage, record.get(field)) {
+                (FieldUsage::Valid, _) | (_, None) => {}
+                (_, Some(value)) if is_valid(field, value) => *usage = FieldUsage::Valid,
+                (FieldUsage::Missing, Some(value)) => *usage = FieldUsage::Invalid(describe(value)),
+                (FieldUsage::Invalid(_), _) => {}
+            }
+        }
+    }
+
+    /// Adds a notice for each entry that gave no usable value.
+    pub(super) fn report(self, rules: &[Rule], notices: &mut Notices) {
+        for (rule, usage) in rules.iter().zip(self.rules) {
+            let Some(keys) = usage.keys else {
+                let paths = Vec::from_iter(rule.paths.iter().map(|path| print::quote(path)));
+                let entry = format!("[[spans]] with path = {}", paths.join(", "));
+                notices.add(Notice::UnusedMapping { entry, available: self.lists.clone() });
+                continue;
+            };
+            for (field, key) in Field::ALL.into_iter().filter(|(field, _)| rule.maps(*field)) {
+                let entry = format!("{key} = {}", print::sources(&rule.fields[field]));
+                match &usage.fields[field] {
+                    // An input without failures has no status messages.
+                    FieldUsage::Missing if field != Field::StatusMessage => {
+                        notices.add(Notice::UnusedMapping { entry, available: keys.clone() });
+                    }
+                    FieldUsage::Invalid(example) => {
+                        notices.add(Notice::InvalidMappedValue { entry, example: example.clone() });
+                    }
+                    FieldUsage::Missing | FieldUsage::Valid => {}
+                }
+            }
+        }
+    }
+}
+
+fn is_valid(field: Field, value: &Value) -> bool {
+    match field {
+        Field::Start | Field::End => number(value).is_some() || timestamp(value).is_some(),
+        Field::Duration => number(value).is_some() || stated(value).is_some(),
+        // The generic reader understands structured ones.
+        Field::Status | Field::StatusMessage | Field::Service | Field::Kind => true,
+        _ => !matches!(value, Value::Map(_) | Value::Array(_)),
+    }
+}
+
+fn describe(value: &Value) -> String {
+    match value {
+        Value::Map(entries) => {
+            let keys = entries.iter().take(MAX_KEYS).map(|entry| abbreviate(&entry.key));
+            format!("an object with the keys {}", keys.collect::<Vec<_>>().join(", "))
+        }
+        Value::Array(_) => "an array".to_owned(),
+        Value::Str(text) => print::quote(&abbreviate(text)),
+        _ => "a value of another type".to_owned(),
+    }
+}
