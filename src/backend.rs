@@ -35,7 +35,7 @@ pub(crate) fn with_trace(mut traces: TraceSet, input: &str, id: Option<&str>) ->
     if let (Some(query), Some(id)) = (tempo(input), id.map(TraceId))
         && !traces.spans.iter().any(|span| span.trace_id == id)
     {
-        match query.of_trace(id).fetch() {
+        match query.with_trace_id(id).fetch() {
             // The digits may be an ID prefix.
             Err(TempoError::NoTraces(_)) => {}
             fetched => traces.append(fetched?.traces),
@@ -84,7 +84,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
             other => anyhow::Error::new(other),
         };
         let query: TempoQuery = input.parse().map_err(usage)?;
-        let fetched = query.fetch_told().map_err(usage)?;
+        let fetched = query.fetch_with_details().map_err(usage)?;
         for id in &fetched.missing {
             note!("Tempo: trace {id} not found");
         }

@@ -98,7 +98,7 @@ pub(crate) fn read_to_explain(inputs: &[String], asked: Option<&str>) -> Result<
     }
     let query = clickhouse(input)?;
     let query = match asked {
-        Some(digits) => query.beginning(digits),
+        Some(digits) => query.with_id_prefix(digits),
         None => query.slowest(),
     };
     Ok(redacted(query.fetch().map_err(clickhouse_error)?.report.traces))

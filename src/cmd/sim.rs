@@ -21,11 +21,12 @@ use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
+use crate::report::figures::count;
 use crate::sim::search::{Found, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{explain, parse, planted, planted_in_stores, proof, questions, scripted, words};
 
-/// What `raftlens sim` takes.
+/// Arguments of `raftlens sim`.
 #[derive(Debug, Args)]
 pub(crate) struct SimArgs {
     /// Seeds to run: a number, an inclusive range such as 1..2000, or a list. The default is
@@ -152,9 +153,7 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     bar.finish_and_clear();
     let (found, explained) = explained?;
     if !found.is_interrupted && stop.load(Ordering::Relaxed) {
-        note!(
-            "interrupted while a violation was being explained: its script may be longer than it need be"
-        );
+        note!("interrupted while shrinking a violation: its script may not be minimal");
     }
     if args.json {
         crate::output::json(summary::json(&found, &explained, took));
@@ -173,7 +172,7 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     }
     Ok(match (found.is_interrupted, found.violated.is_empty()) {
         (true, _) => {
-            note!("interrupted after {} of {total} seeds", found.seeds);
+            note!("interrupted after {} of {}", found.seeds, count(total, "seed"));
             ExitCode::from(130)
         }
         (false, true) => ExitCode::SUCCESS,
@@ -192,7 +191,7 @@ fn jobs(args: &SimArgs) -> Result<usize> {
 /// Writes runs with injected faults.
 fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     if args.real && !IS_ON_DISK {
-        return Err(Usage(format!("--real cannot be had: {NEEDS_ROCKSDB}")).into());
+        return Err(Usage(format!("--real is unavailable: {NEEDS_ROCKSDB}")).into());
     }
     let plant = Plant::parse(what).map_err(|error| Usage(format!("--inject: {error}")))?;
     let seeds = args.seeds()?;
@@ -218,7 +217,8 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
             serde_json::json!({ "runs": ran, "truth": format!("{shown}/truth.json") }),
         );
     } else {
-        say!("{ran} runs in {shown}; compare: raftlens slow {shown} --score {shown}/truth.json");
+        let runs = count(ran, "run");
+        say!("{runs} in {shown}; compare: raftlens slow {shown} --score {shown}/truth.json");
     }
     Ok(if ran < total { ExitCode::from(130) } else { ExitCode::SUCCESS })
 }
@@ -228,7 +228,7 @@ fn answer(name: &str, args: &SimArgs) -> Result<ExitCode> {
     let questions = questions::find(name)?;
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/questions"));
     std::fs::create_dir_all(&folder)
-        .with_context(|| format!("cannot make {}", folder.display()))?;
+        .with_context(|| format!("cannot create {}", folder.display()))?;
     let mut written = Vec::new();
     for question in questions {
         let graph = question.draw().with_context(|| question.name)?;

@@ -66,7 +66,7 @@ impl Watch {
         if other_signals(counts) > 0 && other_signals(&self.counts) == 0 {
             messages.push("metrics and logs are acknowledged and discarded".to_owned());
         }
-        let tls_attempts = receiver.tls_greetings();
+        let tls_attempts = receiver.tls_attempts();
         if tls_attempts > 0 && self.tls_attempts == 0 {
             messages.push(tls_hint(receiver));
         }
@@ -118,7 +118,7 @@ impl Watch {
                    last traces may be incomplete";
         let mut messages = Vec::new();
         messages.extend((is_growing && !was_awaited).then(|| cut.to_owned()));
-        let is_new = receiver.tls_greetings() > 0 && self.tls_attempts == 0;
+        let is_new = receiver.tls_attempts() > 0 && self.tls_attempts == 0;
         messages.extend(is_new.then(|| tls_hint(receiver)));
         messages
     }

@@ -128,7 +128,8 @@ pub(crate) fn write(
     violation: &Violation,
     title: &str,
 ) -> Result<Vec<PathBuf>> {
-    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    std::fs::create_dir_all(folder)
+        .with_context(|| format!("cannot create {}", folder.display()))?;
     let mut written = Vec::new();
     let graph = violation::draw(&watched.story, violation, &watched.operations, title);
     write_graph(&folder.join("violation"), &graph, &mut written)?;

@@ -9,7 +9,7 @@ use raftlens_core::sim::Turn;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ParseError {
     /// A seed is not a number.
-    #[error("--seeds: {0:?} is no seed: write a number such as 17, or a range such as 1..2000")]
+    #[error("--seeds: {0:?} is not a seed: write a number such as 17, or a range such as 1..2000")]
     Seed(String),
     /// A range is empty.
     #[error("--seeds: {0:?} is empty: the first seed must not be larger than the last")]
@@ -18,10 +18,10 @@ pub(crate) enum ParseError {
     #[error("--seeds: more than {SEEDS_MAX} seeds")]
     TooManySeeds,
     /// A turn is malformed.
-    #[error("--turns: {0:?} is no turn: write a moment and a seed, such as 3204117ns:17")]
+    #[error("--turns: {0:?} is not a turn: write a time and a seed, such as 3204117ns:17")]
     Turn(String),
     /// A time without a number or a unit.
-    #[error("--time: {0:?} is no time: write 500ms, 10s or 2m")]
+    #[error("--time: {0:?} is not a duration: write 500ms, 10s or 2m")]
     Time(String),
     /// A time out of range.
     #[error("--time: {0} is out of range: it must be from 1ms to 60m")]

@@ -56,7 +56,8 @@ pub(crate) fn write(
     folder: &Path,
     run: &(dyn Fn(u64) -> Result<Run> + Sync),
 ) -> Result<u64> {
-    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    std::fs::create_dir_all(folder)
+        .with_context(|| format!("cannot create {}", folder.display()))?;
     let (next, stop) = (Mutex::new(seeds.seeds.iter().cloned().flatten()), seeds.stop);
     let take = || {
         let mut seeds = next.lock().unwrap_or_else(PoisonError::into_inner);

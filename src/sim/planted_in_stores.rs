@@ -15,7 +15,7 @@ const SPANS_MAX: usize = 1_000_000;
 /// The requested fault cannot be injected into real stores.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{0} cannot be planted on a real cluster: with --real name random, none, or one of {possible}; \
+    "{0} cannot be injected into a real cluster: with --real name random, none, or one of {possible}; \
      without it, runs are simulated and any cause can be planted",
     possible = possible()
 )]
@@ -46,17 +46,17 @@ pub(crate) fn check(plant: &Plant) -> Result<(), NotForStores> {
 /// If tracing is already set up in this process.
 pub(crate) fn record() -> Result<Guard> {
     let recording = init().service_name("raftlens").level(LevelFilter::INFO).max_spans(SPANS_MAX);
-    recording.memory().install().context("tracing cannot be set up")
+    recording.memory().install().context("cannot set up tracing")
 }
 
 /// Runs a seed. Nothing else may record spans concurrently.
 pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
-    let data = tempfile::tempdir().context("no temporary folder can be made")?;
+    let data = tempfile::tempdir().context("cannot create a temporary directory")?;
     let (memory, tracer) = (recording.memory(), Tracer::new(OtelPropagator));
     let mut begins = || drop(memory.take());
     let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut begins)?;
     let lost = memory.dropped();
-    ensure!(lost == 0, "{lost} spans found no room: {SPANS_MAX} are kept");
+    ensure!(lost == 0, "the limit of {SPANS_MAX} spans was exceeded by {lost}");
     Ok(Run { planted: ran.planted, traces: memory.take(), real_way: Some(ran.longest_way) })
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn run(
     let mut written = Vec::new();
     if let Some(world) = &played.world {
         std::fs::create_dir_all(folder)
-            .with_context(|| format!("cannot make {}", folder.display()))?;
+            .with_context(|| format!("cannot create {}", folder.display()))?;
         let story = world.story();
         let title = path.file_name().map(|name| name.to_string_lossy().replace('_', " "));
         let title = words::titled(&title.unwrap_or_default(), rules_off);

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::search::Found;
 use super::{proof, words};
+use crate::report::figures::count;
 
 /// A violation with its artifacts.
 #[derive(Debug)]
@@ -109,22 +110,19 @@ pub(crate) fn text(found: &Found, took: Duration) -> String {
     let mut out = String::new();
     let _ = writeln!(
         out,
-        "{} seeds, {:.1} s simulated in {:.1} s: {times:.0} times real time",
-        found.seeds,
+        "{}, {:.1} s simulated in {:.1} s: {times:.0} times real time",
+        count(found.seeds, "seed"),
         simulated_s,
         took.as_secs_f64()
     );
-    let _ = writeln!(out, "{} events, {} elections", found.events, found.elections);
+    let _ =
+        writeln!(out, "{}, {}", count(found.events, "event"), count(found.elections, "election"));
     let _ = writeln!(out, "operations: {}", counts(&found.operations));
     let _ = writeln!(out, "faults: {}", counts(&found.faults));
     let rare = found.situations.iter().take(SITUATIONS_MAX);
     let rare: Vec<String> = rare.map(|(what, runs)| format!("{what} ({runs})")).collect();
-    let count = found.situations.len();
-    let _ = writeln!(
-        out,
-        "situations: {count} kinds; the rarest, with their runs: {}",
-        rare.join("; ")
-    );
+    let kinds = count(found.situations.len(), "kind");
+    let _ = writeln!(out, "situations: {kinds}; rarest, with run counts: {}", rare.join("; "));
     if found.violated.is_empty() {
         let _ = writeln!(out, "no violation");
     } else {
@@ -132,9 +130,9 @@ pub(crate) fn text(found: &Found, took: Duration) -> String {
         let more = if found.violated.len() > 20 { ", ..." } else { "" };
         let _ = writeln!(
             out,
-            "{} of {} seeds violate an invariant: {}{more}",
+            "{} of {} violated an invariant: {}{more}",
             found.violated.len(),
-            found.seeds,
+            count(found.seeds, "seed"),
             seeds.join(", ")
         );
     }

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::database::{self, Asked, FirstLook};
+use raftlens_tracer::database::{self, Asked, PreliminaryResult};
 use raftlens_tracer::explain::{Explained, Settings};
 
 use crate::backend::{clickhouse, clickhouse_error, is_database, tempo};
@@ -37,7 +37,10 @@ pub(crate) fn explain(
     }
 }
 
-fn report_preliminary(name: &str, FirstLook { reason, fetched, requests, .. }: FirstLook<'_>) {
+fn report_preliminary(
+    name: &str,
+    PreliminaryResult { reason, fetched, requests, .. }: PreliminaryResult<'_>,
+) {
     let sentence = &reason.sentence;
     note!("{name}: preliminary, from {fetched} of {requests} requests: {sentence}");
 }
@@ -58,7 +61,7 @@ fn report_fetched(name: &str, result: &Asked) {
 /// Analyses a ClickHouse input, including its request counts over time.
 pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
     let query = clickhouse(input)?;
-    let mut asked = database::explain_and_tell(&query, settings, &mut |preliminary| {
+    let mut asked = database::explain_with_preliminary(&query, settings, &mut |preliminary| {
         report_preliminary("ClickHouse", preliminary)
     })
     .map_err(clickhouse_error)?;

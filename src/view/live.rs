@@ -62,7 +62,7 @@ pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
 impl Receiving {
     /// On the first TLS attempt, shows advice on stderr and on the page. Never returns.
     pub(super) async fn warn_on_tls(&self) {
-        while self.receiver.tls_greetings() == 0 {
+        while self.receiver.tls_attempts() == 0 {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
         let hint = tls_hint(&self.receiver);

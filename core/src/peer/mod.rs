@@ -34,10 +34,10 @@ pub(crate) use self::fsm::{PeerFsm, PeerFsmDelegate};
 pub(crate) use self::hibernate::Hibernation;
 pub(crate) use self::read::forwarded_reads::ForwardedReads;
 pub(crate) use self::read::inspect::can_amend_read;
-pub(crate) use self::region_change::fate::{is_for_successor, respond_from_tombstone};
-pub(crate) use self::region_change::leftover::may_replace_orphan;
 pub(crate) use self::region_change::merge::Merging;
+pub(crate) use self::region_change::orphan::may_replace_orphan;
 pub(crate) use self::region_change::snapshot::{Installing, Snapshots};
+pub(crate) use self::region_change::stale_peer::{is_for_successor, respond_from_tombstone};
 pub(crate) use self::round::{
     EffectSink, Polled, ReplacePeer, Resident, Round, create_peers_on_messages, handle_messages,
 };

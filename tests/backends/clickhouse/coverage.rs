@@ -169,7 +169,7 @@ fn the_tables_of_jaeger_and_signoz_are_read() {
         let (found, _) = slow(&server, &format!("table={table}&{SAMPLED}"));
         assert_eq!((&found["requests"], &found["slow"]), (&8_000.into(), &59.into()));
         let has_opera = |all: &[Value]| {
-            all.iter().any(|it| it["what"] == "hall=opera" && it["slow_with"] == 50)
+            all.iter().any(|reason| reason["what"] == "hall=opera" && reason["slow_with"] == 50)
         };
         assert!(has_opera(found["reasons"].as_array().unwrap()), "{found:#}");
         let halls =
@@ -178,7 +178,7 @@ fn the_tables_of_jaeger_and_signoz_are_read() {
         let id = found["reasons"][0]["traces"][0].as_str().unwrap();
         let query: raftlens_tracer::live::ClickHouseQuery =
             server.input(&format!("table={table}")).parse().unwrap();
-        let spans = query.beginning(&id[..12]).fetch().unwrap().report.traces.spans;
+        let spans = query.with_id_prefix(&id[..12]).fetch().unwrap().report.traces.spans;
         let event = &spans[0].events[0];
         assert_eq!((spans.len(), &*event.name, event.time_ns), (3, "booked", spans[0].start_ns));
         assert_eq!(event.attributes[0].value, raftlens_tracer::model::Value::Int(12));

@@ -82,7 +82,7 @@ fn reasons_have_the_counts_of_all_requests() {
     );
     let reason = |what: &str| {
         let reasons = found["reasons"].as_array().unwrap();
-        reasons.iter().find(|it| it["what"] == what).unwrap_or_else(|| panic!("{found:#}"))
+        reasons.iter().find(|reason| reason["what"] == what).unwrap_or_else(|| panic!("{found:#}"))
     };
     let opera = reason("hall=opera");
     // Eighty of both kinds would be a coincidence: 160 and 997 have no common factor.

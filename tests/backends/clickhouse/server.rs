@@ -68,7 +68,7 @@ impl ClickHouse {
     pub(crate) fn ask(&self, sql: &str) -> String {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         let value = |name: &str| {
-            let at = self.guard.iter().position(|it| it == name);
+            let at = self.guard.iter().position(|known| known == name);
             at.and_then(|at| self.guard.get(at + 1)).map_or("", String::as_str)
         };
         write!(

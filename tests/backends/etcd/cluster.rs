@@ -99,8 +99,10 @@ impl Cluster {
         let held: io::Result<Vec<_>> =
             (0..2 * size).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect();
         let held = held?;
-        let ports: io::Result<Vec<_>> =
-            held.iter().map(|it| it.local_addr().map(|it| it.port())).collect();
+        let ports: io::Result<Vec<_>> = held
+            .iter()
+            .map(|listener| listener.local_addr().map(|address| address.port()))
+            .collect();
         let ports = ports?;
         let mut proxies = Vec::new();
         for port in &ports[..size] {

@@ -191,7 +191,7 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
                 Fault::MildDisks => cluster.members.iter().collect(),
                 _ => vec![led_by],
             };
-            let mut tracers: Vec<Child> = slow.iter().map(|it| inject(it, delay)).collect();
+            let mut tracers: Vec<Child> = slow.iter().map(|member| inject(member, delay)).collect();
             longest_read = load(cluster, reader, Duration::from_secs(7));
             for tracer in &mut tracers {
                 let _ = tracer.kill();
@@ -232,7 +232,7 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
             std::thread::scope(|scope| {
                 scope.spawn(|| load(cluster, reader, Duration::from_secs(12)));
                 sleep(Duration::from_millis(700));
-                for member in cluster.members.iter().filter(|it| it.name != led_by.name) {
+                for member in cluster.members.iter().filter(|member| member.name != led_by.name) {
                     member.signal("-KILL");
                 }
             });
@@ -246,7 +246,7 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
                 // Nobody reaches it, and it reaches nobody.
                 cut_off.proxy.cut(true);
                 let mut tracer = trace(cut_off, "connect", "error=ECONNREFUSED");
-                cluster.members.iter().for_each(|it| it.proxy.hang_up());
+                cluster.members.iter().for_each(|member| member.proxy.hang_up());
                 sleep(draw.ms(5000, 7000));
                 let _ = tracer.kill();
                 let _ = tracer.wait();
@@ -288,7 +288,7 @@ fn write_revisions(leader: &Member, transactions: u64) -> (u64, u64) {
     for _ in 0..transactions {
         let answer = leader.ask("/v3/kv/txn", &body, Duration::from_secs(8)).unwrap_or_default();
         let told = answer.split_once(r#""revision":""#).and_then(|(_, it)| it.split('"').next());
-        revision = told.and_then(|it| it.parse().ok()).unwrap_or(revision);
+        revision = told.and_then(|text| text.parse().ok()).unwrap_or(revision);
     }
     (transactions * KEYS, revision)
 }

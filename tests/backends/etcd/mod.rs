@@ -58,10 +58,10 @@ fn seeds() -> Range<u64> {
 
 /// What is there of a run: logs and metrics.
 fn files(folder: &Path) -> Vec<String> {
-    let names = fs::read_dir(folder).unwrap().map(|it| it.unwrap().file_name());
-    let names = names.map(|it| it.to_string_lossy().into_owned());
+    let names = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
+    let names = names.map(|name| name.to_string_lossy().into_owned());
     let mut names: Vec<_> =
-        names.filter(|it| it.ends_with(".log") || it.ends_with(".txt")).collect();
+        names.filter(|name| name.ends_with(".log") || name.ends_with(".txt")).collect();
     names.sort();
     names
 }
@@ -102,7 +102,7 @@ impl fmt::Display for Verdict {
 
 /// Returns the first finding; `None` if nothing was slow.
 fn verdict(folder: &Path, with_metrics: bool) -> Option<Verdict> {
-    let logs = files(folder).into_iter().filter(|it| with_metrics || it.ends_with(".log"));
+    let logs = files(folder).into_iter().filter(|name| with_metrics || name.ends_with(".log"));
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     let output = command.args(["slow", "--json"]).args(logs).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -131,7 +131,7 @@ fn the_planted_fault_is_the_verdict() {
     let chosen = env::var("RAFTLENS_ETCD_FAULTS").ok();
     let is_chosen = |fault: &Fault| {
         let name = format!("{fault:?}");
-        chosen.as_ref().is_none_or(|chosen| chosen.split(',').any(|it| it == name))
+        chosen.as_ref().is_none_or(|chosen| chosen.split(',').any(|choice| choice == name))
     };
     let keep = env::var_os("RAFTLENS_ETCD_KEEP");
     let mut matrix: BTreeMap<(Fault, String), usize> = BTreeMap::new();
@@ -170,7 +170,8 @@ fn the_planted_fault_is_the_verdict() {
                 let (name, how) = (edition.name, planted_now.how);
                 let beside =
                     measured.map(|verdict| verdict.to_string()).filter(|text| *text != word);
-                let beside = beside.map(|it| format!("; with metrics: {it}")).unwrap_or_default();
+                let beside =
+                    beside.map(|verdict| format!("; with metrics: {verdict}")).unwrap_or_default();
                 println!("{mark}: etcd {name}, {fault:?}, seed {seed} ({how}): {word}{beside}");
                 match fault {
                     Fault::Nothing | Fault::Shutdown => {

@@ -67,7 +67,7 @@ impl Jaeger {
         write!(stream, "GET {path} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
         let mut answer = Vec::new();
         stream.read_to_end(&mut answer).unwrap();
-        let head = answer.windows(4).position(|it| it == b"\r\n\r\n").unwrap();
+        let head = answer.windows(4).position(|window| window == b"\r\n\r\n").unwrap();
         assert!(
             answer.starts_with(b"HTTP/1.0 200"),
             "{}",

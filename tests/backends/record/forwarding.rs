@@ -58,7 +58,7 @@ fn an_encrypted_backend_is_reached_by_both_protocols() {
     let mut backend = Recorder::start(far.path(), &[]);
     let port = encrypted(backend.http, far.path());
     let [certificate, own, key] =
-        ["server.pem", "client.pem", "client.key"].map(|it| far.path().join(it));
+        ["server.pem", "client.pem", "client.key"].map(|name| far.path().join(name));
     let known =
         [("CERTIFICATE", &*certificate), ("CLIENT_CERTIFICATE", &*own), ("CLIENT_KEY", &*key)];
     for (first, scheme) in [(1, "https"), (11, "grpcs")] {

@@ -69,13 +69,15 @@ impl Cluster {
         let held: io::Result<Vec<_>> =
             (0..6).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect();
         let held = held?;
-        let ports: io::Result<Vec<u16>> =
-            held.iter().map(|it| it.local_addr().map(|it| it.port())).collect();
+        let ports: io::Result<Vec<u16>> = held
+            .iter()
+            .map(|listener| listener.local_addr().map(|address| address.port()))
+            .collect();
         let ports = ports?;
         let proxies: io::Result<Vec<Proxy>> =
             ports[..3].iter().map(|port| Proxy::start(*port)).collect();
         let proxies = proxies?;
-        let behind: Vec<u16> = proxies.iter().map(|it| it.port).collect();
+        let behind: Vec<u16> = proxies.iter().map(|proxy| proxy.port).collect();
         drop(held);
         let mut members = Vec::new();
         for (at, proxy) in proxies.into_iter().enumerate() {
@@ -163,9 +165,10 @@ impl Cluster {
                     signal("-CONT");
                 }
                 Fault::Cut => {
-                    let cut = |is_cut| self.members.iter().for_each(|it| it.proxy.cut(is_cut));
+                    let cut =
+                        |is_cut| self.members.iter().for_each(|member| member.proxy.cut(is_cut));
                     cut(true);
-                    self.members.iter().for_each(|it| it.proxy.hang_up());
+                    self.members.iter().for_each(|member| member.proxy.hang_up());
                     sleep(Duration::from_secs(if self.kind == Kind::Nats { 14 } else { 4 }));
                     cut(false);
                 }
@@ -179,7 +182,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         // All at once: who is left for a moment logs that it has lost the others.
-        let all = self.members.iter().map(|it| it.process.id().to_string());
+        let all = self.members.iter().map(|member| member.process.id().to_string());
         let _ = Command::new("kill").arg("-KILL").args(all).status();
         for member in &mut self.members {
             let _ = member.process.wait();

@@ -41,7 +41,7 @@ fn answer(folder: &Path) -> Vec<String> {
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
     let words = |list: &str, key: &str| -> Vec<String> {
         let all = found[list].as_array().into_iter().flatten();
-        all.filter_map(|it| Some(it[key].as_str()?.to_owned())).collect()
+        all.filter_map(|row| Some(row[key].as_str()?.to_owned())).collect()
     };
     let causes = [words("groups", "name"), words("write_groups", "name")].concat();
     match causes.into_iter().next() {

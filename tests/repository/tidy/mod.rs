@@ -114,8 +114,9 @@ fn citation_faults(name: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> 
     for (number, line) in prose(name, text) {
         let words = line.split(|c| !in_name(c)).map(|word| word.trim_end_matches(['.', ':']));
         let cited = words.filter(|word| word.ends_with(".md") && !word.contains("://"));
-        let is_missing =
-            |cited: &&str| !Path::new(name).ancestors().skip(1).any(|it| is_there(&it.join(cited)));
+        let is_missing = |cited: &&str| {
+            !Path::new(name).ancestors().skip(1).any(|folder| is_there(&folder.join(cited)))
+        };
         faults.extend(cited.filter(is_missing).map(|cited| format!("{name}:{number}: {cited}")));
     }
     faults
@@ -132,7 +133,7 @@ fn a_document_that_is_named_is_there() {
 
 #[test]
 fn a_document_that_is_missing_is_noticed() {
-    let is_there = |path: &Path| ["core/A.md", "B.md"].iter().any(|it| path == Path::new(it));
+    let is_there = |path: &Path| ["core/A.md", "B.md"].iter().any(|known| path == Path::new(known));
     let faults = |name, text| citation_faults(name, text, is_there).len();
     assert_eq!(faults("core/src/a.rs", "// As A.md says.\n//! See [`B.md`](../B.md).\n"), 1);
     assert_eq!(faults("core/src/a.rs", "// As A.md says, and B.md.\nlet a = \"C.md\";\n"), 0);

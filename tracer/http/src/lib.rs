@@ -4,6 +4,12 @@
 //! [`Client`] is async and sends exactly one request. [`BlockingClient`] adds timeouts, redirects,
 //! basic authentication and retries. This crate is an implementation detail of `raftlens-tracer`
 //! and has no stable API.
+//!
+//! ```
+//! let headers = raftlens_http::parse_headers("authorization=Bearer%20secret").expect("valid");
+//! assert_eq!(headers["authorization"], "Bearer secret");
+//! assert!(headers.keys().all(raftlens_http::is_credential));
+//! ```
 
 mod blocking;
 mod client;

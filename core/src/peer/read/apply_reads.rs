@@ -181,7 +181,7 @@ impl<E: Engine> Peer<E> {
             // A caller that wants only the index does its own waiting (rule P8).
             if read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(index) {
                 self.response_read(ctx, read, true);
-            } else if self.lags_too_far(ctx, index) {
+            } else if self.exceeds_max_apply_lag(ctx, index) {
                 self.refuse_lagging_read(read);
             } else {
                 self.record_head_of_line(ctx, &read);
@@ -212,7 +212,7 @@ impl<E: Engine> Peer<E> {
 
 impl<E: Engine> Peer<E> {
     /// Whether this peer lags so far that another one would serve the read sooner (rule P9).
-    fn lags_too_far(&self, ctx: &PollContext<E>, read_index: Option<u64>) -> bool {
+    fn exceeds_max_apply_lag(&self, ctx: &PollContext<E>, read_index: Option<u64>) -> bool {
         let reach =
             self.storage().applied_index().saturating_add(ctx.config.follower_read_max_log_gap);
         read_index.is_some_and(|index| reach <= index)

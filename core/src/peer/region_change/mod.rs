@@ -2,11 +2,11 @@
 //! snapshots.
 
 pub(crate) mod compact;
-pub(crate) mod fate;
-pub(crate) mod leftover;
-pub(crate) mod make_way;
+pub(crate) mod freeze;
 pub(crate) mod membership;
 pub(crate) mod merge;
+pub(crate) mod orphan;
 pub(crate) mod prepare_merge;
 pub(crate) mod snapshot;
 pub(crate) mod split;
+pub(crate) mod stale_peer;

@@ -181,7 +181,7 @@ impl<E: Engine> Peer<E> {
     fn request_next_chunk(&mut self, ctx: &mut PollContext<E>) {
         let Some(incoming) = &self.snapshots.incoming else { return };
         if incoming.is_complete() {
-            return self.give_snapshot_to_raft(ctx);
+            return self.step_snapshot(ctx);
         }
         let (from, ask) = (incoming.from, incoming.ask());
         self.send_to(ctx, from, Payload::SnapshotAsk(Box::new(ask)));
@@ -189,7 +189,7 @@ impl<E: Engine> Peer<E> {
 
     /// Passes a complete snapshot to raft-rs, after freezing the peers of regions merged into it.
     /// The snapshot contains their data, and the `CommitMerge` they wait for will never arrive.
-    fn give_snapshot_to_raft(&mut self, ctx: &mut PollContext<E>) {
+    fn step_snapshot(&mut self, ctx: &mut PollContext<E>) {
         let Some(incoming) = &self.snapshots.incoming else { return };
         let metadata =
             incoming.message.snapshot.as_ref().and_then(|snapshot| snapshot.metadata.as_ref());
@@ -258,7 +258,7 @@ impl<E: Engine> Peer<E> {
         let is_wanted = self.snapshots.incoming.is_some();
         if is_wanted && request == self.snapshots.freeze_request {
             if self.snapshots.frozen_sources.insert(source) {
-                self.give_snapshot_to_raft(ctx);
+                self.step_snapshot(ctx);
             }
         } else if !is_wanted && self.snapshots.installing.is_none() && !self.has_pending_snapshot()
         {

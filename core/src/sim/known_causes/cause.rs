@@ -124,7 +124,7 @@ pub(super) fn need(causes: &[Cause], need: Need) -> bool {
 
 /// The error for an unknown cause name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0} cannot be planted: name random, none, or one or two of {words}, with a comma between", words = all())]
+#[error("{0} cannot be injected: use random, none, or one or two of {words}, separated by a comma", words = all())]
 pub struct UnknownCause(pub String);
 
 fn all() -> String {

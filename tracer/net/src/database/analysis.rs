@@ -11,7 +11,7 @@ use std::ops::Range;
 use super::findings::{MatchCounts, apply_counts};
 use super::predicates::{LabelledPredicate, Sample};
 use super::thresholds::{SlowThreshold, position, slow};
-use super::{Asked, FirstLook};
+use super::{Asked, PreliminaryResult};
 use raftlens_analysis::explain::{Explained, Explainer, Reasons, Settings, adjusted_count};
 use raftlens_model::{Span, TraceId, TraceSet};
 
@@ -67,13 +67,13 @@ pub(super) fn analyse<C: Counter>(
     counter: &C,
     mut explained: Explained,
     settings: &Settings,
-    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
 ) -> Result<Asked, C::Error> {
     let (requests, thresholds) = (counter.requests(), counter.thresholds());
     let mut is_reported = false;
     let mut preview = |report: &Reasons| {
         if let Some(reason) = report.reasons.first().filter(|_| !is_reported) {
-            on_preliminary(FirstLook { reason, fetched: unweighted(report), requests });
+            on_preliminary(PreliminaryResult { reason, fetched: unweighted(report), requests });
             is_reported = true;
         }
     };

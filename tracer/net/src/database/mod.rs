@@ -82,7 +82,7 @@ pub struct Cell {
 /// A preliminary result from the sample, available long before all requests are counted.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub struct FirstLook<'a> {
+pub struct PreliminaryResult<'a> {
     /// The sample's strongest finding. It may not hold over all requests.
     pub reason: &'a Reason,
     /// Number of requests in the sample.
@@ -91,13 +91,27 @@ pub struct FirstLook<'a> {
     pub requests: u64,
 }
 
+/// Former name of [`PreliminaryResult`].
+#[deprecated(note = "renamed to `PreliminaryResult`")]
+pub type FirstLook<'a> = PreliminaryResult<'a>;
+
+/// Former name of [`explain_with_preliminary`].
+#[deprecated(note = "renamed to `explain_with_preliminary`")]
+pub fn explain_and_tell(
+    query: &ClickHouseQuery,
+    settings: &Settings,
+    on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
+) -> Result<Asked, ClickHouseError> {
+    explain_with_preliminary(query, settings, on_preliminary)
+}
+
 /// Explains slow requests in ClickHouse, with the same settings as for a file.
 ///
 /// # Errors
 ///
 /// [`ClickHouseError`], including when there are no requests.
 pub fn explain(query: &ClickHouseQuery, settings: &Settings) -> Result<Asked, ClickHouseError> {
-    explain_and_tell(query, settings, &mut |_| {})
+    explain_with_preliminary(query, settings, &mut |_| {})
 }
 
 /// Like [`explain`], but passes a preliminary result to `on_preliminary` as soon as there is one.
@@ -105,10 +119,10 @@ pub fn explain(query: &ClickHouseQuery, settings: &Settings) -> Result<Asked, Cl
 /// # Errors
 ///
 /// Same as [`explain`].
-pub fn explain_and_tell(
+pub fn explain_with_preliminary(
     query: &ClickHouseQuery,
     settings: &Settings,
-    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
 ) -> Result<Asked, ClickHouseError> {
     let connection = Connection::new(query)?;
     let result = run(&connection, query, settings, on_preliminary)?;

@@ -30,7 +30,7 @@ pub struct ForwardCounts {
     /// Requests dropped by sampling, per operation, if [`Forwarding::keep`] is set.
     ///
     /// [`Forwarding::keep`]: super::Forwarding::keep
-    pub let_go: Vec<LetGoCount>,
+    pub let_go: Vec<DroppedCount>,
 }
 
 /// A currently active cause of slow requests.
@@ -48,7 +48,7 @@ pub struct Ongoing {
 /// Requests of one operation that sampling dropped.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
-pub struct LetGoCount {
+pub struct DroppedCount {
     /// Service and span name.
     pub operation: String,
     /// Number of requests.
@@ -211,8 +211,8 @@ impl DroppedCounters {
         }
     }
 
-    pub(super) fn all(&self) -> Vec<LetGoCount> {
-        let count = |(operation, requests): (&String, &u64)| LetGoCount {
+    pub(super) fn all(&self) -> Vec<DroppedCount> {
+        let count = |(operation, requests): (&String, &u64)| DroppedCount {
             operation: operation.clone(),
             requests: *requests,
         };

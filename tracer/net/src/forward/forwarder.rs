@@ -13,7 +13,7 @@ use super::causes::{AnalysisThread, Explained, Sampler, Verdicts};
 use super::client::Client;
 use super::counts::{CauseCounts, DroppedCounters, SignalCounters};
 use super::destination::Destinations;
-use super::inlet::Inlet;
+use super::inlet::QueueInput;
 use super::queue::{OpenError, Queue};
 use super::sender::{Backoff, Sender, Source};
 use super::{ForwardCounts, ForwardError, Forwarding, SignalCounts, metrics};
@@ -103,7 +103,7 @@ impl Forwarder {
         destinations: Destinations,
         backoff: Backoff,
         is_synced: bool,
-    ) -> Result<(Forwarder, Inlet), ForwardError> {
+    ) -> Result<(Forwarder, QueueInput), ForwardError> {
         let fault = |path: PathBuf| {
             |error: OpenError| match error {
                 OpenError::InUse => ForwardError::QueueInUse(path),
@@ -153,7 +153,7 @@ impl Forwarder {
             senders.push(supervise(sender.run(source), counts));
         }
         let queues = lanes.iter().map(|lane| (lane.signal, Arc::clone(&lane.queue)));
-        let inlet = Inlet::new(queues, forwarding.most_queue_bytes, is_synced);
+        let inlet = QueueInput::new(queues, forwarding.most_queue_bytes, is_synced);
         let stats = SharedStats { lanes, causes, let_go, verdicts };
         let watched = stats.lanes.clone();
         let (report_start, started) = mpsc::channel();

@@ -10,7 +10,7 @@ use crate::receiver::sink::{ForwardSink, Request};
 
 /// Write side of the queues; committed requests are on disk.
 #[derive(Debug)]
-pub(super) struct Inlet {
+pub(super) struct QueueInput {
     /// The queue of each signal, and the requests staged for the next commit.
     queues: BTreeMap<Signal, (Arc<Queue>, Vec<Request>)>,
     staged_bytes: usize,
@@ -20,14 +20,14 @@ pub(super) struct Inlet {
     is_synced: bool,
 }
 
-impl Inlet {
+impl QueueInput {
     pub(super) fn new(
         queues: impl IntoIterator<Item = (Signal, Arc<Queue>)>,
         max_bytes: u64,
         is_synced: bool,
     ) -> Self {
         let queues = queues.into_iter().map(|(signal, queue)| (signal, (queue, Vec::new())));
-        Inlet { queues: queues.collect(), staged_bytes: 0, max_bytes, is_synced }
+        QueueInput { queues: queues.collect(), staged_bytes: 0, max_bytes, is_synced }
     }
 
     /// A quarter of the limit is reserved for traces, so that a stalled backend for logs or metrics
@@ -57,7 +57,7 @@ impl Inlet {
     }
 }
 
-impl ForwardSink for Inlet {
+impl ForwardSink for QueueInput {
     /// Drops requests for a signal that has no destination.
     fn stage(&mut self, signal: Signal, request: Request) {
         if let Some((_, staged)) = self.queues.get_mut(&signal) {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{CauseCount, ForwardCounts, LetGoCount, SignalCounts};
+use super::{CauseCount, DroppedCount, ForwardCounts, SignalCounts};
 use crate::receiver::sink::write_metric_header;
 
 /// A per-signal metric: name, type, help text and accessor.
@@ -50,7 +50,7 @@ pub(super) fn write(text: &mut String, counts: &ForwardCounts) {
     }
     let name = "let_go_requests_total";
     write_metric_header(text, name, "counter", "Requests dropped by tail sampling.");
-    for LetGoCount { operation, requests } in &counts.let_go {
+    for DroppedCount { operation, requests } in &counts.let_go {
         let _ = writeln!(text, "raftlens_{name}{{operation=\"{}\"}} {requests}", label(operation));
     }
 }

@@ -47,8 +47,12 @@ mod tests;
 
 pub use crate::receiver::Signal;
 pub use causes::{Keep, KeepError};
-pub use counts::{CauseCount, ForwardCounts, LetGoCount, Ongoing, SignalCounts};
+pub use counts::{CauseCount, DroppedCount, ForwardCounts, Ongoing, SignalCounts};
 pub use destination::DestinationError;
 pub use forwarder::Forwarder;
 pub use relay::{Relay, StartError};
 pub use settings::{ForwardError, Forwarding};
+
+/// Former name of [`DroppedCount`].
+#[deprecated(note = "renamed to `DroppedCount`")]
+pub type LetGoCount = DroppedCount;

@@ -22,7 +22,7 @@ use tokio::net::TcpListener;
 use tokio::time::sleep;
 
 use super::destination::{Destination, Destinations};
-use super::inlet::Inlet;
+use super::inlet::QueueInput;
 use super::sender::Backoff;
 use super::{Forwarder, Forwarding, Signal, SignalCounts};
 use crate::receiver::sink::{Encoding, ForwardSink as _, Request};
@@ -119,7 +119,12 @@ async fn backend(
 }
 
 /// Starts a forwarder with millisecond backoff.
-fn start(folder: &Path, endpoint: &str, timeout_ms: u64, max_bytes: u64) -> (Forwarder, Inlet) {
+fn start(
+    folder: &Path,
+    endpoint: &str,
+    timeout_ms: u64,
+    max_bytes: u64,
+) -> (Forwarder, QueueInput) {
     let variables = |name: &str| name.ends_with("OTLP_TIMEOUT").then(|| timeout_ms.to_string());
     let destinations = [Signal::Traces, Signal::Logs].map(|signal| {
         (signal, Destination::resolve(signal, Some(endpoint), &variables).unwrap().unwrap())
@@ -140,7 +145,7 @@ fn request(ids: std::ops::Range<u64>) -> Request {
 }
 
 /// Whether the request was acknowledged.
-fn submit(inlet: &mut Inlet, signal: Signal, ids: std::ops::Range<u64>) -> bool {
+fn submit(inlet: &mut QueueInput, signal: Signal, ids: std::ops::Range<u64>) -> bool {
     inlet.stage(signal, request(ids));
     let is_acknowledged = inlet.has_capacity() && inlet.commit().is_ok();
     inlet.clear();

@@ -23,7 +23,7 @@ use super::Signal;
 use super::body::{decompress, drain, read_body};
 use super::budget::Reservation;
 use super::refusal::{Reason, Refusal};
-use super::server::{Intake, RETRY_AFTER};
+use super::server::{HandlerState, RETRY_AFTER};
 use super::sink::Encoding;
 use super::writer::{Accepted, Payload};
 
@@ -35,7 +35,10 @@ const DECODED_FACTOR: usize = 4;
 const FRAME_BYTES: usize = 5;
 
 /// Handles one gRPC call.
-pub(super) async fn handle(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+pub(super) async fn handle(
+    intake: Arc<HandlerState>,
+    request: Request<Incoming>,
+) -> Response<Body> {
     let signal = Signal::from_path(request.uri().path());
     if let Some(signal) = signal.filter(|signal| *signal != Signal::Traces) {
         return handle_other(&intake, signal, request).await;
@@ -58,7 +61,7 @@ pub(super) async fn handle(intake: Arc<Intake>, request: Request<Incoming>) -> R
 
 /// Handles a call for a signal other than traces: forwards it, or acknowledges and discards it.
 async fn handle_other(
-    intake: &Arc<Intake>,
+    intake: &Arc<HandlerState>,
     signal: Signal,
     request: Request<Incoming>,
 ) -> Response<Body> {
@@ -83,7 +86,7 @@ async fn handle_other(
 
 /// Queues a call's message for forwarding.
 async fn forward(
-    intake: &Intake,
+    intake: &HandlerState,
     signal: Signal,
     headers: &HeaderMap,
     body: &mut Incoming,
@@ -121,7 +124,7 @@ fn message(framed: &Bytes) -> Option<(bool, Bytes)> {
 
 /// Buffers the whole call before passing it to tonic, which would allocate outside the budget.
 async fn read(
-    intake: &Intake,
+    intake: &HandlerState,
     request: Request<Incoming>,
 ) -> Result<Request<Full<Bytes>>, Refusal> {
     let (mut head, mut body) = request.into_parts();
@@ -148,14 +151,14 @@ struct CallContext {
     message: Option<Bytes>,
 }
 
-fn service(intake: &Arc<Intake>) -> TraceServiceServer<Traces> {
+fn service(intake: &Arc<HandlerState>) -> TraceServiceServer<Traces> {
     TraceServiceServer::new(Traces(Arc::clone(intake)))
         .accept_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(intake.most_request_bytes)
 }
 
 #[derive(Debug)]
-struct Traces(Arc<Intake>);
+struct Traces(Arc<HandlerState>);
 
 #[tonic::async_trait]
 impl TraceService for Traces {

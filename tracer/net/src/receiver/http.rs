@@ -20,7 +20,7 @@ use tonic::body::Body;
 use super::body::{decompress, drain, read_body};
 use super::hosts::local_origin;
 use super::refusal::{Reason, Refusal};
-use super::server::{Intake, RETRY_AFTER};
+use super::server::{HandlerState, RETRY_AFTER};
 use super::sink::Encoding;
 use super::writer::{Accepted, Payload};
 use super::{Signal, grpc};
@@ -37,7 +37,10 @@ enum Form {
 }
 
 /// Handles one HTTP request.
-pub(super) async fn handle(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+pub(super) async fn handle(
+    intake: Arc<HandlerState>,
+    request: Request<Incoming>,
+) -> Response<Body> {
     let origin = local_origin(request.headers());
     let mut response = route(intake, request).await;
     if let Some(origin) = origin {
@@ -69,7 +72,7 @@ fn preflight(headers: &HeaderMap) -> Response<Body> {
     response
 }
 
-async fn route(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+async fn route(intake: Arc<HandlerState>, request: Request<Incoming>) -> Response<Body> {
     let (head, mut body) = request.into_parts();
     let form = content_form(&head.headers);
     if head.method == Method::OPTIONS && local_origin(&head.headers).is_some() {
@@ -132,7 +135,7 @@ fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
 }
 
 async fn accept(
-    intake: &Intake,
+    intake: &HandlerState,
     head: &Parts,
     body: &mut Incoming,
     form: Option<Form>,

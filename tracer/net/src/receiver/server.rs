@@ -115,7 +115,7 @@ pub(crate) struct ForwardHooks {
 
 /// State shared by all request handlers.
 #[derive(Debug)]
-pub(super) struct Intake {
+pub(super) struct HandlerState {
     pub(super) budget: Budget,
     pub(super) queue: Queue,
     pub(super) refusals: Arc<Refusals>,
@@ -123,7 +123,7 @@ pub(super) struct Intake {
     /// Whether requests are forwarded, including those of other signals.
     pub(super) forwards: bool,
     pub(super) health: Health,
-    tls_greetings: Arc<AtomicU64>,
+    tls_attempts: Arc<AtomicU64>,
     hosts: Arc<HostFilter>,
 }
 
@@ -136,7 +136,7 @@ pub struct Receiver {
     refusals: Arc<Refusals>,
     writer: Writer,
     continued_bytes: Option<u64>,
-    tls_greetings: Arc<AtomicU64>,
+    tls_attempts: Arc<AtomicU64>,
     hosts: Arc<HostFilter>,
     /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
@@ -184,11 +184,11 @@ impl Receiver {
             .map_err(|source| ReceiverError::Output { path: settings.output.clone(), source })?;
         let refusals = Arc::new(Refusals::default());
         let most_waiting = settings.most_waiting_bytes.max(4 * settings.most_request_bytes);
-        let tls_greetings = Arc::new(AtomicU64::new(0));
+        let tls_attempts = Arc::new(AtomicU64::new(0));
         let hosts = Arc::new(HostFilter::default());
-        let intake = Arc::new(Intake {
+        let intake = Arc::new(HandlerState {
             hosts: Arc::clone(&hosts),
-            tls_greetings: Arc::clone(&tls_greetings),
+            tls_attempts: Arc::clone(&tls_attempts),
             budget: Budget::new(most_waiting, settings.patience),
             queue,
             refusals: Arc::clone(&refusals),
@@ -215,7 +215,7 @@ impl Receiver {
             refusals,
             writer,
             continued_bytes,
-            tls_greetings,
+            tls_attempts,
             hosts,
             stop,
             listeners,
@@ -244,8 +244,14 @@ impl Receiver {
 
     /// Number of connections that attempted a TLS handshake, which is unsupported. Exporters use
     /// TLS when their endpoint has the scheme https, or no scheme.
+    pub fn tls_attempts(&self) -> u64 {
+        self.tls_attempts.load(Ordering::Relaxed)
+    }
+
+    /// Former name of [`Self::tls_attempts`].
+    #[deprecated(note = "renamed to `tls_attempts`")]
     pub fn tls_greetings(&self) -> u64 {
-        self.tls_greetings.load(Ordering::Relaxed)
+        self.tls_attempts()
     }
 
     /// Lets browsers address a loopback listener by this host name. Otherwise a request from a
@@ -313,7 +319,7 @@ async fn bind(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Receiv
 /// Accepts connections until shutdown, then waits for the open ones.
 async fn accept(
     listener: TcpListener,
-    intake: Arc<Intake>,
+    intake: Arc<HandlerState>,
     connections: Arc<Semaphore>,
     mut stopped: watch::Receiver<bool>,
 ) {
@@ -346,7 +352,7 @@ async fn accept(
 
 async fn serve(
     stream: TcpStream,
-    intake: Arc<Intake>,
+    intake: Arc<HandlerState>,
     is_loopback: bool,
     mut stopped: watch::Receiver<bool>,
 ) {
@@ -358,7 +364,7 @@ async fn serve(
         peeked = peeked => {
             if matches!(peeked, Ok(Ok(1))) && first == TLS_HANDSHAKE {
                 // A TLS client could not read a plaintext error.
-                intake.tls_greetings.fetch_add(1, Ordering::Relaxed);
+                intake.tls_attempts.fetch_add(1, Ordering::Relaxed);
                 return;
             }
         }
@@ -421,7 +427,7 @@ impl Drop for Active {
 
 /// Dispatches a request by protocol, on either port.
 async fn handle(
-    intake: Arc<Intake>,
+    intake: Arc<HandlerState>,
     is_loopback: bool,
     request: Request<Incoming>,
 ) -> Result<Response<Body>, Infallible> {

@@ -131,7 +131,7 @@ fn what_a_backend_misses_waits_and_comes_once() {
     let to = format!("http://{address}");
     let relay = start(&runtime, folder.path(), &to).unwrap();
     assert_eq!(post_spans(&relay, &[1, 2]), 200);
-    wait_for(&relay, |it| it.stopped_by.is_some());
+    wait_for(&relay, |counts| counts.stopped_by.is_some());
     let other = start(&runtime, folder.path(), &to).unwrap_err();
     assert!(matches!(other, StartError::Forward(ForwardError::QueueInUse(_))), "{other}");
     runtime.block_on(relay.stop()).unwrap();
@@ -141,7 +141,7 @@ fn what_a_backend_misses_waits_and_comes_once() {
     let mut again = settings(&place);
     again.listen.http = Some(address);
     let again = backends.block_on(Receiver::start(again)).unwrap();
-    let counts = wait_for(&relay, |it| it.waiting_bytes == 0);
+    let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!((counts.spans, counts.stopped_by), (3, None));
     runtime.block_on(relay.stop()).unwrap();
     backends.block_on(again.stop()).unwrap();
@@ -156,7 +156,7 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let relay = start(&runtime, folder.path(), &format!("http://{nobody}")).unwrap();
     assert_eq!([post_spans(&relay, &[1]), post_spans(&relay, &[2, 3])], [200, 200]);
-    wait_for(&relay, |it| it.stopped_by.is_some());
+    wait_for(&relay, |counts| counts.stopped_by.is_some());
     runtime.block_on(relay.stop()).unwrap();
     let (address, got) = scripted(&[
         "503 Service Unavailable\r\nRetry-After: 0\r\n",
@@ -164,11 +164,11 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
         "400 Bad Request\r\n",
     ]);
     let relay = start(&runtime, folder.path(), &format!("http://{address}")).unwrap();
-    let counts = wait_for(&relay, |it| it.waiting_bytes == 0);
+    let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!((counts.refused_requests, counts.refused_spans, counts.spans), (1, 1, 2));
     assert!(counts.last_refusal.unwrap().contains("400"));
     let both = [request(&[1]).encode_to_vec(), request(&[2, 3]).encode_to_vec()];
-    let bodies: Vec<Vec<u8>> = got.iter().take(4).map(|it| it.body).collect();
+    let bodies: Vec<Vec<u8>> = got.iter().take(4).map(|request| request.body).collect();
     assert_eq!(bodies, [both.concat(), both.concat(), both[0].clone(), both[1].clone()]);
 }
 
@@ -301,13 +301,13 @@ fn slow_requests_say_why_and_usual_ones_are_let_go_whole() {
     let relay = relay.unwrap();
     let body = sales(1, 200).encode_to_vec();
     assert_eq!(post(relay.receiver.http().unwrap(), PROTOBUF, &body).status, 200);
-    let counts = wait_for(&relay, |it| it.waiting_bytes == 0);
+    let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!(counts.spans, 40);
     let (_, forwarded) = runtime.block_on(relay.stop()).unwrap();
-    assert_eq!(forwarded.let_go.iter().map(|it| it.requests).sum::<u64>(), 180);
-    assert_eq!(forwarded.causes.iter().map(|it| it.requests).sum::<u64>(), 20);
+    assert_eq!(forwarded.let_go.iter().map(|group| group.requests).sum::<u64>(), 180);
+    assert_eq!(forwarded.causes.iter().map(|cause| cause.requests).sum::<u64>(), 20);
     let (_, arrived) = backend.stop();
-    let roots = arrived.spans.iter().filter(|it| it.parent_span_id.is_none());
+    let roots = arrived.spans.iter().filter(|span| span.parent_span_id.is_none());
     for root in roots {
         assert_eq!(text_of(root, "raftlens.verdict"), Some("slow"));
         assert!(text_of(root, "raftlens.cause").unwrap().contains("ask bank"), "{root:?}");
@@ -330,7 +330,7 @@ fn a_cause_is_told_while_the_backend_takes_nothing() {
         post(relay.receiver.http().unwrap(), PROTOBUF, &sales(first, count).encode_to_vec()).status
     };
     assert_eq!(send(1, 2), 200);
-    wait_for(&relay, |it| it.retries > 0);
+    wait_for(&relay, |counts| counts.retries > 0);
     assert_eq!(send(3, 200), 200);
     let counts = wait_for(&relay, |_| !relay.forwarder.counts().ongoing.is_empty());
     assert_eq!(counts.spans, 0);

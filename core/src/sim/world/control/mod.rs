@@ -4,16 +4,16 @@
 //! from a file must validate numbers against [`World::nodes`].
 
 pub(in crate::sim) mod commands;
-mod looks;
 mod members;
 mod network;
 mod nodes;
+mod queries;
 mod regions;
 mod stopped_read;
 
 use std::time::Duration;
 
-pub use self::looks::ReplicaView;
+pub use self::queries::ReplicaView;
 pub use self::stopped_read::StoppedRead;
 use crate::config::Consistency;
 use crate::local_reader::snapshot_cache::ThreadReadId;

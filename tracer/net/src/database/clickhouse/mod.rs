@@ -11,7 +11,7 @@ use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
 use super::findings::MatchCounts;
 use super::predicates::LabelledPredicate;
 use super::thresholds::{SlowThreshold, slow, thresholds};
-use super::{Asked, Cell, FirstLook};
+use super::{Asked, Cell, PreliminaryResult};
 use crate::live::clickhouse::durations::Durations;
 use crate::live::clickhouse::now_ns;
 use crate::live::clickhouse::source::{Fetched, Source};
@@ -34,7 +34,7 @@ pub(super) fn run(
     database: &dyn Database,
     query: &ClickHouseQuery,
     settings: &Settings,
-    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
 ) -> Result<Asked, ClickHouseError> {
     let mut source = Source::open(database, query, now_ns())?;
     let Fetched { mut traces, of } = source.fetch()?;

@@ -13,7 +13,7 @@ use super::findings::MatchCounts;
 use super::onset::onset;
 use super::predicates::{LabelledPredicate, Predicate};
 use super::thresholds::{SlowThreshold, recount, slow, thresholds};
-use super::{Asked, FirstLook};
+use super::{Asked, PreliminaryResult};
 use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::{Metrics, Series};
 use crate::live::{TempoMetricsError, TempoQuery};
@@ -43,7 +43,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 pub fn explain_tempo(
     query: &TempoQuery,
     settings: &Settings,
-    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
 ) -> Result<Option<Asked>, TempoMetricsError> {
     let Some(metrics) = Metrics::open(query)? else { return Ok(None) };
     let min_ns =
@@ -278,7 +278,7 @@ impl Counter for Tempo<'_> {
         let (all, is_slow) = (self.selected.all(), &self.is_slow);
         let query = format!("{all} | compare({{ {is_slow} }}, {})", contrast::VALUES);
         let part = slow(&self.thresholds) as f64 / self.requests as f64;
-        Ok(contrast::values(&self.metrics.some_series(&query)?, part))
+        Ok(contrast::values(&self.metrics.partial_series(&query)?, part))
     }
 
     fn count(

@@ -68,7 +68,7 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
         reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
     let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&stores));
     let limits_ns = slow_from_ns(&all);
-    let mut common = Common::default();
+    let mut common = CauseGroup::default();
     for read in &all {
         let Some(span) = stores.spans.get(read.root) else { continue };
         let limit_ns = limits_ns.get(&read.facts.asked).copied().unwrap_or(u64::MAX);
@@ -122,7 +122,7 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
 
 /// Slow and failed reads, grouped by cause.
 #[derive(Default)]
-struct Common {
+struct CauseGroup {
     causes: BTreeMap<String, Group>,
     reads: usize,
     /// Start of the latest read, in nanoseconds since the Unix epoch.
@@ -136,7 +136,7 @@ struct Group {
     sentence: String,
 }
 
-impl Common {
+impl CauseGroup {
     fn add(&mut self, cause: &Cause, start_ns: u64) {
         self.reads += 1;
         let group = self.causes.entry(cause.what.clone()).or_insert_with(|| Group {
@@ -152,7 +152,7 @@ impl Common {
 
     /// Causes that are still active, by descending number of reads.
     fn ongoing(self) -> impl Iterator<Item = Ongoing> {
-        let Common { causes, reads, last_ns } = self;
+        let CauseGroup { causes, reads, last_ns } = self;
         let mut causes: Vec<(String, Group)> = causes.into_iter().collect();
         causes.order_by_key(|(_, it)| std::cmp::Reverse(it.reads));
         let is_there = move |it: &Group| {

@@ -37,7 +37,7 @@ enum Time {
 
 /// Selects the traces to fetch.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Wanted {
+pub(super) enum Selection {
     /// A sample of all traces.
     Some,
     Traces(Vec<TraceId>),
@@ -79,7 +79,7 @@ pub struct ClickHouseQuery {
     pub(super) limit: usize,
     /// Maximum number of spans per fetch.
     pub(super) max_spans: usize,
-    pub(super) wanted: Wanted,
+    pub(super) wanted: Selection,
     pub(super) bounds: Bounds,
 }
 
@@ -119,7 +119,7 @@ impl FromStr for ClickHouseQuery {
             until: None,
             limit: 1_500,
             max_spans: 150_000,
-            wanted: Wanted::Some,
+            wanted: Selection::Some,
             bounds: Bounds {
                 time: Duration::from_secs(60),
                 rows: 20_000_000_000,
@@ -135,15 +135,21 @@ impl FromStr for ClickHouseQuery {
 
 impl ClickHouseQuery {
     /// Returns a query on the same table for the traces whose ID has this hexadecimal prefix.
-    pub fn beginning(&self, digits: &str) -> ClickHouseQuery {
+    pub fn with_id_prefix(&self, digits: &str) -> ClickHouseQuery {
         let digits = digits.to_ascii_lowercase();
-        ClickHouseQuery { wanted: Wanted::Prefix(digits), ..self.clone() }
+        ClickHouseQuery { wanted: Selection::Prefix(digits), ..self.clone() }
+    }
+
+    /// Former name of [`Self::with_id_prefix`].
+    #[deprecated(note = "renamed to `with_id_prefix`")]
+    pub fn beginning(&self, digits: &str) -> ClickHouseQuery {
+        self.with_id_prefix(digits)
     }
 
     /// Returns the same query restricted to the slowest requests.
     pub fn slowest(&self) -> ClickHouseQuery {
         let wanted = match &self.wanted {
-            Wanted::Some => Wanted::Slowest,
+            Selection::Some => Selection::Slowest,
             other => other.clone(),
         };
         ClickHouseQuery { wanted, ..self.clone() }
@@ -174,8 +180,8 @@ impl ClickHouseQuery {
                 let id = u128::from_str_radix(&value, 16).ok().filter(|id| digits && *id > 0);
                 let id = id.ok_or_else(|| bad("up to 32 hexadecimal digits"))?;
                 match &mut self.wanted {
-                    Wanted::Traces(ids) => ids.push(TraceId(id)),
-                    wanted => *wanted = Wanted::Traces(vec![TraceId(id)]),
+                    Selection::Traces(ids) => ids.push(TraceId(id)),
+                    wanted => *wanted = Selection::Traces(vec![TraceId(id)]),
                 }
             }
             "table" if !value.is_empty() => self.table = value,
@@ -248,12 +254,12 @@ fn decoded(segment: &str) -> String {
 impl fmt::Display for ClickHouseQuery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.wanted {
-            Wanted::Traces(ids) => {
+            Selection::Traces(ids) => {
                 let ids: Vec<String> = ids.iter().map(|id| format!("traceID={id}")).collect();
                 return f.write_str(&ids.join("&"));
             }
-            Wanted::Prefix(digits) => return write!(f, "traceID={digits}..."),
-            Wanted::Some | Wanted::Slowest => {}
+            Selection::Prefix(digits) => return write!(f, "traceID={digits}..."),
+            Selection::Some | Selection::Slowest => {}
         }
         let since = match self.since {
             Time::Ago(time) => write_duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),

@@ -27,7 +27,7 @@ const EXCEPTION: &str = "DB::Exception";
 
 /// The query settings that the server lets this user change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Allowed {
+enum AllowedSettings {
     All,
     /// A constraint forbids one of the resource limits.
     OverflowModes,
@@ -40,7 +40,7 @@ pub(crate) struct Connection {
     base: Url,
     authority: String,
     bounds: Bounds,
-    allowed: Cell<Allowed>,
+    allowed: Cell<AllowedSettings>,
     received_bytes: Cell<u64>,
 }
 
@@ -55,7 +55,7 @@ impl Connection {
             base: query.base.clone(),
             authority: query.authority(),
             bounds: query.bounds,
-            allowed: Cell::new(Allowed::All),
+            allowed: Cell::new(AllowedSettings::All),
             received_bytes: Cell::new(0),
         })
     }
@@ -67,7 +67,7 @@ impl Connection {
 
     /// Whether the client's query limits applied, in addition to the server's.
     pub(crate) fn has_limits(&self) -> bool {
-        self.allowed.get() == Allowed::All
+        self.allowed.get() == AllowedSettings::All
     }
 
     fn attempt(&self, query: &SqlQuery, on_row: OnRow<'_>) -> Result<(), ClickHouseError> {
@@ -75,9 +75,9 @@ impl Connection {
         url.set_path(&format!("{}/", self.base.path().trim_end_matches('/')));
         url.query_pairs_mut().append_pair("default_format", "JSONCompactEachRow");
         let settings = match self.allowed.get() {
-            Allowed::All => self.bounds.settings(),
-            Allowed::OverflowModes => format!("SETTINGS {OVERFLOW_SETTINGS}"),
-            Allowed::Nothing => String::new(),
+            AllowedSettings::All => self.bounds.settings(),
+            AllowedSettings::OverflowModes => format!("SETTINGS {OVERFLOW_SETTINGS}"),
+            AllowedSettings::Nothing => String::new(),
         };
         if !settings.is_empty() {
             url.query_pairs_mut().append_pair("enable_http_compression", "1");
@@ -164,11 +164,11 @@ impl Database for Connection {
         loop {
             // Retry with fewer settings; the server's own limits still apply.
             match (self.attempt(query, on_row), self.allowed.get()) {
-                (Err(error), Allowed::All) if error.is_about_settings() => {
-                    self.allowed.set(Allowed::OverflowModes);
+                (Err(error), AllowedSettings::All) if error.is_about_settings() => {
+                    self.allowed.set(AllowedSettings::OverflowModes);
                 }
-                (Err(error), Allowed::OverflowModes) if error.is_about_settings() => {
-                    self.allowed.set(Allowed::Nothing);
+                (Err(error), AllowedSettings::OverflowModes) if error.is_about_settings() => {
+                    self.allowed.set(AllowedSettings::Nothing);
                 }
                 (result, _) => return result,
             }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use serde::Deserialize;
 
-use super::address::Wanted;
+use super::address::Selection;
 use super::spans::{self, number};
 use super::statement::{Database, SqlQuery, rows};
 use super::survey::Survey;
@@ -151,10 +151,10 @@ impl<'a> Source<'a> {
     /// Fetches the queried traces: all if there are few, otherwise a sample of time windows.
     pub(crate) fn fetch(&mut self) -> Result<Fetched, ClickHouseError> {
         let ids: Option<Vec<String>> = match &self.query.wanted {
-            Wanted::Some => None,
-            Wanted::Traces(ids) => Some(ids.iter().map(ToString::to_string).collect()),
-            Wanted::Prefix(digits) => Some(self.ids_with_prefix(digits)?),
-            Wanted::Slowest => {
+            Selection::Some => None,
+            Selection::Traces(ids) => Some(ids.iter().map(ToString::to_string).collect()),
+            Selection::Prefix(digits) => Some(self.ids_with_prefix(digits)?),
+            Selection::Slowest => {
                 self.include_orphans()?;
                 let requests = self.slowest()?;
                 return Ok(Fetched { traces: self.traces_of(&requests)?, of: None });
@@ -377,7 +377,7 @@ impl<'a> Source<'a> {
         if is_complete {
             return Ok(truncated);
         }
-        let fitting = self.fitting_traces(ids, periods)?;
+        let fitting = self.traces_within_limit(ids, periods)?;
         if fitting.is_empty() {
             self.span_limit_caveat("traces are truncated");
             return Ok(truncated);
@@ -389,7 +389,7 @@ impl<'a> Source<'a> {
     }
 
     /// Selects traces that fit within the span limit, in hash order so that no time is favoured.
-    fn fitting_traces(
+    fn traces_within_limit(
         &self,
         ids: &[String],
         periods: &BTreeMap<String, Range<u64>>,

@@ -175,7 +175,7 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
         attributes: attributes(&row.attributes, texts),
         events,
         links,
-        status: match last_word(&row.status) {
+        status: match strip_enum_prefix(&row.status) {
             word if word.eq_ignore_ascii_case("error") => {
                 Status::Error(texts.text(&row.status_message))
             }
@@ -190,12 +190,12 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
 }
 
 /// Strips the prefix that older exporters wrote, as in `SPAN_KIND_SERVER`.
-fn last_word(text: &str) -> &str {
+fn strip_enum_prefix(text: &str) -> &str {
     text.rsplit('_').next().unwrap_or(text)
 }
 
 fn kind(text: &str) -> SpanKind {
-    match last_word(text).to_ascii_lowercase().as_str() {
+    match strip_enum_prefix(text).to_ascii_lowercase().as_str() {
         "internal" => SpanKind::Internal,
         "server" => SpanKind::Server,
         "client" => SpanKind::Client,

@@ -99,8 +99,14 @@ impl TempoQuery {
     }
 
     /// Returns a query for one trace on the same server.
-    pub fn of_trace(&self, id: TraceId) -> TempoQuery {
+    pub fn with_trace_id(&self, id: TraceId) -> TempoQuery {
         TempoQuery { trace_ids: vec![id], ..self.clone() }
+    }
+
+    /// Former name of [`Self::with_trace_id`].
+    #[deprecated(note = "renamed to `with_trace_id`")]
+    pub fn of_trace(&self, id: TraceId) -> TempoQuery {
+        self.with_trace_id(id)
     }
 
     /// Maximum number of traces requested.

@@ -154,7 +154,7 @@ impl<'a> Metrics<'a> {
     }
 
     /// Runs an instant query, accepting a partial result.
-    pub(crate) fn some_series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
+    pub(crate) fn partial_series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
         Ok(self.send("query", query, &self.period_s, &[])?.series)
     }
 

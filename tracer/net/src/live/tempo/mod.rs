@@ -75,7 +75,7 @@ impl TempoQuery {
     ///
     /// [`TempoError`], including when there are no traces.
     pub fn fetch(&self) -> Result<ReadReport, TempoError> {
-        self.fetch_told().map(|fetched| fetched.report)
+        self.fetch_with_details().map(|fetched| fetched.report)
     }
 
     /// Fetches the traces and reports which are missing.
@@ -83,7 +83,7 @@ impl TempoQuery {
     /// # Errors
     ///
     /// [`TempoError`], including when there are no traces.
-    pub fn fetch_told(&self) -> Result<TempoFetched, TempoError> {
+    pub fn fetch_with_details(&self) -> Result<TempoFetched, TempoError> {
         let connection = Connection::new(self)?;
         let now_s = now_s();
         let period_s = now_s.saturating_sub(self.lookback.as_secs())..now_s + CLOCK_TOLERANCE_S;
@@ -106,6 +106,12 @@ impl TempoQuery {
         };
         let is_limit_reached = self.trace_ids.is_empty() && ids.len() >= self.limit;
         Ok(TempoFetched { report, missing, oversized, is_limit_reached })
+    }
+
+    /// Former name of [`Self::fetch_with_details`].
+    #[deprecated(note = "renamed to `fetch_with_details`")]
+    pub fn fetch_told(&self) -> Result<TempoFetched, TempoError> {
+        self.fetch_with_details()
     }
 }
 

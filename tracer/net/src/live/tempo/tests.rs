@@ -64,7 +64,7 @@ fn missing_trace_does_not_fail_the_fetch() {
     let two = r#"{"traces":[{"traceID":"a2"},{"traceID":"a1"}]}"#;
     let (address, server) = serve(vec![(200, two), (404, "trace not found"), (200, TRACE)]);
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
-    let fetched = query.fetch_told().unwrap();
+    let fetched = query.fetch_with_details().unwrap();
     assert_eq!(fetched.missing, ["a2"]);
     assert_eq!(fetched.report.traces.spans.len(), 1);
     server.join().unwrap();
@@ -108,7 +108,7 @@ fn throttling_and_an_oversized_trace_do_not_fail_the_fetch() {
         (200, TRACE),
     ]);
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
-    let fetched = query.fetch_told().unwrap();
+    let fetched = query.fetch_with_details().unwrap();
     assert_eq!((fetched.oversized, fetched.report.traces.spans.len()), (vec!["a2".into()], 1));
     assert!(!server.join().unwrap()[1].contains("most_recent"));
 }

@@ -25,7 +25,7 @@ use crate::engine::{Durability, Engine, WriteBatch};
 use crate::ids::RegionId;
 use crate::peer::context::PollContext;
 use crate::peer::hibernate::WokenBy;
-use crate::peer::region_change::leftover::is_superseded_tombstone;
+use crate::peer::region_change::orphan::is_superseded_tombstone;
 use crate::peer::{Merging, Peer, ProposalKind};
 use crate::peer_storage::{
     ApplyState, MergeStatus, MergedRegion, RegionState, TombstoneReason, load_region_state,
