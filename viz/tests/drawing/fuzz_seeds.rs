@@ -1,6 +1,5 @@
 //! The fuzz targets without a fuzzer: their seeds, then mutations of them from a fixed seed. No input
 //! may make the reader of DOT panic, name a place outside of it, or write what it cannot read.
-#![allow(clippy::print_stderr, reason = "a test says what made it fail")]
 
 #[path = "../../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "it is a crate of its own for the fuzzer")]

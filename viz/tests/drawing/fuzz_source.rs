@@ -1,7 +1,6 @@
 //! The fuzz target of the reader of Rust source without a fuzzer: its seeds, then mutations of them
 //! from a fixed seed. No input may make it panic, tell of places outside of the file, or tell different
 //! things of the same file.
-#![allow(clippy::print_stderr, reason = "a test says what made it fail")]
 
 #[path = "../../fuzz/src/source.rs"]
 #[allow(unreachable_pub, reason = "it is part of a crate of its own for the fuzzer")]

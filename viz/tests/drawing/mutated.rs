@@ -1,4 +1,5 @@
 //! Seeds of a fuzz target, and mutations of them from a fixed seed: what a fuzzer does, only blindly.
+#![allow(clippy::print_stderr, reason = "a failing test prints its input")]
 
 use std::fs;
 use std::path::Path;
