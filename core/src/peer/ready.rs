@@ -129,7 +129,7 @@ impl<E: Engine> Peer<E> {
                 self.answer_write(Applied { index: *index, term: *term, result: Ok(()) });
             }
         }
-        self.schedule_apply(ctx, entries);
+        self.give_to_apply(ctx, entries);
     }
 
     /// Handles an apply result and responds to the requests that were waiting for it.

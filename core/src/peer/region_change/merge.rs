@@ -329,7 +329,7 @@ impl<E: Engine> Peer<E> {
 
     /// Passes committed entries to the apply worker, up to the next `CommitMerge`, which must wait
     /// for the local source peer.
-    pub(crate) fn schedule_apply(&mut self, ctx: &mut PollContext<E>, mut entries: Vec<Entry>) {
+    pub(crate) fn give_to_apply(&mut self, ctx: &mut PollContext<E>, mut entries: Vec<Entry>) {
         if !entries.is_empty() {
             self.set_needs_snapshot(ctx, false);
         }
