@@ -7,7 +7,7 @@
 //!
 //! The faults are `none`, `slow-link`, `slow-disk`, `slow-apply`, `blocked-leader`, `blocked-voter`
 //! and `election`. With `recorder` as third argument, the processes use the flight recorder instead
-//! of recording every span.
+//! of recording every span. With `OTEL_EXPORTER_OTLP_ENDPOINT` set, spans also go there.
 //!
 //! `node.rs` and `storage.rs` are the store, and show the adapter in use. The faults and the code that
 //! starts the processes are those of the raft-rs example.
