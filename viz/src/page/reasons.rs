@@ -40,7 +40,7 @@ pub(super) struct Reason {
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,
     pub(super) next: String,
-    /// Whether the reads with this cause are only the ordinary latency tail.
+    /// Whether the requests with this cause are only the ordinary latency tail.
     pub(super) is_tail: bool,
 }
 
@@ -264,7 +264,8 @@ impl Baseline {
         let calls = (dominant.calls > 1)
             .then(|| format!("{} calls of {name}, {took} on the critical path", dominant.calls));
         Some(Reason {
-            is_tail: false,
+            // In a file, `raftlens slow` has a finding for anything but the tail.
+            is_tail: self.flagged.is_some(),
             cause: format!("slow {service} {name}"),
             title: what.clone(),
             sentence: format!("{what}: {took} self time of {whole} (baseline {baseline})"),
