@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_tracer::explain::{Explainer, Settings, Told, WaitState};
+use raftlens_tracer::explain::{Explainer, JudgedRead, Settings, WaitState};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
@@ -15,7 +15,7 @@ use crate::slow;
 const LEAST_SHARE: f64 = 0.02;
 
 /// One read from each of two inputs.
-pub(crate) struct TwoReads([Told; 2]);
+pub(crate) struct TwoReads([JudgedRead; 2]);
 
 /// Time that each read spent in one wait state.
 struct Wait {
@@ -83,7 +83,7 @@ impl TwoReads {
     }
 }
 
-fn only_read(traces: &TraceSet) -> Option<Told> {
+fn only_read(traces: &TraceSet) -> Option<JudgedRead> {
     // A zero threshold reports every read, however fast.
     let settings =
         Settings { window_bytes: usize::MAX / 2, threshold_ns: Some(0), ..Settings::default() };

@@ -13,7 +13,7 @@ use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::{ReaderView, reader_view};
 use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::viewer::{self, Fault, Unshown};
+use raftlens_tracer::viewer::{self, DisplayError, Fault};
 use serde_json::json;
 
 use crate::cmd::Usage;
@@ -102,7 +102,7 @@ struct Converted {
     /// The reader view of the reads, if it is used.
     view: Option<ReaderView>,
     /// Problems that keep a trace viewer from showing spans.
-    unshown: Vec<Unshown>,
+    unshown: Vec<DisplayError>,
     losses: Losses,
 }
 
@@ -164,7 +164,7 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
     };
     let unshown = match target {
         // Jaeger output has its references chosen so that a viewer finds the root span.
-        Format::JaegerJson => viewer::check(&viewer::mended(&written)),
+        Format::JaegerJson => viewer::check(&viewer::hide_ambiguous_links(&written)),
         _ => viewer::check(&written),
     };
     let losses = format::losses(&written, target);
@@ -211,7 +211,7 @@ impl Converted {
             if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
                 continue;
             }
-            let (told, trace) = (fault.told(1 + found.count()), first.trace_id);
+            let (told, trace) = (fault.describe(1 + found.count()), first.trace_id);
             note!("{output}: {told}; see trace {trace}");
         }
         if !self.losses.is_none() {
@@ -271,13 +271,13 @@ fn summary(
         .iter()
         .map(|warning| json!({ "text": warning.to_string(), "count": warning.count() }))
         .collect();
-    let mut unshown: BTreeMap<Fault, Vec<&Unshown>> = BTreeMap::new();
+    let mut unshown: BTreeMap<Fault, Vec<&DisplayError>> = BTreeMap::new();
     for it in &converted.unshown {
         unshown.entry(it.fault).or_default().push(it);
     }
     let unshown = unshown.into_iter().map(|(fault, found)| {
         let first = found.first().map(|problem| problem.trace_id.to_string());
-        json!({ "text": fault.told(found.len()), "count": found.len(), "trace_id": first })
+        json!({ "text": fault.describe(found.len()), "count": found.len(), "trace_id": first })
     });
     json!({
         "input": args.input(),

@@ -1,12 +1,13 @@
 //! JSON output of `raftlens slow`.
 
 use raftlens_tracer::explain::{
-    ClockPair, Difference, Explained, Group, Operation, Outcome, Reasons, Sketch, StateTotal, Told,
+    ClockPair, Difference, Explained, Group, JudgedRead, Operation, Outcome, Reasons, Sketch,
+    StateTotal,
 };
 use serde_json::{Map, Value, json};
 
 /// One read with its verdict.
-pub(crate) fn read(judged: &Told) -> Value {
+pub(crate) fn read(judged: &JudgedRead) -> Value {
     json!({
         "trace_id": judged.read.trace_id.to_string(),
         "duration_ns": judged.read.duration_ns,

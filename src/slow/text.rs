@@ -1,7 +1,7 @@
 //! The report of `raftlens slow` on traces: a summary line, the causes, and totals on request.
 
 use raftlens_tracer::explain::{
-    Explained, Group, Outcome, PathTotals, ReadTotals, Reasons, Sketch, Told,
+    Explained, Group, JudgedRead, Outcome, PathTotals, ReadTotals, Reasons, Sketch,
 };
 use raftlens_tracer::operation_names::NAMES_MAX;
 use raftlens_tracer::reader_view::wait_label;
@@ -130,7 +130,7 @@ fn causes(groups: &[(&str, &Group)], rows: usize) -> Table {
 /// Adds the block of one group: its slowest read, and what to do.
 fn cause(report: &mut Report, name: &str, group: &Group, inputs: &[&str]) {
     let Some(slowest) = group.slowest.first() else { return };
-    let Told { read, verdict } = slowest;
+    let JudgedRead { read, verdict } = slowest;
     let cause = verdict.cause.as_str();
     let label = if name == cause { format!("cause[{cause}]") } else { format!("{name} [{cause}]") };
     report.finding(label, &verdict.sentence);

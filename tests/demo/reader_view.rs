@@ -178,7 +178,7 @@ fn a_file_is_made_small() {
     assert!(!told.contains("packed inside"), "{told}");
     let full = shown(&folder.join("e.jaeger.json"));
     assert!(full.spans.iter().any(|span| &*span.name == "async_snapshot"));
-    assert_eq!(viewer::check(&viewer::mended(&full)), []);
+    assert_eq!(viewer::check(&viewer::hide_ambiguous_links(&full)), []);
     for nothing in [["--service", "store-9"], ["--trace-id", "12"]] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
         command.args(["convert", "traces.otlp.jsonl", "-o", "f.jaeger.json"]).args(nothing);

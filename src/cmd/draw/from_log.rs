@@ -26,7 +26,7 @@ pub(super) fn draw(
 ) -> Result<Option<ExitCode>> {
     let mut told = as_functions(traces);
     told.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
-    let branches = Logs::of(traces).read_branches();
+    let branches = Logs::from_traces(traces).read_branches();
     if told.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }

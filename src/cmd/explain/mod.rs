@@ -14,7 +14,7 @@ use clap::{Args, ValueEnum};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
     Attribution, Verdict, WaitState, attribute, clocks, critical_path, is_store_work, judge,
-    logged::Logs, reads, verdict::Usual,
+    logged::Logs, reads, verdict::ReadBaseline,
 };
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
@@ -101,7 +101,8 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
             others.remove(0).id
         }
     };
-    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&traces));
+    let usual =
+        ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(Logs::from_traces(&traces));
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
     let stories: Vec<_> = own.iter().map(|read| (*read, judge(read, &usual))).collect();
     let spans = &traces.spans;

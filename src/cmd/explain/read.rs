@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, Held, Verdict, WaitState, critical_path};
+use raftlens_tracer::explain::{Attribution, ThreadActivity, Verdict, WaitState, critical_path};
 use raftlens_tracer::model::{ArcStr, TraceId, TraceSet};
 use raftlens_tracer::reader_view::reader_view;
 use raftlens_tracer::write_duration;
@@ -211,7 +211,7 @@ fn delayed_by(read: &Attribution) -> String {
         others.push(format!("the read ahead, span {span} of trace {trace}"));
     }
     for stay in read.facts.stays() {
-        if let (Held::Poller, Some(region), Some(store)) =
+        if let (ThreadActivity::Poller, Some(region), Some(store)) =
             (stay.largest().0, stay.region, stay.store)
         {
             others.push(format!("region {region} on the Raft thread of store {store}"));

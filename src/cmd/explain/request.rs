@@ -2,7 +2,7 @@
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    CriticalPath, Doing, Step, last_end_ns, request_path, time_reasons,
+    CriticalPath, Step, StepKind, last_end_ns, request_path, time_reasons,
 };
 use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
@@ -141,8 +141,8 @@ pub(super) fn render_path(report: &mut Report, assembly: &Assembly<'_>, path: &C
     let mut table = Table::new([("start", Right), ("duration", Right), ("span", Left)]);
     for step in &shown {
         let what = match step.doing {
-            Doing::Running => name(step.span),
-            Doing::HandedOver { from } => format!("{} -> {}", name(from), name(step.span)),
+            StepKind::Running => name(step.span),
+            StepKind::HandedOver { from } => format!("{} -> {}", name(from), name(step.span)),
         };
         table.row([
             duration(step.from_ns.saturating_sub(start_ns)),
@@ -160,8 +160,8 @@ pub(super) fn steps_as_json(assembly: &Assembly<'_>, path: &CriticalPath) -> Vec
     let name = |span: usize| spans.get(span).map(|span| span.name.to_string());
     let step = |step: &Step| {
         let from = match step.doing {
-            Doing::Running => None,
-            Doing::HandedOver { from } => name(from),
+            StepKind::Running => None,
+            StepKind::HandedOver { from } => name(from),
         };
         json!({
             "operation": name(step.span), "handed_over_by": from,

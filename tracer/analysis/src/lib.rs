@@ -4,5 +4,6 @@
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 
+mod deprecated;
 pub mod explain;
 pub mod show;

@@ -4,7 +4,7 @@
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Doing, critical_path, request_path, whole_path};
+use raftlens_tracer::explain::{StepKind, critical_path, request_path, whole_path};
 use raftlens_tracer::model::{Link, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 /// A span `name` with id, parent (0 for none), start and end.
@@ -51,7 +51,7 @@ fn path(spans: Vec<Span>) -> Vec<String> {
     }
     assert_eq!(now, root.end_ns.max(root.start_ns), "{found:?}");
     let show = |step: &raftlens_tracer::explain::Step| {
-        let arrow = if step.doing == Doing::Running { "" } else { "-> " };
+        let arrow = if step.doing == StepKind::Running { "" } else { "-> " };
         format!("{arrow}{} {}..{}", traces.spans[step.span].name, step.from_ns, step.to_ns)
     };
     found.steps.iter().map(show).collect()
@@ -228,16 +228,16 @@ fn async_work_is_on_the_whole_path() {
     let steps = |path: raftlens_tracer::explain::CriticalPath| -> Vec<_> {
         path.steps.iter().map(|step| (step.span, step.from_ns, step.to_ns, step.doing)).collect()
     };
-    assert_eq!(steps(critical_path(&assembly, 0)), [(0, 0, 2, Doing::Running)]);
-    let handed_over = Doing::HandedOver { from: 0 };
+    assert_eq!(steps(critical_path(&assembly, 0)), [(0, 0, 2, StepKind::Running)]);
+    let handed_over = StepKind::HandedOver { from: 0 };
     assert_eq!(
         steps(whole_path(&assembly, 0)),
         [
-            (0, 0, 2, Doing::Running),
+            (0, 0, 2, StepKind::Running),
             (1, 2, 10, handed_over),
-            (1, 10, 20, Doing::Running),
-            (2, 20, 30, Doing::Running),
-            (1, 30, 3010, Doing::Running),
+            (1, 10, 20, StepKind::Running),
+            (2, 20, 30, StepKind::Running),
+            (1, 30, 3010, StepKind::Running),
         ]
     );
 }
@@ -276,7 +276,7 @@ fn a_consumer_keeps_its_self_time_as_child_or_link() {
         let found = whole_path(&Assembly::new(&traces), 0);
         let behind = found.steps.iter().filter(|step| step.to_ns > 20);
         let behind: Vec<(&str, u64)> = behind
-            .filter(|step| step.doing == Doing::Running)
+            .filter(|step| step.doing == StepKind::Running)
             .map(|step| (&*traces.spans[step.span].name, step.duration_ns()))
             .collect();
         assert_eq!(behind, [("process", 10), ("INSERT", 380), ("process", 10)]);

@@ -5,7 +5,7 @@
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Attribution, Cause, WaitState, attribute, contrast, judge, reads};
-use raftlens_tracer::explain::{Verdict, verdict::Usual};
+use raftlens_tracer::explain::{Verdict, verdict::ReadBaseline};
 use raftlens_tracer::model::{Attribute, Link, Span, SpanId, TraceId, TraceSet, Value};
 
 fn span(name: &str, id: u64, times: std::ops::Range<u64>) -> Span {
@@ -69,7 +69,7 @@ fn attributed(spans: Vec<Span>) -> Attribution {
 }
 
 fn verdict(read: &Attribution) -> Verdict {
-    let verdict = judge(read, &Usual::default());
+    let verdict = judge(read, &ReadBaseline::default());
     assert_eq!(verdict.evidence.is_empty(), verdict.cause == Cause::Unknown, "{verdict:?}");
     verdict
 }

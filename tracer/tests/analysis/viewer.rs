@@ -2,7 +2,7 @@
 
 use raftlens_tracer::format::{Format, read, write};
 use raftlens_tracer::model::{Link, Span, SpanId, TraceId, TraceSet};
-use raftlens_tracer::viewer::{Fault, Parents, check, mended};
+use raftlens_tracer::viewer::{Fault, Parents, check, hide_ambiguous_links};
 
 fn span(id: u64, start_us: u64, parent: Option<u64>, links: &[u64]) -> Span {
     let link = |id: &u64| Link {
@@ -54,7 +54,7 @@ fn a_request_that_follows_from_its_own_work_has_no_root() {
     let traces =
         set(vec![span(1, 0, None, &[3]), span(2, 5, Some(1), &[]), span(3, 50, None, &[2])]);
     assert_faults(&traces, &[(Fault::NoRoot, 1)]);
-    assert_faults(&mended(&traces), &[]);
+    assert_faults(&hide_ambiguous_links(&traces), &[]);
     let seen = as_seen(&traces);
     assert_faults(&seen, &[]);
     assert!(seen.spans[0].links.is_empty(), "the link is no reference");
@@ -65,7 +65,7 @@ fn a_request_that_follows_from_its_own_work_has_no_root() {
 fn removed_links_are_restored_on_reading() {
     let traces =
         set(vec![span(1, 0, None, &[3]), span(2, 5, Some(1), &[]), span(3, 50, None, &[2])]);
-    for written in [traces.clone(), mended(&traces)] {
+    for written in [traces.clone(), hide_ambiguous_links(&traces)] {
         for format in [Format::JaegerJson, Format::OtlpJson, Format::OtlpProtobuf] {
             let mut bytes = Vec::new();
             write(&written, &mut bytes, format).unwrap();
@@ -80,7 +80,7 @@ fn links_that_a_viewer_may_take_for_parents_stay() {
         set(vec![span(1, 0, None, &[]), span(2, 5, None, &[1]), span(3, 9, None, &[2, 1])]);
     assert_eq!(Parents::of(&traces), Parents::default());
     assert_faults(&traces, &[]);
-    assert!(mended(&traces) == traces);
+    assert!(hide_ambiguous_links(&traces) == traces);
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn two_simultaneous_links_form_no_cycle() {
     let parents = Parents::of(&traces);
     assert_eq!(parents.hidden(), 2);
     assert!(!parents.hides(0, 0) && parents.hides(1, 0) && parents.hides(2, 0));
-    assert_faults(&mended(&traces), &[]);
+    assert_faults(&hide_ambiguous_links(&traces), &[]);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn invalid_parents_are_reported_and_unchanged() {
     let traces = set(ring.into_iter().chain([late, early]).collect());
     let faults = [(Fault::Unreached, 2), (Fault::Unreached, 3), (Fault::ParentAfterChild, 5)];
     assert_faults(&traces, &faults);
-    assert!(mended(&traces) == traces);
+    assert!(hide_ambiguous_links(&traces) == traces);
     let told: Vec<_> = check(&traces).iter().map(ToString::to_string).collect();
     assert!(told[2].contains("0000000000000005"), "{told:?}");
 }

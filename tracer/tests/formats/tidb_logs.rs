@@ -7,7 +7,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftlens_tracer::explain::{Explained, Explainer, Settings, Told};
+use raftlens_tracer::explain::{Explained, Explainer, JudgedRead, Settings};
 use raftlens_tracer::format;
 use raftlens_tracer::logs::name_file;
 use raftlens_tracer::model::{Span, TraceSet};
@@ -105,7 +105,7 @@ fn explain(files: &[(String, String)]) -> Explained {
 }
 
 /// All that is said of the slowest request of the first group.
-fn said(told: &Told) -> String {
+fn said(told: &JudgedRead) -> String {
     let verdict = &told.verdict;
     format!("{}\n{}\n{}", verdict.sentence, verdict.evidence.join("\n"), told.next_step())
 }

@@ -6,8 +6,8 @@ use std::ops::Range;
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{
-    Asked, ClockPair, Explained, Explainer, Finding, Group, Pattern, Reason, Reasons, RequestLimit,
-    Settings,
+    ClockPair, Explained, Explainer, Finding, Group, Pattern, ReadKind, Reason, Reasons,
+    RequestLimit, Settings,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
@@ -27,7 +27,7 @@ pub(super) struct Analysis {
     /// The slow thresholds.
     pub(super) thresholds: Vec<Threshold>,
     /// The slow thresholds for reads, and for writes taken from logs.
-    pub(super) reads_ns: HashMap<(bool, Asked), u64>,
+    pub(super) reads_ns: HashMap<(bool, ReadKind), u64>,
     /// The slow and failed reads, and the requests of logs.
     pub(super) flagged: FlaggedRequests,
     /// Requests whose root is an orphan span. The page has one row per trace.
@@ -137,7 +137,7 @@ fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
     known.take(MAX_LIMITS).map(limit).collect()
 }
 
-fn read_thresholds(explained: &Explained) -> (Vec<Threshold>, HashMap<(bool, Asked), u64>) {
+fn read_thresholds(explained: &Explained) -> (Vec<Threshold>, HashMap<(bool, ReadKind), u64>) {
     let mut limits = Vec::new();
     let mut reads_ns = HashMap::default();
     for (is_write, reads) in [(false, &explained.reads), (true, &explained.writes)] {

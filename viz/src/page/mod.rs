@@ -243,7 +243,7 @@ impl Page {
         let number = self.first_batch + self.batches.len();
         let first = self.requests.len();
         // A logged node event is not a request, but may explain a slow one.
-        let logs = Logs::of(&traces);
+        let logs = Logs::from_traces(&traces);
         if !logs.is_empty() {
             traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::verdict::Usual as UsualReads;
+use raftlens_tracer::explain::verdict::ReadBaseline;
 use raftlens_tracer::explain::{
-    Asked, Attribution, Cause, Sketch, attribute, judge as judge_read, reads,
+    Attribution, Cause, ReadKind, Sketch, attribute, judge as judge_read, reads,
 };
 use raftlens_tracer::model::{Span, Status, TraceId};
 use raftlens_tracer::reader_view::cause_label;
@@ -57,7 +57,7 @@ pub(super) struct Baseline {
     /// agrees.
     pub(super) slow: Option<HashSet<TraceId>>,
     /// Its slow thresholds for reads, and for writes taken from logs.
-    pub(super) reads_ns: HashMap<(bool, Asked), u64>,
+    pub(super) reads_ns: HashMap<(bool, ReadKind), u64>,
     /// Its slow and failed reads; `None` for a stream.
     pub(super) flagged: Option<FlaggedRequests>,
 }
@@ -111,7 +111,7 @@ fn verdicts_of_reads(
     let assembly = Assembly::new(&batch.traces);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|read| attribute(&assembly, read)).collect();
-    let typical = UsualReads::of(&all).with_spans(&assembly).with_logs(logs);
+    let typical = ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(logs);
     let reason = |read: &Attribution| {
         // A store logs a request because it was slow.
         let logged = read.facts.logged.as_deref();

@@ -41,7 +41,7 @@ const TRIGGER_DIVISOR: u64 = 100;
 
 /// The activity during a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Doing {
+pub enum StepKind {
     /// Self time: the span was running and not waiting for a child.
     Running,
     /// Handoff time: the work had been handed off, but the span had not started.
@@ -61,7 +61,7 @@ pub struct Step {
     /// The end time, in nanoseconds since the Unix epoch.
     pub to_ns: u64,
     /// The activity during the step.
-    pub doing: Doing,
+    pub doing: StepKind,
 }
 
 impl Step {
@@ -225,12 +225,12 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         }
         while self.now > self.start(self.root) {
             if let Some(inner) = self.last_awaited(at) {
-                self.step_to(at, self.end(inner), Doing::Running);
+                self.step_to(at, self.end(inner), StepKind::Running);
                 self.visit(inner, at);
                 at = inner;
                 continue;
             }
-            self.step_to(at, self.start(at), Doing::Running);
+            self.step_to(at, self.start(at), StepKind::Running);
             at = self.before(at);
         }
     }
@@ -244,14 +244,14 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     }
 
     /// Attributes the time back to `until` to span `at`, clipped to the start of the root.
-    fn step_to(&mut self, at: usize, until: u64, doing: Doing) {
+    fn step_to(&mut self, at: usize, until: u64, doing: StepKind) {
         let until = until.clamp(self.start(self.root), self.now);
         let ended = self.end(at).max(until);
         if ended < self.now
             && let Some(next) = self.steps.last().map(|step| step.span)
         {
             // The span had ended, and the work that it handed off had not started.
-            let doing = Doing::HandedOver { from: at };
+            let doing = StepKind::HandedOver { from: at };
             self.steps.push(Step { span: next, from_ns: ended, to_ns: self.now, doing });
             self.now = ended;
         }
@@ -301,7 +301,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let caller = self.assembly.parent(at);
         let called_at = caller.map_or(0, |caller| self.start(caller));
         if let Some(from) = self.cause(at).filter(|from| self.end(*from) > called_at) {
-            self.step_to(at, self.end(from), Doing::HandedOver { from });
+            self.step_to(at, self.end(from), StepKind::HandedOver { from });
             self.visit(
                 from,
                 caller.filter(|parent| self.visits.contains_key(parent)).unwrap_or(back),
@@ -332,3 +332,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         last.map(|link| link.from)
     }
 }
+
+// Released names. Enums are re-exported: `use Alias::Variant` does not compile with a type alias.
+#[doc(hidden)]
+pub use self::StepKind as Doing;

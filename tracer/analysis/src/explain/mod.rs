@@ -33,7 +33,7 @@ mod totals;
 pub use clocks::{ClockPair, Clocks, Interval};
 pub use confidence::Confidence;
 pub use critical_path::{
-    CriticalPath, Doing, Step, critical_path, last_end_ns, request_path, whole_path,
+    CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path, whole_path,
 };
 pub use logged::Logged;
 pub use raftlens_model::wait_state as wait_states;
@@ -41,7 +41,7 @@ pub use raftlens_model::{Happening, WaitState};
 pub use read::attribution::{self, Attribution, Share, attribute, is_store_work, reads};
 #[doc(hidden)]
 pub use read::attribution::{is_read, is_store_span};
-pub use read::facts::{self, Ack, Asked, Facts, Held, Stay};
+pub use read::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use read::verdict::{self, Verdict, judge};
 pub use read::{
     Capability, Cause, Coverage, EngineUse, Leaders, SpanMapping, SpanMappingError, Surroundings,
@@ -54,7 +54,7 @@ pub use requests::{
 };
 #[doc(hidden)]
 pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted};
-pub use stream::Unfit;
+pub use stream::Overflow;
 pub use stream::explainer::{self, Explained, Explainer, Settings};
 pub(crate) use stream::judge_reads::automatic_threshold_ns;
 #[doc(hidden)]
@@ -64,6 +64,19 @@ pub use stream::trace_state::adjusted_count;
 pub use totals::contrast::{self, Difference, contrast};
 pub use totals::histogram::{self as sketch, Sketch};
 pub use totals::path_totals::{self, Operation, PathTotals};
-pub use totals::read_totals::{self, Group, GroupBy, Limit, ReadTotals, StateTotal, Told};
+pub use totals::read_totals::{self, Group, GroupBy, JudgedRead, Limit, ReadTotals, StateTotal};
 pub use totals::what_if::{self, Outcome, WhatIf, WhatIfError};
 pub use totals::{Worse, WorseIn, WorseThan};
+
+// Released names.
+#[doc(hidden)]
+#[allow(deprecated, reason = "re-exported for released programs")]
+pub use self::{
+    critical_path::Doing,
+    facts::{Asked, Held, Stay},
+    read_totals::Told,
+};
+
+#[doc(hidden)]
+#[deprecated = "renamed to `Overflow`"]
+pub type Unfit = Overflow;

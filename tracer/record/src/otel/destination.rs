@@ -10,7 +10,7 @@ use super::error::{ExportError, InitError};
 use super::otlp::Protocol;
 use super::pipeline::Sink as _;
 use super::service_queues::ServiceQueues;
-use raftlens_analysis::show::viewer::mended;
+use raftlens_analysis::show::viewer::hide_ambiguous_links;
 use raftlens_model::TraceSet;
 
 /// Timeout for a slow receiver.
@@ -54,7 +54,7 @@ impl Destination {
     ///
     /// [`ExportError`] if spans did not arrive; what comes after them is not sent.
     pub fn send(self, traces: &TraceSet) -> Result<(), ExportError> {
-        let traces = mended(traces);
+        let traces = hide_ambiguous_links(traces);
         // Stay within the configured queue size, so that no span is dropped.
         let max_queued = BatchConfig::from_variables(&environment::process_variable)
             .max_queue_size

@@ -21,7 +21,7 @@ use super::store::{MemoryHandle, Store};
 use crate::recorder::KeptSink;
 use crate::recorder::{Builder, FlightRecorder};
 #[cfg(feature = "otlp")]
-use raftlens_analysis::show::{reader_view::reader_view, viewer::mended};
+use raftlens_analysis::show::{reader_view::reader_view, viewer::hide_ambiguous_links};
 #[cfg(feature = "otlp")]
 use raftlens_model::TraceSet;
 use raftlens_model::conventions::SERVICE_NAME;
@@ -121,7 +121,7 @@ struct ViewerSink(Arc<ServiceQueues>);
 #[cfg(feature = "otlp")]
 impl KeptSink for ViewerSink {
     fn accept(&mut self, traces: &TraceSet) {
-        let view = mended(&reader_view(traces).traces);
+        let view = hide_ambiguous_links(&reader_view(traces).traces);
         self.0.enqueue(&view, view.spans.iter());
     }
 

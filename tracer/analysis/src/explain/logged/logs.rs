@@ -114,7 +114,7 @@ pub struct Logs {
 
 impl Logs {
     /// Collects the node events of `traces`.
-    pub fn of(traces: &TraceSet) -> Logs {
+    pub fn from_traces(traces: &TraceSet) -> Logs {
         let mut logs = Logs::default();
         logs.details.collect(traces);
         for span in traces.spans.iter().filter(|span| span.has(Key::LogEvent)) {

@@ -2,7 +2,7 @@
 
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::engine::EngineUse;
-use crate::explain::read::facts::{Ack, Facts, Held, Stay};
+use crate::explain::read::facts::{Ack, Facts, MailboxWait, ThreadActivity};
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
@@ -93,10 +93,10 @@ pub(crate) const RETRIED: &str = "read_index_retried";
 
 /// Describes the significant mailbox waits; of similar ones, the longest.
 fn mailbox_waits(facts: &Facts) -> Vec<String> {
-    let mut longest: Vec<(&Stay, String, usize)> = Vec::new();
+    let mut longest: Vec<(&MailboxWait, String, usize)> = Vec::new();
     for wait in facts.stays().chain(facts.acks.iter().flat_map(Ack::stays)) {
         let Some(line) = mailbox_wait(wait) else { continue };
-        let key = |wait: &Stay| (wait.store, wait.region, wait.largest().0);
+        let key = |wait: &MailboxWait| (wait.store, wait.region, wait.largest().0);
         match longest.iter_mut().find(|(known, ..)| key(known) == key(wait)) {
             Some((known, known_line, count)) => {
                 *count += 1;
@@ -114,15 +114,15 @@ fn mailbox_waits(facts: &Facts) -> Vec<String> {
     lines.collect()
 }
 
-fn mailbox_wait(wait: &Stay) -> Option<String> {
+fn mailbox_wait(wait: &MailboxWait) -> Option<String> {
     let store = wait.store.filter(|_| wait.wait_ns >= MIN_MAILBOX_WAIT_NS)?;
     let (activity, ns) = wait.largest();
     let activity = match (activity, wait.region) {
-        (Held::Disk, _) => "in fsync".to_owned(),
-        (Held::Poller, Some(region)) => format!("busy with region {region}"),
-        (Held::Poller, None) => "busy with other regions".to_owned(),
-        (Held::Nobody, _) if !wait.with_sender => "off-CPU".to_owned(),
-        (Held::Nobody | Held::Unknown, _) => return None,
+        (ThreadActivity::Disk, _) => "in fsync".to_owned(),
+        (ThreadActivity::Poller, Some(region)) => format!("busy with region {region}"),
+        (ThreadActivity::Poller, None) => "busy with other regions".to_owned(),
+        (ThreadActivity::Nobody, _) if !wait.with_sender => "off-CPU".to_owned(),
+        (ThreadActivity::Nobody | ThreadActivity::Unknown, _) => return None,
     };
     let (waited, part) = (write_duration(wait.wait_ns), write_duration(ns));
     Some(format!("{waited} mailbox wait on store {store}; Raft thread {activity} for {part}"))

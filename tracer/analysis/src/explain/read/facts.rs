@@ -13,7 +13,7 @@ use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId};
 
 /// The kind of read that the caller requested, however it was served. Each has its own baseline.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Asked {
+pub enum ReadKind {
     /// A leader read, served under the lease if possible.
     #[default]
     Leader,
@@ -25,21 +25,21 @@ pub enum Asked {
     Scan,
 }
 
-impl Asked {
+impl ReadKind {
     /// Returns the label used in tables and JSON.
     pub fn as_str(self) -> &'static str {
         match self {
-            Asked::Leader => "leader",
-            Asked::Quorum => "quorum",
-            Asked::Replica => "replica",
-            Asked::Scan => "scan",
+            ReadKind::Leader => "leader",
+            ReadKind::Quorum => "quorum",
+            ReadKind::Replica => "replica",
+            ReadKind::Scan => "scan",
         }
     }
 }
 
 /// A mailbox wait, and what the store's Raft threads did during it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stay {
+pub struct MailboxWait {
     /// The store.
     pub store: Option<i64>,
     /// The wait, in nanoseconds.
@@ -56,7 +56,7 @@ pub struct Stay {
 
 /// The activity of a Raft thread during a mailbox wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Held {
+pub enum ThreadActivity {
     /// Disk I/O.
     Disk,
     /// Polling regions.
@@ -67,9 +67,9 @@ pub enum Held {
     Unknown,
 }
 
-impl Stay {
-    fn in_mailbox<'a>(span: impl SpanView<'a>) -> Option<Stay> {
-        Some(Stay {
+impl MailboxWait {
+    fn in_mailbox<'a>(span: impl SpanView<'a>) -> Option<MailboxWait> {
+        Some(MailboxWait {
             store: span.number(Key::Store),
             wait_ns: span.nanoseconds(Key::Mailbox)?,
             disk_ns: span.nanoseconds(Key::Disk),
@@ -80,8 +80,8 @@ impl Stay {
     }
 
     /// Reads the delay of a message on its sender from the receiver's span.
-    fn on_sender<'a>(span: impl SpanView<'a>) -> Option<Stay> {
-        Some(Stay {
+    fn on_sender<'a>(span: impl SpanView<'a>) -> Option<MailboxWait> {
+        Some(MailboxWait {
             store: span.number(Key::MessageFrom),
             wait_ns: span.nanoseconds(Key::MessageKept)?,
             disk_ns: span.nanoseconds(Key::MessageKeptDisk),
@@ -92,23 +92,27 @@ impl Stay {
     }
 
     /// Returns the duration of a server span: the handler of an RPC responds when it ends.
-    fn in_handler<'a>(span: impl SpanView<'a>) -> Option<Stay> {
-        (span.kind() == SpanKind::Server).then(|| Stay {
+    fn in_handler<'a>(span: impl SpanView<'a>) -> Option<MailboxWait> {
+        (span.kind() == SpanKind::Server).then(|| MailboxWait {
             store: span.number(Key::Store),
             wait_ns: span.duration_ns(),
             with_sender: true,
-            ..Stay::default()
+            ..MailboxWait::default()
         })
     }
 
     /// Returns the thread's dominant activity and its time in nanoseconds.
-    pub fn largest(&self) -> (Held, u64) {
+    pub fn largest(&self) -> (ThreadActivity, u64) {
         let (Some(disk), Some(poller)) = (self.disk_ns, self.poller_ns) else {
-            return (Held::Unknown, self.wait_ns);
+            return (ThreadActivity::Unknown, self.wait_ns);
         };
         let off_cpu = self.wait_ns.saturating_sub(disk).saturating_sub(poller);
-        let parts = [(Held::Disk, disk), (Held::Poller, poller), (Held::Nobody, off_cpu)];
-        parts.into_iter().max_by_key(|(_, ns)| *ns).unwrap_or((Held::Unknown, 0))
+        let parts = [
+            (ThreadActivity::Disk, disk),
+            (ThreadActivity::Poller, poller),
+            (ThreadActivity::Nobody, off_cpu),
+        ];
+        parts.into_iter().max_by_key(|(_, ns)| *ns).unwrap_or((ThreadActivity::Unknown, 0))
     }
 }
 
@@ -120,20 +124,20 @@ pub struct Ack {
     /// When the voter handled the leader's heartbeat, if its span is there.
     pub asked_ns: Option<u64>,
     /// The heartbeat's delay on the leader.
-    pub kept_by_leader: Option<Stay>,
+    pub kept_by_leader: Option<MailboxWait>,
     /// The heartbeat's wait in the voter's mailbox.
-    pub at_voter: Option<Stay>,
+    pub at_voter: Option<MailboxWait>,
     /// The ack's delay on the voter.
-    pub kept_by_voter: Option<Stay>,
+    pub kept_by_voter: Option<MailboxWait>,
     /// When the leader handled the ack.
     pub at_ns: u64,
     /// The ack's wait in the leader's mailbox.
-    pub at_leader: Option<Stay>,
+    pub at_leader: Option<MailboxWait>,
 }
 
 impl Ack {
     /// Iterates over the waits of the heartbeat and the ack, in time order.
-    pub fn stays(&self) -> impl Iterator<Item = &Stay> {
+    pub fn stays(&self) -> impl Iterator<Item = &MailboxWait> {
         [&self.kept_by_leader, &self.at_voter, &self.kept_by_voter, &self.at_leader]
             .into_iter()
             .flatten()
@@ -148,7 +152,7 @@ pub struct Facts {
     /// The region.
     pub region: Option<i64>,
     /// The kind of read.
-    pub asked: Asked,
+    pub asked: ReadKind,
     /// The read mode that served it, `read.mode`.
     pub mode: Option<ArcStr>,
     /// Why the local reader rejected it (`reject.reason`), or its first ReadIndex attempt failed.
@@ -156,9 +160,9 @@ pub struct Facts {
     /// The replica's Raft role when it received the read.
     pub role: Option<ArcStr>,
     /// The read's wait in the mailbox of its region.
-    pub stay: Option<Stay>,
+    pub stay: Option<MailboxWait>,
     /// The sender and mailbox waits of a follower's ReadIndex request and its response.
-    pub hop_stays: Vec<Stay>,
+    pub hop_stays: Vec<MailboxWait>,
     /// The part of the apply wait that the Raft thread spent on disk I/O, in nanoseconds.
     pub apply_disk_ns: Option<u64>,
     /// The lease state on the Raft thread, or on a follower's leader.
@@ -228,17 +232,17 @@ impl Facts {
             store: root.number(Key::Store),
             region: root.number(Key::Region),
             asked: match reject.as_deref() {
-                _ if engine.is_some_and(|used| used.keys.is_some()) => Asked::Scan,
-                Some("read_quorum") => Asked::Quorum,
-                Some("replica_read") => Asked::Replica,
-                _ => Asked::Leader,
+                _ if engine.is_some_and(|used| used.keys.is_some()) => ReadKind::Scan,
+                Some("read_quorum") => ReadKind::Quorum,
+                Some("replica_read") => ReadKind::Replica,
+                _ => ReadKind::Leader,
             },
             mode,
             reject,
             role: text(stages.propose, Key::Role),
-            stay: stages.propose.and_then(Stay::in_mailbox),
+            stay: stages.propose.and_then(MailboxWait::in_mailbox),
             hop_stays: hops
-                .flat_map(|step| [Stay::on_sender(step), Stay::in_mailbox(step)])
+                .flat_map(|step| [MailboxWait::on_sender(step), MailboxWait::in_mailbox(step)])
                 .flatten()
                 .collect(),
             apply_disk_ns: applied.and_then(|span| span.nanoseconds(Key::ApplyDisk)),
@@ -279,9 +283,9 @@ impl Facts {
         self.role = spans().find_map(|span| span.text(Key::Role).cloned());
         self.read_index = number(Key::ReadIndex);
         self.applied_index = number(Key::AppliedIndex);
-        self.stay = attempt.and_then(Stay::in_mailbox);
+        self.stay = attempt.and_then(MailboxWait::in_mailbox);
         if self.asked_leader() {
-            self.asked = Asked::Replica;
+            self.asked = ReadKind::Replica;
         }
         if let Some(failed) = stages.failed_attempt() {
             self.reject = failed.text(Key::ErrorType).cloned();
@@ -307,7 +311,7 @@ impl Facts {
     }
 
     /// Iterates over the mailbox waits of the read and of its ReadIndex messages.
-    pub fn stays(&self) -> impl Iterator<Item = &Stay> {
+    pub fn stays(&self) -> impl Iterator<Item = &MailboxWait> {
         self.stay.iter().chain(&self.hop_stays)
     }
 }
@@ -344,11 +348,12 @@ pub(crate) fn acks<'a, S: SpanSet>(
         Some(Ack {
             store,
             asked_ns: heartbeat.map(|step| step.start_ns()),
-            kept_by_leader: heartbeat.and_then(Stay::on_sender),
-            at_voter: heartbeat.and_then(Stay::in_mailbox),
-            kept_by_voter: Stay::on_sender(*span).or_else(|| Stay::in_handler(heartbeat?)),
+            kept_by_leader: heartbeat.and_then(MailboxWait::on_sender),
+            at_voter: heartbeat.and_then(MailboxWait::in_mailbox),
+            kept_by_voter: MailboxWait::on_sender(*span)
+                .or_else(|| MailboxWait::in_handler(heartbeat?)),
             at_ns: span.start_ns(),
-            at_leader: Stay::in_mailbox(*span),
+            at_leader: MailboxWait::in_mailbox(*span),
         })
     };
     let mut acks: Vec<Ack> = responses.take(MAX_ACKS).filter_map(ack).collect();
@@ -375,3 +380,11 @@ pub(crate) fn acks<'a, S: SpanSet>(
 const MAX_SEARCHED: usize = 64;
 /// Maximum number of acks per read. The earliest ones complete the quorum.
 const MAX_ACKS: usize = 1_000;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `MailboxWait`"]
+pub type Stay = MailboxWait;
+
+// Released names. Enums are re-exported: `use Alias::Variant` does not compile with a type alias.
+#[doc(hidden)]
+pub use self::{ReadKind as Asked, ThreadActivity as Held};

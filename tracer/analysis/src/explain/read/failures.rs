@@ -5,7 +5,7 @@ use crate::explain::read::causes::Cause;
 use crate::explain::read::evidence::{store_or, the_leader};
 use crate::explain::read::quorum::mailbox_cause;
 use crate::explain::read::surroundings::Leaders;
-use crate::explain::read::verdict::Usual;
+use crate::explain::read::verdict::ReadBaseline;
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
@@ -72,21 +72,25 @@ pub(super) fn is_timeout(error_type: Option<&str>, message: &str) -> bool {
 }
 
 /// Explains a read that failed with `message`.
-pub(super) fn failure_cause(read: &Attribution, message: &str, usual: &Usual) -> (Cause, String) {
+pub(super) fn failure_cause(
+    read: &Attribution,
+    message: &str,
+    context: &ReadBaseline,
+) -> (Cause, String) {
     let error_type = read.facts.error_type.as_deref();
     match known_error(error_type, message) {
         Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
-            leaderless_cause(read, cause, usual).unwrap_or_else(|| (cause, sentence.to_owned()))
+            leaderless_cause(read, cause, context).unwrap_or_else(|| (cause, sentence.to_owned()))
         }
         Some((cause, sentence)) => (cause, sentence.to_owned()),
-        None if is_timeout(error_type, message) => timeout_cause(read, usual),
+        None if is_timeout(error_type, message) => timeout_cause(read, context),
         None => (Cause::Refused, "the request was rejected".to_owned()),
     }
 }
 
-fn timeout_cause(read: &Attribution, usual: &Usual) -> (Cause, String) {
+fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
     let facts = &read.facts;
-    if let Some(median) = usual.answered_ns.get(&facts.asked)
+    if let Some(median) = context.answered_ns.get(&facts.asked)
         && read.duration_ns < *median
     {
         let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
@@ -97,12 +101,12 @@ fn timeout_cause(read: &Attribution, usual: &Usual) -> (Cause, String) {
     }
     if facts.asked_leader() {
         let previous =
-            facts.region.and_then(|region| usual.around.leaders(region, read.end_ns()).before);
+            facts.region.and_then(|region| context.around.leaders(region, read.end_ns()).before);
         let leader =
             the_leader(facts.leader.or(previous).filter(|store| Some(*store) != facts.store));
         let request = format!("ReadIndex from {} timed out", store_or(facts.store, "a follower"));
         return match facts.questions_ns.is_empty() {
-            _ if usual.around.may_lack_steps(read) => (Cause::QuorumSlow, request),
+            _ if context.around.may_lack_steps(read) => (Cause::QuorumSlow, request),
             true => (Cause::ReadIndexLate, format!("{request}; no sign that it reached {leader}")),
             false => (Cause::ReadIndexLate, format!("{request}; no response from {leader}")),
         };
@@ -115,9 +119,13 @@ fn timeout_cause(read: &Attribution, usual: &Usual) -> (Cause, String) {
 
 /// Distinguishes an election, a long period without a leader and a replica that was cut off. The
 /// read's own error cannot; the reads around it can.
-fn leaderless_cause(read: &Attribution, cause: Cause, usual: &Usual) -> Option<(Cause, String)> {
+fn leaderless_cause(
+    read: &Attribution,
+    cause: Cause,
+    context: &ReadBaseline,
+) -> Option<(Cause, String)> {
     let (region, store) = (read.facts.region?, read.facts.store?);
-    let Leaders { before, after, gap_ns, was_long } = usual.around.leaders(region, read.end_ns());
+    let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, read.end_ns());
     let gap = write_duration(gap_ns);
     if was_long {
         let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
@@ -135,7 +143,8 @@ fn leaderless_cause(read: &Attribution, cause: Cause, usual: &Usual) -> Option<(
         return None;
     }
     // The leader did not change, so this replica was out of contact.
-    if cause == Cause::NoLeader && usual.around.installs_snapshot_next(region, store, read.end_ns())
+    if cause == Cause::NoLeader
+        && context.around.installs_snapshot_next(region, store, read.end_ns())
     {
         let sentence = format!("store {store} had been cut off and needed a snapshot");
         return Some((Cause::SnapshotInstall, sentence));

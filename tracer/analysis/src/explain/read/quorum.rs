@@ -5,32 +5,34 @@ use std::ops::Range;
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::causes::Cause;
 use crate::explain::read::evidence::{network_delay, on_store, store_or};
-use crate::explain::read::facts::{Ack, Held, Stay};
-use crate::explain::read::verdict::Usual;
+use crate::explain::read::facts::{Ack, MailboxWait, ThreadActivity};
+use crate::explain::read::verdict::ReadBaseline;
 use raftlens_model::WaitState;
 
 /// A quorum wait above this multiple of the median is slow in itself, as for whole reads.
 const SLOW_QUORUM: u64 = 3;
 
 /// Explains a mailbox wait by what the Raft thread did during it.
-pub(super) fn mailbox_cause(wait: Option<&Stay>) -> (Cause, String) {
+pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> (Cause, String) {
     let Some(wait) = wait else {
         return (Cause::PollerBusy, "not taken from the Raft mailbox in time".to_owned());
     };
     let on = on_store(wait.store);
     match (wait.largest().0, wait.region) {
-        (Held::Disk, _) => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
-        (Held::Poller, Some(region)) => {
+        (ThreadActivity::Disk, _) => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
+        (ThreadActivity::Poller, Some(region)) => {
             (Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
         }
-        (Held::Poller, None) => {
+        (ThreadActivity::Poller, None) => {
             (Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
         }
-        (Held::Nobody, _) if wait.with_sender => {
+        (ThreadActivity::Nobody, _) if wait.with_sender => {
             (Cause::ReadIndexLate, format!("ReadIndex sent late{on} (no known leader, or a retry)"))
         }
-        (Held::Nobody, _) => (Cause::RuntimeStall, format!("Raft thread{on} off-CPU")),
-        (Held::Unknown, _) => (Cause::PollerBusy, format!("queued for the Raft thread{on}")),
+        (ThreadActivity::Nobody, _) => (Cause::RuntimeStall, format!("Raft thread{on} off-CPU")),
+        (ThreadActivity::Unknown, _) => {
+            (Cause::PollerBusy, format!("queued for the Raft thread{on}"))
+        }
     }
 }
 
@@ -53,18 +55,18 @@ pub(super) fn completing_ack(read: &Attribution) -> Option<&Ack> {
 }
 
 /// Returns the voter that completed the read's quorum, from its own trace or a concurrent one.
-pub(super) fn completing_voter(read: &Attribution, usual: &Usual) -> Option<i64> {
+pub(super) fn completing_voter(read: &Attribution, context: &ReadBaseline) -> Option<i64> {
     completing_ack(read).map(|ack| ack.store).or_else(|| {
         let wait = read.longest_interval(WaitState::Quorum)?;
-        usual.around.voter_that_ended(read.facts.leader.or(read.facts.store)?, &wait)
+        context.around.voter_that_ended(read.facts.leader.or(read.facts.store)?, &wait)
     })
 }
 
 /// Explains a quorum wait: either the quorum was slow, or the read should have needed none.
-pub(super) fn quorum_cause(read: &Attribution, usual: &Usual) -> (Cause, String) {
+pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
     let facts = &read.facts;
     let wait_ns = read.in_state_ns(WaitState::Quorum);
-    let is_slow = usual.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_QUORUM));
+    let is_slow = context.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_QUORUM));
     let reject = facts.reject.as_deref();
     if !is_slow {
         if reject == Some("suspect") || facts.lease.as_deref() == Some("suspect") {
@@ -81,25 +83,29 @@ pub(super) fn quorum_cause(read: &Attribution, usual: &Usual) -> (Cause, String)
     let ack = completing_ack(read);
     match ack.and_then(|ack| Some((ack, ack.asked_ns?))) {
         Some((ack, asked_ns)) => round_trip_cause(read, ack, asked_ns),
-        None => untraced_round_cause(read, ack, usual),
+        None => untraced_round_cause(read, ack, context),
     }
 }
 
 /// Explains a round whose heartbeats are not in the read's trace, such as a lease renewal that it
 /// joined, from concurrent traces.
-fn untraced_round_cause(read: &Attribution, ack: Option<&Ack>, usual: &Usual) -> (Cause, String) {
+fn untraced_round_cause(
+    read: &Attribution,
+    ack: Option<&Ack>,
+    context: &ReadBaseline,
+) -> (Cause, String) {
     let facts = &read.facts;
     let wait = read.longest_interval(WaitState::Quorum).unwrap_or_default();
-    let is_long = |queued: &Stay| queued.wait_ns > (wait.end - wait.start) / 2;
+    let is_long = |queued: &MailboxWait| queued.wait_ns > (wait.end - wait.start) / 2;
     if let Some(queued) = ack.and_then(|ack| ack.at_leader).filter(is_long) {
         return mailbox_cause(Some(&queued));
     }
-    let (leader, voter) = (facts.leader.or(facts.store), completing_voter(read, usual));
+    let (leader, voter) = (facts.leader.or(facts.store), completing_voter(read, context));
     if let Some((leader, voter)) = leader.zip(voter) {
-        if let Some(link) = usual.around.slow_link_between(leader, voter, &wait) {
+        if let Some(link) = context.around.slow_link_between(leader, voter, &wait) {
             return (Cause::QuorumNetwork, network_delay(link));
         }
-        if usual.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
+        if context.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
             let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
             return (Cause::QuorumNetwork, sentence);
         }
@@ -119,7 +125,7 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     let started_ns =
         read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |wait| wait.start);
     let voter = ack.store;
-    let ns = |wait: Option<Stay>| wait.map_or(0, |wait| wait.wait_ns);
+    let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
     let minus =
         |total: u64, first, second| total.saturating_sub(ns(first)).saturating_sub(ns(second));
     let outbound = minus(asked_ns.saturating_sub(started_ns), ack.kept_by_leader, ack.at_voter);
@@ -127,8 +133,8 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     let on_voter = ns(ack.at_voter).saturating_add(ns(ack.kept_by_voter));
     let on_leader = ns(ack.kept_by_leader).saturating_add(ns(ack.at_leader));
     let longest = outbound.max(inbound).max(on_voter).max(on_leader);
-    let longer = |first: Option<Stay>, second| {
-        first.into_iter().chain(second).max_by_key(|wait: &Stay| wait.wait_ns)
+    let longer = |first: Option<MailboxWait>, second| {
+        first.into_iter().chain(second).max_by_key(|wait: &MailboxWait| wait.wait_ns)
     };
     if longest == on_leader && on_leader > 0 {
         return match mailbox_cause(longer(ack.kept_by_leader, ack.at_leader).as_ref()) {
@@ -141,7 +147,9 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     }
     if longest == on_voter && on_voter > 0 {
         return match longer(ack.at_voter, ack.kept_by_voter).map(|wait| wait.largest().0) {
-            Some(Held::Disk) => (Cause::DiskSync, format!("slow Raft log fsync on store {voter}")),
+            Some(ThreadActivity::Disk) => {
+                (Cause::DiskSync, format!("slow Raft log fsync on store {voter}"))
+            }
             _ => (Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack")),
         };
     }

@@ -10,7 +10,7 @@ use std::ops::Range;
 use crate::explain::logged::{Logs, WaitsOfNodes};
 use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::causes::Cause;
-use crate::explain::read::facts::{Ack, Stay};
+use crate::explain::read::facts::{Ack, MailboxWait};
 use crate::explain::read::failures::known_error;
 use crate::explain::read::node_activity::NodeActivity;
 use crate::explain::read::quorum::{ack_window, completing_ack};
@@ -150,7 +150,7 @@ impl SpanContext {
 
 impl Surroundings {
     /// Collects the context from `reads`.
-    pub fn of<'a>(reads: impl IntoIterator<Item = &'a Attribution>) -> Surroundings {
+    pub fn from_reads<'a>(reads: impl IntoIterator<Item = &'a Attribution>) -> Surroundings {
         let mut found = Surroundings::default();
         reads.into_iter().for_each(|read| found.add(read));
         found.sorted()
@@ -223,7 +223,7 @@ impl Surroundings {
 
     fn add_ack(&mut self, leader: i64, ack: &Ack, round_ns: u64) {
         let Some(asked_ns) = ack.asked_ns else { return };
-        let ns = |wait: Option<Stay>| wait.map_or(0, |wait| wait.wait_ns);
+        let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
         let sent = round_ns.saturating_add(ns(ack.kept_by_leader));
         self.add_transit((leader, ack.store), sent..asked_ns.saturating_sub(ns(ack.at_voter)));
         let sent = asked_ns.saturating_add(ns(ack.kept_by_voter));
@@ -259,22 +259,22 @@ impl Surroundings {
         }
     }
 
-    /// Whether a concurrent message on the link from `way.0` to `way.1` was in transit for at least
+    /// Whether a concurrent message on the link from `link.0` to `link.1` was in transit for at least
     /// half as long as `span_ns`.
-    pub fn is_slow_way(&self, way: (i64, i64), span_ns: Range<u64>) -> bool {
+    pub fn is_slow_link(&self, link: (i64, i64), span_ns: Range<u64>) -> bool {
         let half = span_ns.end.saturating_sub(span_ns.start) / 2;
         let is_similar = |other: &Range<u64>| {
             other.start < span_ns.end
                 && span_ns.start < other.end
                 && other.end - other.start >= half
         };
-        self.links.get(&way).is_some_and(|transits| transits.iter().any(is_similar))
+        self.links.get(&link).is_some_and(|transits| transits.iter().any(is_similar))
     }
 
     /// Returns a link from or to `store` that was slow during `span_ns`.
-    pub fn slow_way_of(&self, store: i64, span_ns: &Range<u64>) -> Option<(i64, i64)> {
+    pub fn slow_link_at(&self, store: i64, span_ns: &Range<u64>) -> Option<(i64, i64)> {
         let links = self.links.keys().filter(|(from, to)| *from == store || *to == store);
-        links.copied().find(|link| self.is_slow_way(*link, span_ns.clone()))
+        links.copied().find(|link| self.is_slow_link(*link, span_ns.clone()))
     }
 
     /// Returns the direction in which the link between two stores was slow during `wait`.
@@ -286,7 +286,7 @@ impl Surroundings {
     ) -> Option<(i64, i64)> {
         [(leader, voter), (voter, leader)]
             .into_iter()
-            .find(|link| self.is_slow_way(*link, wait.clone()))
+            .find(|link| self.is_slow_link(*link, wait.clone()))
     }
 
     /// Returns the voter whose ack, in another trace, ended a quorum wait on `leader`.
@@ -315,7 +315,7 @@ impl Surroundings {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explain::{Asked, Facts, Share, WaitState};
+    use crate::explain::{Facts, ReadKind, Share, WaitState};
     use raftlens_model::TraceId;
 
     fn read(store: i64, at_ns: u64) -> Attribution {
@@ -323,7 +323,7 @@ mod tests {
             region: Some(1),
             store: Some(store),
             mode: Some("read_quorum".into()),
-            asked: Asked::Quorum,
+            asked: ReadKind::Quorum,
             role: Some("leader".into()),
             ..Facts::default()
         };
@@ -335,7 +335,7 @@ mod tests {
     #[test]
     fn a_store_that_serves_a_read_is_the_leader() {
         let reads = [read(1, 100), read(1, 200), read(2, 500), read(2, 900), read(1, 1500)];
-        let around = Surroundings::of(&reads);
+        let around = Surroundings::from_reads(&reads);
         let seen = |at_ns| {
             let leaders = around.leaders(1, at_ns);
             (leaders.before, leaders.after, leaders.gap_ns, leaders.was_long)
@@ -351,7 +351,8 @@ mod tests {
         let mut late = read(1, 250);
         late.duration_ns = 200;
         late.facts.error = Some("the region's leader or term changed before it was".into());
-        let around = Surroundings::of(&[read(1, 100), late, read(2, 400), read(1, 100_000)]);
+        let around =
+            Surroundings::from_reads(&[read(1, 100), late, read(2, 400), read(1, 100_000)]);
         assert!(!around.leaders(1, 390).was_long);
         assert!(around.leaders(1, 500).was_long);
     }
@@ -370,11 +371,11 @@ mod tests {
             at_leader: None,
         };
         slow.facts.acks.push(ack);
-        let around = Surroundings::of(&[slow]);
-        assert!(around.is_slow_way((1, 2), 20_000_000..70_000_000));
-        assert!(!around.is_slow_way((1, 2), 60_000_000..70_000_000), "at another time");
-        assert!(!around.is_slow_way((1, 2), 20_000_000..220_000_000), "much shorter");
-        assert!(!around.is_slow_way((2, 1), 20_000_000..70_000_000), "the reverse link was fast");
+        let around = Surroundings::from_reads(&[slow]);
+        assert!(around.is_slow_link((1, 2), 20_000_000..70_000_000));
+        assert!(!around.is_slow_link((1, 2), 60_000_000..70_000_000), "at another time");
+        assert!(!around.is_slow_link((1, 2), 20_000_000..220_000_000), "much shorter");
+        assert!(!around.is_slow_link((2, 1), 20_000_000..70_000_000), "the reverse link was fast");
     }
 
     #[test]
@@ -391,7 +392,7 @@ mod tests {
         let mut slow = read(1, 90_000_000);
         slow.shares[0].from_ns = 10_000_000;
         slow.facts.acks.extend([ack(2), ack(3)]);
-        let around = Surroundings::of(&[slow]);
+        let around = Surroundings::from_reads(&[slow]);
         let link = |voter| around.slow_link_between(1, voter, &(20_000_000..70_000_000));
         assert_eq!((link(2), link(3), link(4)), (Some((1, 2)), Some((1, 3)), None));
     }

@@ -13,7 +13,7 @@ use crate::explain::read::engine::engine_cause;
 use crate::explain::read::evidence::{
     add_facts, network_delay, on_store, store_or, the_leader, time_in_state,
 };
-use crate::explain::read::facts::{Asked, Facts};
+use crate::explain::read::facts::{Facts, ReadKind};
 use crate::explain::read::failures::{failure_cause, is_timeout, known_error};
 use crate::explain::read::node_activity::{Activity, ActivityKind};
 use crate::explain::read::quorum::{completing_voter, mailbox_cause, quorum_cause};
@@ -53,11 +53,11 @@ impl Verdict {
 
 /// The baseline and context that the reads of one input are judged against.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Usual {
+pub struct ReadBaseline {
     /// The median quorum wait of the reads that had one, in nanoseconds.
     pub quorum_ns: Option<u64>,
     /// The median latency of the successful reads of each kind, in nanoseconds.
-    pub answered_ns: BTreeMap<Asked, u64>,
+    pub answered_ns: BTreeMap<ReadKind, u64>,
     /// Leaders, slow links and node activity over time.
     pub around: Surroundings,
 }
@@ -65,16 +65,16 @@ pub struct Usual {
 /// Minimum number of quorum waits for their median to serve as a baseline.
 const MIN_QUORUM_WAITS: usize = 8;
 
-impl Usual {
+impl ReadBaseline {
     /// Computes the baseline of `reads`.
-    pub fn of(reads: &[Attribution]) -> Usual {
+    pub fn from_reads(reads: &[Attribution]) -> ReadBaseline {
         let mut baseline = BaselineBuilder::default();
         reads.iter().for_each(|read| baseline.add(read));
         baseline.build()
     }
 
     /// Adds the events in the nodes' logs.
-    pub fn with_logs(mut self, logs: Logs) -> Usual {
+    pub fn with_logs(mut self, logs: Logs) -> ReadBaseline {
         self.around.take_logs(logs);
         self
     }
@@ -82,18 +82,18 @@ impl Usual {
     /// Adds what the spans outside the reads show: slow disks, blocked workers, stalls, and whether
     /// the input was tail-sampled.
     #[must_use]
-    pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> Usual {
+    pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> ReadBaseline {
         self.around.spans.observe(std::slice::from_ref(assembly));
         self
     }
 }
 
-/// Accumulates a [`Usual`] one read at a time.
+/// Accumulates a [`ReadBaseline`] one read at a time.
 #[derive(Debug, Default)]
 pub(crate) struct BaselineBuilder {
     quorum_waits_ns: Vec<u64>,
     /// The latencies of the successful reads.
-    answered_ns: BTreeMap<Asked, Vec<u64>>,
+    answered_ns: BTreeMap<ReadKind, Vec<u64>>,
     around: Surroundings,
 }
 
@@ -114,10 +114,10 @@ impl BaselineBuilder {
         self.around.add(read);
     }
 
-    pub(crate) fn build(self) -> Usual {
+    pub(crate) fn build(self) -> ReadBaseline {
         let is_enough = self.quorum_waits_ns.len() >= MIN_QUORUM_WAITS;
         let answered = self.answered_ns.into_iter();
-        Usual {
+        ReadBaseline {
             quorum_ns: median(self.quorum_waits_ns).filter(|_| is_enough),
             answered_ns: answered.filter_map(|(asked, all)| Some((asked, median(all)?))).collect(),
             around: self.around.sorted(),
@@ -137,11 +137,11 @@ pub fn median(mut values: Vec<u64>) -> Option<u64> {
 }
 
 /// Explains the latency or the failure of a read.
-pub fn judge(read: &Attribution, usual: &Usual) -> Verdict {
+pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
     if let Some(logged) = &read.facts.logged {
-        return logged::judge(read, logged, &usual.around.logs);
+        return logged::judge(read, logged, &context.around.logs);
     }
-    let extended = usual.around.spans.with_socket_wait(read);
+    let extended = context.around.spans.with_socket_wait(read);
     let read = extended.as_ref().unwrap_or(read);
     let facts = &read.facts;
     let largest = read.largest();
@@ -149,12 +149,12 @@ pub fn judge(read: &Attribution, usual: &Usual) -> Verdict {
     let mut evidence: Vec<_> =
         largest.map(|(state, ns)| time_in_state(read, state, ns)).into_iter().collect();
     evidence.extend(facts.error.iter().map(|error| format!("failed with: {error}")));
-    let activity = state.and_then(|state| blocking_activity(read, state, usual));
+    let activity = state.and_then(|state| blocking_activity(read, state, context));
     let (cause, sentence) = match (activity, &facts.error, state, &facts.waits_in) {
         (Some(activity), ..) => activity_cause(read, activity, &mut evidence),
-        (_, Some(error), ..) => failure_cause(read, error, usual),
+        (_, Some(error), ..) => failure_cause(read, error, context),
         (.., Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
-        (.., Some(state), _) => state_cause(read, state, usual),
+        (.., Some(state), _) => state_cause(read, state, context),
         (.., None, None) => unknown(),
     };
     add_facts(facts, &mut evidence);
@@ -168,7 +168,7 @@ pub fn judge(read: &Attribution, usual: &Usual) -> Verdict {
 fn blocking_activity<'a>(
     read: &Attribution,
     state: WaitState,
-    usual: &'a Usual,
+    context: &'a ReadBaseline,
 ) -> Option<&'a Activity> {
     let facts = &read.facts;
     if facts.error.as_deref().is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error)) {
@@ -177,10 +177,10 @@ fn blocking_activity<'a>(
     let wait = read.longest_interval(state)?;
     let is_own = |store| Some(store) == facts.store;
     let is_own_or_leader = |store| is_own(store) || Some(store) == facts.leader;
-    let activity = &usual.around.spans.activity;
+    let activity = &context.around.spans.activity;
     match state {
         WaitState::Quorum => {
-            let voter = completing_voter(read, usual);
+            let voter = completing_voter(read, context);
             activity.explain(&wait, is_own_or_leader).or_else(|| {
                 activity.explain(&wait, |store| voter.is_none_or(|voter| voter == store))
             })
@@ -248,20 +248,20 @@ fn unknown() -> (Cause, String) {
 
 /// Explains a late ReadIndex message between a follower and its leader: either the link was slow for
 /// all messages, or this one was lost or delayed.
-fn hop_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
+fn hop_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> (Cause, String) {
     let facts = &read.facts;
     let is_request = state == WaitState::AskLeader;
     if let (Some(follower), Some(leader), Some(wait)) =
         (facts.store, facts.leader, read.longest_interval(state))
     {
         let link = if is_request { (follower, leader) } else { (leader, follower) };
-        if usual.around.is_slow_way(link, wait) {
+        if context.around.is_slow_link(link, wait) {
             return (Cause::QuorumNetwork, network_delay(link));
         }
     }
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
     let sentence = match (is_request, facts.questions_ns.len()) {
-        (true, 0) if usual.around.may_lack_steps(read) => {
+        (true, 0) if context.around.may_lack_steps(read) => {
             return (Cause::QuorumSlow, format!("slow ReadIndex on {follower} (link or quorum)"));
         }
         (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
@@ -280,7 +280,7 @@ fn apply_lag(facts: &Facts) -> (Cause, String) {
     (cause, format!("apply lag{}", on_store(facts.store)))
 }
 
-fn state_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
+fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> (Cause, String) {
     let facts = &read.facts;
     let on = on_store(facts.store);
     match state {
@@ -293,8 +293,8 @@ fn state_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, S
         WaitState::PollBatch => {
             (Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
         }
-        WaitState::AskLeader | WaitState::LeaderAnswer => hop_cause(read, state, usual),
-        WaitState::Quorum => quorum_cause(read, usual),
+        WaitState::AskLeader | WaitState::LeaderAnswer => hop_cause(read, state, context),
+        WaitState::Quorum => quorum_cause(read, context),
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>
         {
@@ -336,3 +336,7 @@ fn state_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, S
         | WaitState::Unattributed => unknown(),
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed to `ReadBaseline`"]
+pub type Usual = ReadBaseline;

@@ -15,7 +15,7 @@ use super::statistics::Counts;
 use super::tuning::TUNING;
 use crate::explain::clocks::correct;
 use crate::explain::confidence::Confidence;
-use crate::explain::critical_path::{CriticalPath, Doing, request_path, whole_path};
+use crate::explain::critical_path::{CriticalPath, StepKind, request_path, whole_path};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::operation_names::shape;
@@ -166,7 +166,8 @@ fn self_time<S: SpanSet>(
         }
         false => busy.map_or("", SelfTime::clause),
     };
-    let waits = path.steps.iter().filter(|step| step.span == span && step.doing != Doing::Running);
+    let waits =
+        path.steps.iter().filter(|step| step.span == span && step.doing != StepKind::Running);
     let waited_ns: u64 = waits.map(|step| step.duration_ns()).sum();
     let started_late = waited_ns > ns / 2;
     let sentence = match orphan_within(assembly, span, ns) {
@@ -234,7 +235,7 @@ fn longest_gap<S: SpanSet>(
         .steps
         .iter()
         .enumerate()
-        .filter(|(_, step)| step.span == span && step.doing == Doing::Running);
+        .filter(|(_, step)| step.span == span && step.doing == StepKind::Running);
     let (at, step) = own.max_by_key(|(_, step)| step.duration_ns())?;
     let child = |at: Option<usize>| {
         let mut inner = path.steps.get(at?)?.span;
@@ -307,11 +308,11 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
     let longest = whole.steps.iter().max_by_key(|step| step.duration_ns())?;
     let (what, took) = (label_of(assembly, longest.span), write_duration(longest.duration_ns()));
     let (kind, sentence) = match longest.doing {
-        Doing::HandedOver { from } => (
+        StepKind::HandedOver { from } => (
             ReasonKind::Pattern(Pattern::Queue),
             format!("a message from {} waited {took} for {what}", label_of(assembly, from)),
         ),
-        Doing::Running => (ReasonKind::SlowOperation, format!("{what} has {took} of self time")),
+        StepKind::Running => (ReasonKind::SlowOperation, format!("{what} has {took} of self time")),
     };
     let (root, duration) =
         (label_of(assembly, request.root), write_duration(request.duration_ns()));

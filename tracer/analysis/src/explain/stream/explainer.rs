@@ -39,7 +39,7 @@ use crate::explain::requests::{CallsBetween, Filter};
 use crate::explain::stream::findings::Findings;
 use crate::explain::stream::intake::Intake;
 use crate::explain::stream::judge_reads::ReadJudge;
-use crate::explain::stream::open_traces::Unfit;
+use crate::explain::stream::open_traces::Overflow;
 use crate::explain::totals::WorseThan;
 use crate::explain::totals::path_totals::PathTotals;
 use crate::explain::totals::read_totals::{GroupBy, ReadTotals};
@@ -136,7 +136,7 @@ pub struct Explained {
     /// The clock skew between nodes.
     pub clocks: Clocks,
     /// The counts of late spans, truncated traces and dropped spans.
-    pub unfit: Unfit,
+    pub unfit: Overflow,
     /// The number of reads whose batch leader was missing or too far away in the stream.
     pub missing_carriers: u64,
     /// The entire input, if it fit in the window.

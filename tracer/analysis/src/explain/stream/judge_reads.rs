@@ -17,11 +17,11 @@ use crate::explain::logged::Logs;
 use crate::explain::read::RETRIED;
 use crate::explain::read::SpanContext;
 use crate::explain::read::attribution::{Attribution, Share};
-use crate::explain::read::facts::Asked;
-use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
+use crate::explain::read::facts::ReadKind;
+use crate::explain::read::verdict::{BaselineBuilder, ReadBaseline, judge, median};
 use crate::explain::requests::TUNING;
 use crate::explain::totals::histogram::Sketch;
-use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
+use crate::explain::totals::read_totals::{JudgedRead, Limit, ReadTotals};
 use crate::explain::totals::tail::Runs;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::stored_verdicts::StoredVerdict;
@@ -45,8 +45,8 @@ pub(crate) struct ReadJudge {
     stored: HashMap<usize, StoredVerdict, RandomState>,
     /// The baseline of the block.
     baseline: BaselineBuilder,
-    usual: Option<Usual>,
-    kinds: BTreeMap<Asked, KindLatencies>,
+    context: Option<ReadBaseline>,
+    kinds: BTreeMap<ReadKind, KindLatencies>,
     spans: SpanContext,
 }
 
@@ -81,7 +81,7 @@ impl ReadJudge {
             block_bytes: 0,
             stored: HashMap::default(),
             baseline: BaselineBuilder::default(),
-            usual: None,
+            context: None,
             kinds: BTreeMap::new(),
             spans: SpanContext::default(),
         }
@@ -153,14 +153,14 @@ impl ReadJudge {
         let baseline = mem::take(&mut self.baseline);
         let is_full = mem::take(&mut self.block_bytes) >= BLOCK_BYTES;
         // A short last block keeps the previous medians, but has its own context.
-        let mut usual = match self.usual.take().filter(|_| !is_full) {
-            Some(usual) => Usual { around: baseline.into_surroundings(), ..usual },
+        let mut context = match self.context.take().filter(|_| !is_full) {
+            Some(context) => ReadBaseline { around: baseline.into_surroundings(), ..context },
             None => baseline.build(),
         };
         self.totals.logs.settle();
-        usual.around.take_logs(mem::take(&mut self.totals.logs));
+        context.around.take_logs(mem::take(&mut self.totals.logs));
         self.set_limits(&block);
-        usual.around.spans = mem::take(&mut self.spans);
+        context.around.spans = mem::take(&mut self.spans);
         let first = self.totals.count() - block.len();
         let mut runs = Runs::default();
         // Too few reads show no tail.
@@ -175,7 +175,7 @@ impl ReadJudge {
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
             let stored_verdict = stored.remove(&place);
             // A flight recorder stored its verdict knowing only one process and a few kept reads.
-            let selection = usual.around.spans.selection(&read);
+            let selection = context.around.spans.selection(&read);
             let is_sampled = selection.is_some();
             let is_slow = match &stored_verdict {
                 Some(stored_verdict) if self.threshold_ns.is_none() && !is_sampled => {
@@ -185,31 +185,31 @@ impl ReadJudge {
             };
             if is_slow || read.facts.error.is_some() {
                 let is_kept = |verdict: &_| self.totals.is_among_slowest(&read, verdict);
-                let judged = usual.around.logs.judge_and_count(&read, is_kept);
-                let judged = judged.unwrap_or_else(|| judge(&read, &usual));
+                let judged = context.around.logs.judge_and_count(&read, is_kept);
+                let judged = judged.unwrap_or_else(|| judge(&read, &context));
                 let verdict =
                     match stored_verdict.filter(|_| !is_sampled || judged.cause.is_coarse()) {
                         Some(stored_verdict) => judged.replaced_by(stored_verdict),
                         None => judged,
                     };
-                usual.around.spans.forget(&read);
+                context.around.spans.forget(&read);
                 runs.add(&read, Some(verdict.cause));
                 let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);
                 let has_other_reason =
                     is_logged || is_retried || is_kept_as_slow || read.facts.error.is_some();
                 let threshold_ns = (has_tail && !has_other_reason).then_some(limit_ns);
-                self.totals.add_slow(first + place, Told { read, verdict }, threshold_ns);
+                self.totals.add_slow(first + place, JudgedRead { read, verdict }, threshold_ns);
             } else {
                 runs.add(&read, None);
-                usual.around.spans.forget(&read);
-                usual.around.logs.details.take(read.trace_id);
+                context.around.spans.forget(&read);
+                context.around.logs.details.take(read.trace_id);
                 self.totals.add_normal(&read);
             }
         }
         self.totals.add_runs(runs);
-        self.totals.logs = mem::take(&mut usual.around.logs);
-        self.spans = mem::take(&mut usual.around.spans);
-        self.usual = Some(usual);
+        self.totals.logs = mem::take(&mut context.around.logs);
+        self.spans = mem::take(&mut context.around.spans);
+        self.context = Some(context);
         // Reuse the allocation.
         self.block = block;
     }
@@ -240,7 +240,7 @@ pub(crate) fn automatic_threshold_ns(median: u64) -> u64 {
 
 /// Returns the automatic threshold of each kind of read, in nanoseconds.
 #[doc(hidden)]
-pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
+pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<ReadKind, u64> {
     exact_medians(reads.iter())
         .into_iter()
         .map(|(asked, median_ns)| (asked, automatic_threshold_ns(median_ns)))
@@ -248,8 +248,8 @@ pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
 }
 
 /// Returns the median latency of each kind of read, in nanoseconds.
-fn exact_medians<'a>(reads: impl Iterator<Item = &'a Attribution>) -> BTreeMap<Asked, u64> {
-    let mut durations: BTreeMap<Asked, Vec<u64>> = BTreeMap::new();
+fn exact_medians<'a>(reads: impl Iterator<Item = &'a Attribution>) -> BTreeMap<ReadKind, u64> {
+    let mut durations: BTreeMap<ReadKind, Vec<u64>> = BTreeMap::new();
     for read in reads {
         durations.entry(read.facts.asked).or_default().push(read.duration_ns);
     }

@@ -12,4 +12,4 @@ mod linked_traces;
 mod open_traces;
 pub(crate) mod trace_state;
 
-pub use open_traces::Unfit;
+pub use open_traces::Overflow;

@@ -28,7 +28,7 @@ const MAX_TRUNCATED: usize = 1 << 18;
 
 /// Counts of the spans and traces that could not be analyzed normally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Unfit {
+pub struct Overflow {
     /// The number of spans that arrived after their trace was analyzed.
     pub late_spans: u64,
     /// The number of traces that outgrew the window and were analyzed while incomplete.
@@ -81,7 +81,7 @@ pub(crate) struct OpenTraces {
     opened: Vec<TraceId>,
     /// Truncated traces, whose remaining spans are dropped.
     truncated: HashSet<TraceId, RandomState>,
-    pub(crate) unfit: Unfit,
+    pub(crate) unfit: Overflow,
 }
 
 impl OpenTraces {
@@ -106,7 +106,7 @@ impl OpenTraces {
             evicted: EvictedTraces::default(),
             opened: Vec::new(),
             truncated: HashSet::default(),
-            unfit: Unfit::default(),
+            unfit: Overflow::default(),
         }
     }
 

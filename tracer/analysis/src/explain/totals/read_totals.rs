@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use crate::explain::logged::Logs;
 use crate::explain::read::attribution::Attribution;
-use crate::explain::read::facts::{Asked, Facts};
+use crate::explain::read::facts::{Facts, ReadKind};
 use crate::explain::read::verdict::Verdict;
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
@@ -39,14 +39,14 @@ pub enum GroupBy {
 
 /// A read with its verdict.
 #[derive(Clone, Debug)]
-pub struct Told {
+pub struct JudgedRead {
     /// The latency breakdown. Its `root` index is no longer valid.
     pub read: Attribution,
     /// The verdict.
     pub verdict: Verdict,
 }
 
-impl Told {
+impl JudgedRead {
     /// Returns the advice, specific to the store for a read from a log.
     pub fn next_step(&self) -> &'static str {
         self.read.facts.next_step(self.verdict.cause)
@@ -61,7 +61,7 @@ pub struct Group {
     /// Their total latency, in nanoseconds.
     pub total_ns: u64,
     /// The slowest reads, in descending order.
-    pub slowest: Vec<Told>,
+    pub slowest: Vec<JudgedRead>,
     /// The number of reads per verdict sentence.
     sentences: BTreeMap<String, usize>,
     /// The number of reads per region and store.
@@ -75,7 +75,7 @@ pub struct Group {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
     /// The kind.
-    pub asked: Asked,
+    pub asked: ReadKind,
     /// The number of reads.
     pub reads: u64,
     /// The threshold for the first reads, in nanoseconds.
@@ -101,8 +101,8 @@ pub struct ReadTotals {
     /// The events of the nodes' logs, if the reads are from logs.
     pub(crate) logs: Logs,
     /// The latencies and failures per kind.
-    kinds: BTreeMap<Asked, Outcomes>,
-    pub(crate) limits: BTreeMap<Asked, Limit>,
+    kinds: BTreeMap<ReadKind, Outcomes>,
+    pub(crate) limits: BTreeMap<ReadKind, Limit>,
     slow: Sums,
     normal: Sums,
     count: usize,
@@ -155,7 +155,12 @@ impl ReadTotals {
 
     /// Adds a slow or failed read to its group. `number` is its position in the input.
     /// `threshold_ns` is the automatic threshold, if nothing but that made the read slow.
-    pub(crate) fn add_slow(&mut self, number: usize, judged: Told, threshold_ns: Option<u64>) {
+    pub(crate) fn add_slow(
+        &mut self,
+        number: usize,
+        judged: JudgedRead,
+        threshold_ns: Option<u64>,
+    ) {
         self.slow.add(&judged.read);
         let threshold_ns = threshold_ns.filter(|_| self.group_by == GroupBy::Cause);
         let keep = self.keep;
@@ -193,7 +198,7 @@ impl ReadTotals {
     }
 
     /// Returns the group of a read, or counts the read as ungrouped.
-    fn group(&mut self, judged: &Told) -> Option<&mut Group> {
+    fn group(&mut self, judged: &JudgedRead) -> Option<&mut Group> {
         let facts = &judged.read.facts;
         let numbered = |name: &str, value: Option<i64>| {
             value.map_or_else(|| format!("no {name}"), |id| format!("{name} {id}"))
@@ -319,7 +324,7 @@ impl Group {
         by_count(&self.places)
     }
 
-    fn count_kinds(&mut self, judged: &Told) {
+    fn count_kinds(&mut self, judged: &JudgedRead) {
         let Facts { region, store, .. } = &judged.read.facts;
         let word = |name: &str, value: &Option<i64>| value.map(|value| format!("{name} {value}"));
         let words = word("region", region).into_iter().chain(word("store", store));
@@ -336,7 +341,7 @@ impl Group {
         }
     }
 
-    fn add(&mut self, number: usize, judged: Told, keep: usize) {
+    fn add(&mut self, number: usize, judged: JudgedRead, keep: usize) {
         let ns = judged.read.duration_ns;
         self.count += 1;
         self.total_ns = self.total_ns.saturating_add(ns);
@@ -365,3 +370,7 @@ fn by_count(counts: &BTreeMap<String, usize>) -> Vec<(&str, usize)> {
     all.order_by_key(|(_, count)| Reverse(*count));
     all
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed to `JudgedRead`"]
+pub type Told = JudgedRead;

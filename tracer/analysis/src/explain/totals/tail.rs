@@ -17,7 +17,7 @@ use std::ops::Range;
 
 use crate::explain::read::Cause;
 use crate::explain::read::attribution::Attribution;
-use crate::explain::read::facts::Asked;
+use crate::explain::read::facts::ReadKind;
 use crate::explain::requests::{TUNING, ln_binomial_tail};
 
 /// The multiples `w` of the threshold that are tested.
@@ -89,7 +89,7 @@ impl TailTest {
 
 /// The reads of each kind, store and region, with the causes of the slow ones.
 #[derive(Debug, Default)]
-pub(crate) struct Runs(BTreeMap<(Asked, Option<i64>, Option<i64>), Vec<Sample>>);
+pub(crate) struct Runs(BTreeMap<(ReadKind, Option<i64>, Option<i64>), Vec<Sample>>);
 
 type Sample = (Range<u64>, Option<Cause>);
 

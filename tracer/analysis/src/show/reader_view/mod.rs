@@ -34,7 +34,7 @@ use std::path::Path;
 use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
-use crate::explain::verdict::Usual;
+use crate::explain::verdict::ReadBaseline;
 use crate::explain::{Attribution, attribute, clocks, judge, reads, slow_from_ns};
 use crate::show::viewer::enclosed::{SCOPE, enclose};
 use raftlens_formats::format::{self, Format, WriteFileError};
@@ -94,7 +94,9 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     let assembly = Assembly::new(&corrected);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&corrected));
+    let usual = ReadBaseline::from_reads(&all)
+        .with_spans(&assembly)
+        .with_logs(Logs::from_traces(&corrected));
     let limits = slow_from_ns(&all);
     let roots: Vec<usize> = all.iter().map(|read| read.root).collect();
     let owners = Owners::new(&assembly, &roots);

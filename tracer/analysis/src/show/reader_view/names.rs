@@ -1,7 +1,7 @@
 //! Span names and attributes of the reader's view.
 
 use super::builder::text;
-use crate::explain::{Asked, Cause, Facts, Share, Stay, WaitState};
+use crate::explain::{Cause, Facts, MailboxWait, ReadKind, Share, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Value};
 
@@ -12,7 +12,7 @@ use raftlens_model::{Attribute, Value};
 pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
     let what = match &facts.logged {
         Some(logged) if logged.is_write => "write",
-        _ if facts.asked == Asked::Scan => "scan",
+        _ if facts.asked == ReadKind::Scan => "scan",
         _ => "read",
     };
     let why = cause.map(|cause| format!(": {}", cause_label(cause))).unwrap_or_default();
@@ -81,7 +81,7 @@ pub fn wait_label(state: WaitState) -> &'static str {
 const STALL_NS: u64 = 500_000;
 
 /// Names an interval of a read after its wait state. `stay` is the matching mailbox wait.
-pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&Stay>) -> String {
+pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&MailboxWait>) -> String {
     let leader = facts.leader.map_or_else(|| "leader".to_owned(), |store| format!("store {store}"));
     let label = wait_label(share.state);
     let has_stalled = share.to_ns.saturating_sub(share.from_ns) >= STALL_NS;

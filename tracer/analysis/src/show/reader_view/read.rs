@@ -3,7 +3,7 @@
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::names;
 use super::round;
-use crate::explain::{Attribution, Cause, Held, Share, Stay, Verdict, WaitState};
+use crate::explain::{Attribution, Cause, MailboxWait, Share, ThreadActivity, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::stored_verdicts;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
@@ -113,7 +113,7 @@ fn intervals(read: &Attribution) -> Vec<Share> {
 
 /// Returns the mailbox wait that corresponds to an interval. A replica read has several, which are
 /// matched by duration.
-fn mailbox_wait_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
+fn mailbox_wait_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a MailboxWait> {
     let took_ns = share.to_ns.saturating_sub(share.from_ns);
     match share.state {
         WaitState::Mailbox => read.facts.stay.as_ref(),
@@ -126,7 +126,7 @@ fn mailbox_wait_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a S
 
 /// Returns the store on which a read waited: the one that received it, or the leader for waits
 /// there.
-fn store(read: &Attribution, share: &Share, stay: Option<&Stay>) -> Option<i64> {
+fn store(read: &Attribution, share: &Share, stay: Option<&MailboxWait>) -> Option<i64> {
     let facts = &read.facts;
     match share.state {
         WaitState::Quorum | WaitState::LeaderAnswer => facts.leader.or(facts.store),
@@ -175,7 +175,7 @@ fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
 pub(super) fn draw_mailbox_wait(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
-    stay: Option<&Stay>,
+    stay: Option<&MailboxWait>,
     within: (u64, u64),
 ) {
     let Some(stay) = stay else { return };
@@ -187,7 +187,7 @@ pub(super) fn draw_mailbox_wait(
     let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
     let mut known = vec![("Raft thread: fsync".to_owned(), disk), (served, poller)];
     // A sender delays a message for many reasons, but a mailbox waits only for the thread.
-    if stay.largest().0 == Held::Nobody && !stay.with_sender {
+    if stay.largest().0 == ThreadActivity::Nobody && !stay.with_sender {
         known.push(("Raft thread: off-CPU".to_owned(), nobody));
     }
     parts(builder, under, stay.store, &known, within);

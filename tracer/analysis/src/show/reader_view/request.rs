@@ -4,7 +4,7 @@
 
 use super::builder::{Bar, Services, TraceBuilder, text};
 use super::names;
-use crate::explain::{Doing, critical_path};
+use crate::explain::{StepKind, critical_path};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, SpanKind};
@@ -42,8 +42,8 @@ pub(super) fn draw(
     for step in critical_path(assembly, root).steps {
         let stage = stage(assembly, step.span);
         let waits_for = match step.doing {
-            Doing::Running => None,
-            Doing::HandedOver { from } => {
+            StepKind::Running => None,
+            StepKind::HandedOver { from } => {
                 let hand_over = assembly.follows(step.span).iter().find(|link| link.from == from);
                 let kind = hand_over.and_then(|link| link.kind).unwrap_or("handoff");
                 Some(kind.replace('_', " "))

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::read::draw_mailbox_wait;
-use crate::explain::{Ack, Attribution, Stay};
+use crate::explain::{Ack, Attribution, MailboxWait};
 use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
 
@@ -56,7 +56,7 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
     let from = trip.now;
     // A short mailbox wait counts as network time.
     let least_ns = trip.builder.min_part_ns;
-    let wait = |stay: Option<Stay>| {
+    let wait = |stay: Option<MailboxWait>| {
         stay.map(|stay| stay.wait_ns).filter(|ns| *ns >= least_ns).unwrap_or(0)
     };
     let Some(asked_ns) = ack.asked_ns else {
@@ -68,7 +68,7 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
         );
         return;
     };
-    let mut go = |to: u64, name: &str, store: Option<i64>, held: Option<Stay>| {
+    let mut go = |to: u64, name: &str, store: Option<i64>, held: Option<MailboxWait>| {
         trip.go(to, Bar::new(name, store, (0, 0)), held);
     };
     let kept = from.saturating_add(wait(ack.kept_by_leader));
@@ -93,7 +93,7 @@ struct RoundTrip<'s, 'a, 'b> {
 
 impl RoundTrip<'_, '_, '_> {
     /// Draws `bar` from the cursor to `to`, with the causes of the delay as children.
-    fn go(&mut self, to: u64, bar: Bar, held: Option<Stay>) {
+    fn go(&mut self, to: u64, bar: Bar, held: Option<MailboxWait>) {
         // If the quorum was reached before the heartbeat was sent, there is nothing to draw.
         let until = self.until.max(self.now);
         let to_ns = to.clamp(self.now, until);

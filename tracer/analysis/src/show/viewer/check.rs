@@ -18,7 +18,7 @@ pub enum Fault {
 
 /// A span that a viewer cannot display correctly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unshown {
+pub struct DisplayError {
     /// The reason.
     pub fault: Fault,
     /// The trace id.
@@ -32,7 +32,7 @@ impl Fault {
     pub const ALL: [Fault; 3] = [Fault::NoRoot, Fault::Unreached, Fault::ParentAfterChild];
 
     /// Describes `count` occurrences of this fault.
-    pub fn told(self, count: usize) -> String {
+    pub fn describe(self, count: usize) -> String {
         let some = |one: &str, many: &str| match count {
             1 => format!("1 {one}"),
             _ => format!("{count} {many}"),
@@ -54,9 +54,9 @@ impl Fault {
     }
 }
 
-impl fmt::Display for Unshown {
+impl fmt::Display for DisplayError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} (span {} of trace {})", self.fault.told(1), self.span_id, self.trace_id)
+        write!(f, "{} (span {} of trace {})", self.fault.describe(1), self.span_id, self.trace_id)
     }
 }
 
@@ -67,7 +67,7 @@ impl fmt::Display for Unshown {
 ///
 /// Files that raftlens writes have no such faults, because it hides links that would be mistaken
 /// for parents (see [`Parents`](super::Parents)).
-pub fn check(traces: &TraceSet) -> Vec<Unshown> {
+pub fn check(traces: &TraceSet) -> Vec<DisplayError> {
     let mut found = Vec::new();
     for trace in by_trace(traces) {
         check_trace(traces, &trace, &mut found);
@@ -75,7 +75,7 @@ pub fn check(traces: &TraceSet) -> Vec<Unshown> {
     found
 }
 
-fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
+fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<DisplayError>) {
     let places = places(traces, trace);
     let span = |at: usize| traces.spans.get(at);
     let mut reached = vec![Reached::Unknown; trace.len()];
@@ -90,7 +90,7 @@ fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
     }
     let violation = |fault: Fault, number: usize| {
         let span = trace.get(number).and_then(|at| span(*at))?;
-        Some(Unshown { fault, trace_id: span.trace_id, span_id: span.span_id })
+        Some(DisplayError { fault, trace_id: span.trace_id, span_id: span.span_id })
     };
     if parents.iter().all(Option::is_some) {
         found.extend(violation(Fault::NoRoot, 0));

@@ -8,7 +8,7 @@ use raftlens_model::{Span, TraceSet};
 ///
 /// A span that loses links has its original embedded, and reading it with
 /// [`format`](mod@raftlens_formats::format) restores it.
-pub fn mended(traces: &TraceSet) -> TraceSet {
+pub fn hide_ambiguous_links(traces: &TraceSet) -> TraceSet {
     let parents = Parents::of(traces);
     let fix = |(at, span): (usize, &Span)| {
         let is_shown = |link: &usize| !parents.hides(at, *link);

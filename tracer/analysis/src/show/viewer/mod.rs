@@ -8,16 +8,26 @@
 //!
 //! - [`check`] reports the spans that a viewer cannot display.
 //! - [`Parents`] applies the rule and finds the links that must not be written as references.
-//! - [`mended`] removes those links.
+//! - [`hide_ambiguous_links`] removes those links.
 //! - [`enclosed`] embeds recorded spans in the span that replaces them, and extracts them on
 //!   reading.
 
 mod check;
 mod links;
 
-pub use check::{Fault, Unshown, check};
-pub use links::mended;
+pub use check::{DisplayError, Fault, check};
+pub use links::hide_ambiguous_links;
 #[doc(hidden)]
 pub use links::with_links;
 pub use raftlens_formats::format::enclosed;
 pub use raftlens_model::parents::Parents;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `DisplayError`"]
+pub type Unshown = DisplayError;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `hide_ambiguous_links`"]
+pub fn mended(traces: &raftlens_model::TraceSet) -> raftlens_model::TraceSet {
+    hide_ambiguous_links(traces)
+}

@@ -8,7 +8,7 @@ use super::analysis::{
 };
 use crate::forward::Ongoing;
 use raftlens_analysis::explain::logged::Logs;
-use raftlens_analysis::explain::verdict::Usual;
+use raftlens_analysis::explain::verdict::ReadBaseline;
 use raftlens_analysis::explain::{
     Attribution, attribute, clocks, is_read, is_store_span, judge, reads, slow_from_ns,
 };
@@ -66,7 +66,8 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     let assembly = Assembly::new(&stores);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&stores));
+    let usual =
+        ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(Logs::from_traces(&stores));
     let limits_ns = slow_from_ns(&all);
     let mut common = CauseGroup::default();
     for read in &all {

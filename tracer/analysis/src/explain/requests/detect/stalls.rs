@@ -8,7 +8,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 
 use super::Detector;
-use crate::explain::critical_path::{CriticalPath, Doing};
+use crate::explain::critical_path::{CriticalPath, StepKind};
 use crate::explain::requests::extract::attributes::AttributeIds;
 use crate::explain::requests::extract::called_systems::CalledSystem;
 use crate::explain::requests::extract::row::{Detail, Label, ResourceIds, Row, Stall};
@@ -88,7 +88,7 @@ impl Timeline {
         for step in path
             .steps
             .iter()
-            .filter(|step| is_long(step.duration_ns()) && step.doing == Doing::Running)
+            .filter(|step| is_long(step.duration_ns()) && step.doing == StepKind::Running)
         {
             let (Some(span), Some(at)) = (spans.view(step.span), request.place(step.span)) else {
                 continue;

@@ -6,7 +6,7 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 
 use super::attributes::NONE;
-use crate::explain::critical_path::{CriticalPath, Doing};
+use crate::explain::critical_path::{CriticalPath, StepKind};
 use raftlens_model::ArcStr;
 use raftlens_model::SpanKind;
 use raftlens_model::assemble::Assembly;
@@ -128,7 +128,8 @@ impl Request {
 
 /// Returns a span's self time on the path within an interval, in nanoseconds.
 pub(crate) fn running_ns(path: &CriticalPath, span: usize, interval: Range<u64>) -> u64 {
-    let steps = path.steps.iter().filter(|step| step.span == span && step.doing == Doing::Running);
+    let steps =
+        path.steps.iter().filter(|step| step.span == span && step.doing == StepKind::Running);
     steps
         .map(|step| step.to_ns.min(interval.end).saturating_sub(step.from_ns.max(interval.start)))
         .sum()
