@@ -10,6 +10,7 @@ use raftlens_viz::{Chart, DotOptions, FlowGraph};
 use raftlens_tracer::sorting::Order as _;
 
 use crate::output::note;
+use crate::report::figures;
 use crate::usage::Usage;
 
 /// Maximum warnings printed per DOT file: about one screen.
@@ -47,7 +48,10 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
         let known = REFERENCES.iter().chain(&NEIGHBOURS).map(|(known, _)| *known);
         let known: Vec<_> = known.collect();
         let known = known.join(", ");
-        return Err(Usage(format!("--chart {name}: no such file, and none of {known}")).into());
+        return Err(Usage(format!(
+            "--chart {name}: no such file or built-in chart; built in: {known}"
+        ))
+        .into());
     }
     let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
     let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
@@ -71,13 +75,13 @@ pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> 
     let graph = FlowGraph::from_dot(&bytes, &options)?;
     if graph.left_out.more_graphs > 0 {
         let more = graph.left_out.more_graphs;
-        note!("{input}: only the first graph is drawn, {more} more follow");
+        note!("{input}: only the first graph is drawn; skipped {more} more");
     }
     for warning in graph.warnings().iter().take(MAX_WARNINGS) {
         note!("{input}: {warning}");
     }
     if let Some(more @ 1..) = graph.warnings().len().checked_sub(MAX_WARNINGS) {
-        note!("{input}: {more} more warnings");
+        note!("{input}: {} not shown", figures::count(more, "more warning"));
     }
     Ok(graph)
 }
@@ -100,7 +104,7 @@ pub(crate) fn in_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     }
     found.retain(|path| is_dot(&path.to_string_lossy()));
     if found.is_empty() {
-        return Err(Usage(format!("{name}: there is no .dot or .gv file in it")).into());
+        return Err(Usage(format!("{name}: no .dot or .gv file in this directory")).into());
     }
     found.order();
     Ok(found)

@@ -13,7 +13,7 @@ use crate::help;
 use crate::output::{self, note};
 use crate::usage::Usage;
 
-/// Where a picture goes, and how it looks.
+/// Output and appearance options of a chart.
 #[derive(Debug, Args)]
 pub(crate) struct PictureArgs {
     /// Output file; `-` for standard output. The extension selects the format.
@@ -57,7 +57,7 @@ enum FormatArg {
     LayoutJson,
 }
 
-/// What places the boxes of a picture.
+/// The layout engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LayoutArg {
     /// Built in.
@@ -66,7 +66,7 @@ pub(crate) enum LayoutArg {
     Dot,
 }
 
-/// Which way a picture is read, in the words of D2 and of Graphviz.
+/// The rank direction, with the names that D2 and Graphviz use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum DirectionArg {
     #[value(alias = "LR")]
@@ -126,14 +126,16 @@ impl PictureArgs {
     pub(crate) fn check(&self, has_previous: bool) -> Result<()> {
         let format = self.picture_format()?;
         if format.is_binary() && self.output == "-" && std::io::stdout().is_terminal() {
-            bail!(Usage("binary output is not written to a terminal: name a file with -o".into()));
+            bail!(Usage("binary output is not written to a terminal: pass a file to -o".into()));
         }
         if let Some(scale) = self.scale {
             if !format.is_binary() {
-                bail!(Usage("--scale is for PNG and PDF: say -f png, or -o FILE.png".into()));
+                bail!(Usage("--scale is for PNG and PDF: use -f png, or -o FILE.png".into()));
             }
             if !(0.1..=100.0).contains(&scale) {
-                bail!(Usage(format!("--scale {scale}: give a number from 0.1 to 100, such as 2")));
+                bail!(Usage(format!(
+                    "--scale {scale}: expected a number from 0.1 to 100, such as 2"
+                )));
             }
         }
         let wishes = [("--previous", has_previous), ("--aspect", self.aspect.is_some())];
@@ -142,8 +144,8 @@ impl PictureArgs {
         };
         // These options would have no effect.
         let reason = match (format.text(), self.layout) {
-            (Format::Dot | Format::Mermaid, _) => "a DOT or Mermaid file says nothing of places",
-            (_, LayoutArg::Dot) => "only `--layout embedded` looks at it",
+            (Format::Dot | Format::Mermaid, _) => "DOT and Mermaid output have no coordinates",
+            (_, LayoutArg::Dot) => "requires `--layout embedded`",
             (Format::Svg | Format::LayoutJson, LayoutArg::Embedded) => return Ok(()),
         };
         Err(Usage(format!("{option}: {reason}")).into())
@@ -246,7 +248,7 @@ impl PictureArgs {
             (None, _) if output == "-" => FormatArg::Svg,
             (None, _) => {
                 let message = format!(
-                    "-o {output}: the file extension names no known format: use .svg, .png, .pdf, .dot or .mmd, or say -f"
+                    "-o {output}: unknown file extension: use .svg, .png, .pdf, .dot or .mmd, or pass -f"
                 );
                 return Err(Usage(message).into());
             }
@@ -279,5 +281,5 @@ fn parse_aspect(text: &str) -> Result<f64, String> {
         None => number(text),
     };
     let ratio = ratio.filter(|ratio| (0.001..=1000.0).contains(ratio));
-    ratio.ok_or_else(|| "width and height as 16:9, or one number from 0.001 to 1000".to_owned())
+    ratio.ok_or_else(|| "expected W:H such as 16:9, or a ratio from 0.001 to 1000".to_owned())
 }

@@ -36,7 +36,7 @@ impl Progress {
             self.shown = Some(Instant::now());
             let megabytes = self.done >> 20;
             let share = (100 * self.done).checked_div(self.total);
-            let share = share.map_or(String::new(), |share| format!(" ({} %)", share.min(100)));
+            let share = share.map_or(String::new(), |share| format!(" ({}%)", share.min(100)));
             // Progress output is best-effort.
             let _ = write!(io::stderr(), "\r\x1b[Kraftlens: {}: {megabytes} MB{share}", self.name);
         }

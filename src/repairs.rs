@@ -61,7 +61,7 @@ pub(crate) fn describe(warning: &Warning, traces: &TraceSet) -> String {
         services.into_iter().map(|(service, all)| format!("{service} ({all} of {all})")).collect();
     format!(
         "every request of {} names a parent span that is not in the input: the caller is not \
-         traced, or a middleware makes the parent up",
+         traced, or a middleware generates the parent ID",
         services.join(", ")
     )
 }

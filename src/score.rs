@@ -65,7 +65,7 @@ pub(crate) fn run(
 
 fn parse(content: &Value) -> Result<Vec<Run<'_>>> {
     let Some(runs) = content.get("runs").and_then(Value::as_array) else {
-        bail!("there is no list `runs`: write truth.json with `raftlens sim --inject`");
+        bail!("missing array `runs`: write truth.json with `raftlens sim --inject`");
     };
     runs.iter()
         .enumerate()
@@ -74,13 +74,13 @@ fn parse(content: &Value) -> Result<Vec<Run<'_>>> {
 }
 
 fn parse_run(run: &Value) -> Result<Run<'_>> {
-    let trace = run.get("trace").and_then(Value::as_str).context("no text `trace`")?;
+    let trace = run.get("trace").and_then(Value::as_str).context("missing string `trace`")?;
     let stays = Path::new(trace).components().all(|part| matches!(part, Component::Normal(_)));
     if !stays || trace.is_empty() {
-        bail!("`trace` is {trace}: name a file in the folder or below it");
+        bail!("`trace` is {trace}: expected a relative path inside the directory");
     }
-    let causes = run.get("causes").and_then(Value::as_array).context("no list `causes`")?;
-    let word = |cause| Value::as_str(cause).context("a cause is no text");
+    let causes = run.get("causes").and_then(Value::as_array).context("missing array `causes`")?;
+    let word = |cause| Value::as_str(cause).context("a cause is not a string");
     Ok(Run { trace, causes: causes.iter().map(word).collect::<Result<_>>()? })
 }
 
@@ -117,12 +117,12 @@ impl Score {
     }
 
     fn print(&self) {
-        say!("{} of {} runs with an injected fault are right", self.right, self.runs);
-        say!("{} of {} clean runs are right", self.clean_right, self.clean_runs);
+        say!("{} of {} runs with an injected fault are correct", self.right, self.runs);
+        say!("{} of {} clean runs are correct", self.clean_right, self.clean_runs);
         for (planted, row) in &self.matrix {
             let cells: Vec<_> =
                 row.iter().map(|(found, count)| format!("{found} {count}")).collect();
-            say!("  planted {planted}: {}", cells.join(", "));
+            say!("  injected {planted}: {}", cells.join(", "));
         }
     }
 }

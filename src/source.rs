@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result};
 use raftlens_viz::from_source::{ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel};
 
 use crate::output::note;
+use crate::report::figures;
 use crate::usage::Usage;
 
 /// Maximum number of items of one kind listed individually.
@@ -51,8 +52,8 @@ pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) 
     }
     match &read.left_out[..] {
         [] => {}
-        [only] => parts.push(format!("not read: {only}")),
-        all => parts.push(format!("not read: {} places", all.len())),
+        [only] => parts.push(format!("skipped: {only}")),
+        all => parts.push(format!("skipped locations: {}", all.len())),
     }
     let hint = if parts.len() > 1 { " (details: --verbose)" } else { "" };
     let remark = remark.map(|remark| format!("; {remark}")).unwrap_or_default();
@@ -66,7 +67,7 @@ fn report_details(read: &SourceGraph) {
     for unresolved in &read.unresolved {
         let why = match &unresolved.why {
             raftlens_viz::from_source::UnresolvedReason::Receiver { .. } => {
-                "the receiver's type is not known, and several functions have the name".to_owned()
+                "unknown receiver type, and several methods have that name".to_owned()
             }
             why => why.to_string(),
         };
@@ -74,11 +75,11 @@ fn report_details(read: &SourceGraph) {
     }
     let (functions, calls) = (read.functions.len(), read.calls.len());
     note!(
-        "{} lines, {functions} functions, {calls} calls ({by_name} by their name alone)",
+        "{} lines, {functions} functions, {calls} calls ({by_name} resolved by name only)",
         read.lines
     );
     for (why, count) in whys {
-        note!("{count} calls are unresolved: {why}");
+        note!("{}: {why}", figures::count(count, "unresolved call"));
     }
 }
 
@@ -93,15 +94,15 @@ fn report_unread(left_out: &[SkippedSource]) {
     }
     for (first, count) in reasons.iter().take(NAMED) {
         let more = if *count > 1 {
-            format!(", and so at {} more places", count - 1)
+            format!(" (and {})", figures::count(count - 1, "more location"))
         } else {
             String::new()
         };
-        note!("not read: {first}{more}");
+        note!("skipped: {first}{more}");
     }
     if reasons.len() > NAMED {
         let more: usize = reasons.iter().skip(NAMED).map(|(_, count)| count).sum();
-        note!("not read: {more} more places");
+        note!("skipped {}", figures::count(more, "more location"));
     }
 }
 
@@ -115,20 +116,19 @@ fn read_index(path: &Path) -> Result<(String, ScipIndex)> {
 fn correct(read: &mut SourceModel, name: &str, index: &ScipIndex) {
     let precise = read.correct(index);
     if precise.functions == 0 {
-        note!("{name}: the index has no file of this source, so it corrects nothing");
+        note!("{name}: the index covers no file of this source, so it has no effect");
         return;
     }
     let (known, functions) = (precise.known, precise.functions);
-    note!("{name}: knows {known} of {functions} functions in its files");
+    note!("{name}: the index matches {known} of {functions} functions in its files");
     if known * 10 < functions * 9 {
         note!(
-            "{name}: the others stand elsewhere by now, or are for another build: run \
+            "{name}: the index is stale or was built with other features: run \
              `rust-analyzer scip .` again"
         );
     }
     note!(
-        "{name}: {} calls by name confirmed, {} that were not told are told ({} of them leave \
-         the source), {} added, {} taken back",
+        "{name}: calls confirmed: {}; newly resolved: {} ({} external); added: {}; removed: {}",
         precise.confirmed,
         precise.resolved + precise.resolved_outside,
         precise.resolved_outside,

@@ -70,7 +70,7 @@ impl TwoReads {
             let sign = if after >= before { '+' } else { '-' };
             let more = write_duration(before.abs_diff(after));
             let [before, after] = [before, after].map(write_duration);
-            say!("  {sign}{more:>8}  {state}: {before} to {after}");
+            say!("  {sign}{more:>8}  {state}: {before} -> {after}");
         }
     }
 

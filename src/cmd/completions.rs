@@ -10,14 +10,14 @@ use clap_complete::Shell;
 
 use crate::output;
 
-/// What `raftlens completions` takes.
+/// Arguments of `raftlens completions`.
 #[derive(Debug, Args)]
 pub(crate) struct CompletionsArgs {
     /// The shell to generate completions for.
     shell: Shell,
 }
 
-/// What `raftlens man` takes.
+/// Arguments of `raftlens man`.
 #[derive(Debug, Args)]
 pub(crate) struct ManArgs {
     /// Directory for the man pages, one per subcommand.
@@ -28,14 +28,14 @@ pub(crate) struct ManArgs {
 pub(crate) fn completions(args: &CompletionsArgs, mut command: Command) -> Result<ExitCode> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut command, "raftlens", &mut script);
-    output::text(&String::from_utf8(script).context("a script is not UTF-8")?);
+    output::text(&String::from_utf8(script).context("the completion script is not UTF-8")?);
     Ok(ExitCode::SUCCESS)
 }
 
 pub(crate) fn man(args: &ManArgs, command: Command) -> Result<ExitCode> {
     let shown = args.folder.display();
-    std::fs::create_dir_all(&args.folder).with_context(|| format!("cannot make {shown}"))?;
+    std::fs::create_dir_all(&args.folder).with_context(|| format!("cannot create {shown}"))?;
     clap_mangen::generate_to(command, &args.folder)
-        .with_context(|| format!("cannot write into {shown}"))?;
+        .with_context(|| format!("cannot write to {shown}"))?;
     Ok(ExitCode::SUCCESS)
 }

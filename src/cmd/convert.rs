@@ -23,8 +23,9 @@ use crate::input;
 use crate::input_names::source_name;
 use crate::output::{note, say};
 use crate::progress::Busy;
+use crate::report::figures;
 
-/// What `raftlens convert` takes.
+/// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
 pub(crate) struct ConvertArgs {
     /// A trace file or log, `-` for standard input, or a backend URL. The format is detected from
@@ -87,7 +88,8 @@ fn parse_slow(text: &str) -> Result<Slow, String> {
     if text.is_empty() {
         return Ok(Slow::Usual);
     }
-    let time = parse_duration(text).ok_or_else(|| "a time such as 5ms or 200us".to_owned())?;
+    let time = parse_duration(text)
+        .ok_or_else(|| "expected a duration such as 5ms or 200us".to_owned())?;
     Ok(Slow::FromNs(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)))
 }
 
@@ -128,8 +130,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     drop(busy);
     if let Some(damage) = &damage {
         note!("{source}: {damage}");
-        let spans = if spans == 1 { "1 span".to_owned() } else { format!("{spans} spans") };
-        note!("{source}: {spans} taken, the rest is missing");
+        note!("{source}: recovered {}; the rest is lost", figures::count(spans, "span"));
     }
     for warning in &report.warnings {
         note!("{source}: {warning}");
@@ -175,15 +176,15 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
 fn nothing_selected(args: &ConvertArgs, traces: &TraceSet) -> String {
     let known: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
     if let Some(id) = args.trace_id.iter().find(|id| !known.contains(id)) {
-        return format!("there is no trace {id}");
+        return format!("trace {id} not found");
     }
     let names: HashSet<&str> =
         traces.resources.iter().filter_map(|resource| resource.service_name()).collect();
     let mut names: Vec<&str> = names.into_iter().collect();
     names.order();
     match args.service.is_empty() {
-        true => "no request was slow; --slow=TIME says what is".to_owned(),
-        false => format!("no such trace; there are the services {}", names.join(", ")),
+        true => "no request was slow; set a threshold with --slow=TIME".to_owned(),
+        false => format!("no trace matches; services in the input: {}", names.join(", ")),
     }
 }
 
@@ -191,16 +192,17 @@ impl Converted {
     /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
     fn tell(&self, output: &str, target: Format) {
         if self.waited_with > 0 {
-            let count = self.waited_with;
-            note!("{count} more traces are taken, since slow reads waited with them");
+            let traces = figures::count(self.waited_with, "more trace");
+            note!("kept {traces} that slow reads were batched with");
         }
         if let Some(view) = &self.view {
             let (spans, shown) = (self.recorded_spans, self.written.spans.len());
             note!(
-                "{output}: {} reads and {} other requests, shown as {shown} spans; the {spans} \
-                 recorded ones are packed inside, for raftlens (--full-record shows them)",
-                view.reads,
-                view.requests
+                "{output}: {} and {} are shown as {}; the {spans} recorded spans are \
+                 embedded for raftlens (--full-record shows them)",
+                figures::count(view.reads, "read"),
+                figures::count(view.requests, "other request"),
+                figures::count(shown, "span")
             );
         }
         for fault in Fault::ALL {
@@ -226,18 +228,19 @@ fn target(args: &ConvertArgs) -> Result<Format> {
         None if args.output == "-" => Format::OtlpJsonLines,
         None => Format::from_path(Path::new(&args.output)).ok_or_else(|| {
             Usage(format!(
-                "-o {}: the file extension names no known format: use .otlp.jsonl, .otlp.json, .otlp.pb, \
-                 .jaeger.json or .chrome.json, or say -f",
+                "-o {}: unknown file extension: use .otlp.jsonl, .otlp.json, .otlp.pb, \
+                 .jaeger.json or .chrome.json, or pass -f",
                 args.output
             ))
         })?,
     };
     if !target.is_writable() {
-        let message = format!("{target} is read, not written; take jaeger or one of OTLP's forms");
+        let message =
+            format!("{target} can be read but not written; use jaeger, chrome or an OTLP format");
         return Err(Usage(message).into());
     }
     if args.json && args.output == "-" {
-        let message = "--json prints to standard output, and so does -o -; give -o a file";
+        let message = "--json and -o - both write to standard output; pass a file to -o";
         return Err(Usage(message.to_owned()).into());
     }
     Ok(target)

@@ -21,8 +21,9 @@ use crate::interrupt::Interrupt;
 use crate::output::note;
 use crate::picture::LayoutArg;
 use crate::report::ReportArgs;
+use crate::report::figures;
 
-/// What `raftlens demo` takes.
+/// Arguments of `raftlens demo`.
 #[derive(Debug, Args)]
 pub(crate) struct DemoArgs {
     /// Directory for the page, charts and traces.
@@ -52,7 +53,7 @@ const SPANS_MAX: usize = 400_000;
 
 pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     if args.data.is_some() && !IS_ON_DISK {
-        return Err(Usage(format!("--data cannot be had: {NEEDS_ROCKSDB}")).into());
+        return Err(Usage(format!("--data is not available: {NEEDS_ROCKSDB}")).into());
     }
     args.report.select(false);
     let started = Instant::now();
@@ -71,14 +72,14 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let data = match (&args.data, &temporary) {
         (Some(data), _) => data.clone(),
         (None, Some(folder)) => folder.path().to_owned(),
-        (None, None) => unreachable!("one of them is there"),
+        (None, None) => unreachable!("either --data or a temporary directory is set"),
     };
     for folder in [&data, &args.out] {
         std::fs::create_dir_all(folder)
             .with_context(|| format!("cannot create {}", folder.display()))?;
     }
     // Fail fast on an invalid URL.
-    let jaeger = Destination::find(args.jaeger.as_deref()).context("tracing cannot be set up")?;
+    let jaeger = Destination::find(args.jaeger.as_deref()).context("cannot set up tracing")?;
     let Some((traces, faults)) = drive(args, data, runtime, interrupt, &progress)? else {
         progress.finish();
         note!("interrupted; nothing was written");
@@ -102,7 +103,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     }
     // Export last: the local results are useful even if it fails.
     if let Some(jaeger) = jaeger {
-        jaeger.send(&view.without_background().traces).context("the traces could not be sent")?;
+        jaeger.send(&view.without_background().traces).context("cannot export the traces")?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -121,7 +122,7 @@ fn drive(
         .max_spans(SPANS_MAX)
         .memory()
         .local_only();
-    let guard = recording.install().context("tracing cannot be set up")?;
+    let guard = recording.install().context("cannot set up tracing")?;
     let finished = runtime.block_on(Drive::run(data, args.seed, progress, interrupt));
     // Stop all tasks so that no more spans are recorded.
     runtime.shutdown_timeout(Duration::from_secs(5));
@@ -130,7 +131,7 @@ fn drive(
     // The in-memory sink cannot fail.
     let counts = guard.shutdown()?;
     if counts.dropped > 0 {
-        note!("{} spans were dropped: the buffer was full", counts.dropped);
+        note!("dropped {}: the buffer was full", figures::count(counts.dropped, "span"));
     }
     Ok(Some((traces, faults)))
 }

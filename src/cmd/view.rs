@@ -19,7 +19,7 @@ use crate::slow::database;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::view::{self, Place};
 
-/// What `raftlens view` takes.
+/// Arguments of `raftlens view`.
 #[derive(Debug, Args)]
 pub(crate) struct ViewArgs {
     /// Traces or logs, as for `raftlens slow`.
@@ -73,7 +73,7 @@ pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
     match &args.output {
         None => view::serve(page, &place)?,
         Some(path) => {
-            let file = page.file(MAX_PAGE_BYTES).context("the page")?;
+            let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
             output::write(path, file.as_bytes())?;
             if path != "-" {
                 note!("wrote {path}");
@@ -101,7 +101,7 @@ fn read(args: &ViewArgs) -> Result<Page> {
         });
         if asked.fetched < asked.requests {
             page.note(format!(
-                "ClickHouse has {} requests: the heatmap and the counts of reasons are of all, {} were fetched",
+                "ClickHouse has {} requests: the heatmap and the counts per cause cover all of them; {} were fetched",
                 asked.requests, asked.fetched
             ));
         }
@@ -126,6 +126,6 @@ fn parse_log_url(text: &str) -> Result<String, String> {
         ["{trace_id}", "{span_id}"].iter().any(|placeholder| text.contains(placeholder));
     match is_address && names_request {
         true => Ok(text.to_owned()),
-        false => Err("a URL such as https://logs.example.org/?q={trace_id}".to_owned()),
+        false => Err("expected a URL such as https://logs.example.org/?q={trace_id}".to_owned()),
     }
 }

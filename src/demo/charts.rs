@@ -14,18 +14,19 @@ use crate::{charts, output};
 
 /// The functions of the overview: identity, the chart that it links to, and a note.
 const STAGES: [(&str, &str, &str); 7] = [
-    ("RaftKv::async_snapshot", "async_snapshot", "Answers under the lease, or redirects."),
+    ("RaftKv::async_snapshot", "async_snapshot", "Serves a lease read, or forwards it."),
     ("RaftRouter::send", "router_send", "Queues the read in its region's mailbox."),
-    ("Peer::propose", "inspect", "Takes the read on the raft thread."),
+    ("Peer::propose", "inspect", "Receives the read on the Raft thread."),
     ("Peer::inspect", "inspect", "Chooses lease read or ReadIndex."),
-    ("Peer::read_local", "read_local", "Answers from the leader's own data."),
-    ("Peer::read_index", "read_index", "Asks the quorum, once for many reads."),
-    ("Peer::apply_reads", "apply_reads", "Answers the confirmed reads."),
+    ("Peer::read_local", "read_local", "Serves the read from the leader's data."),
+    ("Peer::read_index", "read_index", "Confirms leadership, once per batch."),
+    ("Peer::apply_reads", "apply_reads", "Serves the confirmed reads."),
 ];
 
 /// Writes all charts into `out` as DOT and SVG, and returns their paths.
 pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec<PathBuf>> {
-    let all = FlowGraph::from_trace(traces, &Options::default()).context("the charts")?;
+    let all =
+        FlowGraph::from_trace(traces, &Options::default()).context("cannot build the charts")?;
     let options = DrawOptions { engine, ..DrawOptions::default() };
     let mut written = Vec::new();
     for (name, text) in charts::REFERENCES {
@@ -38,7 +39,7 @@ pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec
         written.extend(write_chart(&graph, &options, &out.join(name))?);
     }
     let reads = Options { root: Some("async_snapshot".to_owned()), ..Options::default() };
-    let reads = FlowGraph::from_trace(traces, &reads).context("the overview")?;
+    let reads = FlowGraph::from_trace(traces, &reads).context("cannot build the overview chart")?;
     // With a template, a browser follows the links instead of showing them as source paths.
     let options = DrawOptions { source_url: Some("./{file}".to_owned()), ..options };
     written.extend(write_chart(&overview(reads), &options, &out.join("read_path"))?);
@@ -52,7 +53,8 @@ fn overview(mut reads: FlowGraph) -> FlowGraph {
     // An empty selection keeps the look of the wait nodes.
     let mut graph = reads.select(|_| false);
     graph.title =
-        "A read, from call to answer (calls · p50 / p99): click a stage for its chart".to_owned();
+        "A read, from request to response (calls · p50 / p99): click a stage for its chart"
+            .to_owned();
     let mut places: HashMap<NodeId, NodeId> = HashMap::new();
     let mut stages = Vec::new();
     for (identity, chart, note) in STAGES {

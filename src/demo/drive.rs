@@ -60,7 +60,7 @@ impl Drive {
     async fn drive(&mut self, progress: &Progress) -> Result<Vec<Fault>> {
         for id in (1..=3).map(StoreId) {
             if self.cluster.store(id).is_none() {
-                let needs = "the demo needs all three stores: give it an empty directory";
+                let needs = "the demo needs all three stores: pass an empty directory";
                 self.cluster.start_store(id).context(needs)?;
             }
         }
@@ -145,7 +145,7 @@ impl Drive {
     pub(crate) async fn read(&self, from: ReadFrom) -> Result<()> {
         let answer = self.client.read(KEY, from).await?;
         if answer.value.is_none() {
-            bail!("a read of {} from {from:?} lost its value", KEY.escape_ascii());
+            bail!("a read of {} from {from:?} returned no value", KEY.escape_ascii());
         }
         Ok(())
     }
@@ -182,7 +182,7 @@ impl Drive {
         };
         tokio::time::timeout(PATIENCE, tries)
             .await
-            .with_context(|| format!("{what} did not come about in {PATIENCE:?}"))
+            .with_context(|| format!("timed out after {PATIENCE:?} waiting for {what}"))
     }
 }
 
@@ -194,7 +194,7 @@ pub(crate) fn expect_error<T>(
 ) -> Result<()> {
     match result {
         Err(error) if expected(&error) => Ok(()),
-        Err(error) => bail!("{what} was refused for another reason: {error}"),
-        Ok(_) => bail!("{what} was answered"),
+        Err(error) => bail!("{what} was rejected with an unexpected error: {error}"),
+        Ok(_) => bail!("{what} was served, but should have been rejected"),
     }
 }

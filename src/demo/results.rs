@@ -36,7 +36,7 @@ pub(crate) fn write(
     let mut page = Page::new("raftlens demo");
     page.add(traces.clone());
     let path = out.join(PAGE);
-    output::write_file(&path, &page.file(MAX_PAGE_BYTES).context("the page")?)?;
+    output::write_file(&path, &page.file(MAX_PAGE_BYTES).context("cannot export the page")?)?;
     let mut written = vec![path];
     written.extend(super::charts::write(traces, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };

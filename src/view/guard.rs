@@ -37,7 +37,10 @@ impl Guard {
             let host = headers.get(HOST).and_then(|value| value.to_str().ok()).unwrap_or("");
             return match is_loopback(host) {
                 true => Ok(()),
-                false => Err((StatusCode::FORBIDDEN, format!("ask for {}", self.url()))),
+                false => Err((
+                    StatusCode::FORBIDDEN,
+                    format!("unexpected Host header; use {}", self.url()),
+                )),
             };
         };
         let given = query(uri, "token").unwrap_or_default();
@@ -47,7 +50,7 @@ impl Guard {
         match is_same {
             true => Ok(()),
             false => {
-                let words = "use the whole address that raftlens view printed: it has a token";
+                let words = "missing or wrong token; use the full URL that raftlens view printed";
                 Err((StatusCode::UNAUTHORIZED, words.to_owned()))
             }
         }

@@ -70,7 +70,7 @@ fn runtime() -> Result<Runtime> {
 /// Binds and prints the URL. The returned future serves the page.
 async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
     let listener = bind(place.address).await?;
-    let address = listener.local_addr().context("the address of the page")?;
+    let address = listener.local_addr().context("cannot get the listening address")?;
     let guard = Guard::new(address);
     let url = guard.url();
     say!("{url}");

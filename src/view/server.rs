@@ -62,7 +62,7 @@ async fn answer(server: Arc<Server>, request: Request<Incoming>) -> Result<Answe
     let respond = move || server.respond(&request);
     // Serializing a large page is slow and must not block other requests.
     let answer = tokio::task::spawn_blocking(respond).await;
-    Ok(answer.unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "this failed")))
+    Ok(answer.unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "internal server error")))
 }
 
 impl Server {
@@ -71,7 +71,7 @@ impl Server {
             return plain(status, &words);
         }
         if request.method() != Method::GET {
-            return plain(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered");
+            return plain(StatusCode::METHOD_NOT_ALLOWED, "only GET is supported");
         }
         let page = self.page.read().unwrap_or_else(PoisonError::into_inner);
         let word = |key: &str| query(request.uri(), key).unwrap_or_default();
@@ -102,7 +102,7 @@ impl Server {
                     answer
                 }
             },
-            _ => plain(StatusCode::NOT_FOUND, "there is no such thing"),
+            _ => plain(StatusCode::NOT_FOUND, "not found"),
         }
     }
 
@@ -123,7 +123,7 @@ impl Server {
 fn found(json: Option<String>) -> Answer {
     match json {
         Some(json) => body(JSON, json),
-        None => plain(StatusCode::NOT_FOUND, "it is not there"),
+        None => plain(StatusCode::NOT_FOUND, "not found"),
     }
 }
 

@@ -48,7 +48,7 @@ fn change(file: &Path, old: &str, new: &str) {
 fn our_charts_are_what_the_code_does() {
     let output = check(root(), &["dot/", "--source", "core/src"]);
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
-    assert_eq!(text(&output.stdout).matches("nothing differs").count(), 13);
+    assert_eq!(text(&output.stdout).matches("no mismatches").count(), 13);
 }
 
 #[test]
@@ -74,18 +74,14 @@ fn a_renamed_function_a_lost_call_and_a_new_one_are_named_and_mended() {
     let (found, errors) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(1), "{found}{errors}");
     let faults: Vec<&str> =
-        found.lines().filter(|line| !line.contains(" are in the code (")).collect();
+        found.lines().filter(|line| !line.contains(" match the code")).collect();
     assert_eq!(faults.len(), 3, "{found}");
-    assert!(
-        faults[0].contains("the box Peer::bcast_wake_up_message is not in the code"),
-        "{found}"
-    );
+    assert!(faults[0].contains("node Peer::bcast_wake_up_message is not in the code"), "{found}");
     assert!(
         faults[0].contains("Peer::broadcast_wake_up_message in core/src/peer/read/read_index.rs")
     );
     assert!(faults[1].contains("Peer::read_index -> ReadIndexRequest::push_command has no call"));
-    let added =
-        "the call Peer::pre_read_index -> Peer::is_leader (core/src/peer/read/read_index.rs:";
+    let added = "call Peer::pre_read_index -> Peer::is_leader (core/src/peer/read/read_index.rs:";
     assert!(faults[2].contains(added), "{found}");
 
     let json = check(folder.path(), &["dot/", "--source", "core/src", "--json"]);
@@ -154,6 +150,6 @@ fn a_chart_that_was_drawn_of_types_with_one_name_is_true() {
         .unwrap();
     assert!(drawn.status.success(), "{}", text(&drawn.stderr));
     let output = check(folder.path(), &["chart.dot", "--source", "."]);
-    assert!(text(&output.stdout).contains("4 boxes and 2 arrows"), "{}", text(&output.stdout));
+    assert!(text(&output.stdout).contains("4 nodes and 2 edges"), "{}", text(&output.stdout));
     assert!(output.status.success());
 }

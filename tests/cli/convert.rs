@@ -134,7 +134,7 @@ fn a_damaged_file_is_refused_or_taken_in_part() {
         convert(folder.path(), &["cut.json", "-o", "out.otlp.json", "--partial", "--json"]);
     let said = text(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{said}");
-    assert!(said.contains("1 span taken, the rest is missing"), "{said}");
+    assert!(said.contains("recovered 1 span; the rest is lost"), "{said}");
     assert_eq!(traces(&folder.path().join("out.otlp.json")).spans.len(), 1);
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert!(summary["damage"].as_str().unwrap().contains("ends at byte"));

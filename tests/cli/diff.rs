@@ -86,7 +86,7 @@ fn what_cannot_be_compared_is_refused() {
     let cases: [(&[&str], &str); 3] = [
         (&["a.dot", "b.json"], "one is a chart and the other a run"),
         (&["a.dot", "a.dot", "--root", "a"], "--root: charts are compared as a whole"),
-        (&["a.dot", "a.dot", "-o", "x.bmp"], "the file extension names no known format"),
+        (&["a.dot", "a.dot", "-o", "x.bmp"], "unknown file extension"),
     ];
     for (arguments, message) in cases {
         let output = diff(arguments, folder.path());

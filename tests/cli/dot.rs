@@ -41,7 +41,10 @@ fn a_chart_with_macros_is_drawn_and_a_fault_names_its_line() {
     fs::write(path.join("bad.dot"), "digraph {\n  a -> b\n  a -> \n}\n").unwrap();
     let output = draw(path, &["bad.dot"]);
     let error = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(error.contains("bad.dot: line 4, column 1: found `}`"), "{error}");
+    assert!(
+        error.contains("bad.dot: line 4, column 1: expected a node name or a subgraph, found `}`"),
+        "{error}"
+    );
     let output = draw(path, &["log.dot", "--root", "x"]);
     assert_eq!(output.status.code(), Some(2));
 }
@@ -75,7 +78,7 @@ fn the_next_picture_keeps_the_order_of_the_earlier_one() {
     assert!(!order(&[&["new.dot", "--previous", "old.json"], &as_json[..]].concat()));
     let wide = draw(path, &["new.dot", "--aspect", "16:9", "--previous", "else.json", "-f", "svg"]);
     assert!(wide.status.success());
-    assert!(String::from_utf8_lossy(&wide.stderr).contains("none of its 1 boxes"));
+    assert!(String::from_utf8_lossy(&wide.stderr).contains("has no node in common"));
     // (arguments, exit code, what the message must say)
     let rows: [(&[&str], i32, &str); 8] = [
         (&["--previous", "prose.json"], 1, "prose.json"),

@@ -164,10 +164,10 @@ fn a_trace_with_thousands_of_operations_fits_a_screen() {
     let output = draw(folder.path(), &["trace.json", "-o", "chart.svg"]);
     let said = String::from_utf8(output.stderr.clone()).unwrap();
     must(output);
-    assert!(said.contains("10001 boxes") && said.contains("--expand"), "{said}");
+    assert!(said.contains("10001 nodes") && said.contains("--expand"), "{said}");
     let svg = fs::read_to_string(folder.path().join("chart.svg")).unwrap();
     assert!((10..=40).contains(&boxes(&svg)), "{} boxes", boxes(&svg));
-    assert!(svg.contains("box function fold") && svg.contains("100 % failed"), "{svg}");
+    assert!(svg.contains("box function fold") && svg.contains("100% failed"), "{svg}");
 
     let more = must(draw(folder.path(), &["trace.json", "-f", "svg", "--most", "90"]));
     assert!((60..=90).contains(&boxes(&String::from_utf8(more).unwrap())));

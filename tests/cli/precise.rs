@@ -32,8 +32,8 @@ fn an_index_draws_what_syntax_cannot_tell() {
     assert!(!by_syntax.contains("Cart::weight"), "{by_syntax}");
     let (corrected, told) = drawn(&["--precise", "index.scip"]);
     assert!(corrected.contains("Cart::weight"), "{corrected}");
-    assert!(told.contains("knows 17 of 17 functions"), "{told}");
-    assert!(told.contains("1 calls by name confirmed"), "{told}");
+    assert!(told.contains("matches 17 of 17 functions"), "{told}");
+    assert!(told.contains("calls confirmed: 1;"), "{told}");
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn an_index_that_is_none_or_of_another_source_is_named() {
     };
     let foreign = draw(index.to_str().unwrap());
     assert!(foreign.status.success());
-    assert!(said(&foreign).contains("has no file of this source"), "{}", said(&foreign));
+    assert!(said(&foreign).contains("covers no file of this source"), "{}", said(&foreign));
     for wrong in ["broken.scip", "none.scip"] {
         let output = draw(wrong);
         assert_eq!(output.status.code(), Some(1), "{}", said(&output));

@@ -86,8 +86,8 @@ fn each_kind_of_violation_has_its_picture() {
     let folder = tempfile::tempdir().unwrap();
     // (rule, faults that find it soon, what the picture must say)
     let rows = [
-        ("L1", "delay,partition,disk-stall", "must not be"),
-        ("L6", "transfer-leader,one-way-cut,drop", "must not be"),
+        ("L1", "delay,partition,disk-stall", "violation"),
+        ("L6", "transfer-leader,one-way-cut,drop", "violation"),
         ("X1", "pause-apply", "and it still saw"),
         ("P4", "drop,partition", "no answer came"),
     ];

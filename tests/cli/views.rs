@@ -64,7 +64,7 @@ fn each_part_of_the_picture_says_which_views_have_it() {
         let element = element(part);
         assert!(element.contains(seen) && element.contains(class), "{element}");
     }
-    assert!(svg.contains("Two of them") && svg.contains("taken, but not documented"));
+    assert!(svg.contains("Two of them") && svg.contains("executed, not documented"));
 }
 
 #[test]
@@ -84,11 +84,8 @@ fn a_folder_of_charts_is_drawn_as_one() {
 fn what_is_meant_otherwise_is_refused() {
     let folder = folder();
     let cases: [(&[&str], &str); 3] = [
-        (
-            &["run.json", "--chart", "c.dot", "--source", "src"],
-            "a run is laid over them with --trace",
-        ),
-        (&["--chart", "c.dot", "--source", "src", "--root", "a"], "--root: the charts say"),
+        (&["run.json", "--chart", "c.dot", "--source", "src"], "overlay a run with --trace"),
+        (&["--chart", "c.dot", "--source", "src", "--root", "a"], "--root: --chart selects"),
         (&["--trace", "run.json"], "--chart"),
     ];
     for (arguments, message) in cases {

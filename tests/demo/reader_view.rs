@@ -160,7 +160,7 @@ fn a_file_is_made_small() {
         (summary["traces"].as_u64().unwrap(), said(&output))
     };
     let (all, told) = convert(&["-o", "a.jaeger.json"]);
-    assert!(told.contains("packed inside") && told.contains("--full-record"), "{told}");
+    assert!(told.contains("embedded for raftlens") && told.contains("--full-record"), "{told}");
     let (slow, _) = convert(&["-o", "b.jaeger.json", "--slow=100us"]);
     let (slower, _) = convert(&["-o", "b.jaeger.json", "--slow=5ms"]);
     assert!(0 < slower && slower <= slow && slow < all, "{slower} {slow} {all}");
@@ -175,7 +175,7 @@ fn a_file_is_made_small() {
     let (one, _) = convert(&["-o", "d.jaeger.json", "--trace-id", &read]);
     assert_eq!(one, 1);
     let (_, told) = convert(&["-o", "e.jaeger.json", "--full-record"]);
-    assert!(!told.contains("packed inside"), "{told}");
+    assert!(!told.contains("embedded for raftlens"), "{told}");
     let full = shown(&folder.join("e.jaeger.json"));
     assert!(full.spans.iter().any(|span| &*span.name == "async_snapshot"));
     assert_eq!(viewer::check(&viewer::hide_ambiguous_links(&full)), []);

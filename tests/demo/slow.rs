@@ -202,9 +202,9 @@ fn verdicts_are_scored_against_what_was_planted() {
     );
     // What does not fit says where.
     for (truth, message) in [
-        (json!({}), "there is no list `runs`"),
+        (json!({}), "missing array `runs`"),
         (json!({"runs": [{"trace": "../x", "causes": []}]}), "run 0"),
-        (json!({"runs": [{"causes": []}]}), "no text `trace`"),
+        (json!({"runs": [{"causes": []}]}), "missing string `trace`"),
     ] {
         fs::write(folder.path().join("truth.json"), truth.to_string()).unwrap();
         let output = raftlens(&["slow", ".", "--score", "truth.json"], folder.path());

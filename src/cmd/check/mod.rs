@@ -17,9 +17,10 @@ use crate::cmd::draw::source_parts::PartArg;
 use crate::help;
 use crate::input_names::source_name;
 use crate::output::{note, say};
+use crate::report::figures;
 use crate::{charts, input, output, source};
 
-/// What `raftlens check` takes.
+/// Arguments of `raftlens check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
     /// DOT charts, or directories of them (not searched recursively).
@@ -107,9 +108,9 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
         output::pretty_json(&report);
     } else {
         print(&outcomes, args.write);
-        circles.iter().for_each(|circle| say!("a circle: {circle}"));
+        circles.iter().for_each(|circle| say!("cycle: {circle}"));
         if let Some(parts) = parts.filter(|parts| parts.circles.is_empty()) {
-            say!("{} parts use each other in no circle", parts.parts.len());
+            say!("no dependency cycles in {}", figures::count(parts.parts.len(), "part"));
         }
     }
     Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -144,7 +145,7 @@ fn write_fixed(outcome: &Outcome) -> Result<usize> {
         output::write_file(&outcome.path, &mended.text)?;
     }
     for fault in &mended.left {
-        note!("{}: left to you: {fault}", outcome.path.display());
+        note!("{}: needs a manual fix: {fault}", outcome.path.display());
     }
     Ok(mended.left.len())
 }
@@ -157,12 +158,18 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
         }
         let CheckReport { boxes, arrows, not_checked, faults } = checked;
         let faults = match (faults.len(), is_fixed) {
-            (0, _) => "nothing differs".to_owned(),
-            (count, false) => format!("{count} differ: --fix corrects the unambiguous ones"),
-            (count, true) => format!("{count} differed"),
+            (0, _) => "no mismatches".to_owned(),
+            (count, false) => format!(
+                "{}; --fix corrects the unambiguous ones",
+                figures::count(count, "mismatch")
+            ),
+            (count, true) => format!("{} before the fix", figures::count(count, "mismatch")),
         };
         say!(
-            "{name}: {boxes} boxes and {arrows} arrows are in the code ({not_checked} arrows are no calls); {faults}"
+            "{name}: {} and {} match the code, {} not checked (not calls); {faults}",
+            figures::count(*boxes, "node"),
+            figures::count(*arrows, "edge"),
+            figures::count(*not_checked, "edge")
         );
     }
 }

@@ -80,6 +80,6 @@ fn report_log_coverage(graph: &FlowGraph, told: &TraceSet) {
     let told: Vec<_> =
         told.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
     let silent = graph.node_count() - known.len();
-    let told = if told.is_empty() { "none of these boxes".to_owned() } else { told.join(", ") };
-    note!("the log tells of {told}; it is silent about {silent} boxes");
+    let told = if told.is_empty() { "no node".to_owned() } else { told.join(", ") };
+    note!("the log has timings for {told}; no data for {}", figures::count(silent, "node"));
 }

@@ -42,11 +42,13 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
         ("--heat", args.heat != HeatArg::None && args.trace.is_none()),
     ];
     if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
-        bail!(Usage(format!("{option}: source has no measurements; add a trace with --trace")));
+        bail!(Usage(format!(
+            "{option}: source code has no measurements; add a trace with --trace"
+        )));
     }
     if args.by.is_some() && args.trace.is_some() {
         bail!(Usage(
-            "--trace: times are laid over functions, not over the parts of --by".to_owned()
+            "--trace: latencies apply to functions, so it cannot be combined with --by".to_owned()
         ));
     }
     let has_start = args.root.is_some() || args.to.is_some() || args.trace.is_some();
@@ -71,7 +73,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
         call_graph(args, model.graph(), root)?
     };
     if run.is_some_and(|run| graph.add_measurements(&run) == 0) {
-        note!("--trace: no span is named after a function in this chart, so it shows no times");
+        note!("--trace: no span is named after a function in this chart, so it shows no latencies");
     }
     write_picture(args, &graph)
 }
@@ -101,7 +103,7 @@ fn title(args: &DrawArgs, root: Option<&str>) -> String {
     args.picture.title.clone().unwrap_or_else(|| match (root, &args.to) {
         (None, None) => name,
         (Some(root), None) => format!("{root} in {name}"),
-        (None, Some(to)) => format!("Who calls {to} in {name}"),
+        (None, Some(to)) => format!("Callers of {to} in {name}"),
         (Some(root), Some(to)) => format!("From {root} to {to} in {name}"),
     })
 }

@@ -1,4 +1,4 @@
-//! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file a picture.
+//! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file is rendered.
 
 mod from_log;
 #[cfg_attr(not(feature = "source"), path = "without_source.rs")]
@@ -22,6 +22,7 @@ use crate::input::read_all;
 use crate::input_names::{short_name, source_name};
 use crate::output::note;
 use crate::picture::PictureArgs;
+use crate::report::figures;
 pub(crate) use crate::trace_id::parse as parse_trace_id;
 use crate::{charts, overlay, trace_id};
 #[cfg(not(feature = "source"))]
@@ -30,7 +31,7 @@ use from_source as source_parts;
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const DOT_BOXES_MAX: usize = 400;
 
-/// What `raftlens draw` takes.
+/// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
 pub(crate) struct DrawArgs {
     /// A trace file, a log, a DOT chart, `-` for standard input, or a backend URL. Traces may be
@@ -93,10 +94,10 @@ pub(crate) struct DrawArgs {
     /// Print these parts as JSON, with files and lines.
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
-    /// Draw only the nodes of a chart. It is a DOT file, a folder of them, or a documented one by its name. These are
+    /// Draw only the nodes of a chart. It is a DOT file, a directory of them, or the name of a built-in chart:
     /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, lease_life, delegates,
     /// snapshot_cache, raft_read_index, follower_read, renew_lease and write. It may be repeated. With
-    /// --source or --trace, the chart itself is drawn, and what the others say of it.
+    /// --source or --trace, the chart itself is drawn and compared with them.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
     /// Overlay the latencies of this trace on the source or charts.
@@ -157,8 +158,7 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         return from_source::draw(args);
     }
     if args.trace.is_some() {
-        let reason =
-            "it is laid over --source or --chart; to draw a trace alone, give it as the input";
+        let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
         return Err(Usage(format!("--trace: {reason}")).into());
     }
     let charts = overlay::read_charts(&args.chart)?;
@@ -222,10 +222,10 @@ pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> R
     if let Some(fold) = folded.collapsed_groups().iter().max_by_key(|fold| fold.members.len()) {
         let stay = folded.node_count() - folded.collapsed_groups().len();
         note!(
-            "{} boxes: {stay} are drawn, the others are folded into {} that count them \
-             (--expand {:?} shows one, --max-nodes {} all)",
+            "drew {stay} of {} nodes and collapsed the rest into {} \
+             (--expand {:?} expands one, --max-nodes {} all)",
             graph.node_count(),
-            folded.collapsed_groups().len(),
+            figures::count(folded.collapsed_groups().len(), "group"),
             fold.name,
             graph.node_count()
         );
@@ -245,8 +245,7 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
     let previous = Previous::parse(&text).with_context(|| name.to_string())?;
     if !previous.is_empty() && previous.shared_node_count(graph) == 0 {
-        let boxes = previous.len();
-        note!("{name}: none of its {boxes} boxes is in this picture");
+        note!("{name}: the previous layout has no node in common with this chart");
     }
     Ok(previous)
 }
@@ -262,7 +261,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     ];
     if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
         return Err(Usage(format!(
-            "{option}: the input is a chart, which has no measurements; give a trace"
+            "{option}: not supported for a DOT file, which has no measurements; pass a trace"
         ))
         .into());
     }
@@ -282,7 +281,7 @@ fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
         ("--root", args.root.is_some()),
     ];
     if let Some((option, _)) = elsewhere.iter().find(|(_, is_given)| *is_given) {
-        let reason = "the charts say what is drawn; a run is laid over them with --trace";
+        let reason = "--chart selects the nodes; overlay a run with --trace";
         return Err(Usage(format!("{option}: {reason}")).into());
     }
     from_source::reject_chart_options(args, "--chart")?;

@@ -11,6 +11,7 @@ use raftlens_viz::{DEFAULT_MAX_NODES, FlowGraph, Options, RootOperation, root_op
 use super::{DrawArgs, default_title, fold};
 use crate::input_names::source_name;
 use crate::output::note;
+use crate::report::figures;
 
 /// Maximum number of undrawn operations listed.
 const NAMED_MAX: usize = 5;
@@ -36,8 +37,8 @@ pub(super) fn largest(
     }
     if let Some((run, actions)) = first.with_workers(traces) {
         note!(
-            "{actions} traces without a caller lie within {}: each is drawn below the phase during \
-             which it ran (--root NAME draws one operation alone)",
+            "{actions} parentless traces ran during {}: each is drawn under the phase that \
+             contains it (--root NAME draws one operation alone)",
             first.name
         );
         return chart(args, &run, first, options).map(Some);
@@ -47,8 +48,8 @@ pub(super) fn largest(
         others.iter().take(NAMED_MAX).map(|operation| shortened(&operation.name)).collect();
     let more = if others.len() > NAMED_MAX { ", ..." } else { "" };
     note!(
-        "requests begin with {} operations; drawn is {}, {:.0} % of their time. The others: \
-         {}{more} (--root NAME draws one of them, -o FOLDER/ a chart for each)",
+        "{} root operations; drew {} ({:.0}% of total time). Others: \
+         {}{more} (--root NAME draws one of them, -o DIR/ draws each)",
         operations.len(),
         first.name,
         first.total_ns as f64 / all_ns.max(1) as f64 * 100.0,
@@ -69,7 +70,7 @@ fn shortened(name: &str) -> String {
 pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -> Result<ExitCode> {
     let folder = Path::new(&args.picture.output);
     std::fs::create_dir_all(folder)
-        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
+        .with_context(|| format!("cannot create {}", folder.display()))?;
     let operations = root_operations(traces);
     let mut names: Vec<String> = Vec::new();
     for operation in operations.iter().take(CHARTS_MAX) {
@@ -85,7 +86,7 @@ pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -
     }
     if operations.len() > CHARTS_MAX {
         let more = operations.len() - CHARTS_MAX;
-        note!("{more} more operations took less time and have no chart");
+        note!("skipped the {} with the least total time", figures::count(more, "operation"));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -98,8 +99,7 @@ fn chart(
 ) -> Result<FlowGraph> {
     let RootOperation { name, traces: ids, .. } = operation;
     let title = args.picture.title.clone().unwrap_or_else(|| {
-        let many = if ids.len() == 1 { "request" } else { "requests" };
-        format!("{name}: {} {many} in {}", ids.len(), default_title(args))
+        format!("{name}: {} in {}", figures::count(ids.len(), "request"), default_title(args))
     });
     FlowGraph::from_operation(traces, operation, &Options { title, ..options })
         .with_context(|| source_name(args.input()))

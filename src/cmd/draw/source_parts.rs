@@ -10,6 +10,7 @@ use raftlens_viz::from_source::{PartKind, Parts, SourceGraph};
 use super::from_source::SOURCE_BOXES_MAX;
 use super::{DrawArgs, write_picture};
 use crate::output::note;
+use crate::report::figures;
 use crate::source;
 
 /// Maximum number of parts that stay legible in one diagram.
@@ -20,10 +21,10 @@ const USES_MAX: usize = 16;
 /// Maximum number of cycles listed with a diagram.
 const CYCLES_MAX: usize = 5;
 
-/// What a source is divided into.
+/// The granularity of a dependency graph.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum PartArg {
-    /// Modules; `--depth 2` also those in them.
+    /// Top-level modules; `--depth 2` adds their submodules.
     Module,
     /// Crates.
     Crate,
@@ -61,7 +62,7 @@ pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
         return None;
     }
     note!(
-        "{functions} functions are too many for one picture, so it is drawn by {word} (--root \
+        "{functions} functions are too many for one chart, so it is drawn by {word} (--root \
          FUNCTION, --to FUNCTION, --by file or --max-nodes {SOURCE_BOXES_MAX} show functions or files)"
     );
     Some(parts)
@@ -73,10 +74,11 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     for circle in parts.circles.iter().rev().take(CYCLES_MAX) {
-        note!("a circle: {}", parts.describe(circle));
+        note!("cycle: {}", parts.describe(circle));
     }
     if let Some(more @ 1..) = parts.circles.len().checked_sub(CYCLES_MAX) {
-        note!("{more} more circles are of fewer calls: raftlens check --deny-cycles names all");
+        let cycles = figures::count(more, "more cycle");
+        note!("{cycles} with fewer calls; raftlens check --deny-cycles lists all");
     }
     let title = args.picture.title.clone();
     let title = title.unwrap_or_else(|| source::short_name(&args.source));
@@ -91,7 +93,7 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         parts.uses.len(),
         parts.parts.len()
     );
-    let told = || format!("{title}: {} of {} arrows", brief.uses.len(), parts.uses.len());
+    let told = || format!("{title}: {} of {} edges", brief.uses.len(), parts.uses.len());
     let title = args.picture.title.clone().unwrap_or_else(told);
     write_picture(args, &brief.flow_graph(title))
 }

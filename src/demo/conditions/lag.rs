@@ -23,7 +23,7 @@ pub(crate) async fn replica_behind(drive: &Drive) -> Result<()> {
 
 async fn behind(drive: &Drive, store: StoreId, from: ReadFrom) -> Result<()> {
     for round in 0..5 {
-        let gate = drive.cluster.store(store).context("the store runs")?.apply_gate();
+        let gate = drive.cluster.store(store).context("the store is not running")?.apply_gate();
         gate.close();
         let mut tasks = JoinSet::new();
         let writer = drive.client.clone();

@@ -76,7 +76,7 @@ pub(crate) async fn suspect(drive: &Drive) -> Result<()> {
     // The transfer is aborted after one election timeout. A read then proposes its own entry, which
     // renews the lease and makes it valid again (rule L5).
     drive
-        .until("the end of the suspicion", || async {
+        .until("a valid lease", || async {
             let answer = drive.client.read(KEY, ReadFrom::Leader).await.ok()?;
             answer.reject.is_none().then_some(())
         })

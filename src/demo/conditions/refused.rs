@@ -38,7 +38,7 @@ pub(crate) async fn wrong_addressee(drive: &Drive) -> Result<()> {
             |error| matches!(error, Error::StaleCommand { .. }),
         ),
         (
-            "a read of the past",
+            "a stale read",
             |ctx| ctx.header.stale_read_ts = Some(1),
             |error| matches!(error, Error::DataIsNotReady { .. }),
         ),

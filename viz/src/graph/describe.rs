@@ -58,7 +58,7 @@ pub(crate) fn node_tooltip(node: &FlowNode) -> Vec<String> {
     lines.extend(node.note.iter().flat_map(|note| note.split('\n')).map(truncate));
     lines.extend(provenance_line(node.provenance, node.seen));
     if node.calls > 0 {
-        lines.push(latency_line(node.calls, "ran", &node.latency));
+        lines.push(latency_line(node.calls, "executed", &node.latency));
     }
     lines
 }
@@ -96,12 +96,12 @@ pub(crate) fn edge_tooltip(edge: &FlowEdge, ends: (&FlowNode, &FlowNode)) -> Vec
         EdgeKind::Data => "data",
     };
     let via =
-        edge.via.as_ref().map(|via| format!(" through {}", isolate_bidi(via))).unwrap_or_default();
+        edge.via.as_ref().map(|via| format!(" via {}", isolate_bidi(via))).unwrap_or_default();
     let mut lines = vec![format!("{tail} → {head}"), format!("{verb}{via}")];
     lines.extend(edge.words.iter().map(|line| isolate_bidi(line)));
     lines.extend(provenance_line(edge.provenance, edge.seen));
     if edge.count > 0 {
-        lines.push(latency_line(edge.count, "taken", &edge.latency));
+        lines.push(latency_line(edge.count, "traversed", &edge.latency));
     }
     lines
 }
@@ -115,7 +115,7 @@ fn provenance_line(provenance: Provenance, seen: Option<Presence>) -> Option<Str
     (!text.is_empty()).then_some(text)
 }
 
-/// Formats `ran 3×, p50 1.20 µs, p99 4.00 µs`, or only the count if there are no latencies.
+/// Formats `executed 3×, p50 1.20 µs, p99 4.00 µs`, or only the count if there are no latencies.
 fn latency_line(count: u64, verb: &str, latency: &crate::graph::latency::Latency) -> String {
     let frequency = format!("{verb} {}×", units::count(count));
     match (latency.p50_ns(), latency.p99_ns()) {

@@ -34,20 +34,20 @@ pub(crate) fn with_error_rates(graph: &FlowGraph) -> Option<FlowGraph> {
     Some(labelled)
 }
 
-/// Formats an error rate such as `3 % failed`. A small nonzero rate is not rounded to zero.
+/// Formats an error rate such as `3% failed`. A small nonzero rate is not rounded to zero.
 fn format_error_rate(failures: u64, total: u64) -> Option<String> {
     if failures == 0 {
         return None;
     }
     let percent = failures as f64 / total.max(failures) as f64 * 100.0;
     let rate = match percent {
-        0.0..0.1 => "under 0.1".to_owned(),
+        0.0..0.1 => "<0.1".to_owned(),
         // Report 100% only if everything failed.
-        99.5..100.0 => "over 99".to_owned(),
+        99.5..100.0 => ">99".to_owned(),
         0.1..9.95 => format!("{percent:.1}").trim_end_matches(".0").to_owned(),
         _ => format!("{percent:.0}"),
     };
-    Some(format!("{rate} %{FAILED}"))
+    Some(format!("{rate}%{FAILED}"))
 }
 
 #[cfg(test)]
@@ -58,13 +58,13 @@ mod tests {
     fn error_rates_never_round_to_0_or_100_percent() {
         let table = [
             (0, 10, None),
-            (1, 1, Some("100 % failed")),
-            (1, 100, Some("1 % failed")),
-            (3, 200, Some("1.5 % failed")),
-            (1, 3, Some("33 % failed")),
-            (1, 100_000, Some("under 0.1 % failed")),
-            (999, 1_000, Some("over 99 % failed")),
-            (2, 0, Some("100 % failed")),
+            (1, 1, Some("100% failed")),
+            (1, 100, Some("1% failed")),
+            (3, 200, Some("1.5% failed")),
+            (1, 3, Some("33% failed")),
+            (1, 100_000, Some("<0.1% failed")),
+            (999, 1_000, Some(">99% failed")),
+            (2, 0, Some("100% failed")),
         ];
         for (failures, total, expected) in table {
             assert_eq!(

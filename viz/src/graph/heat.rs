@@ -90,11 +90,11 @@ impl HeatMap {
         let text = match self.heat {
             Heat::None => return None,
             Heat::Count => {
-                format!("how often, {}× to {}×", units::count(min.max(1)), units::count(max))
+                format!("call count, {}× to {}×", units::count(min.max(1)), units::count(max))
             }
             Heat::P50 => format!("p50, {} to {}", units::duration(min), units::duration(max)),
             Heat::P99 => format!("p99, {} to {}", units::duration(min), units::duration(max)),
-            Heat::Share => "share of the time, darkest: most".to_owned(),
+            Heat::Share => "share of total time".to_owned(),
         };
         let text = if self.is_self_time { format!("self time: {text}") } else { text };
         (self.max > 0.0).then_some(text)

@@ -12,13 +12,13 @@ pub enum Provenance {
     /// No provenance is set.
     #[default]
     Unsaid,
-    /// Documented and never taken by the run: dashed.
+    /// Documented, but not executed by the run: dashed.
     NeverTaken,
     /// Documented, but no longer in the code: red.
     Gone,
     /// Executed, but undocumented: blue.
     Undocumented,
-    /// In the code alone: neither documented nor taken. Dashed and faint.
+    /// In the code alone: neither documented nor executed. Dashed and faint.
     CodeOnly,
     /// In a diff, only in the second graph.
     Added,
@@ -56,7 +56,7 @@ impl Presence {
         }
     }
 
-    /// Formats each view's status for tooltips: `documented · in the code · never taken`.
+    /// Formats each view's status for tooltips: `documented · in the code · not executed`.
     pub(crate) fn description(self) -> String {
         let describe = |view, yes, no| match view {
             Some(true) => Some(yes),
@@ -66,7 +66,7 @@ impl Presence {
         let parts = [
             describe(self.documented, "documented", "not documented"),
             describe(self.coded, "in the code", "not in the code"),
-            describe(self.measured, "taken", "never taken"),
+            describe(self.measured, "executed", "not executed"),
         ];
         parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
     }
@@ -124,15 +124,15 @@ impl Provenance {
     pub(crate) fn description(self) -> &'static str {
         match self {
             Provenance::Unsaid => "",
-            Provenance::NeverTaken => "documented, never taken",
-            Provenance::Gone => "documented, but gone",
-            Provenance::Undocumented => "taken, but not documented",
+            Provenance::NeverTaken => "documented, not executed",
+            Provenance::Gone => "documented, not in the code",
+            Provenance::Undocumented => "executed, not documented",
             Provenance::CodeOnly => "in the code only",
             Provenance::Added => "new",
             Provenance::Removed => "gone",
             Provenance::Slower => "slower than before",
             Provenance::Faster => "faster than before",
-            Provenance::Silent => "the log says nothing of it",
+            Provenance::Silent => "no data in the log",
         }
     }
 }

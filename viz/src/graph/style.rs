@@ -91,7 +91,7 @@ const STRUCT: NodeStyle = NodeStyle {
 /// Style of a node marked as an error, of any kind.
 pub(crate) const ERROR: NodeStyle = NodeStyle {
     class: "wrong",
-    name: "must not be",
+    name: "violation",
     fill: color("#fde8e6", "#43211f"),
     stroke: color("#c62828", "#ef6b62"),
 };
@@ -125,7 +125,7 @@ pub(crate) const SLOWER: NodeStyle = NodeStyle {
 pub(crate) fn mark_style(mark: Mark) -> NodeStyle {
     match mark {
         Mark::Target => NodeStyle { class: "target", name: "target", ..UNDOCUMENTED },
-        Mark::External => NodeStyle { class: "external", name: "outside the source", ..FUNCTION },
+        Mark::External => NodeStyle { class: "external", name: "external function", ..FUNCTION },
         Mark::Wait => {
             NodeStyle { class: "wait", name: "wait", fill: SCALE[2].0, stroke: SCALE[2].1 }
         }

@@ -2,7 +2,7 @@
 
 use crate::graph::latency::Latency;
 
-/// A count with separators; from ten million on, in millions.
+/// Formats a count with thousands separators, or in millions if it is at least ten million.
 pub(crate) fn count(number: u64) -> String {
     match number {
         0..10_000_000 => with_thousands_separators(number),
@@ -46,7 +46,7 @@ impl Unit {
         Unit { name, nanoseconds }
     }
 
-    /// Three digits, fewer only below a nanosecond's precision, more only for whole large numbers.
+    /// Formats the value with three significant digits, or as an integer in nanoseconds and above 100.
     fn digits(&self, nanoseconds: u64) -> String {
         let value = nanoseconds as f64 / self.nanoseconds;
         if self.nanoseconds == 1.0 || value >= 99.95 {
@@ -72,7 +72,7 @@ fn with_thousands_separators(number: u64) -> String {
     out
 }
 
-/// Formats a count with a singular or plural noun: `1 box`, `2 boxes`.
+/// Formats a count with a singular or plural noun: `1 node`, `2 nodes`.
 pub(crate) fn pluralize(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })
 }

@@ -67,13 +67,13 @@ impl Previous {
             _ => return Err(PreviousError::NoLayout { missing: "`rankdir` of LR, RL, TB or BT" }),
         };
         let Some(nodes) = json["nodes"].as_array() else {
-            return Err(PreviousError::NoLayout { missing: "list `nodes`" });
+            return Err(PreviousError::NoLayout { missing: "array `nodes`" });
         };
         let mut positions = HashMap::with_capacity(nodes.len());
         for (index, node) in nodes.iter().enumerate() {
             let bad = |missing| PreviousError::BadBox { index, missing };
             let name = node["name"].as_str().or_else(|| node["id"].as_str());
-            let name = name.ok_or_else(|| bad("text `name`"))?;
+            let name = name.ok_or_else(|| bad("string `name`"))?;
             let number = |key| node[key].as_f64();
             let x = number("x").ok_or_else(|| bad("number `x`"))?;
             let y = number("y").ok_or_else(|| bad("number `y`"))?;

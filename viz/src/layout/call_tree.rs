@@ -202,7 +202,7 @@ impl<'a> Tree<'a> {
         rect.width = rect.width.max(inner_right + PADDING - rect.x);
     }
 
-    /// Moves each group of a column near its parent, within the `extent` of the picture if possible.
+    /// Moves each group of a column near its parent, within the `extent` of the drawing if possible.
     fn align_groups(&mut self, groups: &mut [Group], extent: &mut (f64, f64)) {
         let needed = groups.iter().map(|group| group.height + GROUP_GAP).sum::<f64>() - GROUP_GAP;
         let growth = (needed - (extent.1 - extent.0)).max(0.0) / 2.0;

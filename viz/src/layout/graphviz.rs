@@ -75,7 +75,7 @@ impl Layout for Graphviz {
         }
         let output = self.run(&write(graph, &reading_order(graph)))?;
         let unreadable = || LayoutError::DotFailed {
-            reason: "its answer lacks a place for some box or arrow".to_owned(),
+            reason: "its output lacks the position of a node or edge".to_owned(),
         };
         // Labels come with stray bytes in some versions; numbers and ids are plain ASCII.
         let text = String::from_utf8_lossy(&output);

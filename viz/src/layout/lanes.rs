@@ -320,7 +320,7 @@ mod tests {
                         ..segment
                     };
                     let overlaps = other != *from && other != *to && rect.overlaps(&epsilon, 0.0);
-                    assert!(!overlaps, "arrow {from} -> {to} meets box {other}");
+                    assert!(!overlaps, "edge {from} -> {to} crosses node {other}");
                 }
             }
             if let Some(label) = placed.arrows[index].label {

@@ -59,10 +59,10 @@ const MAX_EDGES: usize = 500_000;
 pub enum LayoutError {
     /// A size is NaN, not positive, or too large.
     #[error(
-        "{what} {index} has the size {width} x {height}: sides must be from 0 to 100000 points"
+        "{what} {index} has size {width} x {height}: width and height must be from 0 to 100000 points"
     )]
     BadSize {
-        /// `box`, `cluster title` or `label of arrow`.
+        /// `node`, `port of node`, `cluster title` or `label of edge`.
         what: &'static str,
         /// Its index.
         index: usize,
@@ -73,8 +73,8 @@ pub enum LayoutError {
     },
     /// The graph is too large to lay out within minutes.
     #[error(
-        "{boxes} nodes and {arrows} edges are more than can be placed ({MAX_NODES} and \
-         {MAX_EDGES}): draw a part of the graph, or write it as DOT"
+        "{boxes} nodes and {arrows} edges exceed the layout limits ({MAX_NODES} and \
+         {MAX_EDGES}): draw part of the graph, or write it as DOT"
     )]
     TooLarge {
         /// Number of nodes.
@@ -135,29 +135,29 @@ pub(crate) fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
         check_reference("cluster", index, "cluster", cluster.parent, index)?;
     }
     for (index, sized) in graph.boxes.iter().enumerate() {
-        check_size("box", index, sized.size)?;
-        check_reference("box", index, "cluster", sized.cluster, graph.clusters.len())?;
+        check_size("node", index, sized.size)?;
+        check_reference("node", index, "cluster", sized.cluster, graph.clusters.len())?;
         if let Some(y) = sized.anchor {
-            check_size("port of box", index, Size { width: 0.0, height: y })?;
+            check_size("port of node", index, Size { width: 0.0, height: y })?;
         }
         for SizedPort { area, .. } in &sized.ports {
-            check_size("port of box", index, Size { width: area.x, height: area.y })?;
-            check_size("port of box", index, Size { width: area.width, height: area.height })?;
+            check_size("port of node", index, Size { width: area.x, height: area.y })?;
+            check_size("port of node", index, Size { width: area.width, height: area.height })?;
         }
     }
     for (index, edge) in graph.arrows.iter().enumerate() {
-        check_size("label of arrow", index, edge.label.unwrap_or_default())?;
+        check_size("label of edge", index, edge.label.unwrap_or_default())?;
         for cluster in [edge.hints.from_cluster, edge.hints.to_cluster] {
-            check_reference("arrow", index, "cluster", cluster, graph.clusters.len())?;
+            check_reference("edge", index, "cluster", cluster, graph.clusters.len())?;
         }
         for (end, port) in [(edge.from, edge.from_port), (edge.to, edge.to_port)] {
-            check_reference("arrow", index, "box", Some(end), graph.boxes.len())?;
-            check_reference("arrow", index, "port", port, graph.boxes[end].ports.len())?;
+            check_reference("edge", index, "node", Some(end), graph.boxes.len())?;
+            check_reference("edge", index, "port", port, graph.boxes[end].ports.len())?;
         }
     }
     for (index, (_, group)) in graph.hints.ranks.iter().enumerate() {
         for member in group {
-            check_reference("rank group", index, "box", Some(*member), graph.boxes.len())?;
+            check_reference("rank group", index, "node", Some(*member), graph.boxes.len())?;
         }
     }
     Ok(())

@@ -16,7 +16,7 @@ pub fn layout_violations(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
     // With lists of other lengths, the comparisons below would silently skip some.
     let counts = (placed.boxes.len(), placed.clusters.len(), placed.arrows.len());
     if counts != (graph.boxes.len(), graph.clusters.len(), graph.arrows.len()) {
-        return vec!["boxes, clusters or arrows were lost".to_owned()];
+        return vec!["nodes, clusters or edges were lost".to_owned()];
     }
     check_bounds(placed, &mut violations);
     check_nodes(graph, placed, &mut violations);
@@ -33,13 +33,13 @@ fn check_bounds(placed: &Placed, violations: &mut Vec<String>) {
     for rect in placed.boxes.iter().chain(&placed.clusters).chain(labels) {
         // NaN fails every comparison, so it is caught here as well.
         if !whole.contains(rect, TOLERANCE) {
-            violations.push(format!("{rect:?} is outside the picture"));
+            violations.push(format!("{rect:?} is outside the drawing"));
         }
     }
     for point in placed.arrows.iter().flat_map(|edge| &edge.points) {
         let at = Rect { x: point.x, y: point.y, width: 0.0, height: 0.0 };
         if !whole.contains(&at, TOLERANCE) {
-            violations.push(format!("{point:?} is outside the picture"));
+            violations.push(format!("{point:?} is outside the drawing"));
         }
     }
 }
@@ -50,21 +50,21 @@ fn check_nodes(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>
         let same = (sized.size.width - rect.width).abs() < TOLERANCE
             && (sized.size.height - rect.height).abs() < TOLERANCE;
         if !same {
-            violations.push(format!("box {index} was given another size"));
+            violations.push(format!("node {index} was resized"));
         }
         for (other, other_rect) in placed.boxes.iter().enumerate().skip(index + 1) {
             if rect.overlaps(other_rect, TOLERANCE) {
-                violations.push(format!("boxes {index} and {other} overlap"));
+                violations.push(format!("nodes {index} and {other} overlap"));
             }
         }
         let ancestors = graph.clusters_of(index);
         for (cluster, cluster_rect) in placed.clusters.iter().enumerate() {
             let inside = ancestors.contains(&cluster);
             if inside && !cluster_rect.contains(rect, TOLERANCE) {
-                violations.push(format!("box {index} sticks out of cluster {cluster}"));
+                violations.push(format!("node {index} extends outside cluster {cluster}"));
             }
             if !inside && cluster_rect.overlaps(rect, TOLERANCE) {
-                violations.push(format!("box {index} lies in foreign cluster {cluster}"));
+                violations.push(format!("node {index} overlaps unrelated cluster {cluster}"));
             }
         }
     }
@@ -85,12 +85,12 @@ fn check_clusters(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<Stri
     for (outer, rect) in placed.clusters.iter().enumerate() {
         let title = graph.clusters[outer].title;
         if rect.width + TOLERANCE < title.width || rect.height + TOLERANCE < title.height {
-            violations.push(format!("cluster {outer} has no room for its title"));
+            violations.push(format!("cluster {outer} has no space for its title"));
         }
         for (inner, inner_rect) in placed.clusters.iter().enumerate().skip(outer + 1) {
             if is_ancestor(outer, inner) {
                 if !rect.contains(inner_rect, TOLERANCE) {
-                    violations.push(format!("cluster {inner} sticks out of cluster {outer}"));
+                    violations.push(format!("cluster {inner} extends outside cluster {outer}"));
                 }
             } else if rect.overlaps(inner_rect, TOLERANCE) {
                 violations.push(format!("clusters {outer} and {inner} overlap"));
@@ -103,7 +103,7 @@ fn check_clusters(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<Stri
 fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
     for (index, (sized, edge)) in graph.arrows.iter().zip(&placed.arrows).enumerate() {
         let (Some(first), Some(last)) = (edge.points.first(), edge.points.last()) else {
-            violations.push(format!("arrow {index} was not drawn"));
+            violations.push(format!("edge {index} was not routed"));
             continue;
         };
         let ends = [
@@ -115,21 +115,21 @@ fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>
             let border = border.and_then(|cluster| placed.clusters.get(cluster));
             let ends_at_border = border.is_some_and(|cluster| distance(point, cluster) < 2.0);
             if distance(point, &placed.boxes[end]) > 2.0 && !ends_at_border {
-                violations.push(format!("arrow {index} does not meet box {end}"));
+                violations.push(format!("edge {index} does not end at node {end}"));
             }
         }
         let intersects =
             |rect: &Rect| edge.points.windows(2).any(|pair| crosses(&pair[0], &pair[1], rect));
         for (other, rect) in placed.boxes.iter().enumerate() {
             if other != sized.from && other != sized.to && intersects(rect) {
-                violations.push(format!("arrow {index} passes through box {other}"));
+                violations.push(format!("edge {index} passes through node {other}"));
             }
         }
         let mut own_clusters = graph.clusters_of(sized.from);
         own_clusters.extend(graph.clusters_of(sized.to));
         for (cluster, rect) in placed.clusters.iter().enumerate() {
             if !own_clusters.contains(&cluster) && intersects(rect) {
-                violations.push(format!("arrow {index} passes through foreign cluster {cluster}"));
+                violations.push(format!("edge {index} passes through unrelated cluster {cluster}"));
             }
         }
     }
@@ -145,11 +145,11 @@ fn check_labels(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String
     }
     for (position, (index, rect)) in labels.iter().enumerate() {
         if let Some(other) = placed.boxes.iter().position(|other| other.overlaps(rect, TOLERANCE)) {
-            violations.push(format!("label of arrow {index} lies on box {other}"));
+            violations.push(format!("label of edge {index} covers node {other}"));
         }
         for (other, other_rect) in &labels[position + 1..] {
             if rect.overlaps(other_rect, TOLERANCE) {
-                violations.push(format!("labels of arrows {index} and {other} overlap"));
+                violations.push(format!("labels of edges {index} and {other} overlap"));
             }
         }
     }
@@ -226,13 +226,15 @@ mod tests {
     fn every_kind_of_violation_is_found() {
         assert!(violations_after(|placed| placed.boxes[1].x = 5.0)[0].contains("overlap"));
         assert!(violations_after(|placed| placed.boxes[1].x = f64::NAN)[0].contains("outside"));
-        assert!(violations_after(|placed| placed.boxes[1].width = 7.0)[0].contains("another size"));
-        assert!(violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0].contains("meet"));
+        assert!(violations_after(|placed| placed.boxes[1].width = 7.0)[0].contains("resized"));
+        assert!(
+            violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0]
+                .contains("does not end at")
+        );
         assert!(violations_after(|placed| placed.arrows[0].label = None)[0].contains("lost"));
         let on_node = Rect { x: 8.0, y: 3.0, width: 4.0, height: 4.0 };
         assert!(
-            violations_after(|placed| placed.arrows[0].label = Some(on_node))[0]
-                .contains("lies on")
+            violations_after(|placed| placed.arrows[0].label = Some(on_node))[0].contains("covers")
         );
         assert!(violations_after(|placed| placed.arrows.clear())[0].contains("lost"));
     }

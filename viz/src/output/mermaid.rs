@@ -41,7 +41,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         .filter(|(.., edge)| edge.from_port.is_some() || edge.to_port.is_some())
         .count();
     if fields > 0 {
-        out.push_str(&format!("  %% {fields} arrows meet a field of their record\n"));
+        out.push_str(&format!("  %% edges attached to a record field: {fields}\n"));
     }
     out
 }

@@ -46,11 +46,11 @@ pub struct Picture {
 #[derive(Debug, Error)]
 pub enum PictureError {
     /// The scale is not a positive number.
-    #[error("invalid scale {0}: give a number from 0.1 to 100, such as 2")]
+    #[error("invalid scale {0}: expected a number from 0.1 to 100, such as 2")]
     BadScale(f64),
     /// The image would be illegible at any supported size.
     #[error(
-        "the picture is {width:.0} x {height:.0} points, too large for {format}: draw a part of it, \
+        "the chart is {width:.0} x {height:.0} points, too large for {format}: draw fewer nodes, \
          or write SVG"
     )]
     TooLarge {
@@ -158,7 +158,7 @@ fn fit_scale(
         return Err(PictureError::TooLarge { format, width, height });
     }
     let note = format!(
-        "the picture is {width:.0} x {height:.0} points, so the {format} is made at scale {max_scale:.2} \
+        "the chart is {width:.0} x {height:.0} points, so the {format} is rendered at scale {max_scale:.2} \
          instead of {requested}"
     );
     Ok((max_scale, vec![note]))

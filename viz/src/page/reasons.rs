@@ -176,7 +176,11 @@ fn failure_reason(batch: &Batch, request: &Request, operations: &Operations) -> 
         cause: format!("failed {name}"),
         title: format!("{what} failed"),
         sentence: format!("{what} failed{detail}"),
-        evidence: if *name == *root { Vec::new() } else { vec![format!("{root} failed after it")] },
+        evidence: if *name == *root {
+            Vec::new()
+        } else {
+            vec![format!("the error propagated to {root}")]
+        },
         next: "see the failed span's attributes and events".to_owned(),
     }
 }

@@ -114,7 +114,7 @@ fn what_is_drawn_more_simply_is_counted_and_said() {
     let left_out = read(text).left_out;
     assert_eq!((left_out.colors, left_out.heads), (2, 2));
     let drawn = svg(text);
-    assert!(drawn.contains("2 unknown colours, 2 forms of arrow heads"), "{drawn}");
+    assert!(drawn.contains("2 unknown colours, 2 unsupported arrowhead shapes"), "{drawn}");
     let known = read("digraph{a[color=\"/blues9/3\"]a->b[arrowhead=odiamond color=red]}").left_out;
     assert_eq!((known.colors, known.heads), (0, 0));
 }

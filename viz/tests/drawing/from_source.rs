@@ -181,7 +181,7 @@ fn modules_are_followed_and_tests_are_left_out() {
     left_out.sort();
     assert_eq!(left_out.len(), 2, "{left_out:?}");
     assert!(left_out[0].contains("far.rs: line 1, column 22: "), "{left_out:?}");
-    assert!(left_out[1].contains("lib.rs: line 1, column 43: there is no file for `mod lost`"));
+    assert!(left_out[1].contains("lib.rs: line 1, column 43: file not found for `mod lost`"));
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn modules_that_multiply_have_an_end() {
     let own =
         read(&[("lib.rs", "#[path = \"lib.rs\"] mod a; #[path = \"lib.rs\"] mod b; fn f() {}")]);
     assert!(own.functions.len() < 40, "{}", own.functions.len());
-    assert!(own.left_out.iter().any(|it| it.why == "`mod a` leads in a circle"), "{own:?}");
+    assert!(own.left_out.iter().any(|it| it.why == "`mod a` is circular"), "{own:?}");
 
     let mut files = vec![("lib.rs".to_owned(), "#[path = \"m0.rs\"] mod m;".to_owned())];
     for number in 0..20 {

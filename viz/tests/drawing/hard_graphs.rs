@@ -218,7 +218,7 @@ fn contradictions_are_refused() {
     let with_node = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
     for width in [f64::NAN, f64::INFINITY, -1.0, 1e9] {
         let error = Embedded.place(&with_node(one(side(width)))).unwrap_err();
-        assert!(matches!(error, LayoutError::BadSize { what: "box", index: 0, .. }), "{error}");
+        assert!(matches!(error, LayoutError::BadSize { what: "node", index: 0, .. }), "{error}");
     }
     let inside_itself = SizedGraph {
         clusters: vec![SizedCluster { parent: Some(0), ..SizedCluster::default() }],
@@ -357,7 +357,7 @@ fn groups_in_groups_are_drawn_as_deep_as_they_are_read() {
     let svg = drawn("500 groups", &nested(500)).unwrap();
     assert_eq!(svg.matches("class=\"box ").count(), 500);
     let error = drawn("501 groups", &nested(501)).unwrap_err();
-    assert!(error.contains("nested deeper than 500"), "{error}");
+    assert!(error.contains("nested more than 500 deep"), "{error}");
 }
 
 #[test]

@@ -117,28 +117,22 @@ impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Mismatch::NoCode { name, now: Some((new_name, file)), .. } => {
-                write!(
-                    f,
-                    "the box {name} is not in the code: perhaps it is {new_name} in {file} now"
-                )
+                write!(f, "node {name} is not in the code; was it renamed to {new_name} in {file}?")
             }
             Mismatch::NoCode { name, now: None, .. } => {
-                write!(f, "the box {name} is not in the code: correct it, or remove it")
+                write!(f, "node {name} is not in the code; correct or remove it")
             }
             Mismatch::Moved { name, from, to, .. } => {
-                write!(f, "the box {name} says {from}: it is in {to}")
+                write!(f, "node {name} links to {from}, but is defined in {to}")
             }
             Mismatch::NoCall { from, to, .. } => {
-                write!(f, "the arrow {from} -> {to} has no call in the code")
+                write!(f, "edge {from} -> {to} has no call in the code")
             }
             Mismatch::NotDrawn { from, to, place: call_site, .. } => {
-                write!(f, "the call {from} -> {to} ({call_site}) is no arrow of the chart")
+                write!(f, "call {from} -> {to} ({call_site}) has no edge in the chart")
             }
             Mismatch::Taken { from, to, count, .. } => {
-                write!(
-                    f,
-                    "a run took {from} -> {to} ({count} times), which is no arrow of the chart"
-                )
+                write!(f, "traced call {from} -> {to} ({count}×) has no edge in the chart")
             }
         }
     }

@@ -77,9 +77,9 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
             total_ns,
         };
         let time = (group.calls > 0 && total_ns > 0)
-            .then(|| format!("{} together", units::duration(total_ns)));
+            .then(|| format!("total {}", units::duration(total_ns)));
         let omits_edges = is_detached[at] || hubs.is_hub[at];
-        let edges = omits_edges.then(|| "arrows left out".to_owned());
+        let edges = omits_edges.then(|| "edges omitted".to_owned());
         let summaries: Vec<String> = time.into_iter().chain(edges).collect();
         if !summaries.is_empty() {
             collapsed.node_mut(new_id).note = Some(summaries.join(", "));

@@ -37,7 +37,7 @@ impl Default for CollapseOptions {
 
 /// Error: a name to expand matches nothing.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[error("there is no collapsed group, service or node {name:?} to expand; nearest names: {}", near.join(", "))]
+#[error("no collapsed group, service or node is named {name:?}; similar names: {}", near.join(", "))]
 pub struct ExpandError {
     /// The requested name.
     pub name: String,

@@ -92,7 +92,7 @@ fn group_duration_excludes_internal_calls() {
     let of_members: u64 = group.members.iter().map(|member| member.total_ns).sum();
     assert_eq!(group.total_ns, of_members - 9_000);
     let note = collapsed.node(group.at).note.clone().unwrap();
-    assert!(note.contains("together"), "{note}");
+    assert!(note.contains("total "), "{note}");
 }
 
 /// A chain of nodes, each calling the next and a helper that takes no time.
@@ -128,7 +128,7 @@ fn negligible_groups_are_detached() {
     assert_eq!(group.members.len(), 60 - (collapsed.node_count() - 1));
     assert!(collapsed.edges().all(|(_, from, to, _)| from != group.at && to != group.at));
     let note = collapsed.node(group.at).note.as_deref().unwrap();
-    assert!(note.ends_with("together, arrows left out"), "{note}");
+    assert!(note.starts_with("total ") && note.ends_with(", edges omitted"), "{note}");
 }
 
 #[test]
@@ -254,6 +254,6 @@ fn densely_connected_services_stay_legible() {
     let group_members =
         collapsed.edges().filter(|(_, from, to, _)| [from, to].contains(&&group.at)).count();
     assert_eq!(group_members, 0);
-    assert!(collapsed.node(group.at).note.as_ref().unwrap().contains("arrows left out"));
+    assert!(collapsed.node(group.at).note.as_ref().unwrap().contains("edges omitted"));
     assert_eq!(collapsed.edge_count(), 10);
 }

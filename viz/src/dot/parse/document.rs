@@ -186,7 +186,7 @@ impl Document {
 
     /// Checks the size limits after an insertion.
     pub(super) fn check_limits(&self) -> Result<(), DotErrorKind> {
-        let counts = [("boxes", self.nodes.len()), ("groups", self.subgraphs.len())];
+        let counts = [("nodes", self.nodes.len()), ("subgraphs", self.subgraphs.len())];
         match counts.into_iter().find(|(_, count)| *count > MAX_NODES) {
             Some((what, _)) => Err(DotErrorKind::TooMany { what, most: MAX_NODES }),
             None => Ok(()),

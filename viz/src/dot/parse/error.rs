@@ -25,7 +25,7 @@ pub struct DotError {
 #[non_exhaustive]
 pub enum DotErrorKind {
     /// An unexpected token.
-    #[error("found {found} where {expected} should be")]
+    #[error("expected {expected}, found {found}")]
     Unexpected {
         /// The token found.
         found: String,
@@ -33,7 +33,7 @@ pub enum DotErrorKind {
         expected: &'static str,
     },
     /// An unterminated string, HTML label or comment.
-    #[error("{what} that begins here has no end: close it with {close}")]
+    #[error("unterminated {what}: close it with {close}")]
     Unterminated {
         /// The unterminated construct.
         what: &'static str,
@@ -41,13 +41,13 @@ pub enum DotErrorKind {
         close: &'static str,
     },
     /// A character that is invalid outside strings.
-    #[error("the character {character:?} has no meaning here: put the name into quotes")]
+    #[error("unexpected character {character:?}: quote the name")]
     Character {
         /// The invalid character.
         character: char,
     },
     /// The edge operator does not match the graph type.
-    #[error("found `{found}`: edges of this kind of graph are written `{expected}`")]
+    #[error("expected `{expected}` in this kind of graph, found `{found}`")]
     WrongArrow {
         /// The operator found.
         found: &'static str,
@@ -55,7 +55,7 @@ pub enum DotErrorKind {
         expected: &'static str,
     },
     /// No graph at all.
-    #[error("there is no graph here: a chart begins with `digraph NAME {{`")]
+    #[error("no graph found: expected `digraph NAME {{`")]
     NoGraph,
     /// The input is not UTF-8.
     #[error(
@@ -67,19 +67,16 @@ pub enum DotErrorKind {
         byte: u8,
     },
     /// Braces are nested too deeply.
-    #[error("groups are nested deeper than {MAX_DEPTH}: flatten them")]
+    #[error("subgraphs are nested more than {MAX_DEPTH} deep: flatten them")]
     TooDeep,
     /// Edges between subgraphs expand to more than the edge limit.
-    #[error(
-        "there are more than {most} edges up to here, including those between groups: draw a \
-         part of the graph"
-    )]
+    #[error("more than {most} edges, including those between subgraphs: draw part of the graph")]
     TooManyArrows {
         /// The limit.
         most: usize,
     },
     /// Too many nodes or subgraphs.
-    #[error("there are more than {most} {what} up to here: draw a part of the graph")]
+    #[error("more than {most} {what}: draw part of the graph")]
     TooMany {
         /// The kind of element.
         what: &'static str,
@@ -87,9 +84,7 @@ pub enum DotErrorKind {
         most: usize,
     },
     /// Far more distinct default attributes than DOT defines.
-    #[error(
-        "more than {most} different attributes are set as defaults: remove those that DOT lacks"
-    )]
+    #[error("more than {most} distinct default attributes: remove those that DOT does not define")]
     TooManyDefaults {
         /// The limit.
         most: usize,

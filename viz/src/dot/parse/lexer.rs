@@ -76,7 +76,7 @@ impl<'a> Lexer<'a> {
                 [b'/', b'*', ..] => {
                     let end = self.text[self.offset + 2..].find("*/").ok_or((
                         self.offset,
-                        DotErrorKind::Unterminated { what: "a comment", close: "`*/`" },
+                        DotErrorKind::Unterminated { what: "comment", close: "`*/`" },
                     ))?;
                     self.offset += end + 4;
                 }
@@ -140,7 +140,7 @@ impl<'a> Lexer<'a> {
                     let found = self.text[self.offset..].chars().next();
                     let found =
                         found.map_or("the end of the file".to_owned(), |c| format!("`{c}`"));
-                    let expected = "the next piece of the string, in quotes,";
+                    let expected = "a quoted string after `+`";
                     return Err((self.offset, DotErrorKind::Unexpected { found, expected }));
                 }
             }
@@ -169,7 +169,7 @@ impl<'a> Lexer<'a> {
         loop {
             match &bytes[at.min(bytes.len())..] {
                 [] => {
-                    let kind = DotErrorKind::Unterminated { what: "a string", close: "`\"`" };
+                    let kind = DotErrorKind::Unterminated { what: "string", close: "`\"`" };
                     return Err((start - 1, kind));
                 }
                 [b'"', ..] => {
@@ -203,7 +203,7 @@ impl<'a> Lexer<'a> {
         loop {
             match bytes.get(at) {
                 None => {
-                    let kind = DotErrorKind::Unterminated { what: "an HTML label", close: "`>`" };
+                    let kind = DotErrorKind::Unterminated { what: "HTML label", close: "`>`" };
                     return Err((start - 1, kind));
                 }
                 Some(b'<') => depth += 1,

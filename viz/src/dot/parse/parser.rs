@@ -148,7 +148,7 @@ impl<'a> Parser<'a> {
             if self.is_keyword(keyword) {
                 self.advance()?;
                 if !self.is_punct(b'[') {
-                    return Err(self.unexpected("`[` with defaults"));
+                    return Err(self.unexpected("`[` and default attributes"));
                 }
                 let list = self.attributes()?;
                 document.set_defaults(scope, kind, &list).map_err(|kind| (at, kind))?;
@@ -192,7 +192,7 @@ impl<'a> Parser<'a> {
             if self.at_subgraph() {
                 return Ok(true);
             }
-            let name = self.id("the end of an arrow: a name or a group in braces")?;
+            let name = self.id("a node name or a subgraph")?;
             let nodes = self.nodes(document, scope, name.text)?;
             statement.ends.push(Endpoint::Nodes(nodes));
         }
@@ -247,7 +247,7 @@ impl<'a> Parser<'a> {
             if !self.eat(b',')? {
                 return Ok(ends);
             }
-            name = self.id("the name of a box")?.text;
+            name = self.id("a node name")?.text;
         }
     }
 

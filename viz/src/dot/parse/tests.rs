@@ -10,28 +10,20 @@ fn refused(text: &str) -> DotError {
 #[test]
 fn errors_say_where_and_what_to_do() {
     let table = [
-        (
-            "",
-            "x.dot: line 1, column 1: there is no graph here: a chart begins with `digraph NAME {`",
-        ),
+        ("", "x.dot: line 1, column 1: no graph found: expected `digraph NAME {`"),
         (
             "digraph a {\n  b -> \n}",
-            "x.dot: line 3, column 1: found `}` where the end of an arrow: a name or a group in \
-             braces should be",
+            "x.dot: line 3, column 1: expected a node name or a subgraph, found `}`",
         ),
         (
             "digraph a {\n  读 -> \"c\n}",
-            "x.dot: line 2, column 8: a string that begins here has no end: close it with `\"`",
+            "x.dot: line 2, column 8: unterminated string: close it with `\"`",
         ),
         (
             "digraph { a -- b }",
-            "x.dot: line 1, column 13: found `--`: edges of this kind of graph are written `->`",
+            "x.dot: line 1, column 13: expected `->` in this kind of graph, found `--`",
         ),
-        (
-            "digraph { a?b }",
-            "x.dot: line 1, column 12: the character '?' has no meaning here: put the name into \
-             quotes",
-        ),
+        ("digraph { a?b }", "x.dot: line 1, column 12: unexpected character '?': quote the name"),
     ];
     for (text, expected) in table {
         assert_eq!(refused(text).to_string(), expected);
@@ -55,9 +47,9 @@ fn depth_and_products_are_bounded() {
 fn oversized_graphs_are_rejected() {
     let nodes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
     let kind = refused(&format!("digraph {{{nodes}}}")).fault;
-    assert_eq!(kind, DotErrorKind::TooMany { what: "boxes", most: 1_000_000 });
+    assert_eq!(kind, DotErrorKind::TooMany { what: "nodes", most: 1_000_000 });
     let kind = refused(&format!("digraph {{{}}}", "{}".repeat(1_000_001))).fault;
-    assert_eq!(kind, DotErrorKind::TooMany { what: "groups", most: 1_000_000 });
+    assert_eq!(kind, DotErrorKind::TooMany { what: "subgraphs", most: 1_000_000 });
     let kind = refused(&format!("digraph {{{}}}", "a->b;".repeat(2_000_001))).fault;
     assert_eq!(kind, DotErrorKind::TooManyArrows { most: 2_000_000 });
 }

@@ -17,7 +17,7 @@ pub(super) fn evaluate(text: &str, macros: &Macros) -> Result<bool, DotErrorKind
         }
         _ => {
             let hint = "use numbers, names, defined(NAME), !, &&, ||, == and !=";
-            Err(directive_error(format!("#if {text}: this condition cannot be read; {hint}")))
+            Err(directive_error(format!("#if {text}: invalid condition; {hint}")))
         }
     }
 }

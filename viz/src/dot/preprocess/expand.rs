@@ -130,7 +130,7 @@ impl<'a> Expander<'a> {
         let arguments = bind_arguments(arguments, parameters.len(), found.is_variadic);
         let Some(arguments) = arguments else {
             let arity = parameters.len();
-            let message = format!("the macro {name} takes {arity} arguments, not those given here");
+            let message = format!("wrong number of arguments for macro {name}: expected {arity}");
             return Err(super::directive_error(message));
         };
         let body = self.substitute(found, parameters, &arguments)?;
@@ -150,7 +150,7 @@ impl<'a> Expander<'a> {
             return Err(too_long());
         }
         if self.active.len() >= MAX_DEPTH {
-            let message = format!("the macro {name} stands for macros more than {MAX_DEPTH} deep");
+            let message = format!("macro {name} expands more than {MAX_DEPTH} levels deep");
             return Err(super::directive_error(message));
         }
         self.active.push(name);

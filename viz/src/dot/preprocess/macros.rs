@@ -44,9 +44,7 @@ impl Macros {
     pub(super) fn define(&mut self, text: &str) -> Result<(), DotErrorKind> {
         let end = name_length(text);
         if end == 0 {
-            return Err(directive_error(format!(
-                "#define {text}: a macro needs a name of letters"
-            )));
+            return Err(directive_error(format!("#define {text}: expected a macro name")));
         }
         let (name, rest) = text.split_at(end);
         let definition = match rest.strip_prefix('(') {
@@ -60,9 +58,7 @@ impl Macros {
 
 fn function_like(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
     let Some((list, rest)) = rest.split_once(')') else {
-        return Err(directive_error(format!(
-            "#define {name}(: close the list of arguments with `)`"
-        )));
+        return Err(directive_error(format!("#define {name}(: close the parameter list with `)`")));
     };
     let mut parameters = Vec::new();
     let mut is_variadic = false;
@@ -70,7 +66,7 @@ fn function_like(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
         match parameter.strip_suffix("...").map(str::trim) {
             _ if is_variadic => {
                 return Err(directive_error(format!(
-                    "#define {name}(: `...` must be the last argument"
+                    "#define {name}(: `...` must be the last parameter"
                 )));
             }
             Some("") => {
@@ -84,7 +80,7 @@ fn function_like(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
             None if parameter.is_empty() && list.trim().is_empty() => {}
             None if parameter.is_empty() || name_length(parameter) < parameter.len() => {
                 return Err(directive_error(format!(
-                    "#define {name}({list}): {parameter:?} is no name"
+                    "#define {name}({list}): {parameter:?} is not an identifier"
                 )));
             }
             None => parameters.push(parameter.to_owned()),

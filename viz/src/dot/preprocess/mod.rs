@@ -107,7 +107,7 @@ impl Preprocessor<'_> {
                 }
                 Some(("undef", text)) if is_active => self.macros.undefine(text),
                 Some(("error", text)) if is_active => {
-                    return Err(at(line.number, directive_error(format!("the file says: {text}"))));
+                    return Err(at(line.number, directive_error(format!("#error: {text}"))));
                 }
                 Some(("include" | "define" | "undef" | "error", _)) => {}
                 Some((directive_name, text)) => {
@@ -126,10 +126,9 @@ impl Preprocessor<'_> {
             }
         }
         match branches.first() {
-            Some(open) => Err(at(
-                open.line,
-                directive_error("this condition has no end: close it with #endif".into()),
-            )),
+            Some(open) => {
+                Err(at(open.line, directive_error("unterminated #if: close it with #endif".into())))
+            }
             None => Ok(()),
         }
     }
@@ -176,7 +175,7 @@ impl Preprocessor<'_> {
                 },
             }
         }
-        let text = "the arguments of a macro that begin here have no end: close them with `)`";
+        let text = "unterminated macro arguments: close them with `)`";
         Err((line.number, directive_error(text.into())))
     }
 
@@ -191,12 +190,11 @@ impl Preprocessor<'_> {
         let name = text.strip_prefix('"').and_then(|rest| rest.split('"').next());
         let name = name.or_else(|| text.strip_prefix('<').and_then(|rest| rest.split('>').next()));
         let Some(name) = name.filter(|name| !name.is_empty()) else {
-            return Err(directive_error(format!("#include {text}: name a file in quotes")));
+            return Err(directive_error(format!("#include {text}: expected a quoted file name")));
         };
         self.includes += 1;
         if depth >= MAX_DEPTH || self.includes > MAX_INCLUDES {
-            let text =
-                format!("#include \"{name}\": too many files include each other, or one itself");
+            let text = format!("#include \"{name}\": too many nested includes; is there a cycle?");
             return Err(directive_error(text));
         }
         let parent_dir = from.and_then(Path::parent).unwrap_or(Path::new(""));
@@ -214,8 +212,8 @@ impl Preprocessor<'_> {
             })?;
             return Ok((path, text));
         }
-        let hint = "put it beside this file, or name its folder with -I";
-        Err(directive_error(format!("#include \"{name}\": there is no such file; {hint}")))
+        let hint = "put it next to this file, or pass its directory with -I";
+        Err(directive_error(format!("#include \"{name}\": file not found; {hint}")))
     }
 
     /// Handles `#if` and its related directives.
@@ -255,7 +253,7 @@ impl Preprocessor<'_> {
                 };
                 if branch.had_else {
                     return Err(directive_error(format!(
-                        "#{directive_name} behind #else: only one #else can be"
+                        "#{directive_name} after #else: #else must be the last branch"
                     )));
                 }
                 branch.had_else = directive_name == "else";
@@ -275,7 +273,7 @@ fn directive_error(text: String) -> DotErrorKind {
 
 fn too_long() -> DotErrorKind {
     directive_error(format!(
-        "included files and macros make more than {} MB of text",
+        "includes and macros expand to more than {} MB of text",
         MAX_LENGTH >> 20
     ))
 }

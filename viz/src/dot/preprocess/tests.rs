@@ -69,15 +69,18 @@ fn positions_map_to_the_original_files() {
     assert_eq!(at("\"red"), ("a.dot".to_owned(), 4, 1));
     assert_eq!(at("@"), ("a.dot".to_owned(), 5, 5));
     let errors = [
-        ("#include \"self.h\"", "too many files include each other"),
-        ("\n#include \"none.h\"", "line 2, column 1: #include \"none.h\": there is no such file"),
-        ("#include none", "name a file in quotes"),
-        ("#if 1\n", "line 1, column 1: this condition has no end"),
+        ("#include \"self.h\"", "too many nested includes"),
+        ("\n#include \"none.h\"", "line 2, column 1: #include \"none.h\": file not found"),
+        ("#include none", "expected a quoted file name"),
+        ("#if 1\n", "line 1, column 1: unterminated #if"),
         ("#endif", "#endif without #if"),
-        ("#if (\n#endif", "this condition cannot be read"),
-        ("#define f(x) x\nf(1,2)", "line 2, column 1: the macro f takes 1 arguments"),
-        ("#define 1", "a macro needs a name"),
-        ("#error no", "the file says: no"),
+        ("#if (\n#endif", "invalid condition"),
+        (
+            "#define f(x) x\nf(1,2)",
+            "line 2, column 1: wrong number of arguments for macro f: expected 1",
+        ),
+        ("#define 1", "expected a macro name"),
+        ("#error no", "#error: no"),
     ];
     for (text, expected) in errors {
         let error = read(text).unwrap_err().to_string();

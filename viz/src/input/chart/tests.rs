@@ -118,7 +118,7 @@ fn errors_say_where() {
     assert_eq!(Chart::parse(no_field), Err(expected));
     let deep = format!("digraph a {{\n{}", "subgraph b {".repeat(100_000));
     let error = Chart::parse(&deep).unwrap_err().to_string();
-    assert!(error.starts_with("line 2, column ") && error.contains("deeper"), "{error}");
+    assert!(error.starts_with("line 2, column ") && error.contains("nested more than"), "{error}");
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn edge_warnings(
                 !raw.contains(':') && (side.is_some() || matches!(raw, "c" | "_"));
             if field.is_none() && !is_compass_point {
                 warnings.push(format!(
-                    "node {:?} has no port {raw:?}; the edge meets the whole node",
+                    "node {:?} has no port {raw:?}; the edge attaches to the whole node",
                     name(end.node)
                 ));
             }

@@ -347,7 +347,7 @@ impl<'a> Collector<'a, '_> {
                 file: self.files.files[location.file].path.clone(),
                 line: start.line as u32,
                 column: start.column as u32 + 1,
-                why: format!("items made by `{}!` are not read", name.unwrap_or_default()),
+                why: format!("items declared by `{}!` are not expanded", name.unwrap_or_default()),
             });
         }
     }

@@ -125,8 +125,8 @@ impl Files {
                         line: location.0,
                         column: location.1,
                         why: match found {
-                            Some(_) => format!("`mod {name}` leads in a circle"),
-                            None => format!("there is no file for `mod {name}`"),
+                            Some(_) => format!("`mod {name}` is circular"),
+                            None => format!("file not found for `mod {name}`"),
                         },
                     }),
                 }

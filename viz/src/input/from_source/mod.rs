@@ -235,17 +235,18 @@ impl fmt::Display for UnresolvedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             UnresolvedReason::Receiver { candidates } => {
-                write!(
-                    f,
-                    "the receiver's type is not known, and {candidates} functions have the name"
-                )
+                write!(f, "unknown receiver type, and {candidates} methods have that name")
             }
             UnresolvedReason::StdName => {
-                f.write_str("the receiver's type is not known, and std has a method of that name")
+                f.write_str("unknown receiver type, and std has a method of that name")
             }
-            UnresolvedReason::Value => f.write_str("the function is a value: its maker decides"),
-            UnresolvedReason::Path => f.write_str("the path leads to nothing in the source"),
-            UnresolvedReason::Macro => f.write_str("the arguments of the macro are no expressions"),
+            UnresolvedReason::Value => {
+                f.write_str("indirect call through a closure or function pointer")
+            }
+            UnresolvedReason::Path => f.write_str("the path does not resolve in the source"),
+            UnresolvedReason::Macro => {
+                f.write_str("the macro arguments do not parse as expressions")
+            }
         }
     }
 }
@@ -281,13 +282,13 @@ pub enum SourceError {
         error: std::io::Error,
     },
     /// No Rust file at all.
-    #[error("there is no Rust file in {path}: pass a directory with lib.rs or main.rs, or a file", path = path.display())]
+    #[error("no Rust file in {path}: pass a directory with lib.rs or main.rs, or a file", path = path.display())]
     NoSource {
         /// The path searched.
         path: PathBuf,
     },
     /// No function has the requested name.
-    #[error("no function is called {root:?}; nearest names: {}", near.join(", "))]
+    #[error("no function is named {root:?}; similar names: {}", near.join(", "))]
     RootNotFound {
         /// The requested name.
         root: String,

@@ -27,11 +27,11 @@ pub(super) fn file(text: &str) -> Result<syn::File, ParseError> {
     let text = if has_shebang { text.find('\n').map_or("", |end| &text[end..]) } else { text };
     let tokens = TokenStream::from_str(text).map_err(|error| {
         let location = error.span().start();
-        let message = "this is no Rust: a quote, bracket or character has no match".to_owned();
+        let message = "not valid Rust: unmatched quote or bracket, or invalid character".to_owned();
         ParseError { line: location.line, column: location.column + 1, message }
     })?;
     if let Some((line, column)) = too_deep(&tokens) {
-        let message = format!("nested deeper than {MAX_DEPTH} steps: split it up");
+        let message = format!("nested more than {MAX_DEPTH} tokens deep: split it up");
         return Err(ParseError { line, column, message });
     }
     let mut parsed: syn::File = syn::parse2(tokens).map_err(|error| {

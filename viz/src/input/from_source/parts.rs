@@ -9,6 +9,7 @@ use super::cycles::{Dependencies, cycles};
 use super::flow::is_drawn;
 use super::{Call, Function, SourceGraph};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Tone};
+use crate::graph::units::pluralize;
 
 /// The granularity at which a source is divided into parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -160,10 +161,9 @@ impl Parts {
         names.extend(names.first().copied());
         let Dependency { from, to, calls, first } = &self.uses[cycle.weakest];
         let (from, to) = (&self.parts[*from].name, &self.parts[*to].name);
-        let indices = if *calls == 1 { "one place" } else { "places" };
-        let count = if *calls == 1 { String::new() } else { format!("{calls} ") };
+        let sites = pluralize(*calls, "call site", "call sites");
         format!(
-            "{}: {from} calls {to} at {count}{indices}, first {} -> {} ({}:{})",
+            "{}: {from} calls {to} at {sites}, first {} -> {} ({}:{})",
             names.join(" -> "),
             first.from,
             first.to,
@@ -257,12 +257,12 @@ impl Parts {
             }
             _ => part.name.rsplit_once(separator).unwrap_or(("", &part.name)),
         };
-        let functions = if part.functions == 1 { "function" } else { "functions" };
+
         FlowNode {
             identity: part.name.clone(),
             title: title.to_owned(),
             owner: (!owner.is_empty()).then(|| owner.to_owned()).into_iter().collect(),
-            note: Some(format!("{} {functions}", part.functions)),
+            note: Some(pluralize(part.functions, "function", "functions")),
             file: file.cloned(),
             line: Some(1),
             ..FlowNode::default()

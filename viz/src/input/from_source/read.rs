@@ -27,7 +27,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceE
     match handle.map(std::thread::JoinHandle::join) {
         Ok(Ok(result)) => result,
         Ok(Err(_)) => {
-            let error = std::io::Error::other("reading stopped at a fault of raftlens: report it");
+            let error = std::io::Error::other("the source reader panicked; please report this bug");
             Err(SourceError::Io { path: first, error })
         }
         Err(error) => Err(SourceError::Io { path: first, error }),

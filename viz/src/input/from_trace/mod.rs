@@ -43,10 +43,10 @@ pub struct Options {
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum FromTraceError {
     /// The input holds no span at all.
-    #[error("the trace holds no spans: record with function-level spans on and try again")]
+    #[error("the input has no spans: enable function-level spans and record again")]
     Empty,
     /// No span belongs to the requested trace.
-    #[error("no span belongs to trace {trace_id}; the input holds {traces} traces: {}", known.join(", "))]
+    #[error("trace {trace_id} not found; traces in the input ({traces}): {}", known.join(", "))]
     TraceNotFound {
         /// The requested trace ID.
         trace_id: String,
@@ -56,7 +56,7 @@ pub enum FromTraceError {
         known: Vec<String>,
     },
     /// No span has the requested name.
-    #[error("no span or function is called {root:?}; nearest names: {}", near.join(", "))]
+    #[error("no span or function is named {root:?}; similar names: {}", near.join(", "))]
     RootNotFound {
         /// The requested name.
         root: String,
@@ -64,7 +64,7 @@ pub enum FromTraceError {
         near: Vec<String>,
     },
     /// None of the requested nodes exists.
-    #[error("none of the {asked} selected nodes ran; nearest names: {}", near.join(", "))]
+    #[error("no selected node (of {asked}) occurs in the trace; similar names: {}", near.join(", "))]
     NoBoxSelected {
         /// Number of nodes requested.
         asked: usize,

@@ -1,5 +1,5 @@
-// Find, zoom, and where a box stands in the source: for a chart that a browser shows by itself. In a page, in a
-// README and in other viewers it stays the picture that it is.
+// Search, zoom and source locations for an SVG that a browser opens as a standalone document. Embedded in a page
+// or a README, and in other viewers, the chart stays static.
 (() => {
   "use strict";
   const svg = document.documentElement;
@@ -13,7 +13,7 @@
   };
   const html = (name, look, ...inside) => make("1999/xhtml", name, look, ...inside);
 
-  // Everything that is drawn moves together; the controls stand still above it.
+  // The chart pans and zooms as one group; the controls stay fixed above it.
   const stage = make("2000/svg", "g", {});
   stage.append(...[...svg.children].filter(it => !/^(title|desc|style|script)$/.test(it.localName)));
   svg.append(stage);
@@ -51,7 +51,7 @@
     move((innerWidth - at.left - at.right) / 2, (innerHeight - at.top - at.bottom) / 2);
   };
 
-  /** Leaves these parts as they are and makes all others faint; without any, nothing is faint. */
+  /** Dims every element except `parts`. Without an argument, clears the highlight. */
   const light = parts => {
     svg.classList.toggle("some-lit", parts !== undefined);
     const lit = new Set(parts);
@@ -61,7 +61,7 @@
   const say = (text, ...more) => said.replaceChildren(text, ...more);
 
   const placeOf = ({dataset: {file, line}}) => file && (line ? `${file}:${line}` : file);
-  /** Where a box stands in the source: text to copy, and a link if there is one that leads there. */
+  /** Returns a node's source location as copyable text, with a link if the node has a usable one. */
   const source = box => {
     if (!placeOf(box)) return [];
     const place = html("code", {}, placeOf(box));
@@ -75,7 +75,7 @@
     const open = link && !isPath(link, box.dataset.file) ? [html("a", {href: link.getAttribute("href")}, "Open")] : [];
     return [html("p", {}, place, " ", copy, " ", ...open)];
   };
-  /** Whether a link is the plain path, which leads nowhere but in the folder of the source. */
+  /** Whether a link is a bare file path, which only resolves inside the source directory. */
   const isPath = (link, file) => {
     const href = link.getAttribute("href");
     try {
@@ -84,7 +84,7 @@
       return false;
     }
   };
-  /** Shows a box with what calls it and what it calls. */
+  /** Highlights a node with its callers and callees. */
   const choose = box => {
     const own = arrows.filter(it => it.dataset.from === box.id || it.dataset.to === box.id);
     const ends = new Set(own.flatMap(it => [it.dataset.from, it.dataset.to])).add(box.id);
@@ -99,14 +99,14 @@
     say(words, ...lines.map(([way, all]) => html("p", {}, `${way} ${all}`)), ...source(box));
   };
 
-  const find = html("input", {type: "search", placeholder: "Find ( / )", "aria-label": "Find a box"});
+  const find = html("input", {type: "search", placeholder: "Find ( / )", "aria-label": "Find a node"});
   let found = [], at = -1;
   find.oninput = () => {
     const asked = find.value.trim().toLowerCase();
     found = asked ? boxes.filter(it => (told(it) + " " + it.textContent).toLowerCase().includes(asked)) : [];
     at = -1;
     light(asked ? found : undefined);
-    say(!asked ? "" : found.length === 1 ? "1 box" : `${found.length} boxes`);
+    say(!asked ? "" : found.length === 1 ? "1 node" : `${found.length} nodes`);
     if (found[0]) reveal(found[0]);
   };
   const go = step => {
@@ -130,8 +130,8 @@
     made.onclick = act;
     return made;
   };
-  const bar = html("div", {class: "bar"}, find, button("−", "Smaller ( - )", () => zoom(0.8)),
-    button("+", "Larger ( + )", () => zoom(1.25)), button("Fit", "All of it ( 0 )", fit));
+  const bar = html("div", {class: "bar"}, find, button("−", "Zoom out ( - )", () => zoom(0.8)),
+    button("+", "Zoom in ( + )", () => zoom(1.25)), button("Fit", "Fit to window ( 0 )", fit));
   svg.append(
     make("2000/svg", "style", {}, `
       .raftlens-chart{background:var(--ground,#fff);cursor:grab;touch-action:pinch-zoom;user-select:none}

@@ -43,7 +43,7 @@ flowchart LR
   classDef struct fill:#f1effa,stroke:#8a7fc0
   class b2 struct
   click b0 href "core/src/peer.rs" "Peer::propose, in Peer, core/src/peer.rs"
-  %% 1 arrows meet a field of their record
+  %% edges attached to a record field: 1
 "##
     );
 }

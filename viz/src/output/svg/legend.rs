@@ -217,8 +217,10 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         }
     }
     let edges = match graph.reading {
-        ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data, hand-over")],
-        ChartKind::Time => [(EdgeKind::Call, "next in this place"), (EdgeKind::Data, "message")],
+        ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data or hand-off")],
+        ChartKind::Time => {
+            [(EdgeKind::Call, "next event in this process"), (EdgeKind::Data, "message")]
+        }
     };
     for (kind, caption) in edges {
         let is_plain = |edge: &FlowEdge| edge.kind == kind && edge.tone == Tone::Plain;
@@ -229,20 +231,20 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     }
     if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
         let caption = match graph.reading {
-            ChartKind::Flow => "leads back, in a circle",
+            ChartKind::Flow => "back edge of a cycle",
             ChartKind::Time => style::ERROR.name,
         };
         entries.push(Entry::new(Sample::Error, caption));
     }
     if graph.edges().any(|(.., edge)| edge.latency.p50_ns().is_some()) {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
-        entries.push(Entry::new(hot, "thicker: more of the time"));
-        entries.push(Entry::new(Sample::None, "n× p50 / p99: how often, how long"));
+        entries.push(Entry::new(hot, "edge width: share of time"));
+        entries.push(Entry::new(Sample::None, "n× p50 / p99: calls, latency"));
     } else if graph.edges().any(|(.., edge)| edge.count > 0) {
-        entries.push(Entry::new(Sample::None, "n×: how often"));
+        entries.push(Entry::new(Sample::None, "n×: calls"));
     }
     if !graph.collapsed_groups().is_empty() {
-        entries.push(Entry::new(Sample::None, "n more: several in one, named by the tooltip"));
+        entries.push(Entry::new(Sample::None, "n more: collapsed nodes, listed in the tooltip"));
     }
     entries
         .extend(shading.heat_map.legend_text().map(|caption| Entry::new(Sample::Heat, &caption)));
@@ -253,7 +255,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         }
     }
     if shading.not_executed.any() && !graph.is_merged() {
-        entries.push(Entry::new(Sample::Faint, "faint: never taken in this run"));
+        entries.push(Entry::new(Sample::Faint, "faint: not executed in this run"));
     }
     if graph.repeated_calls().contains(&true) {
         entries.push(Entry::new(Sample::Faint, "another caller"));
@@ -268,9 +270,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
 /// Returns the name of a node kind in a timeline.
 fn timeline_caption(kind: &NodeKind) -> &'static str {
     match kind {
-        NodeKind::Function => "asked or answered",
-        NodeKind::Case => "a change of state",
-        NodeKind::Variable => "from outside",
+        NodeKind::Function => "request or response",
+        NodeKind::Case => "state change",
+        NodeKind::Variable => "external event",
         NodeKind::Struct { .. } => "record",
     }
 }
@@ -290,13 +292,13 @@ fn omitted_caption(left_out: Omitted) -> Option<String> {
         ),
         (
             left_out.unknown_from,
-            "origin of an event that names no box",
-            "origins of events that name no box",
+            "event whose `from` names no node",
+            "events whose `from` names no node",
         ),
-        (left_out.more_graphs, "further graph of the file", "further graphs of the file"),
+        (left_out.more_graphs, "more graph in the file", "more graphs in the file"),
         (left_out.colors, "unknown colour", "unknown colours"),
-        (left_out.heads, "form of arrow head", "forms of arrow heads"),
-        (left_out.functions, "further function", "further functions"),
+        (left_out.heads, "unsupported arrowhead shape", "unsupported arrowhead shapes"),
+        (left_out.functions, "more function", "more functions"),
     ]
     .into_iter()
     .filter(|(count, ..)| *count > 0)

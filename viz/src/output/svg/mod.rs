@@ -197,18 +197,18 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
     };
     let explanation = match graph.reading {
         ChartKind::Time => {
-            ", each column one place. Grey arrows lead to what came next there, dashed green arrows \
-             are messages, red is what must not be."
+            ", one column per process. Grey edges lead to its next event, dashed green edges \
+             are messages, and red marks a violation."
         }
         // Its author alone knows what the colours mean.
         ChartKind::Flow if graph.authored.is_some() => ".",
         ChartKind::Flow => {
-            ". Grey arrows are calls, dashed green arrows are data; labels tell how often each was \
-             taken and how long it took (p50 / p99)."
+            ". Grey edges are calls and dashed green edges are data; labels show the call count \
+             and latency (p50 / p99)."
         }
     };
-    let nodes = units::pluralize(nodes, "box", "boxes");
-    let edges = units::pluralize(edges, "arrow", "arrows");
+    let nodes = units::pluralize(nodes, "node", "nodes");
+    let edges = units::pluralize(edges, "edge", "edges");
     format!("{nodes} and {edges}, read from {reading_direction}{explanation}")
 }
 

@@ -174,9 +174,7 @@ pub enum CallFlowError {
     #[error("a call-flow chart needs a root or a target function")]
     NoStart,
     /// No chain of calls and hand-offs connects the root with the target.
-    #[error(
-        "nothing that {root} calls leads to {to}, directly or through a hand-off that the source shows"
-    )]
+    #[error("no path of calls or hand-offs leads from {root} to {to}")]
     NoPath {
         /// The root.
         root: String,
@@ -184,7 +182,7 @@ pub enum CallFlowError {
         to: String,
     },
     /// A name to hide matches nothing.
-    #[error("cannot hide {name:?}: the source has no such function, type or module; nearest names: {}", near.join(", "))]
+    #[error("cannot hide {name:?}: the source has no such function, type or module; similar names: {}", near.join(", "))]
     NothingToHide {
         /// The name.
         name: String,

@@ -29,7 +29,7 @@ pub(super) enum Node {
 }
 
 impl Node {
-    /// Returns the node whose box this one is drawn in.
+    /// Returns the node that represents this one in the chart.
     pub(super) fn displayed_as(&self) -> Node {
         match self {
             Node::Handler((function, _)) => Node::Function(*function),

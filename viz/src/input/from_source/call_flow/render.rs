@@ -1,4 +1,4 @@
-//! Turns a selection into a [`FlowGraph`]: callees in source order, in frames for their branches, with
+//! Turns a selection into a [`FlowGraph`]: callees in source order, in clusters for their branches, with
 //! notes from the comments.
 
 use std::collections::{HashMap, HashSet};
@@ -17,10 +17,10 @@ use crate::graph::style::{CLUSTER_SIZE, NOTE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
 
-/// Deepest nesting of frames; the conditions of deeper branches are not shown.
+/// Maximum nesting of branch clusters; the conditions of deeper branches are not shown.
 const MAX_BRANCH_DEPTH: usize = 3;
-/// Width of a note and of a frame's condition, in points of the widest font.
-/// A note must fit the room of any box, or it would be wrapped a second time.
+/// Width of a note and of a branch condition, in points of the widest font.
+/// A note must fit the text width of any node, or it would be wrapped a second time.
 const NOTE_WIDTH: f64 = 250.0;
 const CONDITION_WIDTH: f64 = 400.0;
 /// Most lines of a short and of a full note.
@@ -29,7 +29,7 @@ const FULL_LINES: usize = 10;
 /// Most fields of a record, unless notes are full.
 const SHORT_FIELDS: usize = 6;
 
-/// A box below its parent, with the place of the call.
+/// A child node with its call site.
 struct Child {
     node: Node,
     /// The branches around all of its calls, outermost first.
@@ -46,7 +46,7 @@ struct Renderer<'a> {
     selection: &'a Selection,
     notes: Notes,
     graph: FlowGraph,
-    /// The edges of all selected nodes, by the box that they leave.
+    /// The edges of all selected nodes, by source node.
     edges: HashMap<Node, Vec<Edge>>,
     texts: HashMap<&'a str, SourceText<'a>>,
     node_ids: HashMap<Node, NodeId>,
@@ -81,7 +81,7 @@ pub(super) fn render(
             }
         }
     }
-    // Depth first, so that the order of the boxes is the order of the source.
+    // Depth first, so that the node order is the order of the source.
     stack.reverse();
     let mut order = Vec::new();
     while let Some((child, parent)) = stack.pop() {
@@ -138,7 +138,7 @@ impl<'a> Renderer<'a> {
         &self.program.model.graph.functions[function].file
     }
 
-    /// Places the children of `parent`: in source order, each in the frames that all its calls share.
+    /// Places the children of `parent`: in source order, each in the branch clusters that all its calls share.
     fn children(&mut self, parent: &Node, nodes: Vec<Node>) -> Vec<Child> {
         let mut children: Vec<Child> =
             nodes.into_iter().map(|node| self.child(parent, node)).collect();
@@ -204,7 +204,7 @@ impl<'a> Renderer<'a> {
         branches
     }
 
-    /// Returns the cluster path of nested frames of `function`, and records their titles.
+    /// Returns the cluster path of the nested branches of `function`, and records their titles.
     fn cluster_path(&mut self, function: usize, branches: &[usize]) -> Vec<String> {
         let mut path = Vec::new();
         for index in branches {
@@ -255,7 +255,7 @@ impl<'a> Renderer<'a> {
         }
     }
 
-    /// Returns the box of `node` without identity, frames and note.
+    /// Returns the chart node for `node`, without identity, clusters and note.
     fn describe(&mut self, node: &Node, caller: Option<usize>, step: Option<&Step>) -> FlowNode {
         let graph = &self.program.model.graph;
         let name = self.program.name(node);
@@ -334,7 +334,7 @@ impl<'a> Renderer<'a> {
     }
 
     /// Returns the field declarations of a struct or a variant. A variant that only wraps a struct
-    /// shows the fields of that struct, unless the struct has a box of its own.
+    /// shows the fields of that struct, unless the struct has its own node.
     fn fields(&mut self, id: NameId) -> Vec<String> {
         let model = self.program.model;
         let data = &model.outlines.data;
@@ -407,7 +407,7 @@ impl<'a> Renderer<'a> {
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
 
-    /// Adds the edges from `node` to boxes that are drawn below another node.
+    /// Adds the edges from `node` to nodes that are drawn under another parent.
     fn add_other_edges(&mut self, node: &Node) {
         let from = self.node_ids[node];
         let is_drawn = |edge: &&Edge| {

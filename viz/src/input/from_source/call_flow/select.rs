@@ -39,7 +39,7 @@ pub(super) struct Selection {
     /// The functions to highlight.
     pub(super) targets: Vec<usize>,
     pub(super) collapsed: Collapsed,
-    /// The selected nodes, and the boxes that they are drawn in.
+    /// The selected nodes, and the nodes that represent them.
     selected: BTreeSet<Node>,
     pub(super) displayed: BTreeSet<Node>,
 }

@@ -61,7 +61,7 @@ pub enum ScipError {
     },
     /// The data is not a SCIP index.
     #[error(
-        "byte {byte}: {why}: not a SCIP index, or a truncated one; `rust-analyzer scip .` makes one"
+        "byte {byte}: {why}: not a SCIP index, or a truncated one; `rust-analyzer scip .` writes one"
     )]
     Damaged {
         /// Byte offset, from 0.
@@ -70,7 +70,7 @@ pub enum ScipError {
         why: &'static str,
     },
     /// The index is empty.
-    #[error("the index holds no file: run `rust-analyzer scip .` in the project's directory")]
+    #[error("the index has no files: run `rust-analyzer scip .` in the project's directory")]
     Empty,
 }
 

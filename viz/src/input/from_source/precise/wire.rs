@@ -43,7 +43,7 @@ impl<'a> Fields<'a> {
                 Field::Bytes(bytes, self.offset + at)
             }
             5 => self.take(4).map(|_| Field::Fixed)?,
-            _ => return Err(self.error(start, "this is no field of a protobuf message")),
+            _ => return Err(self.error(start, "invalid protobuf wire type")),
         };
         Ok(Some((tag >> 3, field)))
     }
@@ -58,7 +58,9 @@ impl<'a> Fields<'a> {
             match (numbers.get_mut(count), u32::try_from(number)) {
                 (Some(slot), Ok(number)) => *slot = number,
                 _ => {
-                    return Err(reader.error(start, "a range has three or four numbers of 32 bits"));
+                    return Err(
+                        reader.error(start, "expected a range of three or four 32-bit numbers")
+                    );
                 }
             }
             count += 1;
@@ -72,7 +74,7 @@ impl<'a> Fields<'a> {
         let mut number = 0u64;
         for shift in (0..64).step_by(7) {
             let Some(byte) = self.bytes.get(self.at) else {
-                return Err(self.error(start, "the file ends within a number"));
+                return Err(self.error(start, "truncated varint"));
             };
             self.at += 1;
             number |= u64::from(byte & 0x7f) << shift;
@@ -80,7 +82,7 @@ impl<'a> Fields<'a> {
                 return Ok(number);
             }
         }
-        Err(self.error(start, "a number has more than 64 bits"))
+        Err(self.error(start, "varint longer than 64 bits"))
     }
 
     fn take(&mut self, length: usize) -> Result<&'a [u8], ScipError> {
@@ -90,7 +92,7 @@ impl<'a> Fields<'a> {
                 self.at += length;
                 Ok(bytes)
             }
-            None => Err(self.error(self.at, "a field is longer than what is around it")),
+            None => Err(self.error(self.at, "field longer than its enclosing message")),
         }
     }
 
@@ -103,6 +105,6 @@ impl<'a> Fields<'a> {
 pub(super) fn text(bytes: &[u8], offset: usize) -> Result<&str, ScipError> {
     std::str::from_utf8(bytes).map_err(|error| ScipError::Damaged {
         byte: offset + error.valid_up_to(),
-        why: "a text is not UTF-8",
+        why: "string is not UTF-8",
     })
 }
