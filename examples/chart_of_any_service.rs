@@ -1,4 +1,4 @@
-//! A service that has nothing to do with Raft: its spans become a call-flow chart.
+//! Draws a call-flow chart from the spans of an ordinary, non-Raft service.
 //!
 //! `cargo run --release --example chart_of_any_service > checkout.svg`
 

@@ -1,7 +1,7 @@
-//! A web service that has nothing to do with Raft: its slow requests as Jaeger JSON and as a chart.
+//! Exports the slow requests of an ordinary, non-Raft web service as Jaeger JSON and as a chart.
 //!
-//! `cargo run --release --example slow_requests -- out` starts it on a free port of this machine,
-//! asks it for 60 orders, one of which waits for a lock, and leaves `out/slow.jaeger.json` and
+//! `cargo run --release --example slow_requests -- out` starts the service on a free local port,
+//! requests 60 orders, one of which waits for a lock, and writes `out/slow.jaeger.json` and
 //! `out/slow.svg`.
 
 #![allow(clippy::print_stdout)]
@@ -27,7 +27,7 @@ use tracing::{Instrument as _, info_span};
 type Failure = Box<dyn std::error::Error>;
 
 fn main() -> Result<(), Failure> {
-    // The five lines: every request is recorded, those beyond 100 ms are kept.
+    // The whole setup: record every request, and keep those slower than 100 ms.
     let recorder = FlightRecorder::builder()
         .service_name("shop")
         .keep_slower_than("request", Duration::from_millis(100))
@@ -44,7 +44,7 @@ fn main() -> Result<(), Failure> {
     report(&recorder, Path::new(&out))
 }
 
-/// Writes what was kept, as traces and as a chart.
+/// Writes the kept requests as traces and as a chart.
 fn report(recorder: &FlightRecorder, out: &Path) -> Result<(), Failure> {
     std::fs::create_dir_all(out)?;
     recorder.dump(&DumpTo { path: out.join("slow.jaeger.json"), format: Format::JaegerJson })?;
@@ -64,7 +64,7 @@ async fn serve(listener: TcpListener) {
         tokio::spawn(async move {
             let service =
                 service_fn(|request| async { Ok::<_, Infallible>(answer(request).await) });
-            // A client that goes away ends its connection, nothing more.
+            // A client disconnect only ends its own connection.
             let _ = hyper::server::conn::http1::Builder::new()
                 .serve_connection(TokioIo::new(stream), service)
                 .await;
@@ -72,7 +72,7 @@ async fn serve(listener: TcpListener) {
     }
 }
 
-/// One request, one trace: of its own, or of whoever has sent it.
+/// Handles a request in a new trace, or in the caller's trace if it sent one.
 async fn answer(request: Request<Incoming>) -> Response<Full<Bytes>> {
     let path = request.uri().path().to_owned();
     let span = info_span!(parent: None, "request", otel.kind = "server", url.path = path);
@@ -108,7 +108,7 @@ async fn wait_for_lock(order: u64) {
     tokio::time::sleep(Duration::from_millis(120)).await;
 }
 
-/// Asks as a browser would, and waits for the answer.
+/// Sends an HTTP request and waits for the response.
 fn ask_for(address: SocketAddr, order: u64) -> Result<(), Failure> {
     let mut stream = TcpStream::connect(address)?;
     write!(stream, "GET /order/{order} HTTP/1.1\r\nhost: shop\r\nconnection: close\r\n\r\n")?;

@@ -1,7 +1,7 @@
-//! The pictures of our charts: beside each chart in `dot/` lies what `raftlens` draws of it today.
+//! Checks that the SVG next to each chart in `dot/` matches what `raftlens` draws now.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) writes them again; look
-//! at what has changed.
+//! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) regenerates
+//! them. Review the diff.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use std::process::Command;
 
 use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, layout_violations, sized};
 
-/// Our charts, or their pictures.
+/// Returns the files in `dot/` with this extension.
 fn files(ending: &str) -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("dot");
     let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
@@ -27,7 +27,7 @@ fn drawn(chart: &Path) -> String {
 }
 
 #[test]
-fn every_chart_has_its_picture_of_today() {
+fn committed_svgs_are_up_to_date() {
     let charts = files("dot");
     assert_eq!(charts.len(), 13);
     for chart in &charts {
@@ -44,7 +44,7 @@ fn every_chart_has_its_picture_of_today() {
 }
 
 #[test]
-fn nothing_overlaps_and_no_arrow_crosses_a_box() {
+fn nothing_overlaps_and_no_edge_crosses_a_node() {
     for chart in files("dot") {
         let bytes = fs::read(&chart).unwrap();
         let graph = FlowGraph::from_dot(&bytes, &DotOptions::default()).unwrap();

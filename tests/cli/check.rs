@@ -1,4 +1,4 @@
-//! `raftlens check`: our own charts are true, and what somebody changes in the code is named and mended.
+//! `raftlens check`: the built-in charts match the source, and code changes are reported and fixed.
 
 use std::fs;
 use std::path::Path;
@@ -29,7 +29,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// Our charts and the source that they document, to be changed.
+/// Copies the charts and the source that they document into a temporary directory.
 fn copied() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     copy(&root().join("core/src"), &folder.path().join("core/src"));
@@ -37,7 +37,7 @@ fn copied() -> tempfile::TempDir {
     folder
 }
 
-/// Replaces text that must be there.
+/// Replaces `old`, which must occur in the file.
 fn change(file: &Path, old: &str, new: &str) {
     let text = fs::read_to_string(file).unwrap();
     assert!(text.contains(old), "{} has no {old:?}", file.display());
@@ -45,14 +45,14 @@ fn change(file: &Path, old: &str, new: &str) {
 }
 
 #[test]
-fn our_charts_are_what_the_code_does() {
+fn built_in_charts_match_the_source() {
     let output = check(root(), &["dot/", "--source", "core/src"]);
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
     assert_eq!(text(&output.stdout).matches("no mismatches").count(), 13);
 }
 
 #[test]
-fn a_renamed_function_a_lost_call_and_a_new_one_are_named_and_mended() {
+fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
     let folder = copied();
     let source = folder.path().join("core/src/peer");
     for file in ["read/read_index.rs", "hibernate.rs", "read/forwarded_reads.rs"] {
@@ -100,7 +100,7 @@ fn a_renamed_function_a_lost_call_and_a_new_one_are_named_and_mended() {
     let output = check(folder.path(), &["dot/", "--source", "core/src", "--write"]);
     assert!(output.status.success(), "{}", text(&output.stderr));
     let after = fs::read_to_string(&chart).unwrap();
-    // One line is another one, one is gone, one is new; everything else is as it was.
+    // One line is changed, one removed and one added; the rest is untouched.
     let gone: Vec<&str> = before.lines().filter(|line| !after.contains(*line)).collect();
     let new: Vec<&str> = after.lines().filter(|line| !before.contains(*line)).collect();
     assert_eq!((gone.len(), new.len()), (2, 2), "{gone:#?} {new:#?}");
@@ -113,7 +113,7 @@ fn a_renamed_function_a_lost_call_and_a_new_one_are_named_and_mended() {
 }
 
 #[test]
-fn what_cannot_be_checked_is_refused_with_the_reason() {
+fn invalid_arguments_are_rejected_with_a_reason() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("a.rs"), "fn one() {}").unwrap();
     fs::write(folder.path().join("bad.dot"), "digraph { a -> ").unwrap();
@@ -132,9 +132,9 @@ fn what_cannot_be_checked_is_refused_with_the_reason() {
     }
 }
 
-/// Two types of one name, whose functions call different things.
+/// Two types share a name, and their methods call different functions.
 #[test]
-fn a_chart_that_was_drawn_of_types_with_one_name_is_true() {
+fn a_chart_of_same_named_types_passes() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(
         folder.path().join("lib.rs"),

@@ -1,4 +1,4 @@
-//! `raftlens convert`: what it writes, says and refuses.
+//! `raftlens convert`: output, messages and errors.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -36,7 +36,7 @@ fn traces(path: &Path) -> TraceSet {
 }
 
 #[test]
-fn the_ending_decides_and_everything_comes_back() {
+fn the_extension_selects_the_format_and_traces_round_trip() {
     let folder = folder();
     let whole = read(TRACE.as_bytes()).unwrap().traces;
     for (name, format) in [
@@ -102,7 +102,7 @@ fn zipkin_becomes_jaeger() {
 }
 
 #[test]
-fn what_a_format_cannot_hold_is_said() {
+fn conversion_losses_are_reported() {
     let folder = folder();
     let output = convert(folder.path(), &["in.json", "-o", "out.jaeger.json", "--json"]);
     let said = text(&output.stderr);
@@ -120,7 +120,7 @@ fn what_a_format_cannot_hold_is_said() {
 }
 
 #[test]
-fn a_damaged_file_is_refused_or_taken_in_part() {
+fn a_corrupt_file_is_rejected_or_read_partially() {
     let folder = folder();
     let cut = &TRACE[..TRACE.len() - 100];
     fs::write(folder.path().join("cut.json"), cut).unwrap();
@@ -141,7 +141,7 @@ fn a_damaged_file_is_refused_or_taken_in_part() {
 }
 
 #[test]
-fn bad_calls_are_refused_and_nothing_is_left() {
+fn invalid_arguments_are_rejected_and_leave_no_files() {
     let folder = folder();
     fs::write(folder.path().join("prose.txt"), "hello\n").unwrap();
     // (arguments, exit code, what the message must say)
@@ -173,7 +173,7 @@ fn bad_calls_are_refused_and_nothing_is_left() {
 }
 
 #[test]
-fn in_a_folder_spans_of_no_known_format_count_only_where_no_trace_is() {
+fn generic_spans_in_a_directory_are_used_only_without_other_traces() {
     let folder = folder();
     let inner = folder.path().join("run");
     fs::create_dir(&inner).unwrap();

@@ -1,4 +1,4 @@
-//! `raftlens draw` on DOT files: macros, included files, and errors that name the place.
+//! `raftlens draw` on DOT files: macros, includes and error positions.
 
 use std::fs;
 use std::process::{Command, Output};
@@ -9,7 +9,7 @@ fn draw(folder: &std::path::Path, args: &[&str]) -> Output {
 }
 
 #[test]
-fn a_chart_with_macros_is_drawn_and_a_fault_names_its_line() {
+fn macros_are_expanded_and_errors_name_their_line() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
     fs::create_dir(path.join("styles")).unwrap();
@@ -21,7 +21,7 @@ fn a_chart_with_macros_is_drawn_and_a_fault_names_its_line() {
     let chart = "#include \"styles.h\"\ndigraph log {\nINCLUDED\n  rankdir=LR\n  subgraph cluster_log { \
         label=\"日志\"; records [label=\"FileRecords|\n    field(file, File)|\n    field(start, int)\"] }\n  \
         records:start -> {a b}\n}\n";
-    // What is included must stand where a statement may.
+    // An include is only valid where a statement is.
     let chart =
         chart.replace("#include \"styles.h\"\n", "").replace("INCLUDED", "#include \"styles.h\"");
     fs::write(path.join("log.dot"), &chart).unwrap();
@@ -50,7 +50,7 @@ fn a_chart_with_macros_is_drawn_and_a_fault_names_its_line() {
 }
 
 #[test]
-fn the_next_picture_keeps_the_order_of_the_earlier_one() {
+fn previous_layout_keeps_node_order() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path();
     fs::write(path.join("old.dot"), "digraph { rankdir=LR; a -> {d c b} }").unwrap();
@@ -99,7 +99,7 @@ fn the_next_picture_keeps_the_order_of_the_earlier_one() {
 }
 
 #[test]
-fn statements_without_effect_are_reported_and_end_labels_stand_at_the_ends() {
+fn ignored_statements_are_reported_and_head_and_tail_labels_are_placed() {
     let folder = tempfile::tempdir().unwrap();
     let chart = r#"digraph {
         rankdir=LR; ranksap=1

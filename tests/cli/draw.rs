@@ -1,4 +1,4 @@
-//! `raftlens draw`: pictures in bytes, their size, heat, and what is refused before a file is read.
+//! `raftlens draw`: binary formats, scale, heat maps and argument validation.
 
 use std::fs;
 use std::path::Path;
@@ -16,7 +16,7 @@ fn draw(folder: &Path, args: &[&str]) -> Output {
     command.current_dir(folder).arg("draw").args(args).output().unwrap()
 }
 
-/// A folder with a trace and a chart.
+/// A directory with a trace and a chart.
 fn inputs() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("trace.json"), TRACE).unwrap();
@@ -36,7 +36,7 @@ fn width(png: &[u8]) -> u32 {
 }
 
 #[test]
-fn pictures_in_bytes_are_drawn_from_traces_and_charts() {
+fn png_and_pdf_are_drawn_from_traces_and_charts() {
     let folder = inputs();
     for input in ["trace.json", "chart.dot"] {
         let png = must(draw(folder.path(), &[input, "-f", "png"]));
@@ -63,7 +63,7 @@ fn heat_is_in_the_colours_and_in_the_legend() {
 }
 
 #[test]
-fn an_svg_can_be_searched_in_a_browser_unless_it_should_not() {
+fn svg_has_the_search_script_unless_disabled() {
     let folder = inputs();
     let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
     let svg = text(&["trace.json"]);
@@ -73,7 +73,7 @@ fn an_svg_can_be_searched_in_a_browser_unless_it_should_not() {
 }
 
 #[test]
-fn a_direction_has_the_words_of_graphviz_and_of_d2() {
+fn direction_accepts_graphviz_and_d2_names() {
     let folder = inputs();
     let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
     for (word, same) in [("down", "TB"), ("RIGHT", "lr"), ("left", "RL"), ("up", "BT")] {
@@ -90,7 +90,7 @@ fn a_direction_has_the_words_of_graphviz_and_of_d2() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused_with_the_reason() {
+fn invalid_options_are_rejected_with_a_reason() {
     let folder = inputs();
     let rows: [(&[&str], &str); 6] = [
         (&["trace.json", "-f", "svg", "--scale", "2"], "PNG and PDF"),
@@ -112,7 +112,7 @@ fn what_cannot_be_meant_is_refused_with_the_reason() {
 #[cfg(target_os = "linux")]
 #[test]
 #[allow(clippy::print_stderr, reason = "says what it skips")]
-fn a_terminal_gets_no_bytes() {
+fn binary_output_is_not_written_to_a_terminal() {
     let folder = inputs();
     let ours = env!("CARGO_BIN_EXE_raftlens");
     for format in ["png", "pdf"] {
@@ -129,7 +129,7 @@ fn a_terminal_gets_no_bytes() {
     }
 }
 
-/// A service whose root calls `calls` others once each, as Zipkin v2; the first ones take longest.
+/// Returns a Zipkin v2 trace whose root calls `calls` operations once each, slowest first.
 fn many_calls(trace: u64, root: &str, names: impl Iterator<Item = String>) -> Vec<String> {
     let span = |id: usize, parent: &str, name: &str, (at, micros): (u64, u64), more: &str| {
         format!(
@@ -176,7 +176,7 @@ fn a_trace_with_thousands_of_operations_fits_a_screen() {
 }
 
 #[test]
-fn names_that_carry_ids_are_one_box() {
+fn names_that_differ_only_in_ids_share_a_node() {
     let folder = tempfile::tempdir().unwrap();
     let names = (0..3_000).map(|id| format!("GET /product/{id}"));
     let spans = many_calls(1, "GET /", names);
@@ -187,7 +187,7 @@ fn names_that_carry_ids_are_one_box() {
 }
 
 #[test]
-fn each_operation_that_requests_begin_with_gets_a_chart() {
+fn each_root_operation_gets_a_chart() {
     let folder = tempfile::tempdir().unwrap();
     let mut spans = Vec::new();
     for (trace, root) in [(1, "GET /cart"), (2, "POST /order"), (3, "POST /order")] {
@@ -199,7 +199,7 @@ fn each_operation_that_requests_begin_with_gets_a_chart() {
         let svg = fs::read_to_string(folder.path().join(format!("charts/{name}.svg"))).unwrap();
         assert!(svg.contains(title) && boxes(&svg) == 3, "{svg}");
     }
-    // A few boxes fit as a whole.
+    // A small graph is not collapsed.
     let svg = String::from_utf8(must(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
     assert_eq!(boxes(&svg), 4);
 }

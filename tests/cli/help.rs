@@ -1,4 +1,4 @@
-//! What the command says of itself: help, completions, man pages.
+//! Help, shell completions and man pages.
 
 use std::fs;
 use std::process::Command;
@@ -10,7 +10,7 @@ fn raftlens(words: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The verbs that `--help` names, which stand indented and before two spaces.
+/// Returns the subcommands that `--help` lists: indented, and followed by two spaces.
 fn verbs() -> Vec<String> {
     let help = raftlens(&["--help"]);
     let verb = |line: &str| {
@@ -21,7 +21,7 @@ fn verbs() -> Vec<String> {
 }
 
 #[test]
-fn help_is_short_and_has_an_example_for_each_verb() {
+fn help_is_short_and_has_an_example_for_each_subcommand() {
     let help = raftlens(&["--help"]);
     assert!(help.lines().count() < 50, "{help}");
     assert!(!help.contains("More:"), "a verb stands in no group of src/help.rs:\n{help}");
@@ -38,7 +38,7 @@ fn help_is_short_and_has_an_example_for_each_verb() {
 }
 
 #[test]
-fn shells_and_man_know_every_verb() {
+fn completions_and_man_pages_cover_every_subcommand() {
     let folder = tempfile::tempdir().unwrap();
     let pages = folder.path().join("man1");
     raftlens(&["man", pages.to_str().unwrap()]);
@@ -51,7 +51,7 @@ fn shells_and_man_know_every_verb() {
     }
 }
 
-/// What a man page says of options: their long names.
+/// Returns the long option names in a man page.
 fn options(page: &str) -> Vec<String> {
     let heads = page.split(".TP\n").skip(1).filter_map(|item| item.lines().next());
     let plain = heads.map(|head| head.replace("\\-", "-").replace("\\fB", "").replace("\\fR", ""));
@@ -61,7 +61,7 @@ fn options(page: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_option_stands_on_its_page() {
+fn every_option_is_documented() {
     let folder = tempfile::tempdir().unwrap();
     raftlens(&["man", folder.path().to_str().unwrap()]);
     let known = fs::read_to_string("docs/options.md").unwrap();

@@ -1,5 +1,4 @@
-//! `--precise`: calls that are read from source, corrected by an index of it, as `raftlens draw` and
-//! `raftlens check` take it.
+//! `--precise` in `raftlens draw` and `raftlens check`: a SCIP index corrects the resolved calls.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +17,7 @@ fn said(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// What a function calls, by the DOT that is drawn of it.
+/// Draws a function's callees as DOT, and returns stdout and stderr.
 fn drawn(more: &[&str]) -> (String, String) {
     let root = ["draw", "--source", ".", "--root", "several_have_the_name", "-f", "dot"];
     let output = raftlens(&[&root, more].concat(), &shop());
@@ -27,7 +26,7 @@ fn drawn(more: &[&str]) -> (String, String) {
 }
 
 #[test]
-fn an_index_draws_what_syntax_cannot_tell() {
+fn an_index_adds_calls_that_syntax_cannot_resolve() {
     let (by_syntax, _) = drawn(&[]);
     assert!(!by_syntax.contains("Cart::weight"), "{by_syntax}");
     let (corrected, told) = drawn(&["--precise", "index.scip"]);
@@ -37,7 +36,7 @@ fn an_index_draws_what_syntax_cannot_tell() {
 }
 
 #[test]
-fn a_check_by_an_index_finds_the_call_that_syntax_does_not() {
+fn check_with_an_index_finds_calls_that_syntax_misses() {
     let folder = tempfile::tempdir().unwrap();
     let chart = r#"digraph c {
     a [id="several_have_the_name", label="several_have_the_name", class="function"];
@@ -55,7 +54,7 @@ fn a_check_by_an_index_finds_the_call_that_syntax_does_not() {
 }
 
 #[test]
-fn an_index_that_is_none_or_of_another_source_is_named() {
+fn an_invalid_or_unrelated_index_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("lib.rs"), "pub fn one() { two(); }\nfn two() {}\n").unwrap();
     fs::write(folder.path().join("broken.scip"), [0xff; 20]).unwrap();

@@ -1,4 +1,4 @@
-//! Documented charts, source and a run laid over each other by `raftlens draw`.
+//! Overlays of reference charts, source and a trace in `raftlens draw`.
 
 use std::fs;
 use std::path::Path;
@@ -42,7 +42,7 @@ fn folder() -> tempfile::TempDir {
 }
 
 #[test]
-fn each_part_of_the_picture_says_which_views_have_it() {
+fn each_element_shows_which_views_contain_it() {
     let folder = folder();
     let output = draw(
         &["--chart", "c.dot", "--source", "src", "--trace", "run.json", "-o", "views.svg"],
@@ -68,7 +68,7 @@ fn each_part_of_the_picture_says_which_views_have_it() {
 }
 
 #[test]
-fn a_folder_of_charts_is_drawn_as_one() {
+fn a_directory_of_charts_is_merged() {
     let folder = folder();
     fs::create_dir(folder.path().join("charts")).unwrap();
     fs::write(folder.path().join("charts/1.dot"), CHART).unwrap();
@@ -81,7 +81,7 @@ fn a_folder_of_charts_is_drawn_as_one() {
 }
 
 #[test]
-fn what_is_meant_otherwise_is_refused() {
+fn conflicting_options_are_rejected() {
     let folder = folder();
     let cases: [(&[&str], &str); 3] = [
         (&["run.json", "--chart", "c.dot", "--source", "src"], "overlay a run with --trace"),

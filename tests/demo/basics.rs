@@ -1,11 +1,11 @@
-//! The command line: what it writes, what it refuses, and what it leaves behind.
+//! `raftlens demo` and `draw`: output files, errors and cleanup.
 
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::OnceLock;
 
-/// The command, with a folder of its own for temporary files.
+/// Returns the command with its own temporary directory.
 fn raftlens(temporary: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.env("TMPDIR", temporary).env_remove("OTEL_EXPORTER_OTLP_ENDPOINT");
@@ -20,7 +20,7 @@ fn is_empty(folder: &Path) -> bool {
     fs::read_dir(folder).unwrap().next().is_none()
 }
 
-/// One demonstration for all tests that only look at what it leaves.
+/// One demo run, shared by the tests that only read its output.
 struct Demo {
     folder: tempfile::TempDir,
     output: Output,
@@ -42,7 +42,7 @@ const CHARTS: [&str; 6] =
     ["async_snapshot", "router_send", "inspect", "read_local", "read_index", "apply_reads"];
 
 #[test]
-fn a_demonstration_writes_charts_and_traces_and_cleans_up() {
+fn demo_writes_charts_and_traces_and_cleans_up() {
     let demo = demo();
     assert!(demo.output.status.success(), "{}", text(&demo.output.stderr));
     let out = demo.folder.path().join("out");
@@ -124,7 +124,7 @@ fn standard_input_and_a_single_trace_can_be_drawn() {
 }
 
 #[test]
-fn bad_input_is_refused_with_what_and_where_and_nothing_is_left() {
+fn bad_input_is_rejected_with_its_position_and_leaves_no_files() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     fs::write(path("prose.json"), "hello\n").unwrap();
@@ -156,7 +156,7 @@ fn bad_input_is_refused_with_what_and_where_and_nothing_is_left() {
 
 #[cfg(unix)]
 #[test]
-fn an_interrupted_demonstration_leaves_nothing() {
+fn an_interrupted_demo_leaves_no_files() {
     let folder = tempfile::tempdir().unwrap();
     let temporary = folder.path().join("tmp");
     fs::create_dir(&temporary).unwrap();
@@ -166,7 +166,7 @@ fn an_interrupted_demonstration_leaves_nothing() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // Once the stores have their folder, the cluster is starting or runs.
+    // Once the stores' directory exists, the cluster is starting or running.
     while is_empty(&temporary) {
         assert!(child.try_wait().unwrap().is_none(), "it ended by itself");
         std::thread::yield_now();
@@ -180,7 +180,7 @@ fn an_interrupted_demonstration_leaves_nothing() {
 }
 
 #[test]
-fn a_data_folder_that_holds_something_else_is_refused() {
+fn a_data_directory_with_other_files_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
     fs::create_dir_all(data.join("store-1")).unwrap();
@@ -198,7 +198,7 @@ fn a_data_folder_that_holds_something_else_is_refused() {
 }
 
 #[test]
-fn traces_that_nobody_takes_are_still_drawn() {
+fn traces_are_drawn_when_the_collector_is_unreachable() {
     // A port that was free a moment ago, and has no listener now.
     let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -1,9 +1,9 @@
-//! Every example runs, and does what its first lines say.
+//! Every example runs and does what its doc comment says.
 
 use std::path::PathBuf;
 use std::process::Command;
 
-/// Where cargo has put an example: beside the command.
+/// Returns the path of an example binary, which cargo builds next to the CLI.
 fn example(name: &str) -> PathBuf {
     let command = PathBuf::from(env!("CARGO_BIN_EXE_raftlens"));
     command.parent().expect("a folder").join("examples").join(name)
@@ -32,7 +32,7 @@ fn chart_of_any_service_draws_its_functions() {
 }
 
 #[test]
-fn slow_requests_leave_the_slow_one_as_traces_and_as_a_chart() {
+fn slow_requests_writes_the_slow_trace_and_its_chart() {
     let out = tempfile::tempdir().expect("a folder");
     let output = Command::new(example("slow_requests")).arg(out.path()).output().expect("it runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

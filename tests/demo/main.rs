@@ -1,4 +1,5 @@
-//! Tests that run a real cluster in real time, apart from those that keep all cores busy.
+//! Tests that run a real cluster in real time. They are a separate binary, so that CPU-heavy tests
+//! do not disturb them.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod basics;

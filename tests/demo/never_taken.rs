@@ -1,5 +1,5 @@
-//! What of the read path's charts the demonstration never takes: nothing that `tests/never_taken.md` does
-//! not explain.
+//! `tests/never_taken.md` must explain every part of the read-path charts that the demo does not
+//! execute.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,7 @@ const CHARTS: [&str; 6] = [
     "6_apply_reads",
 ];
 
-/// The ids of what a picture draws faint.
+/// Returns the ids of the dimmed elements of an SVG.
 fn faint(picture: &str) -> Vec<String> {
     let groups = picture.split("<g ").filter_map(|group| group.split_once('>'));
     let is_faint = groups.map(|(head, _)| head).filter(|head| head.contains(" faint"));
@@ -22,7 +22,7 @@ fn faint(picture: &str) -> Vec<String> {
 }
 
 #[test]
-fn whatever_the_demonstration_never_takes_is_explained() {
+fn every_unexecuted_element_is_explained() {
     let project = Path::new(".").canonicalize().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let raftlens = |arguments: &[&str]| {
@@ -54,7 +54,7 @@ fn whatever_the_demonstration_never_takes_is_explained() {
 }
 
 #[test]
-fn what_is_faint_is_found() {
+fn dimmed_elements_are_found() {
     let picture =
         r#"<g id="box-a" class="box"></g><g id="box-b" class="box never-taken faint"></g>"#;
     assert_eq!(faint(picture), ["box-b"]);

@@ -1,5 +1,6 @@
-//! What people open in Jaeger: of a demonstration, of simulated runs with planted causes, and of the
-//! flight recorder. Each trace must be shown whole, and each slow read must say where its time went.
+//! The reader view as opened in Jaeger, for the demo, for simulated runs with injected faults, and
+//! for the flight recorder. Each trace must be complete, and each slow read must show where its
+//! time went.
 
 use std::collections::HashSet;
 use std::fs;
@@ -24,7 +25,7 @@ fn said(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// The folder of a demonstration, which is run once.
+/// Returns the output directory of the demo, which runs once.
 fn demonstration() -> &'static Path {
     static FOLDER: OnceLock<tempfile::TempDir> = OnceLock::new();
     let folder = FOLDER.get_or_init(|| {
@@ -35,7 +36,7 @@ fn demonstration() -> &'static Path {
     folder.path()
 }
 
-/// The spans that a viewer shows of a file.
+/// Returns the spans of a file that a trace viewer shows.
 fn shown(file: &Path) -> TraceSet {
     let report = format::read_shown_as(&fs::read(file).unwrap()[..], Format::JaegerJson);
     assert!(report.error.is_none(), "{:?}", report.error);
@@ -46,11 +47,12 @@ fn is_read(span: &Span) -> bool {
     span.name.starts_with("read") || span.name.starts_with("scan")
 }
 
-/// Each trace has one root and is reached from it; from 1 ms on a read's time lies under its bars.
+/// Asserts that each trace is one connected tree, and that child spans cover every read of 1 ms or
+/// more.
 #[track_caller]
 fn assert_tells(shown: &TraceSet) -> usize {
     assert_eq!(viewer::check(shown), []);
-    // The client of a simulated read is above it.
+    // The client span is the parent of a simulated read.
     let clients = shown.spans.iter().filter(|span| &*span.name == "operation");
     let clients: HashSet<_> = clients.map(|span| (span.trace_id, span.span_id)).collect();
     let is_first = |span: &&Span| {
@@ -73,7 +75,7 @@ fn assert_tells(shown: &TraceSet) -> usize {
 }
 
 #[test]
-fn a_demonstration_opens_whole() {
+fn demo_traces_are_complete() {
     let folder = demonstration();
     let all = shown(&folder.join("traces.jaeger.json"));
     assert!(assert_tells(&all) > 20);
@@ -87,7 +89,7 @@ fn a_demonstration_opens_whole() {
 }
 
 #[test]
-fn simulated_runs_open_whole_whatever_was_planted() {
+fn simulated_traces_are_complete_under_every_fault() {
     let folder = tempfile::tempdir().unwrap();
     raftlens(folder.path(), &["sim", "--plant", "random", "--seeds", "1..30", "-o", "."]);
     let mut long = 0;
@@ -102,7 +104,7 @@ fn simulated_runs_open_whole_whatever_was_planted() {
 }
 
 #[test]
-fn verdicts_and_charts_of_the_view_are_those_of_the_record() {
+fn reader_view_and_full_record_give_the_same_verdicts_and_charts() {
     let folder = demonstration();
     for verb in [&["slow", "--totals"][..], &["draw", "--title", "all"], &["slow", "--json"]] {
         let of = |file| raftlens(folder, &[verb, &[file]].concat()).stdout;
@@ -115,7 +117,7 @@ fn verdicts_and_charts_of_the_view_are_those_of_the_record() {
 }
 
 #[test]
-fn a_file_of_slow_reads_names_the_causes_of_the_record() {
+fn slow_reads_file_has_the_same_causes_as_the_full_record() {
     let folder = demonstration();
     let causes = |file: &str| {
         let said: Value =
@@ -130,7 +132,7 @@ fn a_file_of_slow_reads_names_the_causes_of_the_record() {
 }
 
 #[test]
-fn two_reads_differ_by_what_they_waited_for() {
+fn two_reads_are_compared_by_their_waits() {
     let folder = demonstration();
     let all = shown(&folder.join("slow_reads.jaeger.json"));
     let mut reads: Vec<&Span> = all.spans.iter().filter(|it| it.text("cause").is_some()).collect();
@@ -151,7 +153,7 @@ fn two_reads_differ_by_what_they_waited_for() {
 }
 
 #[test]
-fn a_file_is_made_small() {
+fn convert_filters_traces() {
     let folder = demonstration();
     let convert = |arguments: &[&str]| {
         let arguments = [&["convert", "traces.otlp.jsonl", "--json"][..], arguments].concat();
@@ -164,7 +166,7 @@ fn a_file_is_made_small() {
     let (slow, _) = convert(&["-o", "b.jaeger.json", "--slow=100us"]);
     let (slower, _) = convert(&["-o", "b.jaeger.json", "--slow=5ms"]);
     assert!(0 < slower && slower <= slow && slow < all, "{slower} {slow} {all}");
-    // What is slow by itself depends on how quick the rest was.
+    // Which reads count as slow depends on how fast the others were.
     let (by_itself, _) = convert(&["-o", "b.jaeger.json", "--slow"]);
     assert!(0 < by_itself && by_itself < all, "{by_itself} of {all}");
     let (failed, _) = convert(&["-o", "b.jaeger.json", "--slow=1h"]);
@@ -189,7 +191,7 @@ fn a_file_is_made_small() {
 }
 
 #[test]
-fn what_a_viewer_could_not_show_of_a_file_is_said() {
+fn viewer_limitations_are_reported() {
     let folder = tempfile::tempdir().unwrap();
     let span = |id: u64, parent: u64| {
         serde_json::json!({

@@ -1,12 +1,12 @@
-//! The commands of the README, run from its text: each `sh` block is a script in a new folder.
+//! Runs each `sh` block of the README as a script in a new directory.
 //!
-//! The traces are there as a reader of the README has them: saved from Jaeger.
+//! The input traces are Jaeger exports, as a reader of the README would have them.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-/// The scripts in a text: what stands in its `sh` blocks, in their order.
+/// Returns the contents of the `sh` blocks of `text`, in order.
 fn scripts(text: &str) -> Vec<&str> {
     let blocks = text.split("\n```sh\n").skip(1);
     blocks.filter_map(|block| Some(block.split_once("\n```")?.0)).collect()
@@ -24,7 +24,7 @@ fn run(script: &str, folder: &Path) {
 }
 
 #[test]
-fn the_commands_of_the_readme_do_what_it_says() {
+fn readme_commands_work() {
     let scripts = scripts(include_str!("../../README.md"));
     let [first, own] = scripts[..] else { panic!("the README has {} scripts", scripts.len()) };
     let folder = tempfile::tempdir().unwrap();
@@ -40,7 +40,7 @@ fn the_commands_of_the_readme_do_what_it_says() {
 }
 
 #[test]
-fn scripts_are_the_sh_blocks_alone() {
+fn only_sh_blocks_are_scripts() {
     let text = "a\n```sh\none\ntwo\n```\n\n```text\nthree\n```\n\n```sh\nfour\n```\n";
     assert_eq!(scripts(text), ["one\ntwo", "four"]);
 }

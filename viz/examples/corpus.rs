@@ -1,5 +1,5 @@
-//! Writes the charts that layouts are measured on as DOT files:
-//! `cargo run --release -p raftlens-viz --example corpus -- FOLDER`
+//! Writes the layout benchmark corpus as DOT files:
+//! `cargo run --release -p raftlens-viz --example corpus -- DIR`
 
 #[path = "../benches/layout/corpus/mod.rs"]
 mod corpus;

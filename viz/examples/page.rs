@@ -1,4 +1,4 @@
-//! Writes the page of a trace file of any service into one file that needs no network.
+//! Writes a self-contained HTML report for a trace file.
 //!
 //! `cargo run -p raftlens-viz --example page -- traces.otlp.jsonl report.html`
 

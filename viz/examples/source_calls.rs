@@ -1,5 +1,5 @@
-//! Prints the calls of some Rust source, and what could not be told: `source_calls PATH..`. A path that
-//! ends in `.scip` is an index, which corrects them.
+//! Prints the resolved and unresolved calls of Rust source: `source_calls PATH..`. A path that ends
+//! in `.scip` is an index that corrects them.
 
 #![allow(clippy::print_stdout, reason = "printing is what it is for")]
 

@@ -1,19 +1,19 @@
-//! Compares one of our charts with the notes' chart of the same name, as far as the table of
-//! differences does not explain it.
+//! Compares a chart with the chart of the same name in the notes. The table of differences must
+//! explain every mismatch.
 
 use raftlens_viz::{Chart, ChartNode};
 
 use super::notes::NotesChart;
 use super::tables::{Difference, Thing};
 
-/// What became of the boxes and arrows of the notes.
+/// The result of comparing a chart with the notes.
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
-    /// What neither the chart nor the table has, and rows that nothing needs.
+    /// Unexplained differences and unused table rows.
     pub(crate) faults: Vec<String>,
-    /// Boxes that are as they were.
+    /// Number of unchanged nodes.
     pub(crate) boxes_kept: usize,
-    /// Arrows that are as they were, their boxes renamed or not.
+    /// Number of unchanged edges, including those between renamed nodes.
     pub(crate) arrows_kept: usize,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn compare(notes: &NotesChart, ours: &Chart, rows: &[&Difference]) ->
     result
 }
 
-/// The row about something of the notes; two about the same are a fault.
+/// Returns the row for an element of the notes. Duplicate rows are an error.
 fn row_of<'a>(
     rows: &[&'a Difference],
     thing: &Thing,
@@ -110,7 +110,7 @@ fn arrow_faults(thing: &Thing, row: &Difference, ours: &Chart) -> Vec<String> {
     }
 }
 
-/// What we drew and the notes did not: a row for each, and no other rows.
+/// Checks that the `added` rows match the elements that are in our chart but not in the notes.
 fn added_faults(notes: &NotesChart, ours: &Chart, rows: &[&Difference]) -> Vec<String> {
     let of_notes = |drawn: &ChartNode| notes.boxes.iter().any(|known| known.name == drawn.name);
     let mut added: Vec<Thing> = ours
@@ -164,7 +164,7 @@ fn added_faults(notes: &NotesChart, ours: &Chart, rows: &[&Difference]) -> Vec<S
     faults
 }
 
-/// Whether the chart has this arrow, its ends named by `name`.
+/// Whether the chart has this edge, with its endpoints named by `name`.
 fn has_arrow(chart: &Chart, arrow: &Thing, name: impl Fn(&ChartNode) -> &String) -> bool {
     let Thing::Arrow(from, to, kind) = arrow else { return false };
     chart.arrows.iter().any(|drawn| {
@@ -174,8 +174,8 @@ fn has_arrow(chart: &Chart, arrow: &Thing, name: impl Fn(&ChartNode) -> &String)
     })
 }
 
-/// Whether a title of the notes is the name in our identity: `LocalReader_read` and `read` are
-/// both `LocalReader::read`; decoration such as `!self.` and `()` says nothing about the name.
+/// Whether a title in the notes matches our identity. `LocalReader_read` and `read` both match
+/// `LocalReader::read`; decoration such as `!self.` and `()` is ignored.
 pub(crate) fn same_name(title: &str, identity: &str) -> bool {
     let plain = |text: &str| {
         let mut text = text.replace("::", "_").replace(['.', ':'], "_").replace("()", "");

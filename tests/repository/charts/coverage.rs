@@ -27,7 +27,7 @@ impl fmt::Display for Call {
     }
 }
 
-/// The calls that a chart documents between functions that have spans: only those can be measured.
+/// Returns the documented calls between functions that have spans. Only these can be measured.
 pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeSet<Call> {
     let place = |index: usize| {
         let drawn = &chart.boxes[index];
@@ -44,7 +44,7 @@ pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeS
         .collect()
 }
 
-/// The calls that a graph made from spans has.
+/// Returns the calls in a graph built from spans.
 pub(crate) fn measured(graph: &FlowGraph) -> BTreeSet<Call> {
     let place = |id| {
         let flow_box = graph.node(id);
@@ -54,7 +54,7 @@ pub(crate) fn measured(graph: &FlowGraph) -> BTreeSet<Call> {
     calls.map(|(_, from, to, _)| Call { from: place(from), to: place(to) }).collect()
 }
 
-/// Which documented calls were measured, and which were not.
+/// Partitions the documented calls into measured and missing.
 pub(crate) fn coverage<'a>(
     documented: &'a BTreeSet<Call>,
     measured: &BTreeSet<Call>,
@@ -62,7 +62,7 @@ pub(crate) fn coverage<'a>(
     documented.iter().partition(|call| measured.contains(call))
 }
 
-/// Whether at least nine calls in ten were found; nothing documented is no success.
+/// Whether at least 90% of the calls were found. False if there are no calls.
 pub(crate) fn is_enough(found: usize, missing: usize) -> bool {
     found > 0 && found * 10 >= (found + missing) * 9
 }

@@ -1,5 +1,5 @@
-//! Keeps the charts in `dot/` honest: against the notes that they go back to, against the code that
-//! they document, and against what the demonstration really ran.
+//! Checks the charts in `dot/` against the notes that they derive from, the code that they
+//! document, and the demo's traces.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test stops, and says what it saw")]
 
@@ -25,7 +25,7 @@ use tables::{Difference, Thing, differences, in_no_chart, names_in_code};
 
 const NOTES: &str = include_str!("notes.txt");
 const PAGE: &str = include_str!("differences.md");
-/// The charts that the notes have.
+/// The charts that are also in the notes.
 const CHARTS: [(&str, &str); 6] = [
     ("async_snapshot", include_str!("../../../dot/1_async_snapshot.dot")),
     ("router_send", include_str!("../../../dot/2_router_send.dot")),
@@ -35,7 +35,7 @@ const CHARTS: [(&str, &str); 6] = [
     ("apply_reads", include_str!("../../../dot/6_apply_reads.dot")),
 ];
 
-/// Their neighbours, which show what no span records as well.
+/// Charts of related paths. They also show steps that have no span.
 const NEIGHBOURS: [(&str, &str); 7] = [
     ("lease_life", include_str!("../../../dot/7_lease_life.dot")),
     ("delegates", include_str!("../../../dot/8_delegates.dot")),
@@ -74,14 +74,14 @@ fn core_records() -> BTreeSet<Recorded> {
     recorded::in_folder(&root().join("core/src"))
 }
 
-/// Fails with every fault on a line of its own.
+/// Panics with one error per line, if there are any.
 #[track_caller]
 fn assert_none(faults: &[String]) {
     assert!(faults.is_empty(), "{} faults:\n{}", faults.len(), faults.join("\n"));
 }
 
 #[test]
-fn every_box_and_arrow_of_the_notes_is_drawn_or_explained() {
+fn every_node_and_edge_of_the_notes_is_drawn_or_explained() {
     let notes = notes::parse(NOTES);
     let rows = differences(PAGE);
     let (mut boxes, mut arrows, mut boxes_kept, mut arrows_kept) = (0, 0, 0, 0);
@@ -115,7 +115,7 @@ fn every_box_and_arrow_of_the_notes_is_drawn_or_explained() {
 }
 
 #[test]
-fn a_chart_that_lost_an_arrow_or_a_box_is_noticed() {
+fn a_missing_edge_or_node_is_detected() {
     let notes = notes::parse(NOTES);
     let rows = differences(PAGE);
     let rows: Vec<&Difference> = rows.iter().filter(|row| row.chart == "inspect").collect();
@@ -137,7 +137,7 @@ fn a_chart_that_lost_an_arrow_or_a_box_is_noticed() {
     broken.boxes[0].owner.push("inner".to_owned());
     assert_eq!(faults(&broken, &rows), ["inspect: propose is moved, and no row says so"]);
 
-    // Without its row, the arrow that we added is unexplained; with a row too many, that one is.
+    // Both a missing row and a superfluous row are errors.
     assert_eq!(faults(&ours, &[]).len(), 1);
     let needless = differences(&PAGE.replace("| inspect | - |", "| inspect | `bound` |"));
     let needless: Vec<&Difference> = needless.iter().filter(|row| row.chart == "inspect").collect();
@@ -145,7 +145,7 @@ fn a_chart_that_lost_an_arrow_or_a_box_is_noticed() {
 }
 
 #[test]
-fn every_chart_of_the_folder_is_looked_at() {
+fn every_chart_in_the_directory_is_covered() {
     let mut here: Vec<String> = fs::read_dir(root().join("dot"))
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -162,16 +162,17 @@ fn every_chart_of_the_folder_is_looked_at() {
 }
 
 #[test]
-fn identities_tell_the_boxes_of_a_chart_apart() {
+fn node_identities_are_unique_within_a_chart() {
     for (name, chart) in all_charts() {
         let identities: BTreeSet<&str> = chart.boxes.iter().map(|one| one.id.as_str()).collect();
         assert_eq!(identities.len(), chart.boxes.len(), "{name}: two boxes with one id");
-        // `read_index` would stand for three functions: every node is stated, none by an arrow.
+        // `read_index` would be ambiguous between three functions, so every node is declared
+        // explicitly.
         assert!(chart.boxes.iter().all(|one| !one.classes.is_empty()), "{name}");
     }
 }
 
-/// Why a box does not stand for a piece of code, if it does not.
+/// Returns an error if a node does not correspond to an item in the source.
 fn code_fault(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<String> {
     let id = &drawn.id;
     let Some(url) = &drawn.url else { return Some(format!("{id} has no URL")) };
@@ -187,14 +188,14 @@ fn code_fault(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<S
 }
 
 #[test]
-fn every_box_is_in_the_file_that_its_url_names() {
+fn every_node_is_defined_in_the_file_of_its_url() {
     let in_code: BTreeMap<String, String> = names_in_code(PAGE).into_iter().collect();
     let boxes: Vec<ChartNode> =
         all_charts().into_iter().flat_map(|(_, chart)| chart.boxes).collect();
     let faults: Vec<String> =
         boxes.iter().filter_map(|drawn| code_fault(drawn, &in_code)).collect();
     assert_none(&faults);
-    // A row that is needed no more is as wrong as one that is missing.
+    // An obsolete row is an error, like a missing one.
     for id in in_code.keys() {
         let mut drawn = boxes.iter().filter(|drawn| drawn.id == *id);
         let is_needed = drawn.any(|drawn| code_fault(drawn, &BTreeMap::new()).is_some());
@@ -203,7 +204,7 @@ fn every_box_is_in_the_file_that_its_url_names() {
 }
 
 #[test]
-fn a_box_without_code_is_noticed() {
+fn a_node_without_code_is_detected() {
     let chart = Chart::parse(CHARTS[2].1).unwrap();
     let fault = |change: fn(&mut ChartNode)| {
         let mut drawn =
@@ -225,8 +226,8 @@ fn a_box_without_code_is_noticed() {
     assert!(foreign.contains("not raft-rs"), "{foreign}");
 }
 
-/// Where what is recorded and what is drawn differ. Only charts of the notes have nothing but what
-/// is recorded.
+/// Returns the mismatches between what is recorded and what is drawn. Only the charts from the
+/// notes are restricted to recorded nodes.
 fn recording_faults(
     charts: &[(&str, Chart)],
     neighbours: &[(&str, Chart)],
@@ -276,17 +277,17 @@ fn recording_faults(
 }
 
 #[test]
-fn what_core_records_is_drawn_in_its_cluster() {
+fn recorded_spans_are_drawn_in_their_clusters() {
     let (charts, neighbours) = (charts(), neighbours());
     let faults = recording_faults(&charts, &neighbours, &core_records(), &in_no_chart(PAGE));
     assert_none(&faults);
 }
 
 #[test]
-fn a_box_in_the_wrong_cluster_is_noticed() {
+fn a_node_in_the_wrong_cluster_is_detected() {
     let (mut charts, mut neighbours) = (charts(), neighbours());
     let recorded = core_records();
-    // In a chart of the notes, and in the life of the lease.
+    // In a chart from the notes, and in `lease_life`.
     for (_, chart) in [&mut charts[2], &mut neighbours[0]] {
         let index = chart.boxes.iter().position(|drawn| drawn.id == "Lease::inspect").unwrap();
         chart.boxes[index].owner = vec!["Peer".to_owned()];
@@ -297,7 +298,7 @@ fn a_box_in_the_wrong_cluster_is_noticed() {
     assert_eq!(faults, [fault("inspect"), fault("lease_life")]);
 }
 
-/// The calls in the trace that the demonstration writes.
+/// The calls in the trace that the demo writes.
 fn demonstrated() -> BTreeSet<Call> {
     let out = tempfile::tempdir().unwrap();
     let status = Command::new(env!("CARGO_BIN_EXE_raftlens"))
@@ -313,7 +314,7 @@ fn demonstrated() -> BTreeSet<Call> {
 }
 
 #[test]
-fn the_demonstration_takes_nine_in_ten_documented_calls() {
+fn demo_covers_90_percent_of_documented_calls() {
     let (recorded, ran) = (core_records(), demonstrated());
     let (mut all_found, mut all_missing) = (BTreeSet::new(), BTreeSet::new());
     for (name, chart) in all_charts() {
@@ -337,7 +338,7 @@ fn calls_that_never_ran_are_counted_as_missing() {
     let calls = documented(&chart, &core_records());
     let names: Vec<String> = calls.iter().map(Call::to_string).collect();
     assert!(names.contains(&"Peer::propose -> Peer::inspect".to_owned()), "{names:?}");
-    // Branches and values have no spans, so no call of them can be measured.
+    // Branches and values have no spans, so their edges cannot be measured.
     assert!(names.iter().all(|name| !name.contains("RequestPolicy")), "{names:?}");
 
     let mut ran: BTreeSet<Call> = calls.clone();

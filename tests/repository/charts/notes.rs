@@ -1,4 +1,4 @@
-//! The charts of the notes, from `notes.txt`: what the charts in `dot/` are compared with.
+//! Parses `notes.txt`, the reference that the charts in `dot/` are compared with.
 
 use raftlens_viz::EdgeKind;
 
@@ -11,18 +11,18 @@ pub(crate) struct NotesChart {
     pub(crate) arrows: Vec<NotesArrow>,
 }
 
-/// One box of the notes.
+/// One node of the notes.
 #[derive(Debug)]
 pub(crate) struct NotesBox {
-    /// The name of its node, also in our charts.
+    /// The node name, which our charts also use.
     pub(crate) name: String,
     /// Its clusters, outermost first, joined by `/`.
     pub(crate) owner: String,
-    /// What is written in it.
+    /// The node label.
     pub(crate) title: String,
 }
 
-/// One arrow of the notes, between names of nodes.
+/// An edge in the notes, between node names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NotesArrow {
     pub(crate) from: String,
@@ -30,7 +30,7 @@ pub(crate) struct NotesArrow {
     pub(crate) kind: EdgeKind,
 }
 
-/// Reads `notes.txt`; a line that it does not know is a fault of the file.
+/// Parses `notes.txt`. Panics on an unrecognised line.
 pub(crate) fn parse(text: &str) -> Vec<NotesChart> {
     let mut charts: Vec<NotesChart> = Vec::new();
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {

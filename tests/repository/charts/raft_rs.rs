@@ -1,7 +1,7 @@
-//! What the charts say of raft-rs, against its source: the one that this workspace is built with.
+//! Checks the raft-rs nodes of the charts against the raft-rs source that this workspace builds
+//! with.
 //!
-//! For our own source these boxes are outside of it, and their arrows are believed; here they are boxes
-//! like any other.
+//! A check against our own source treats these nodes as external and does not verify their edges.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,10 +11,10 @@ use raftlens_viz::from_source::SourceGraph;
 
 use super::{Named, all_charts, assert_none};
 
-/// Where the `URL` of a box of raft-rs begins, before the path in its repository.
+/// The prefix of the `URL` of a raft-rs node, before its path in the repository.
 const REPOSITORY: &str = "https://github.com/tikv/raft-rs/blob/v";
 
-/// The folder and the version of raft-rs, as cargo has it.
+/// Returns the source directory and version of raft-rs from cargo's metadata.
 fn raft_rs() -> (PathBuf, String) {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     // Packages of other platforms need not be on this machine.
@@ -38,7 +38,7 @@ fn both_sources(raft_rs: &Path) -> SourceGraph {
     SourceGraph::read(&[PathBuf::from("core/src"), raft_rs.join("src")]).unwrap()
 }
 
-/// The chart with its boxes of raft-rs as boxes of a source; how many those are.
+/// Rewrites the chart's raft-rs nodes to refer to local source, and counts them.
 fn opened((name, mut chart): Named, version: &str) -> (Named, usize) {
     let mut count = 0;
     for drawn in &mut chart.boxes {
@@ -55,7 +55,7 @@ fn opened((name, mut chart): Named, version: &str) -> (Named, usize) {
 }
 
 #[test]
-fn what_charts_say_of_raft_rs_is_in_its_source() {
+fn raft_rs_nodes_match_its_source() {
     let (folder, version) = raft_rs();
     let source = both_sources(&folder);
     let (mut faults, mut boxes, mut arrows) = (Vec::new(), 0, 0);
@@ -74,7 +74,7 @@ fn what_charts_say_of_raft_rs_is_in_its_source() {
 }
 
 #[test]
-fn a_wrong_word_about_raft_rs_is_noticed() {
+fn a_wrong_raft_rs_node_is_detected() {
     let (folder, version) = raft_rs();
     let source = both_sources(&folder);
     let chart = all_charts().into_iter().find(|(name, _)| *name == "raft_read_index").unwrap();

@@ -1,6 +1,6 @@
-//! What `core` records: every box that its source can show in a trace, with its cluster.
+//! Finds every span and event that `core` can record, with its cluster.
 //!
-//! Read from the calls of the macros in `core/src/trace/spans.rs` and of `tracing::info_span!`.
+//! It scans for calls of the macros in `core/src/trace/spans.rs` and of `tracing::info_span!`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 
 use super::source::{Token, tokens};
 
-/// A box as the code records it.
+/// A span or event in the source.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Recorded {
-    /// What it is: `Peer::inspect`.
+    /// For example `Peer::inspect`.
     pub(crate) identity: String,
     /// Its clusters, outermost first, joined by `/`.
     pub(crate) owner: String,
-    /// A span, so calls of it are measured; else an event.
+    /// False for an event. Only calls of spans are measured.
     pub(crate) is_span: bool,
 }
 
@@ -24,7 +24,7 @@ const SPANS: [&str; 5] =
 const TRACING_SPANS: [&str; 2] = ["info_span", "trace_span"];
 const EVENTS: [&str; 3] = ["case", "variable", "record"];
 
-/// Everything that the sources below `folder` record.
+/// Returns everything that the sources under `dir` record.
 pub(crate) fn in_folder(folder: &Path) -> BTreeSet<Recorded> {
     let mut found = BTreeSet::new();
     for path in rust_files(folder) {
@@ -36,7 +36,8 @@ pub(crate) fn in_folder(folder: &Path) -> BTreeSet<Recorded> {
     found
 }
 
-/// What the functions `title` of a file's folder can return: a type may stand beside what records it.
+/// Returns the strings that the `title` functions in a file's directory can return. A type may be
+/// defined next to the file that records it.
 fn titles_beside(path: &Path) -> Vec<String> {
     let files = fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path());
     let sources = files.filter(|file| file.extension().is_some_and(|ending| ending == "rs"));
@@ -55,7 +56,8 @@ pub(crate) fn rust_files(folder: &Path) -> Vec<PathBuf> {
     files.filter(|path| path.extension().is_some_and(|ending| ending == "rs")).collect()
 }
 
-/// What one file records; computed titles are its own or, where it has none, those beside it.
+/// Returns what one file records. Computed titles come from the file itself or, if it has none,
+/// from its siblings.
 pub(crate) fn in_source(source: &str, beside: &[String]) -> Vec<Recorded> {
     let tokens = tokens(source);
     let mut titles = titles(&tokens);
@@ -82,7 +84,7 @@ pub(crate) fn in_source(source: &str, beside: &[String]) -> Vec<Recorded> {
     found
 }
 
-/// An event's box; several when its title is computed, by a function `title` of the same file.
+/// Returns the node of an event, or several if a `title` function computes its title.
 fn event(arguments: &[Token], titles: &[String]) -> Vec<Recorded> {
     let texts = texts(arguments);
     match arguments.first() {
@@ -95,7 +97,7 @@ fn recorded(identity: &str, owner: &str, is_span: bool) -> Recorded {
     Recorded { identity: identity.to_owned(), owner: owner.to_owned(), is_span }
 }
 
-/// How many tokens stand before the parenthesis that closes a call.
+/// Returns the number of tokens before a call's closing parenthesis.
 fn arguments_end(tokens: &[Token]) -> usize {
     let mut depth = 0usize;
     for (at, token) in tokens.iter().enumerate() {
@@ -131,7 +133,7 @@ fn field<'a>(arguments: &'a [Token], key: &str) -> Option<&'a str> {
     })
 }
 
-/// What the functions `title` of a file can return.
+/// Returns the strings that a file's `title` functions can return.
 fn titles(tokens: &[Token]) -> Vec<String> {
     let begins = |window: &[Token]| matches!(window, [Token::Word(kind), Token::Word(name)] if kind == "fn" && name == "title");
     let mut found = Vec::new();
@@ -151,7 +153,7 @@ fn titles(tokens: &[Token]) -> Vec<String> {
 }
 
 #[test]
-fn every_way_of_recording_is_seen() {
+fn every_recording_macro_is_recognised() {
     let source = r#"
         fn title(self) -> &'static str { match self { A => "State::A", B => "State::B" } }
         // function_span!("old", "Old", "Old::old")

@@ -1,20 +1,20 @@
-//! A small reader of Rust source: enough to say whether a file defines a function, a type, a
-//! variant or a field of some name. Also splits the source into tokens for `recorded`.
+//! A minimal Rust scanner that tells whether a file defines a function, type, variant or field.
+//! `recorded` also uses its tokenizer.
 //!
-//! Not here: macros, modules and names brought in by `use`; a box of a chart needs none of them.
+//! It ignores macros, modules and `use` declarations, which chart nodes do not need.
 
-/// A piece of source. Comments are left out.
+/// A source token. Comments are skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Token {
     /// A keyword, a name or a number.
     Word(String),
-    /// The content of a string, escapes as they stand.
+    /// The contents of a string literal, with escapes unprocessed.
     Text(String),
-    /// One punctuation mark; `::` and `->` are one each.
+    /// Punctuation; `::` and `->` are single tokens.
     Mark(&'static str),
 }
 
-/// Marks that stand for themselves; any other character is of no use here.
+/// The punctuation that is tokenized. Other characters are skipped.
 const MARKS: [&str; 18] =
     ["::", "->", "=>", "(", ")", "{", "}", "[", "]", "<", ">", ",", ";", ":", "=", "!", "#", "."];
 
@@ -29,7 +29,7 @@ pub(crate) fn tokens(source: &str) -> Vec<Token> {
             rest.find("*/").map_or(rest.len(), |end| end + 2)
         } else if let Some((start, end)) = raw_string(rest) {
             found.push(Token::Text(rest[start..end].to_owned()));
-            // Behind the content stand its quote and as many marks as before it.
+            // The contents are followed by a quote and the same number of `#`.
             (end + start - 1).min(rest.len())
         } else if first == '"' {
             let inner = string_end(&rest[1..]);
@@ -61,7 +61,7 @@ fn raw_string(rest: &str) -> Option<(usize, usize)> {
     Some((start, start + content.find(&closing).unwrap_or(content.len())))
 }
 
-/// How many bytes the string has up to its closing quote.
+/// Returns the length of a string literal up to its closing quote.
 fn string_end(inside: &str) -> usize {
     let mut escaped = false;
     for (at, byte) in inside.bytes().enumerate() {
@@ -75,7 +75,7 @@ fn string_end(inside: &str) -> usize {
     inside.len()
 }
 
-/// The length of a character literal; of a lifetime only its quote.
+/// Returns the length of a character literal, or of just the quote of a lifetime.
 fn quote_length(rest: &str) -> usize {
     let mut inside = rest.char_indices().skip(1);
     let is_escape = inside.next().is_some_and(|(_, character)| character == '\\');
@@ -101,7 +101,7 @@ pub(crate) fn defines(source: &str, name: &str) -> bool {
     }
 }
 
-/// Whether a function or type of this name stands outside of every other item.
+/// Whether a top-level function or type has this name.
 fn defines_item(tokens: &[Token], name: &str) -> bool {
     let mut depth = 0usize;
     tokens.windows(2).any(|pair| {
@@ -127,7 +127,7 @@ struct Block<'a> {
 /// The block that begins with the token at `at`.
 fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
     let kind = word(tokens.get(at)?)?;
-    // `impl Trait` in a signature begins no block.
+    // `impl Trait` in a signature does not start a block.
     let before = at.checked_sub(1).and_then(|before| tokens.get(before));
     let begins_item = match before {
         None => true,
@@ -150,7 +150,8 @@ fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
             Token::Mark(";") => return None,
             Token::Word(found) if angles == 0 && !in_bounds => {
                 in_bounds = found == "where";
-                // In an `impl` the type is the last word: behind `for`, and at the end of a path.
+                // The self type of an `impl` is the last word: after `for`, and at the end of a
+                // path.
                 if !in_bounds && (of_type.is_none() || kind == "impl") {
                     of_type = Some(found.as_str());
                 }
@@ -161,7 +162,7 @@ fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
     None
 }
 
-/// How many tokens stand before the brace that closes a body.
+/// Returns the number of tokens before a body's closing brace.
 fn body_end(body: &[Token]) -> usize {
     let mut depth = 0usize;
     for (at, token) in body.iter().enumerate() {

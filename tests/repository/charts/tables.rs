@@ -9,17 +9,17 @@ use raftlens_viz::EdgeKind;
 #[derive(Debug)]
 pub(crate) struct Difference {
     pub(crate) chart: String,
-    /// What the notes have; `None` for what is ours alone.
+    /// The element in the notes; `None` if we added it.
     pub(crate) notes: Option<Thing>,
-    /// What we have; `None` for what we do not.
+    /// The element in our chart; `None` if we removed it.
     pub(crate) here: Option<Thing>,
-    /// The cluster of the box here, if it is stated.
+    /// The node's cluster in our chart, if stated.
     pub(crate) owner: Option<String>,
     /// `renamed`, `moved`, `retired`, `added`, `redrawn`.
     pub(crate) changes: Vec<String>,
 }
 
-/// A box, or an arrow between two.
+/// A node or an edge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Thing {
     Box(String),
@@ -35,19 +35,19 @@ pub(crate) fn differences(page: &str) -> Vec<Difference> {
     rows.iter().map(difference).collect()
 }
 
-/// Names that are recorded, with what they are called in the code.
+/// Returns recorded names with the corresponding names in the code.
 pub(crate) fn names_in_code(page: &str) -> Vec<(String, String)> {
     let rows = table(page, "Names that differ from the code", 3);
     rows.iter().map(|row| (unquoted(&row[0]).to_owned(), unquoted(&row[1]).to_owned())).collect()
 }
 
-/// Boxes that are recorded and belong to no chart.
+/// Returns the recorded nodes that belong to no chart.
 pub(crate) fn in_no_chart(page: &str) -> Vec<String> {
     let rows = table(page, "Recorded, and in no chart", 2);
     rows.iter().map(|row| unquoted(&row[0]).to_owned()).collect()
 }
 
-/// The rows of the table below a heading, without its head. Every row gives a reason.
+/// Returns the body rows of the table under a heading. Every row must give a reason.
 fn table(page: &str, heading: &str, columns: usize) -> Vec<Row> {
     let start = page.find(&format!("## {heading}\n")).expect("the heading is there");
     let lines = page[start..].lines().skip(1).take_while(|line| !line.starts_with("## "));

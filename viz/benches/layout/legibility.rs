@@ -1,5 +1,5 @@
-//! How large the names in the charts of whole systems are when they are fitted to a laptop's screen: ours as
-//! `raftlens draw` folds it, and what `dot` makes of the same boxes and arrows.
+//! Measures the effective font size of whole-system charts fitted to a laptop screen: ours as
+//! `raftlens draw` collapses it, and `dot`'s layout of the same graph.
 
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
@@ -14,21 +14,21 @@ use crate::corpus::Random;
 use crate::peers;
 use crate::table::{Row, Table};
 
-/// Points of a laptop's screen, and of a name in a box.
+/// Size of a laptop screen, and font size of a node name, in points.
 const SCREEN: (f64, f64) = (1440.0, 800.0);
 const NAME: f64 = 12.0;
 const REQUESTS: u64 = 20;
 
-/// A system as its traces show it: what begins requests calls the next tier, and so on.
+/// A tiered system: each tier calls the next one.
 struct System {
     name: &'static str,
     /// How many services each tier has.
     tiers: &'static [usize],
     /// How many operations a service has.
     operations: usize,
-    /// What runs within an operation before it calls others.
+    /// Internal spans of an operation before its outgoing calls.
     steps: &'static [&'static str],
-    /// How many operations of the next tier one calls.
+    /// Fan-out to the next tier.
     calls: usize,
 }
 
@@ -120,7 +120,7 @@ const NOUNS: [&str; 12] = [
     "payment", "route", "user",
 ];
 
-/// All operations, and those that requests begin with.
+/// Returns all operations and the root operations.
 fn operations(system: &System, random: &mut Random) -> (Vec<Operation>, Vec<usize>) {
     let mut all: Vec<Operation> = Vec::new();
     let mut tiers: Vec<Vec<usize>> = Vec::new();
@@ -149,7 +149,7 @@ fn operations(system: &System, random: &mut Random) -> (Vec<Operation>, Vec<usiz
     (all, tiers.swap_remove(0))
 }
 
-/// Writes down the spans of one request.
+/// Generates the spans of one request.
 struct Maker<'a> {
     system: &'a System,
     operations: &'a [Operation],

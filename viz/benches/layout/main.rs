@@ -1,11 +1,10 @@
-//! What layouts are worth: quality, speed, stability and scale of ours beside `dot` and `elkrs`, on
-//! the same charts in the same run, how large names are on a screen, and the time from a million spans to a
-//! chart.
+//! Layout benchmarks: quality, speed, stability and scalability compared with `dot` and `elkrs` on
+//! the same charts, legibility on a screen, and the time from a million spans to a chart.
 //!
-//! `cargo bench -p raftlens-viz --bench layout -- --json` prints one JSON object a row, without it a
-//! table. `--only quality|speed|stability|scale|legibility|spans` runs one part, `--charts N` takes the first N
-//! charts, `--seed N` takes other boxes away in the stability part, `--dump FOLDER` writes the layouts
-//! of the quality part as neutral JSON, and each chart's figures as CSV.
+//! `cargo bench -p raftlens-viz --bench layout` prints a table, or with `-- --json` one JSON object
+//! per row. `--only quality|speed|stability|scale|legibility|spans` runs one part, `--charts N`
+//! takes the first N charts, `--seed N` changes which nodes the stability part removes, and
+//! `--dump DIR` writes the layouts of the quality part as JSON and each chart's metrics as CSV.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
@@ -26,7 +25,7 @@ use table::Table;
 /// One part of the measurements.
 type Part = fn(&Options, &mut Table);
 
-/// What the command line asks for.
+/// Command-line options.
 struct Options {
     only: Option<String>,
     charts: usize,

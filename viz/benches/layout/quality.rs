@@ -1,5 +1,5 @@
-//! Sums of every figure over the corpus: ours beside `dot` on the same files, each with its own sizes;
-//! and ours beside `dot` and `elkrs` on the same sizes, those that we measure.
+//! Sums each quality metric over the corpus. Compares ours with `dot` on the same files, each with
+//! its own text sizes, and with `dot` and `elkrs` on our text sizes.
 
 use std::fs;
 use std::io::Write;
@@ -14,7 +14,7 @@ use crate::corpus::{self, Chart, dot};
 use crate::peers;
 use crate::table::{Row, Table};
 
-/// The engines beside ours.
+/// The baseline engines.
 const PEERS: [&str; 3] = ["dot", "dot, our sizes", "elkrs"];
 
 type Figure = (&'static str, &'static str, fn(&Quality) -> f64);
@@ -40,7 +40,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
     let mut sums = [(Quality::default(), Quality::default(), 0); PEERS.len()];
     let (mut failures, mut wrong, mut peer_failures) = (0, 0, [0; PEERS.len()]);
     for chart in &charts {
-        // From the file, as `dot` gets it; and with the sizes that the other two are told.
+        // Once from the file, as `dot` gets it, and once with the sizes that the other two get.
         let (from_file, graph) = (chart.sized_from_dot(), chart.sized());
         let (read, ours) = (peers::ours(&from_file), peers::ours(&graph));
         failures += usize::from(read.is_none() || ours.is_none());
@@ -85,7 +85,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
     table.row(&Row { case, ours, peer: f64::NAN, peer_name: "none", unit: "charts", runs });
 }
 
-/// One peer's layout of a chart, with the graph as that peer understood it.
+/// Returns a baseline's layout of a chart, with the graph as that engine read it.
 fn place(
     peer: &str,
     chart: &Chart,
@@ -102,12 +102,12 @@ fn place(
     peers::dot::read(chart, graph, &output)
 }
 
-/// Writes a layout and a line of its figures, for looking at single charts.
+/// Writes a layout and a CSV row of its metrics, for inspecting single charts.
 fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGraph, &Placed)>) {
     let (Some(dir), Some((graph, placed))) = (&options.dump, layout) else { return };
     let names: Vec<String> = chart.nodes.iter().map(|it| it.title.clone()).collect();
     let text = layout_json(graph, placed, &names);
-    // The neutral form says "LR" whatever the chart says.
+    // The engine-neutral JSON always has "LR", whatever the chart's direction.
     let text = match chart.direction {
         Direction::TopDown => text.replace("\"rankdir\":\"LR\"", "\"rankdir\":\"TB\""),
         Direction::LeftRight | Direction::RightLeft | Direction::BottomUp => text,

@@ -1,4 +1,4 @@
-//! Time and memory of large layouts, each in a process of its own: flat, and in clusters of 25 boxes.
+//! Time and memory of large layouts, each in a process of its own: flat, and in clusters of 25 nodes.
 
 use std::process::Command;
 use std::time::Instant;
@@ -42,7 +42,7 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
     }
 }
 
-/// Runs this program again for one layout: its seconds and peak megabytes.
+/// Runs one layout in a child process, and returns its seconds and peak megabytes.
 fn in_child(engine: &str, nodes: usize, kind: &str) -> (f64, f64) {
     let program = std::env::current_exe().expect("the path of this program");
     let output =
@@ -53,7 +53,7 @@ fn in_child(engine: &str, nodes: usize, kind: &str) -> (f64, f64) {
     (numbers.next().unwrap_or(f64::NAN), numbers.next().unwrap_or(f64::NAN))
 }
 
-/// What such a process does: one layout, then two numbers.
+/// The child process: runs one layout and prints the two numbers.
 pub(crate) fn child(task: &str) {
     let mut words = task.split('/');
     let engine = words.next().unwrap_or_default();

@@ -10,9 +10,9 @@ use crate::corpus::Random;
 use crate::table::{Row, Table, median};
 
 const SPANS: usize = 1_000_000;
-/// Spans of one trace.
+/// Spans per trace.
 const TRACE: usize = 20;
-/// Functions that they are spans of.
+/// Number of distinct functions.
 const FUNCTIONS: usize = 60;
 /// Distinct names in the smaller input of the growth measurement.
 const WIDE_NAMES: usize = 20_000;

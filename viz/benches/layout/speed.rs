@@ -1,5 +1,5 @@
-//! Time from a file to its SVG: ours in this process, `dot` as the process that people run, on the
-//! same charts in turns; and the layout alone beside that of `elkrs`.
+//! Time from a DOT file to SVG, interleaving ours in-process with `dot` as a subprocess; and layout
+//! time alone compared with `elkrs`.
 
 use std::hint::black_box;
 use std::time::Instant;

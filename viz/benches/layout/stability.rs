@@ -1,7 +1,7 @@
-//! How far boxes move when one box is removed from a chart or added to it.
+//! Measures how far nodes move when one node is added or removed.
 //!
-//! Both pictures are aligned by the median shift of the boxes that stayed; what counts is the median
-//! move of those. Boxes have our sizes in all engines.
+//! The two layouts are aligned by the median shift of their common nodes, and the metric is the
+//! median remaining displacement. All engines use our node sizes.
 
 use raftlens_viz::{Placed, Point, SizedGraph};
 
@@ -11,7 +11,7 @@ use crate::peers;
 use crate::table::{Row, Table, mean, median};
 
 const CHARTS: usize = 200;
-/// Says which box is taken away from each, unless another seed is asked for.
+/// Default seed, which selects the node that is removed from each chart.
 pub(crate) const SEED: u64 = 7;
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {

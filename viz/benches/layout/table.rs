@@ -7,7 +7,7 @@ pub(crate) struct Table {
     as_json: bool,
 }
 
-/// One result: ours and a peer's. Figures that do not exist are not numbers.
+/// One result for ours and a baseline. Missing values are NaN.
 pub(crate) struct Row<'a> {
     pub(crate) case: &'a str,
     pub(crate) ours: f64,
@@ -27,7 +27,7 @@ impl Table {
 
     pub(crate) fn row(&mut self, row: &Row<'_>) {
         let Row { case, ours, peer, peer_name, unit, runs } = *row;
-        // Nothing against nothing is equal; something against nothing has no ratio.
+        // 0/0 counts as equal, and x/0 has no ratio.
         let ratio = if ours == peer { 1.0 } else { ours / peer };
         if self.as_json {
             let finite = |number: f64| number.is_finite().then_some(number);
@@ -56,13 +56,13 @@ fn short(number: f64) -> String {
     }
 }
 
-/// The middle one; not a number when there is none.
+/// Returns the median, or NaN if there are no values.
 pub(crate) fn median(mut numbers: Vec<f64>) -> f64 {
     numbers.sort_by(f64::total_cmp);
     numbers.get(numbers.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
-/// The mean; not a number when there is none.
+/// Returns the mean, or NaN if there are no values.
 pub(crate) fn mean(numbers: &[f64]) -> f64 {
     numbers.iter().sum::<f64>() / numbers.len() as f64
 }

@@ -1,10 +1,10 @@
-//! How right the calls are that are read from source, and how fast: `cargo bench -p raftlens-viz
-//! --features source --bench source -- [--json] [--lines FOLDER] [--precise INDEX.scip]`.
+//! Measures the precision, recall and speed of call resolution: `cargo bench -p raftlens-viz
+//! --features source --bench source -- [--json] [--lines DIR] [--precise INDEX.scip]`.
 //!
-//! The truth is what the compiler makes of `core`: its MIR without optimisation, in which every call
-//! that is written or made by a macro stands with its callee. Calls that nobody writes are left out on
-//! both sides: those of derives, operators, `for` loops, drops and dereferences. With an index, the
-//! figures of the calls that are corrected by it are told, and those of syntax alone before them.
+//! The ground truth is the unoptimised MIR of `core`, which names the callee of every written or
+//! macro-generated call. Implicit calls are excluded on both sides: derives, operators, `for`
+//! loops, drops and dereferences. With an index, it reports the results for syntax alone and then
+//! the corrected ones.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a measurement prints, and stops")]
 
@@ -115,11 +115,11 @@ fn compile(root: &Path) -> String {
     std::fs::read_to_string(file).unwrap()
 }
 
-/// The calls that were read, between functions that were compiled.
+/// Returns the resolved calls between functions that are in the MIR.
 fn found(graph: &SourceGraph, truth: &mir::Truth) -> BTreeSet<Edge> {
     let mut found = BTreeSet::new();
     for call in &graph.calls {
-        // A function that is handed over is not called there.
+        // A function that is passed as a value is not called there.
         if matches!(call.kind, CallKind::Callback | CallKind::Value) {
             continue;
         }

@@ -1,7 +1,7 @@
-//! Reads the calls within one crate out of the text of its MIR.
+//! Extracts the calls within one crate from its textual MIR.
 //!
-//! The text has no stable form: this reader is for the compiler of `rust-toolchain`, and fails loudly
-//! when it finds hardly any function.
+//! The format is unstable. This parser targets the compiler in `rust-toolchain`, and fails if it
+//! finds almost no functions.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::Path;
@@ -11,7 +11,7 @@ use raftlens_viz::from_source::{NameKind, SourceGraph};
 use crate::Edge;
 use crate::names::{Callee, callee, is_unwritten, last};
 
-/// What the compiler says.
+/// The ground truth from the compiler.
 pub(crate) struct Truth {
     pub(crate) callers: BTreeSet<String>,
     pub(crate) calls: BTreeSet<Edge>,
@@ -72,7 +72,7 @@ pub(crate) fn calls(text: &str, root: &Path, graph: &SourceGraph) -> Truth {
     Truth { callers: of_function.into_keys().collect(), calls }
 }
 
-/// The name of a function from its head; `None` for what nobody wrote.
+/// Returns a function's name from its header; `None` for generated functions.
 fn head_name(
     head: &str,
     root: &Path,
@@ -80,7 +80,7 @@ fn head_name(
     types: &BTreeSet<String>,
 ) -> Option<String> {
     let (head, signature) = head.split_at(head.find('(')?);
-    // What a closure or an async block calls, its function calls.
+    // Calls in a closure or async block are attributed to the enclosing function.
     let head = head.split("::{").next()?;
     if let Some(at) = head.find("<impl at ") {
         let place = &head[at + 9..];
@@ -95,7 +95,7 @@ fn head_name(
             text.lines().map(str::to_owned).collect()
         });
         let (of_trait, of) = implementation(&lines[line - 1..], column)?;
-        // The type is a macro's argument: the receiver says which; without one nothing does.
+        // The type is a macro argument, so it can only be inferred from the receiver.
         let of = match of.starts_with('$') {
             true => last(signature.strip_prefix("(_1: &")?.split([',', ')']).next()?),
             false => of,
@@ -103,7 +103,7 @@ fn head_name(
         if of_trait.is_some_and(|it| it == "Message") {
             return None;
         }
-        // A function inside of a method has a name of its own.
+        // A function nested in a method has its own name.
         return Some(match method.rsplit_once("::") {
             Some((_, inner)) => inner.to_owned(),
             None => format!("{of}::{method}"),
@@ -117,7 +117,8 @@ fn head_name(
     })
 }
 
-/// Trait and type of the `impl` that begins in `lines` at `column`, from 1; a derive is none.
+/// Returns the trait and type of the `impl` at the 1-based `column` of `lines`; `None` for a
+/// derive.
 fn implementation(lines: &[String], column: usize) -> Option<(Option<String>, String)> {
     let mut text = lines.first()?.get(column - 1..)?.to_owned();
     for more in lines.iter().skip(1).take(12) {
@@ -146,7 +147,7 @@ fn implementation(lines: &[String], column: usize) -> Option<(Option<String>, St
     }
 }
 
-/// The callee of a line that calls one.
+/// Returns the callee if the line is a call.
 fn called(line: &str) -> Option<&str> {
     let (_, right) = line.split_once(" = ")?;
     if !right.contains(") -> ") || right.starts_with(['&', '(', '[', '{']) {
@@ -181,7 +182,7 @@ fn path_name(
         Some((of, before)) => {
             let is_here = before.first().is_none_or(|first| modules.contains(first));
             let whole = format!("{of}::{name}");
-            // A type that a macro makes is known by its methods alone.
+            // A macro-generated type is known only by its methods.
             if (types.contains(of) || compiled.contains_key(&whole)) && is_here {
                 Some(whole)
             } else {

@@ -1,6 +1,6 @@
 //! Names as the compiler prints them in MIR, and as they are compared.
 
-/// Traits whose methods are called by signs, loops, ends of scopes and attributes, and not by name.
+/// Traits whose methods are called implicitly, by operators, loops, scope ends and attributes.
 const UNWRITTEN: [&str; 26] = [
     "Add",
     "AddAssign",
@@ -39,7 +39,7 @@ pub(crate) fn is_unwritten(name: &str) -> bool {
 pub(crate) enum Callee {
     /// `module::Type::f`, without generics.
     Path(Vec<String>),
-    /// `<Type as Trait>::f`: the last names of both.
+    /// `<Type as Trait>::f`, with the last path segment of each.
     OfTrait(String, String, String),
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn callee(text: &str) -> Option<Callee> {
     Some(Callee::Path(plain.split("::").map(str::to_owned).collect()))
 }
 
-/// Where the angle bracket that was opened before `text` is closed.
+/// Returns the offset of the `>` that matches a `<` just before `text`.
 fn closing(text: &str) -> Option<usize> {
     let mut depth = 0usize;
     let bytes = text.as_bytes();
@@ -99,7 +99,7 @@ fn split_as(text: &str) -> Option<(&str, &str)> {
     None
 }
 
-/// Everything in angle brackets taken out, and the `::` before it.
+/// Removes generic arguments, including the `::` of a turbofish.
 fn without_generics(text: &str) -> String {
     let mut plain = String::new();
     let mut depth = 0usize;
@@ -117,7 +117,7 @@ fn without_generics(text: &str) -> String {
     plain.replace("::::", "::").trim_end_matches("::").to_owned()
 }
 
-/// The last name of a type, references and generics aside.
+/// Returns the last path segment of a type, ignoring references and generics.
 pub(crate) fn last(ty: &str) -> String {
     let mut ty = ty.trim();
     for prefix in ["&mut ", "&", "dyn ", "mut "] {

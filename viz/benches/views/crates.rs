@@ -1,11 +1,11 @@
-//! Source of other people: crates that this workspace depends on, where cargo keeps them.
+//! Third-party source: this workspace's dependencies in cargo's registry.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
 
-/// Crates that are large and written by hand, services and libraries; as many as are needed.
+/// Large hand-written crates, in order of use.
 const CRATES: [&str; 10] = [
     "tokio",
     "hyper",
@@ -19,7 +19,7 @@ const CRATES: [&str; 10] = [
     "reqwest",
 ];
 
-/// Source folders that hold `min` lines in which code may stand.
+/// Returns source directories with at least `min` lines in total.
 pub(crate) fn with_lines(min: usize) -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let output = Command::new(std::env::var_os("CARGO").unwrap_or("cargo".into()))
@@ -40,7 +40,7 @@ pub(crate) fn with_lines(min: usize) -> Vec<PathBuf> {
             break;
         }
         let source = manifest.with_file_name("src");
-        // What is read of it counts, which is not all that lies there.
+        // Count only the lines that the reader parses, which can be fewer than those on disk.
         lines += raftlens_viz::from_source::SourceGraph::read(std::slice::from_ref(&source))
             .map_or(0, |graph| graph.lines);
         found.push(source);

@@ -1,11 +1,11 @@
-//! How long two runs, documented charts and source take to become two pictures: the runs diffed, and
-//! one of them laid over charts and source. A million spans, 100,000 lines of other people's Rust.
+//! Measures the time to diff two runs and to overlay one on charts and source, with a million spans
+//! and 100,000 lines of third-party Rust.
 //!
-//! `cargo bench -p raftlens-viz --features source --bench views -- [--json] [--quick]`: a table, or
-//! one JSON object a row. The source is that of crates this workspace depends on, as cargo has them;
-//! the charts are drawn from it, and the runs walk along its calls (`program`).
+//! `cargo bench -p raftlens-viz --features source --bench views -- [--json] [--quick]` prints a
+//! table, or one JSON object per row. The source is that of this workspace's dependencies;
+//! `program` derives the charts and the runs from its call graph.
 //!
-//! Everything begins with files and ends with SVG, as it does for the commands `diff` and `draw`.
+//! It measures from input files to SVG, like the `diff` and `draw` commands.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a measurement prints, and stops")]
 
@@ -27,7 +27,7 @@ use program::Program;
 const LINES: usize = 100_000;
 /// Spans of both runs together.
 const SPANS: usize = 1_000_000;
-/// What all of it may take.
+/// The total time budget.
 const BUDGET_S: f64 = 5.0;
 
 /// Seconds that each part took, in the order in which they run.
@@ -92,11 +92,11 @@ fn main() {
     }
 }
 
-/// Once from files to pictures; the seconds of each part, and in words how much it was.
+/// Runs once from files to SVG. Returns each part's seconds and a description of the input size.
 fn measure(runs: &[PathBuf; 2], charts: &[String], source: &[PathBuf]) -> (Parts, String) {
     let mut parts = Parts::default();
     let mut spans = 0;
-    // As `raftlens diff`: a run is a graph before the next one is read.
+    // Like `raftlens diff`, reduce each run to a graph before reading the next.
     let [before, after] = [0, 1].map(|number| {
         let traces = timed(&mut parts.runs, || read(&runs[number]));
         spans += traces.spans.len();

@@ -1,4 +1,4 @@
-//! A program to look at: charts of some of its functions, and runs that walk along its calls.
+//! Generates charts and traces from the call graph of a program.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -17,24 +17,24 @@ use rand::{Rng, SeedableRng};
 
 /// As many charts as `dot/` has.
 const CHARTS: usize = 13;
-/// Boxes of a chart.
+/// Nodes of a chart.
 const NODES: std::ops::RangeInclusive<usize> = 12..=30;
-/// Calls between the entry of a chart and the farthest box of it.
+/// Maximum call depth of a chart.
 const DEPTH: usize = 4;
-/// Most spans of one trace.
+/// Maximum spans per trace.
 const SPANS_A_TRACE: usize = 30;
-/// What an exporter sends at a time.
+/// Spans per export batch.
 const SPANS_A_LINE: usize = 500;
 
-/// What is known of the program.
+/// The program's call graph and the charts derived from it.
 pub(crate) struct Program {
     /// Charts of it, as DOT.
     pub(crate) charts: Vec<String>,
-    /// Functions that the charts begin with.
+    /// The entry functions of the charts.
     entries: Vec<usize>,
     /// Callees of each function.
     calls: Vec<Vec<usize>>,
-    /// What a span of each function says of it.
+    /// The span name and attributes of each function.
     names: Vec<(ArcStr, Vec<Attribute>)>,
 }
 
@@ -75,8 +75,8 @@ impl Program {
         Program { charts, entries, calls, names: source.functions.iter().map(says).collect() }
     }
 
-    /// Writes a run of `spans` spans as OTLP JSON lines. Runs with other numbers take other branches
-    /// and other times.
+    /// Writes a run of `spans` spans as OTLP JSON lines. `number` varies the branches and
+    /// durations.
     pub(crate) fn run(&self, number: u64, spans: usize, path: &Path) {
         let mut file = BufWriter::new(File::create(path).unwrap());
         let mut run = Run {
@@ -101,7 +101,7 @@ impl Program {
     }
 }
 
-/// One run in the making.
+/// The state of the run being generated.
 struct Run<'a> {
     program: &'a Program,
     number: u64,
@@ -119,7 +119,7 @@ impl Run<'_> {
         std::mem::take(&mut self.trace)
     }
 
-    /// A span of `function` and of what it calls, while there is room for `max` in the trace.
+    /// Generates a span of `function` and its callees, up to `max` spans per trace.
     fn span(
         &mut self,
         trace_id: TraceId,

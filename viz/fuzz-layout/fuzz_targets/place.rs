@@ -1,4 +1,4 @@
-//! Any graph for the embedded layout.
+//! Fuzzes the embedded layout with arbitrary graphs.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,5 +1,5 @@
-//! What must hold for any graph that the embedded layout is given: a typed error, or a picture
-//! without faults. The fuzz target calls it, and so does the test `fuzz_layout`.
+//! The invariant of the embedded layout: any graph gives a typed error or a layout without
+//! violations. Shared by the fuzz target and the `fuzz_layout` test.
 
 use raftlens_viz::{
     Direction, EdgeHints, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind,
@@ -7,20 +7,20 @@ use raftlens_viz::{
     layout_violations,
 };
 
-/// The most boxes of a graph: checking a picture takes the square of it.
+/// Maximum nodes per graph. Verification takes quadratic time.
 const MAX_NODES: usize = 40;
 
-/// Makes a graph of the bytes, places it, and panics when the layout breaks its promise.
+/// Builds a graph from the bytes, lays it out, and panics if the invariant is broken.
 pub fn run(bytes: &[u8]) {
     let graph = graph(bytes);
     let _ = check(&graph, Embedded.place(&graph));
 }
 
-/// Panics unless the outcome is a typed error or a picture without faults; whether it is a picture.
+/// Panics unless the outcome is a typed error or a valid layout. Returns whether it is a layout.
 pub fn check(graph: &SizedGraph, outcome: Result<Placed, LayoutError>) -> bool {
     match outcome {
         Ok(placed) => {
-            // Arrows that were asked to run straight run through whatever is between.
+            // Edges that are requested to be straight may cross nodes.
             let may_cross = graph.hints.splines == Splines::Straight;
             let found: Vec<String> = layout_violations(graph, &placed)
                 .into_iter()
@@ -29,18 +29,18 @@ pub fn check(graph: &SizedGraph, outcome: Result<Placed, LayoutError>) -> bool {
             assert_eq!(found, Vec::<String>::new(), "{graph:#?}");
             true
         }
-        // The engine has no reason to fail on a graph that makes sense.
+        // The engine must not fail on a valid graph.
         Err(LayoutError::EmbeddedFailed { reason, .. }) => panic!("{reason}: {graph:#?}"),
         Err(_) => false,
     }
 }
 
-/// Reads a graph: each byte decides the next question, and zeros answer the rest.
+/// Builds a graph. Each byte makes one choice, and missing bytes count as zeros.
 pub fn graph(bytes: &[u8]) -> SizedGraph {
     let mut source = Source { bytes, is_wild: false };
     source.is_wild = source.byte() % 4 == 3;
     let nodes = source.below(MAX_NODES + 1);
-    // Clusters of nothing at all are no picture.
+    // A graph with only empty clusters cannot be drawn.
     let clusters = if nodes == 0 { 0 } else { source.below(9) };
     let mut graph = SizedGraph::default();
     for index in 0..clusters {
@@ -126,10 +126,10 @@ fn hints(source: &mut Source<'_>, nodes: usize) -> Hints {
     }
 }
 
-/// Answers out of bytes.
+/// A source of choices, backed by the fuzzer's bytes.
 struct Source<'a> {
     bytes: &'a [u8],
-    /// Whether sizes may be absurd and references may point at nothing.
+    /// Whether sizes may be extreme and references may dangle.
     is_wild: bool,
 }
 
@@ -144,7 +144,7 @@ impl Source<'_> {
         usize::from(self.byte()) % limit.max(1)
     }
 
-    /// True for one of so many bytes; never at the end of the bytes.
+    /// Returns true for one in `n` byte values, and false once the bytes are exhausted.
     fn chance(&mut self, of: u8) -> bool {
         self.byte() % of == of - 1
     }
@@ -157,7 +157,7 @@ impl Source<'_> {
         }
     }
 
-    /// A side, mostly of a usual length.
+    /// Returns a width or height, usually of a typical size.
     fn side(&mut self) -> f64 {
         let byte = self.byte();
         match (self.is_wild, byte) {

@@ -1,4 +1,4 @@
-//! Any bytes as a DOT file.
+//! Fuzzes the DOT parser.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

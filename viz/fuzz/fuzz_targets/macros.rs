@@ -1,4 +1,4 @@
-//! Any bytes as a DOT file with macros; the seeds differ.
+//! Fuzzes the DOT parser, starting from seeds that use macros.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! Any bytes as a file of Rust source.
+//! Fuzzes the Rust source reader.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

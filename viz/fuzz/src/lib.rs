@@ -1,17 +1,17 @@
-//! What must hold for any bytes that the reader of DOT is given. The fuzz targets call it, and so
-//! does the test `fuzz_seeds`, which needs no fuzzer.
+//! The invariants of the DOT parser for arbitrary bytes. Shared by the fuzz targets and the
+//! `fuzz_seeds` test, which needs no fuzzer.
 
 use raftlens_viz::{DotOptions, DrawOptions, FlowGraph, Format, draw, sized};
 
-/// Targets by their names, which are also those of the folders of seeds.
+/// Target names, which are also the names of the seed directories.
 pub const TARGETS: [&str; 2] = ["dot", "macros"];
 
-/// Reads `bytes` as DOT and panics when the reader breaks a promise.
+/// Parses `bytes` as DOT and panics if an invariant is broken.
 pub fn read(bytes: &[u8]) {
     match FlowGraph::from_dot(bytes, &DotOptions::default()) {
         Err(error) => {
             let lines = bytes.iter().filter(|byte| **byte == b'\n').count() + 1;
-            // An included file has lines of its own.
+            // Positions in an included file refer to that file.
             assert!(error.file.is_some() || (1..=lines).contains(&error.line), "{error}");
             assert!(error.column >= 1 && !error.fault.to_string().is_empty(), "{error}");
         }
@@ -19,7 +19,7 @@ pub fn read(bytes: &[u8]) {
     }
 }
 
-/// A graph can be measured, and is the same once it was written and read again.
+/// Checks that a graph can be measured and round-trips through DOT.
 fn check(graph: &FlowGraph) {
     let room = sized(graph);
     for sized in &room.boxes {

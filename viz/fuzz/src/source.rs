@@ -1,15 +1,16 @@
-//! What must hold for any bytes that the reader of Rust source is given as a file. The fuzz target
-//! calls it, and so does the test `fuzz_source`, which needs no fuzzer.
+//! The invariants of the Rust source reader for arbitrary bytes. Shared by the fuzz target and the
+//! `fuzz_source` test, which needs no fuzzer.
 
 use raftlens_viz::from_source::{
     CallFlowOptions, FlowOptions, SourceGraph, SourceModel, flow_graph,
 };
 use raftlens_viz::{DotOptions, DrawOptions, FlowGraph, Format, draw};
 
-/// Name of the target, and of the folder of seeds.
+/// Name of the target, and of the directory of seeds.
 pub const TARGET: &str = "source";
 
-/// Reads `bytes` as a crate of one file, and panics when the reader breaks a promise. What it read.
+/// Reads `bytes` as a single-file crate and returns its call graph. Panics if an invariant is
+/// broken.
 pub fn read(bytes: &[u8]) -> SourceGraph {
     let Ok(dir) = tempfile::tempdir() else { panic!("there is no room for files") };
     let file = dir.path().join("lib.rs");
@@ -40,7 +41,7 @@ fn check_call_flows(model: &SourceModel) {
     }
 }
 
-/// Everything that is told has its place in the file, and can be drawn.
+/// Checks that every reported position is inside the file, and that the graph can be drawn.
 fn check(graph: &SourceGraph, bytes: &[u8]) {
     let lines = bytes.iter().filter(|byte| **byte == b'\n').count() as u32 + 1;
     let count = graph.functions.len();

@@ -80,7 +80,7 @@ fn top_finding_matches_slow_and_lists_its_rows() {
 }
 
 #[test]
-fn the_page_calls_slow_what_the_analysis_does() {
+fn page_and_analysis_agree_on_slow_requests() {
     // Every tenth request takes 1.6, 2.4 or 4 times as long as the others.
     let counts = [8_000_000, 12_000_000, 20_000_000].map(|took_ns| {
         let mut traces = shop(400);
@@ -205,7 +205,7 @@ fn a_chart_opens_one_service_or_all() {
 }
 
 #[test]
-fn a_file_stays_within_its_bytes_and_keeps_the_slow() {
+fn a_file_stays_within_its_size_limit_and_keeps_slow_requests() {
     let mut page = Page::new("</title><script>alert(1)</script>");
     page.add(shop(5_000));
     let max_bytes = SHELL.len() + 120_000;
@@ -216,7 +216,7 @@ fn a_file_stays_within_its_bytes_and_keeps_the_slow() {
 }
 
 #[test]
-fn a_live_page_is_bounded_and_keeps_the_slow_longest() {
+fn a_live_page_is_bounded_and_evicts_slow_requests_last() {
     let mut page = Page::live("live");
     for _ in 0..12 {
         page.add(shop(5_000));

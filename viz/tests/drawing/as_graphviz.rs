@@ -1,5 +1,5 @@
-//! DOT files as people write them: the same boxes, arrows and clusters as an installed Graphviz
-//! sees; and the same verdict on what is no DOT.
+//! Differential tests against an installed Graphviz: both must find the same nodes, edges and
+//! clusters, and reject the same inputs.
 
 #![allow(
     clippy::unwrap_used,
@@ -15,12 +15,12 @@ use std::process::{Command, Output, Stdio};
 use raftlens_viz::{AuthoredGraph, DotOptions, DrawOptions, FlowGraph, Format, draw};
 use serde_json::Value;
 
-/// What both sides are compared by.
+/// The structure that both parsers must agree on.
 #[derive(Debug, PartialEq, Default)]
 struct Seen {
-    /// Boxes with the clusters around each.
+    /// Nodes with the clusters around each.
     nodes: BTreeMap<String, BTreeSet<String>>,
-    /// Arrows from name to name, each as often as it occurs.
+    /// Edges by endpoint names, with their multiplicity.
     edges: BTreeMap<(String, String), usize>,
 }
 
@@ -33,7 +33,7 @@ fn files() -> Vec<PathBuf> {
     files
 }
 
-/// Runs a program of Graphviz; `None`, loudly, where it is not installed.
+/// Runs a Graphviz program. Prints a notice and returns `None` if it is not installed.
 fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Option<Output> {
     let child = Command::new(program)
         .args(args)
@@ -99,7 +99,7 @@ fn theirs(json: &[u8]) -> Seen {
 }
 
 #[test]
-fn nodes_edges_and_clusters_are_those_of_graphviz() {
+fn nodes_edges_and_clusters_match_graphviz() {
     for path in files() {
         let bytes = std::fs::read(&path).unwrap();
         let Some(output) = graphviz("dot", &["-Tjson"], &bytes) else { return };
@@ -110,7 +110,7 @@ fn nodes_edges_and_clusters_are_those_of_graphviz() {
 }
 
 #[test]
-fn what_is_written_again_is_the_same_graph() {
+fn rewritten_dot_is_the_same_graph() {
     let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
     for path in files() {
         let first = FlowGraph::from_dot(&std::fs::read(&path).unwrap(), &DotOptions::default());
@@ -129,7 +129,7 @@ fn what_is_written_again_is_the_same_graph() {
         assert_eq!(edges(&first), edges(&again), "{name}");
         let (was, is) = (first.authored.as_ref().unwrap(), again.authored.as_ref().unwrap());
         assert_eq!(was.clusters, is.clusters, "{name}");
-        // Ranks of clusters come behind those of the clusters around them.
+        // Nested clusters come after their parents.
         let ranks = |of: &AuthoredGraph| -> BTreeSet<String> {
             of.ranks.iter().map(|rank| format!("{rank:?}")).collect()
         };
@@ -142,9 +142,9 @@ fn what_is_written_again_is_the_same_graph() {
     }
 }
 
-/// Whole graphs in forms that are easily read otherwise than meant.
+/// Graphs with syntax that is easy to misparse.
 const GRAPHS: &[&str] = &[
-    // Groups without a name as ends: every box on the one side to every one on the other.
+    // Anonymous subgraphs as endpoints: every node on one side connects to every node on the other.
     "digraph{a->{b c}->{d;e}}",
     "digraph{{a b}->{c->d}->{e{f g}}}",
     "graph{{a--b}--{a--c}}",
@@ -152,7 +152,7 @@ const GRAPHS: &[&str] = &[
     "digraph{a->{}->b}",
     "digraph{{{{a}}}->b}",
     "digraph{a->subgraph s{b c} d->subgraph s{e}}",
-    // Boxes of several clusters, and clusters that are opened again.
+    // Nodes of several clusters, and clusters that are opened again.
     "digraph{subgraph cluster_x{a b}subgraph cluster_y{c}subgraph cluster_x{d}}",
     "digraph{subgraph cluster_x{a subgraph cluster_z{b}}a->c}",
     "digraph{subgraph clusterless{a}subgraph Cluster{b}subgraph cluster{c}}",
@@ -165,7 +165,7 @@ const GRAPHS: &[&str] = &[
     "digraph{a[label=<<TABLE><TR><TD PORT=\"p\">x</TD></TR></TABLE>>]a:p->b}",
     "digraph{a[label=<<b>x</b> &lt; \"y\">]b[label=<>]a->b}",
     "digraph{<a<i>b</i>>-><c>}",
-    // Defaults: of what comes after, and of groups.
+    // Defaults apply to later statements, and are scoped to subgraphs.
     "digraph{a node[shape=box]b{node[color=red]c}d edge[style=dotted]a->b}",
     "digraph{node[label=\"\"]a;b[label=x]a->b;node[label=y]a;c}",
     "digraph{edge[arrowhead=none];{edge[dir=back]a->b}a->c[dir=both]}",
@@ -174,15 +174,15 @@ const GRAPHS: &[&str] = &[
     "strict graph{a--b b--a[color=red]a--{b c}}",
     "digraph{a->b[key=1]a->b[key=1]a->b[key=2]a->b}",
     "graph{a--b[key=x]b--a[key=x]}",
-    // Comments, and lines that a preprocessor has left.
+    // Comments and preprocessor line markers.
     "/* a -> x */digraph// {\n{#y\na->/* \" */b // c\n#line 7 \"z\"\n->d}",
     "# 1 \"f.dot\"\ndigraph{a\n# 2 \"f.dot\"\n->b}",
     "digraph{\"//a\"->\"/*b*/\"->\"#c\"}",
-    // Strings in several pieces and over several lines.
+    // Concatenated and multi-line strings.
     "digraph{\"a\"+\"b\"->\"c\" /* x */ + // y\n \"d\"}",
     "digraph{\"a\\\nb\"->\"c\nd\"->\"e\\nf\"}",
     "digraph{\"a\\\"b\"->\"c\\\\\"->\"\\d\"->\"\"}",
-    // All forms of names; words of the language in any case, and in quotes.
+    // All forms of identifiers; keywords in any case, and quoted.
     "digraph{1->-2->.3->-.4->5.->6.7 _a->a1->ä->漢字}",
     "digraph{\"node\"->\"graph\" Digraph1->subgraphs \"1\"->1 \"a\"->a}",
     "DIGRAPH G{NODE[a=b]Edge[c=d]SubGraph s{a}a->b}",
@@ -193,7 +193,7 @@ const GRAPHS: &[&str] = &[
 ];
 
 #[test]
-fn graphs_in_odd_forms_are_those_of_graphviz() {
+fn unusual_syntax_matches_graphviz() {
     for text in GRAPHS {
         let Some(output) = graphviz("dot", &["-Tjson"], text.as_bytes()) else { return };
         let json = String::from_utf8_lossy(&output.stdout);
@@ -203,7 +203,7 @@ fn graphs_in_odd_forms_are_those_of_graphviz() {
     }
 }
 
-/// What is no DOT, with the line and column of the place that is at fault.
+/// Invalid DOT, with the line and column of the error.
 const REJECTED: &[(&str, usize, usize)] = &[
     ("digraph{\n  a -> b\n  c -> ;\n}", 3, 8),
     ("digraph{\n a [b=];\n}", 2, 7),
@@ -220,26 +220,26 @@ const REJECTED: &[(&str, usize, usize)] = &[
 ];
 
 #[test]
-fn what_is_no_dot_is_refused_at_its_line_and_column() {
+fn invalid_dot_is_rejected_with_line_and_column() {
     for (text, line, column) in REJECTED {
         let error = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()).unwrap_err();
         assert_eq!((error.line, error.column), (*line, *column), "{text:?}: {error}");
-        // Graphviz takes an empty file for no graphs, and says nothing.
+        // Graphviz silently accepts an empty file as zero graphs.
         let Some(output) = graphviz("nop", &[], text.as_bytes()) else { continue };
         assert!(!output.status.success() || text.is_empty(), "{text:?}");
     }
 }
 
-/// Editors write it; the scanner of some versions of Graphviz passes over it, and of others not.
+/// Editors write a BOM, and only some versions of Graphviz skip it.
 #[test]
-fn a_mark_of_byte_order_is_passed_over() {
+fn byte_order_mark_is_skipped() {
     let plain = ours(b"digraph{a->b}");
     assert_eq!(ours("\u{feff}digraph{a->b}".as_bytes()), plain);
     assert_eq!(ours("\u{feff}#define TO ->\ndigraph{a TO b}".as_bytes()), plain);
 }
 
 #[test]
-fn latin_1_is_read_where_the_file_says_so() {
+fn declared_latin_1_is_decoded() {
     let file = |charset: &str| {
         let mut bytes = format!("digraph{{{charset} \"caf").into_bytes();
         bytes.extend(b"\xe9\" -> b}");
@@ -261,7 +261,7 @@ fn latin_1_is_read_where_the_file_says_so() {
 
 /// Every colour of every scheme, painted by both.
 #[test]
-fn colours_of_schemes_are_those_of_graphviz() {
+fn colour_schemes_match_graphviz() {
     let schemes: Vec<Vec<&str>> = include_str!("../../src/input/from_dot/brewer.txt")
         .lines()
         .filter(|line| !line.starts_with('#'))
@@ -302,7 +302,7 @@ fn colours_of_schemes_are_those_of_graphviz() {
     assert_eq!(seen, ours.len());
 }
 
-/// Texts that one or the other might refuse.
+/// Inputs that either parser might reject.
 const TEXTS: &[&str] = &[
     "digraph{}",
     "graph x{a--b}",
@@ -395,7 +395,7 @@ const TEXTS: &[&str] = &[
 ];
 
 #[test]
-fn what_is_dot_is_decided_as_by_graphviz() {
+fn accepts_the_same_inputs_as_graphviz() {
     let mut other = Vec::new();
     for text in TEXTS {
         let Some(output) = graphviz("nop", &[], text.as_bytes()) else { return };

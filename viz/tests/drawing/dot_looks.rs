@@ -1,5 +1,5 @@
-//! What the author of a DOT file says of looks, as it is drawn: sizes, outlines, letters, heads,
-//! links; and what is drawn more simply is counted.
+//! Style attributes in DOT files: sizes, peripheries, fonts, arrowheads and links. Unsupported
+//! styles are simplified and counted.
 
 use raftlens_viz::{DotOptions, DrawOptions, FlowGraph, Size, draw, sized};
 
@@ -11,25 +11,25 @@ fn svg(text: &str) -> String {
     draw(&read(text), &DrawOptions::default()).unwrap()
 }
 
-/// The size of the only box of a graph.
+/// The size of the only node of a graph.
 fn size(attributes: &str) -> Size {
     sized(&read(&format!("digraph{{a[{attributes}]}}"))).boxes[0].size
 }
 
-/// How often elements of this class are drawn.
+/// Returns the number of elements with this class.
 fn count(svg: &str, class: &str) -> usize {
     let picture = roxmltree::Document::parse(svg).unwrap();
     picture.descendants().filter(|node| node.attribute("class") == Some(class)).count()
 }
 
 #[test]
-fn width_and_height_are_the_least_ones() {
+fn width_and_height_are_minimums() {
     for shape in ["box", "ellipse", "diamond", "record", "note", "cylinder", "hexagon"] {
         let own = size(&format!("shape={shape}"));
         let wide = size(&format!("shape={shape} width=4 height=3"));
         assert_eq!((wide.width, wide.height), (288.0, 216.0), "{shape}");
         let small = size(&format!("shape={shape} width=0.1 height=0.1 fixedsize=true"));
-        // Text never leaves its box, whatever size was asked for.
+        // Text never overflows its node, whatever size is requested.
         assert_eq!((small.width, small.height), (own.width, own.height), "{shape}");
     }
     for value in ["1e300", "-1", "NaN", "x", "inf"] {
@@ -39,7 +39,7 @@ fn width_and_height_are_the_least_ones() {
 }
 
 #[test]
-fn as_many_lines_run_round_a_node_as_were_asked_for() {
+fn peripheries_are_drawn() {
     for (attributes, lines) in [
         ("shape=box", 1),
         ("shape=box peripheries=2", 2),
@@ -57,7 +57,7 @@ fn as_many_lines_run_round_a_node_as_were_asked_for() {
 }
 
 #[test]
-fn letters_are_as_large_as_asked_for() {
+fn font_size_is_applied() {
     let drawn = svg("digraph{a[fontsize=24 label=Words]b[label=Words]c[fontsize=\"1e9\"]}");
     assert!(drawn.contains("font-size=\"24\"") && drawn.contains("font-size=\"12\""));
     assert!(drawn.contains("font-size=\"96\""), "letters have a limit");
@@ -66,7 +66,7 @@ fn letters_are_as_large_as_asked_for() {
 }
 
 #[test]
-fn each_head_is_drawn_in_its_own_shape() {
+fn each_arrowhead_has_its_shape() {
     let heads = ["normal", "inv", "vee", "crow", "diamond", "dot", "box", "tee"];
     let path = |attributes: &str| {
         let drawn = svg(&format!("digraph{{rankdir=LR a->b[{attributes}]}}"));
@@ -97,7 +97,7 @@ fn each_head_is_drawn_in_its_own_shape() {
 }
 
 #[test]
-fn an_edge_leads_where_its_author_says_unless_a_browser_would_run_it() {
+fn edge_links_are_kept_unless_executable() {
     let drawn = svg("digraph{a->b[edgeURL=\"https://example.org/x?a=1&b\"]}");
     assert!(drawn.contains("href=\"https://example.org/x?a=1&amp;b\""), "{drawn}");
     let drawn = svg("digraph{a->b[URL=\"src/a.rs\"]}");
@@ -107,7 +107,7 @@ fn an_edge_leads_where_its_author_says_unless_a_browser_would_run_it() {
 }
 
 #[test]
-fn what_is_drawn_more_simply_is_counted_and_said() {
+fn simplified_styles_are_counted_and_reported() {
     let text = "digraph{a[color=nocolor]b[color=nocolor fillcolor=transparent]\
         c[colorscheme=blues9 fontcolor=3]d[colorscheme=blues9 fontcolor=12]\
         a->b[arrowhead=invdot]a->c[arrowhead=lvee arrowtail=none]a->d[arrowhead=odot]}";

@@ -1,4 +1,4 @@
-//! Calls that are read from source: what syntax tells, what it does not tell, and what is no Rust.
+//! Call resolution from source: resolved calls, unresolved calls and invalid input.
 
 use std::fs;
 use std::path::Path;
@@ -38,7 +38,7 @@ fn calls_of(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn types_of_variables_fields_and_results_decide() {
+fn receiver_types_resolve_method_calls() {
     let found = calls_of(
         "
         struct A { b: Option<B> }
@@ -102,7 +102,7 @@ fn a_call_through_a_trait_goes_to_every_implementation() {
 }
 
 #[test]
-fn closures_callbacks_and_macros_are_told_apart() {
+fn closures_callbacks_and_macros_are_distinguished() {
     let found = calls_of(
         "
         macro_rules! twice { ($x:expr) => { $crate::inner::helper($x + $x) }; }
@@ -135,7 +135,7 @@ fn closures_callbacks_and_macros_are_told_apart() {
 }
 
 #[test]
-fn what_is_not_told_is_listed_and_never_guessed() {
+fn unresolved_calls_are_listed_and_not_guessed() {
     let graph = read(&[(
         "lib.rs",
         "struct A; struct B;
@@ -162,7 +162,7 @@ fn what_is_not_told_is_listed_and_never_guessed() {
 }
 
 #[test]
-fn modules_are_followed_and_tests_are_left_out() {
+fn modules_are_followed_and_tests_are_skipped() {
     let graph = read(&[
         ("a/Cargo.toml", "[package]\nname = \"first-one\"\n"),
         ("a/src/lib.rs", "pub mod deep; #[cfg(test)] mod tests; mod lost; #[test] fn t() {}"),
@@ -185,7 +185,7 @@ fn modules_are_followed_and_tests_are_left_out() {
 }
 
 #[test]
-fn a_root_a_depth_and_a_number_bound_the_picture() {
+fn root_depth_and_node_limit_bound_the_chart() {
     let graph = read(&[(
         "lib.rs",
         "fn a() { b(); } fn b() { c(); } fn c() { d(); } fn d() {} fn apart() { take(d); } fn take(f: fn()) {}",
@@ -208,7 +208,7 @@ fn a_root_a_depth_and_a_number_bound_the_picture() {
 }
 
 #[test]
-fn nesting_beyond_any_program_is_refused_with_its_place() {
+fn excessive_nesting_is_rejected_with_its_position() {
     let many = 40_000;
     let rows = [
         format!("fn f() {{ {}1{} }}", "(".repeat(many), ")".repeat(many)),
@@ -247,7 +247,7 @@ fn nesting_beyond_any_program_is_refused_with_its_place() {
 }
 
 #[test]
-fn odd_files_are_left_out_with_their_place() {
+fn invalid_files_are_skipped_with_their_position() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("lib.rs"), "mod bytes; mod open; fn f() {}").unwrap();
     fs::write(dir.path().join("bytes.rs"), b"fn a() {}\n\xff\xfe").unwrap();
@@ -266,9 +266,9 @@ fn odd_files_are_left_out_with_their_place() {
     assert!(matches!(error, SourceError::NoSource { .. }), "{error}");
 }
 
-/// Each file of the chain is twice a module of the one before: all of them would be 2^20 modules.
+/// Each file includes the next one as a module twice, which would give 2^20 modules.
 #[test]
-fn modules_that_multiply_have_an_end() {
+fn exponential_module_inclusion_is_bounded() {
     let own =
         read(&[("lib.rs", "#[path = \"lib.rs\"] mod a; #[path = \"lib.rs\"] mod b; fn f() {}")]);
     assert!(own.functions.len() < 40, "{}", own.functions.len());
@@ -284,7 +284,7 @@ fn modules_that_multiply_have_an_end() {
     assert!(chain.functions.len() < 20 * 40, "{}", chain.functions.len());
 }
 
-/// Our own files, damaged: tokens taken out, doubled and exchanged, bytes changed.
+/// Mutates our own files: deletes, duplicates and swaps tokens, and changes bytes.
 #[test]
 fn damaged_source_never_panics() {
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
@@ -325,7 +325,7 @@ fn damaged_source_never_panics() {
 }
 
 #[test]
-fn items_in_a_macro_are_read_with_or_without_a_condition_before_them() {
+fn items_in_macros_are_read_with_or_without_cfg() {
     let found = calls_of(
         "cfg_io! { fn one() { two() } }
          cfg_any! { #![feature = \"net\"] fn two() { three() } }

@@ -1,5 +1,5 @@
-//! The fuzz target of the layout without a fuzzer: its seeds, and random bytes that are the same in
-//! each run. Every graph that they make is refused with a typed error or placed without a fault.
+//! Runs the layout fuzz target on its seeds and on seeded random bytes, without a fuzzer. Every
+//! graph must give a typed error or a layout without violations.
 
 #[path = "../../fuzz-layout/src/lib.rs"]
 #[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
@@ -18,7 +18,7 @@ fn bytes(seed: u64) -> Vec<u8> {
 }
 
 #[test]
-fn the_seeds_of_the_fuzzer_hold() {
+fn fuzz_seeds_pass() {
     let dir = std::path::Path::new(".").join("fuzz-layout/seeds/place");
     let files = std::fs::read_dir(dir).expect("seeds").map(|it| it.expect("a seed").path());
     let count = files.map(|path| target::run(&std::fs::read(path).expect("a seed"))).count();
@@ -26,7 +26,7 @@ fn the_seeds_of_the_fuzzer_hold() {
 }
 
 #[test]
-fn random_graphs_are_refused_or_placed_without_faults() {
+fn random_graphs_are_rejected_or_laid_out_without_violations() {
     let (mut placed, mut refused) = (0, 0);
     for seed in 0..ROUNDS {
         let graph = target::graph(&bytes(seed));
@@ -35,13 +35,13 @@ fn random_graphs_are_refused_or_placed_without_faults() {
             false => refused += 1,
         }
     }
-    // Otherwise the bytes would not reach what they are for.
+    // Guards against inputs that rarely reach the layout.
     assert!(placed > ROUNDS / 2 && refused > ROUNDS / 20, "{placed} placed, {refused} refused");
 }
 
 #[test]
 #[cfg(panic = "unwind")]
-fn a_picture_with_a_fault_is_noticed() {
+fn a_layout_violation_is_detected() {
     let sized = SizedNode { size: Size { width: 10.0, height: 10.0 }, ..SizedNode::default() };
     let graph = SizedGraph { boxes: vec![sized.clone(), sized], ..SizedGraph::default() };
     let mut placed = Embedded.place(&graph).expect("two boxes");

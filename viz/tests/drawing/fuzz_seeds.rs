@@ -1,5 +1,5 @@
-//! The fuzz targets without a fuzzer: their seeds, then mutations of them from a fixed seed. No input
-//! may make the reader of DOT panic, name a place outside of it, or write what it cannot read.
+//! Runs the DOT fuzz targets on their seeds and on seeded mutations, without a fuzzer. The parser
+//! must not panic, report a position outside the input, or write DOT that it cannot read.
 
 #[path = "../../fuzz/src/lib.rs"]
 #[allow(unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
@@ -7,9 +7,9 @@ mod targets;
 
 use crate::mutated;
 
-/// How often each target is given something new.
+/// Mutations per target.
 const ROUNDS: usize = 4_000;
-/// Pieces that mean something to the reader.
+/// Tokens that the mutator inserts.
 const PIECES: [&str; 28] = [
     "{",
     "}",
@@ -42,11 +42,11 @@ const PIECES: [&str; 28] = [
 ];
 
 #[test]
-fn any_dot_is_read_or_refused() {
+fn any_dot_is_parsed_or_rejected() {
     mutated::replay(targets::TARGETS[0], &PIECES, ROUNDS, targets::read);
 }
 
 #[test]
-fn any_macros_are_expanded_or_refused() {
+fn any_macros_are_expanded_or_rejected() {
     mutated::replay(targets::TARGETS[1], &PIECES, ROUNDS, targets::read);
 }

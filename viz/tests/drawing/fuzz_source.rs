@@ -1,6 +1,5 @@
-//! The fuzz target of the reader of Rust source without a fuzzer: its seeds, then mutations of them
-//! from a fixed seed. No input may make it panic, tell of places outside of the file, or tell different
-//! things of the same file.
+//! Runs the source fuzz target on its seeds and on seeded mutations, without a fuzzer. The reader
+//! must not panic, report a position outside the file, or be nondeterministic.
 
 #[path = "../../fuzz/src/source.rs"]
 #[allow(unreachable_pub, reason = "it is part of a crate of its own for the fuzzer")]
@@ -8,9 +7,9 @@ mod source;
 
 use crate::mutated;
 
-/// How often the target is given something new.
+/// Number of mutations.
 const ROUNDS: usize = 1_500;
-/// Pieces that mean something to the reader.
+/// Tokens that the mutator inserts.
 const PIECES: [&str; 32] = [
     "{",
     "}",
@@ -47,7 +46,7 @@ const PIECES: [&str; 32] = [
 ];
 
 #[test]
-fn any_source_is_read_or_refused() {
+fn any_source_is_read_or_rejected() {
     let (mut parsed, mut refused) = (0, 0);
     mutated::replay(source::TARGET, &PIECES, ROUNDS, |bytes| {
         let graph = source::read(bytes);
@@ -56,6 +55,6 @@ fn any_source_is_read_or_refused() {
             _ => parsed += 1,
         }
     });
-    // Else the mutations show less than they seem to.
+    // Guards against mutations that rarely parse.
     assert!(parsed > ROUNDS / 20 && refused > ROUNDS / 20, "{parsed} parsed, {refused} refused");
 }

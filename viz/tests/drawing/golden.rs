@@ -1,7 +1,7 @@
-//! Small graphs written byte by byte: what SVG and DOT look like, and that they stay so.
+//! Golden-file tests of the SVG and DOT output for small graphs.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test -p raftlens-viz --test drawing golden::` rewrites the files; read the
-//! difference before committing it.
+//! `UPDATE_GOLDENFILES=1 cargo test -p raftlens-viz --test drawing golden::` rewrites the files.
+//! Review the diff before committing it.
 
 #![allow(
     clippy::unwrap_used,
@@ -15,7 +15,7 @@ use std::process::{Command, Stdio};
 use crate::fixtures::{chart, connect, data, place};
 use raftlens_viz::{Chart, DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
 
-/// One of everything: kinds, nesting, ports, both arrows, a loop, and text that needs escaping.
+/// One of everything: kinds, nesting, ports, both edges, a loop, and text that needs escaping.
 fn everything() -> FlowGraph {
     let mut graph = FlowGraph::new("One of everything");
     let start = place(&mut graph, "RaftKV", "RaftKv::async_snapshot", NodeKind::Function);

@@ -1,5 +1,5 @@
-//! Graphs that no one draws on purpose: cycles, loops, hubs, deep nesting, hostile names, and many
-//! made by a seeded generator. Each gives a picture without faults and well-formed XML.
+//! Pathological graphs: cycles, self-loops, hubs, deep nesting, hostile names, and seeded random
+//! graphs. Each must give a layout without violations and well-formed XML.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,7 +14,7 @@ use raftlens_viz::{
     sized,
 };
 
-/// Draws in every format; the picture must have no fault and be well-formed.
+/// Renders every format, and asserts a valid layout and well-formed XML.
 fn check(what: &str, graph: &FlowGraph) -> String {
     let sized = sized(graph);
     let placed = Embedded.place(&sized).unwrap_or_else(|error| panic!("{what}: {error}"));
@@ -47,7 +47,7 @@ fn nothing_executable(what: &str, xml: &roxmltree::Document<'_>) {
 }
 
 #[test]
-fn an_empty_graph_is_an_empty_picture() {
+fn an_empty_graph_gives_an_empty_chart() {
     let svg = check("empty", &FlowGraph::new("nothing ran"));
     assert!(svg.contains("nothing ran"));
     check("empty, no title", &FlowGraph::default());
@@ -173,7 +173,7 @@ fn two_hundred_nodes() {
     check("200 boxes", &generated(7, 200));
 }
 
-/// A call flow with clusters, records, cycles and parallel arrows, the same for the same seed.
+/// A call flow with clusters, records, cycles and parallel edges, the same for the same seed.
 fn generated(seed: u64, nodes: usize) -> FlowGraph {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) + 1;
     let mut below = |limit: usize| {
@@ -212,7 +212,7 @@ fn generated(seed: u64, nodes: usize) -> FlowGraph {
 }
 
 #[test]
-fn contradictions_are_refused() {
+fn inconsistent_graphs_are_rejected() {
     let side = |width: f64| Size { width, height: 10.0 };
     let one = |size: Size| SizedNode { size, ..SizedNode::default() };
     let with_node = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
@@ -244,9 +244,9 @@ fn contradictions_are_refused() {
     }
 }
 
-/// Wishes that are no numbers change nothing but the picture's shape.
+/// Non-finite hints affect nothing but the layout's shape.
 #[test]
-fn hints_that_are_no_numbers_are_passed_over() {
+fn non_finite_hints_are_ignored() {
     for bad in [f64::NAN, f64::INFINITY, f64::NEG_INFINITY, -1.0, 0.0, 1e300] {
         let mut graph = sized(&generated(3, 20));
         graph.hints.aspect = Some(bad);
@@ -261,7 +261,7 @@ fn hints_that_are_no_numbers_are_passed_over() {
     }
 }
 
-/// What becomes of DOT text: a well-formed picture without faults, or the words of a typed error.
+/// Returns a valid, well-formed SVG for DOT text, or the message of a typed error.
 fn drawn(what: &str, text: &str) -> Result<String, String> {
     let graph = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())
         .map_err(|error| error.to_string())?;
@@ -272,7 +272,7 @@ fn drawn(what: &str, text: &str) -> Result<String, String> {
 }
 
 #[test]
-fn dot_text_of_every_bad_kind_is_a_picture_or_a_typed_error() {
+fn pathological_dot_gives_a_chart_or_a_typed_error() {
     let within = |attributes: &str| format!("digraph {{ {attributes}; a -> b -> c; a -> c }}");
     let at_node = |attributes: &str| within(&format!("a [{attributes}]"));
     let drawable = [
@@ -346,9 +346,9 @@ fn dot_text_of_every_bad_kind_is_a_picture_or_a_typed_error() {
     }
 }
 
-/// On the small stack of a test's thread, which is that of most threads of a server.
+/// Runs on a test thread's small stack, which is what most server threads have.
 #[test]
-fn groups_in_groups_are_drawn_as_deep_as_they_are_read() {
+fn subgraphs_are_drawn_up_to_the_parser_depth_limit() {
     let nested = |depth: usize| {
         let open: String =
             (0..depth).map(|at| format!("subgraph cluster_{at} {{ b{at} ")).collect();
@@ -361,7 +361,7 @@ fn groups_in_groups_are_drawn_as_deep_as_they_are_read() {
 }
 
 #[test]
-fn labels_of_a_megabyte_are_cut_and_drawn() {
+fn megabyte_labels_are_truncated() {
     const MEGABYTE: usize = 1 << 20;
     let words = "word <b>&amp; ".repeat(MEGABYTE / 14);
     let labels = [
@@ -391,7 +391,7 @@ fn labels_of_a_megabyte_are_cut_and_drawn() {
     }
 }
 
-/// Boxes without arrows, and a chain; a tree of ten calls a box takes three to five times as long.
+/// Nodes without edges, and a chain; a tree of ten calls a node takes three to five times as long.
 #[test]
 fn a_hundred_thousand_nodes() {
     const NODES: usize = 100_000;
@@ -407,7 +407,7 @@ fn a_hundred_thousand_nodes() {
 }
 
 #[test]
-fn more_than_can_be_placed_is_refused_at_once() {
+fn oversized_graphs_are_rejected_immediately() {
     use raftlens_viz::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
     let nodes = vec![SizedNode::default(); 250_001];
     let error = Embedded.place(&SizedGraph { boxes: nodes, ..SizedGraph::default() }).unwrap_err();

@@ -1,4 +1,5 @@
-//! Hostile names in every place of a graph: the SVG is well-formed and holds nothing that runs.
+//! Hostile names in every field of a graph: the SVG must be well-formed and have no executable
+//! content.
 
 use raftlens_viz::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, Heat, NodeKind, draw};
 
@@ -56,7 +57,7 @@ fn graph(text: &str) -> FlowGraph {
 const KNOWN: [&str; 10] =
     ["svg", "title", "desc", "style", "g", "a", "rect", "path", "text", "tspan"];
 
-/// What a browser would run, or what would turn or break the text around it.
+/// Returns executable content, and characters that reorder or break the surrounding text.
 fn faults(svg: &str) -> Vec<String> {
     let mut faults = Vec::new();
     let xml = roxmltree::Document::parse(svg).unwrap();
@@ -79,21 +80,22 @@ fn faults(svg: &str) -> Vec<String> {
 }
 
 #[test]
-fn nothing_runs_and_nothing_breaks() {
+fn hostile_names_give_well_formed_inert_svg() {
     for text in hostile() {
         for source_url in [None, Some("{file}#{line}".to_owned())] {
             let options = DrawOptions { source_url, heat: Heat::P99, ..DrawOptions::default() };
             let svg = draw(&graph(&text), &options).unwrap();
             let start: String = text.chars().take(40).collect();
             assert_eq!(faults(&svg), Vec::<String>::new(), "{start:?}");
-            // Tooltips hold 4,000 characters a line, and each may be written as four or five.
+            // A tooltip line has up to 4,000 characters, and escaping can expand each to four or
+            // five.
             assert!(svg.len() < 1_500_000, "{start:?} made {} bytes", svg.len());
         }
     }
 }
 
 #[test]
-fn what_runs_is_noticed() {
+fn executable_content_is_detected() {
     let svg = |inside: &str| format!("<svg>{inside}</svg>");
     for bad in ["<script/>", "<g onload=''/>", "<a href='javascript:1'/>", "\u{202e}"] {
         assert!(!faults(&svg(bad)).is_empty(), "{bad}");

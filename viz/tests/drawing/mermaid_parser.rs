@@ -1,6 +1,6 @@
-//! Charts written as Mermaid, read by Mermaid's own parser: the same boxes, arrows and clusters.
-//! `make test-browser` runs it where Node and the packages `mermaid` and `jsdom` are, in a folder that
-//! `RAFTLENS_MERMAID` names; what is missing is said aloud and skipped.
+//! Mermaid's own parser must find the same nodes, edges and clusters in our Mermaid output.
+//! `make test-browser` runs this if Node is installed and `RAFTLENS_MERMAID` names a directory with
+//! the packages `mermaid` and `jsdom`. Otherwise it prints a notice and is skipped.
 
 #![allow(
     clippy::unwrap_used,
@@ -16,7 +16,7 @@ use raftlens_viz::{
 };
 use serde_json::Value;
 
-/// What means something to Mermaid, to HTML or to Markdown, in places where it is only a label.
+/// Labels that contain Mermaid, HTML or Markdown syntax.
 const LABELS: [&str; 24] = [
     "\"",
     "#quot;",
@@ -44,7 +44,7 @@ const LABELS: [&str; 24] = [
     " ",
 ];
 
-/// The folder with Node's packages; says so if it is not there, or Node is not.
+/// Returns the directory with the Node packages, or prints a notice if it or Node is missing.
 fn packages() -> Option<PathBuf> {
     let home = || {
         let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
@@ -71,7 +71,7 @@ fn read(dir: &Path, texts: &[String]) -> Vec<Value> {
     let file = scratch.path().join("texts.json");
     std::fs::write(&file, serde_json::to_string(texts).unwrap()).unwrap();
     let output = Command::new("node")
-        // A module that comes this way finds packages in the folder where it runs.
+        // A module passed this way resolves packages from the working directory.
         .args(["--input-type=module", "--eval", include_str!("../mermaid/count.mjs"), "--"])
         .arg(&file)
         .current_dir(dir)
@@ -88,7 +88,7 @@ fn mermaid(graph: &FlowGraph) -> String {
     draw(graph, &options).unwrap()
 }
 
-/// A chart with `text` in every place.
+/// Returns a chart with `text` in every label.
 fn labelled(text: &str) -> FlowGraph {
     let mut graph = FlowGraph::new(text);
     let fields = vec![text.to_owned(), "plain".to_owned()];
@@ -132,16 +132,16 @@ fn charts() -> Vec<(String, FlowGraph)> {
     documented.chain(LABELS.map(|text| (format!("{text:?}"), labelled(text)))).collect()
 }
 
-/// How many boxes, arrows and clusters there are.
+/// How many nodes, edges and clusters there are.
 fn counts(graph: &FlowGraph, text: &str) -> [u64; 3] {
-    // Which clusters there are the graph does not tell outside of its crate; each is one such line.
+    // The graph's clusters are private to its crate, so count their lines in the output.
     let clusters = text.lines().filter(|line| line.trim_start().starts_with("subgraph c")).count();
     [graph.node_count() as u64, graph.edge_count() as u64, clusters as u64]
 }
 
 #[test]
 #[ignore = "needs Node and Mermaid: make test-browser"]
-fn mermaid_reads_every_chart_as_it_is() {
+fn mermaid_parses_every_chart_to_the_same_graph() {
     let Some(dir) = packages() else { return };
     let charts = charts();
     let texts: Vec<String> = charts.iter().map(|(_, graph)| mermaid(graph)).collect();
@@ -157,10 +157,10 @@ fn mermaid_reads_every_chart_as_it_is() {
     assert!(faults.is_empty(), "{} of {}:\n{}", faults.len(), charts.len(), faults.join("\n"));
 }
 
-/// Else the test above shows nothing.
+/// Guards against a parser that accepts everything.
 #[test]
 #[ignore = "needs Node and Mermaid: make test-browser"]
-fn mermaid_refuses_what_is_wrong() {
+fn mermaid_rejects_invalid_input() {
     let Some(dir) = packages() else { return };
     let right = mermaid(&labelled("x"));
     let wrong =

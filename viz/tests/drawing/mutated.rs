@@ -1,4 +1,4 @@
-//! Seeds of a fuzz target, and mutations of them from a fixed seed: what a fuzzer does, only blindly.
+//! Replays the seeds of a fuzz target and seeded mutations of them, without coverage guidance.
 #![allow(clippy::print_stderr, reason = "a failing test prints its input")]
 
 use std::fs;
@@ -16,7 +16,7 @@ fn seeds(name: &str) -> Vec<Vec<u8>> {
     paths.iter().map(|path| fs::read(path).unwrap()).collect()
 }
 
-/// Says which input it was, if the reader does not survive it.
+/// Prints the input if the reader panics.
 struct Culprit<'a>(&'a [u8]);
 
 impl Drop for Culprit<'_> {
@@ -27,7 +27,7 @@ impl Drop for Culprit<'_> {
     }
 }
 
-/// Changes one thing; `pieces` mean something to the reader.
+/// Applies one mutation, which may insert one of `pieces`.
 fn change(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8>], &[&str])) {
     let start = random.random_range(0..=bytes.len());
     let slice = start..random.random_range(start..=bytes.len());
@@ -57,7 +57,7 @@ fn change(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8
     }
 }
 
-/// Puts one of its words in the place of another, so that it mostly can still be read.
+/// Replaces one word with another from the same input, so that it usually still parses.
 fn exchange_word(random: &mut SmallRng, bytes: &mut Vec<u8>) {
     let is_word = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || !byte.is_ascii();
     let word = |random: &mut SmallRng| {

@@ -1,4 +1,4 @@
-//! PNG and PDF of our charts: letters without any installed font, limits, and refusals.
+//! PNG and PDF output: text without installed fonts, size limits and errors.
 
 use crate::fixtures::chart;
 use raftlens_viz::{
@@ -19,14 +19,14 @@ fn named(title: &str) -> String {
     draw(&graph, &DrawOptions::default()).unwrap()
 }
 
-/// How many pixels are darker than any line or ground of a chart without text.
+/// Counts the pixels that are darker than any line or background, which must be text.
 fn ink(picture: &[u8]) -> usize {
     let pixels = Pixmap::decode_png(picture).unwrap();
     pixels.pixels().iter().filter(|pixel| pixel.red() < 90 && pixel.blue() < 110).count()
 }
 
 #[test]
-fn a_machine_without_fonts_still_shows_letters() {
+fn text_renders_without_installed_fonts() {
     for title in ["propose", "Проверка", "εγγραφή", "çà→ñ"] {
         let with = ink(&png(&named(title), &alone(None)).unwrap().bytes);
         let without = ink(&png(&named(""), &alone(None)).unwrap().bytes);
@@ -35,7 +35,7 @@ fn a_machine_without_fonts_still_shows_letters() {
 }
 
 #[test]
-fn scale_is_pixels_for_each_point() {
+fn scale_is_pixels_per_point() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
     let size = |scale| {
         let picture = png(&svg, &alone(scale)).unwrap();
@@ -48,7 +48,7 @@ fn scale_is_pixels_for_each_point() {
 }
 
 #[test]
-fn a_page_keeps_text_as_text() {
+fn pdf_keeps_text_as_text() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
     let page = pdf(&svg, &alone(None)).unwrap().bytes;
     let has = |word: &str| page.windows(word.len()).any(|part| part == word.as_bytes());
@@ -56,7 +56,7 @@ fn a_page_keeps_text_as_text() {
 }
 
 #[test]
-fn what_is_huge_is_made_smaller_or_refused() {
+fn huge_images_are_scaled_down_or_rejected() {
     let blank = |side: u32| {
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{side}\" height=\"{side}\">\
@@ -72,7 +72,7 @@ fn what_is_huge_is_made_smaller_or_refused() {
 }
 
 #[test]
-fn what_is_no_scale_or_no_svg_is_refused() {
+fn invalid_scale_or_svg_is_rejected() {
     for scale in [0.0, -1.0, f64::NAN, f64::INFINITY, 1e9] {
         let result = png(&named("x"), &alone(Some(scale)));
         assert!(matches!(result, Err(PictureError::BadScale(_))), "{result:?}");

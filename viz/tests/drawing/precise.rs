@@ -1,4 +1,4 @@
-//! Calls that are read from source, corrected by an index of it that rust-analyzer made.
+//! Call resolution corrected by a SCIP index from rust-analyzer.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ fn shop() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/precise/shop")
 }
 
-/// The calls of one function: names of callees, kinds, and whether only the name is known.
+/// Returns a function's calls: callee, kind, and whether it was resolved by name only.
 fn calls(graph: &SourceGraph, from: &str) -> Vec<String> {
     let of = |call: &&raftlens_viz::from_source::Call| graph.functions[call.from].name == from;
     let words = |call: &raftlens_viz::from_source::Call| {
@@ -32,10 +32,10 @@ fn external<'a>(graph: &'a SourceGraph, from: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn an_index_tells_what_syntax_does_not() {
+fn an_index_resolves_calls_that_syntax_cannot() {
     let mut graph = SourceGraph::read(&[shop()]).unwrap();
     let none: [String; 0] = [];
-    // What syntax alone makes of it.
+    // The result of syntax alone.
     assert_eq!(calls(&graph, "several_have_the_name"), none);
     assert_eq!(unresolved(&graph, "several_have_the_name"), [".weight()"]);
     assert_eq!(unresolved(&graph, "std_has_the_name"), [".len()"]);
@@ -57,7 +57,7 @@ fn an_index_tells_what_syntax_does_not() {
     assert_eq!(external(&graph, "taken_for_one_of_elsewhere"), ["cart"]);
     assert_eq!(calls(&graph, "in_a_macro"), ["Cart::weight Method"]);
     assert_eq!(calls(&graph, "through_a_trait"), ["Item::price Trait", "Cart::any Method"]);
-    // What was right stays.
+    // Correct calls are unchanged.
     assert_eq!(calls(&graph, "handed_over"), ["Cart::weight Callback"]);
     assert_eq!(calls(&graph, "Cart::weight"), ["Item::weight Closure"]);
     assert_eq!(graph.unresolved, []);
@@ -74,7 +74,7 @@ fn an_index_tells_what_syntax_does_not() {
 }
 
 #[test]
-fn a_second_correction_changes_nothing() {
+fn correction_is_idempotent() {
     let index = ScipIndex::read(&shop().join("index.scip")).unwrap();
     let mut graph = SourceGraph::read(&[shop()]).unwrap();
     graph.correct(&index);
@@ -84,9 +84,9 @@ fn a_second_correction_changes_nothing() {
     assert_eq!(once, twice);
 }
 
-/// Lines were added above: the index is older than the source, says so, and corrects nothing.
+/// Inserted lines make the index stale. That is reported, and nothing is corrected.
 #[test]
-fn an_index_of_another_version_is_not_believed() {
+fn a_stale_index_is_ignored() {
     let dir = tempfile::tempdir().unwrap();
     let text = fs::read_to_string(shop().join("src/lib.rs")).unwrap();
     fs::create_dir(dir.path().join("src")).unwrap();
@@ -100,7 +100,7 @@ fn an_index_of_another_version_is_not_believed() {
     assert!(precise.functions > 10, "{precise:?}");
     assert_eq!(graph, before);
 
-    // And one of another program has none of its files.
+    // An index of another program matches no file.
     let mut own =
         SourceGraph::read(&[Path::new(env!("CARGO_MANIFEST_DIR")).join("src/change/check")])
             .unwrap();
@@ -110,7 +110,7 @@ fn an_index_of_another_version_is_not_believed() {
 }
 
 #[test]
-fn damaged_indexes_are_refused_or_read_and_never_panic() {
+fn corrupt_indexes_never_panic() {
     let whole = fs::read(shop().join("index.scip")).unwrap();
     let graph = SourceGraph::read(&[shop()]).unwrap();
     let mut random = SmallRng::seed_from_u64(5);

@@ -1,4 +1,4 @@
-//! Earlier pictures and aspect ratios: what `-f layout-json` writes, the next picture keeps.
+//! Aspect ratios, and layout stability given a previous `-f layout-json` layout.
 
 use raftlens_viz::{DotOptions, DrawOptions, FlowGraph, Format, Previous, draw};
 use serde_json::Value;
@@ -15,7 +15,7 @@ fn layout(dot: &str, options: DrawOptions) -> (String, Value) {
     (text, json)
 }
 
-/// Names of the boxes, sorted by one of their coordinates.
+/// Names of the nodes, sorted by one of their coordinates.
 fn sorted(layout: &Value, axis: &str) -> Vec<String> {
     let nodes = layout["nodes"].as_array().unwrap();
     let mut nodes: Vec<(f64, &str)> = nodes
@@ -27,7 +27,7 @@ fn sorted(layout: &Value, axis: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_layout_says_direction_and_names() {
+fn layout_json_has_direction_and_names() {
     for (rankdir, axis) in [("LR", "x"), ("TB", "y")] {
         let dot = format!("digraph {{ rankdir={rankdir}; 读取 -> \"b c\" -> d }}");
         let (_, json) = layout(&dot, DrawOptions::default());
@@ -37,8 +37,8 @@ fn the_layout_says_direction_and_names() {
 }
 
 #[test]
-fn nodes_keep_the_order_of_the_earlier_picture() {
-    // Left to itself, the new picture has the order of its file.
+fn nodes_keep_their_order_from_the_previous_layout() {
+    // Without a previous layout, nodes are in file order.
     let old = "digraph { rankdir=LR; a -> {e d c b} }";
     let new = "digraph { rankdir=LR; a -> {b c d x e} }";
     let after = |json: &Value| -> Vec<String> {
@@ -54,7 +54,7 @@ fn nodes_keep_the_order_of_the_earlier_picture() {
 }
 
 #[test]
-fn parts_are_put_together_to_the_wanted_shape() {
+fn components_are_packed_to_the_requested_aspect_ratio() {
     let parts: String = (0..24).map(|part| format!("a{part} -> b{part} -> c{part}; ")).collect();
     let shape = |aspect: f64| {
         let options = DrawOptions { aspect: Some(aspect), ..DrawOptions::default() };

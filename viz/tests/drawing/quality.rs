@@ -1,5 +1,5 @@
-//! The embedded layout on the first charts of the corpus that `benches/layout` measures: what must be
-//! zero is zero. How good the rest is, the bench says.
+//! Checks hard constraints of the embedded layout on the first charts of the `benches/layout`
+//! corpus. The benchmark measures the other quality metrics.
 
 use crate::corpus;
 
@@ -8,7 +8,7 @@ use raftlens_viz::{Embedded, Layout, Point, Quality, Rect, layout_violations, qu
 const CHARTS: usize = 60;
 
 #[test]
-fn nothing_is_run_through_overlapped_or_lost() {
+fn no_overlaps_node_crossings_or_lost_edges() {
     let mut bad = Vec::new();
     let mut total = Quality::default();
     for chart in corpus::charts(CHARTS) {
@@ -39,7 +39,7 @@ fn nothing_is_run_through_overlapped_or_lost() {
     assert_eq!(zeros.map(|(name, _)| (name, 0)), zeros);
 }
 
-/// Nearest that a way comes to a box, in points, felt a point at a time.
+/// Returns the minimum distance from a route to a node, sampled at one-point intervals.
 fn room(way: &[Point], rect: &Rect) -> f64 {
     let steps = way.windows(2).flat_map(|piece| {
         let (x, y) = (piece[1].x - piece[0].x, piece[1].y - piece[0].y);
@@ -56,7 +56,7 @@ fn room(way: &[Point], rect: &Rect) -> f64 {
 }
 
 #[test]
-fn round_corners_leave_two_points_to_what_they_pass() {
+fn rounded_corners_keep_two_points_of_clearance() {
     let mut near = Vec::new();
     for chart in corpus::charts(CHARTS) {
         let graph = chart.sized();
@@ -66,7 +66,7 @@ fn round_corners_leave_two_points_to_what_they_pass() {
             for (index, rect) in placed.boxes.iter().enumerate() {
                 let is_end = index == sized.from || index == sized.to;
                 let left = room(&drawn, rect);
-                // Where the way itself is nearer, its corners can do nothing about it.
+                // Rounding cannot add clearance where the polyline itself is closer.
                 if !is_end && left < room(&edge.points, rect).min(2.0) - 0.1 {
                     near.push(format!("{}: {left:.2} points to box {index}", chart.name));
                 }
@@ -77,7 +77,7 @@ fn round_corners_leave_two_points_to_what_they_pass() {
 }
 
 #[test]
-fn the_corpus_is_as_large_and_as_varied_as_it_is_said_to_be() {
+fn corpus_has_the_documented_size_and_variety() {
     let charts = corpus::charts(corpus::CHARTS);
     assert!(charts.len() >= 300);
     let any = |has: fn(&corpus::Chart) -> bool| charts.iter().filter(|it| has(it)).count();

@@ -1,5 +1,5 @@
-//! What is drawn has room in real fonts: every line of our texts, in each font that a viewer may
-//! put in the place of the one we ask for. Fonts that are not installed are said and skipped.
+//! Measured text widths must suffice in each font that a viewer may substitute. Fonts that are not
+//! installed are skipped with a notice.
 
 #![allow(
     clippy::unwrap_used,
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 use raftlens_viz::{DrawOptions, FlowGraph, FlowNode, draw, sized};
 
-/// Folders where Linux has its fonts, and one that may be named.
+/// Returns the Linux font directories, and an optional configured one.
 fn dirs() -> Vec<PathBuf> {
     let named = std::env::var_os("RAFTLENS_FONTS").map(PathBuf::from);
     named.into_iter().chain(["/usr/share/fonts".into(), "/usr/local/share/fonts".into()]).collect()
@@ -33,7 +33,7 @@ fn file(name: &str) -> Option<Vec<u8>> {
     None
 }
 
-/// Width of `text` at `size`, letter by letter; `None` if a letter is not in the font.
+/// Returns the sum of the glyph advances of `text`; `None` if the font lacks a glyph.
 fn width(font: &ttf_parser::Face<'_>, text: &str, size: f64) -> Option<f64> {
     let mut units = 0u64;
     for character in text.chars() {
@@ -42,7 +42,7 @@ fn width(font: &ttf_parser::Face<'_>, text: &str, size: f64) -> Option<f64> {
     Some(units as f64 * size / f64::from(font.units_per_em()))
 }
 
-/// Texts as they stand in charts, by the script that a font must have for them.
+/// Typical chart labels in several scripts.
 const TEXTS: [&str; 14] = [
     "post_pending_read_index_on_replica",
     "Ww Mm @ % 0123456789 → × µs ·",
@@ -70,7 +70,7 @@ const FONTS: [&str; 6] = [
 ];
 
 #[test]
-fn every_line_has_room_in_every_font() {
+fn every_line_fits_in_every_font() {
     let mut measured = 0;
     for name in FONTS {
         let own = "fonts/RaftlensSans.ttf";
@@ -105,7 +105,7 @@ fn every_line_has_room_in_every_font() {
             assert!(needs > 0.0);
         }
     }
-    // The built-in font alone knows five of the texts.
+    // The built-in font alone covers five of the texts.
     assert!(measured >= 5, "only {measured} lines were measured");
 }
 

@@ -1,6 +1,6 @@
-//! The six charts of the read path, laid out by us: nothing overlaps, and they read left to right.
+//! Layout of the six read-path charts: nothing overlaps, and they read left to right.
 //!
-//! With `CHARTS_OUT=DIR` each is also written there as SVG, DOT and layout JSON, to be looked at.
+//! With `CHARTS_OUT=DIR`, each is also written there as SVG, DOT and layout JSON for inspection.
 
 #![allow(
     clippy::unwrap_used,
@@ -14,7 +14,7 @@ use raftlens_viz::{
 };
 use raftlens_viz::{Layout, LayoutError, Placed, SizedGraph, sized};
 
-/// Boxes that start each chart: they stand left of everything that they lead to.
+/// The entry node of each chart. It must be left of every node that it reaches.
 const ENTRIES: [(&str, &str); 6] = [
     ("async_snapshot", "engine_async_snapshot"),
     ("router_send", "RaftRouter_send"),
@@ -40,7 +40,7 @@ fn nothing_overlaps_and_no_edge_crosses_a_node() {
     }
 }
 
-/// Arrows may enter a cluster by its upper border, but the title there stays legible.
+/// Edges may enter a cluster by its upper border, but the title there stays legible.
 #[test]
 fn no_edge_runs_over_a_title() {
     for name in CHARTS {
@@ -65,7 +65,7 @@ fn no_edge_runs_over_a_title() {
 }
 
 #[test]
-fn the_entry_stands_at_the_left() {
+fn the_entry_is_leftmost() {
     for (name, entry) in ENTRIES {
         let graph = chart(name, true);
         let (_, placed) = place(&graph);
@@ -87,7 +87,7 @@ fn almost_all_edges_run_to_the_right() {
             backwards += usize::from(middle(from.index()) > middle(to.index()) + 1.0);
         }
     }
-    // Callbacks into the cluster that called must run back; there are five in the charts.
+    // Callbacks into the calling cluster must be back edges; the charts have five.
     assert_eq!(edges, 111);
     assert!(backwards <= 5, "{backwards} arrows run backwards");
 }
@@ -104,12 +104,13 @@ fn the_same_chart_gives_the_same_bytes() {
 }
 
 #[test]
-fn an_installed_dot_places_the_charts_as_well() {
+fn installed_dot_also_lays_out_the_charts() {
     for name in CHARTS {
         let sized = sized(&chart(name, true));
         match Graphviz::default().place(&sized) {
             Ok(placed) => {
-                // `dot` sends some arrows through boxes; boxes, clusters and labels must be right.
+                // `dot` routes some edges through nodes, so only nodes, clusters and labels are
+                // checked.
                 let mut found = layout_violations(&sized, &placed);
                 found.retain(|fault| !fault.contains("passes through"));
                 assert_eq!(found, Vec::<String>::new(), "{name}");
@@ -124,7 +125,7 @@ fn an_installed_dot_places_the_charts_as_well() {
 }
 
 #[test]
-fn pictures_to_look_at() {
+fn write_charts_for_inspection() {
     let Some(out) = std::env::var_os("CHARTS_OUT").map(std::path::PathBuf::from) else { return };
     for name in CHARTS {
         for (engine, suffix) in [(Engine::Embedded, ""), (Engine::Dot, ".dot-layout")] {

@@ -1,11 +1,12 @@
-//! Who leads to a function, and which parts of a source use which.
+//! Caller graphs, and dependency graphs of modules and crates.
 
 use std::fs;
 
 use raftlens_viz::from_source::{FlowOptions, PartKind, SourceGraph, callers_graph};
 use raftlens_viz::{FlowGraph, Tone};
 
-/// A drawing program: the canvas asks the history, which asks the document, which marks the canvas.
+/// A drawing program with a cycle: the canvas calls the history, which calls the document, which
+/// calls the canvas.
 const EDITOR: [(&str, &str); 5] = [
     ("src/lib.rs", "pub mod canvas; pub mod document; pub mod history; pub mod paint;"),
     (
@@ -42,7 +43,7 @@ fn titles(graph: &FlowGraph) -> Vec<&str> {
 }
 
 #[test]
-fn who_leads_to_a_function_is_drawn_as_far_as_was_asked() {
+fn callers_are_drawn_to_the_requested_depth() {
     let source = editor();
     let callers = |depth| {
         let options = FlowOptions { depth, ..FlowOptions::default() };
@@ -54,7 +55,7 @@ fn who_leads_to_a_function_is_drawn_as_far_as_was_asked() {
 }
 
 #[test]
-fn only_ways_from_the_root_are_drawn_if_there_is_one() {
+fn a_root_restricts_callers_to_paths_from_it() {
     let source = editor();
     let between = |root: &str, to: &str| {
         let options = FlowOptions { root: Some(root.into()), ..FlowOptions::default() };
@@ -66,7 +67,7 @@ fn only_ways_from_the_root_are_drawn_if_there_is_one() {
 }
 
 #[test]
-fn a_cycle_of_modules_is_named_and_opens_at_its_weakest_step() {
+fn a_module_cycle_is_reported_and_broken_at_its_weakest_edge() {
     let parts = editor().parts(PartKind::Module { levels: 1 });
     let names: Vec<&str> = parts.parts.iter().map(|it| it.name.as_str()).collect();
     let modules = ["editor::canvas", "editor::document", "editor::history", "editor::paint"];
@@ -85,8 +86,8 @@ fn a_cycle_of_modules_is_named_and_opens_at_its_weakest_step() {
 }
 
 #[test]
-fn what_is_built_on_what_is_drawn_without_shortcuts() {
-    // A shop over its orders over its store; the store tells the shop, and everybody writes a log.
+fn dependencies_are_transitively_reduced() {
+    // Layers shop, orders and store. The store calls back into the shop, and all of them log.
     let text = "mod shop { pub fn buy() { crate::orders::add(); crate::orders::add(); crate::store::read(); crate::log::say() }
             pub fn told() {} }
         mod orders { pub fn add() { crate::store::read(); crate::store::read(); crate::log::say() } }
@@ -117,7 +118,7 @@ fn what_is_built_on_what_is_drawn_without_shortcuts() {
 }
 
 #[test]
-fn what_stands_in_the_root_is_drawn_inside_its_crate() {
+fn crate_root_items_are_drawn_inside_their_crate() {
     let dir = tempfile::tempdir().unwrap();
     let text = "pub fn open() { store::read() } mod store { pub fn read() {} }";
     fs::write(dir.path().join("lib.rs"), text).unwrap();
@@ -132,7 +133,7 @@ fn what_stands_in_the_root_is_drawn_inside_its_crate() {
 }
 
 #[test]
-fn a_trait_is_used_and_not_those_that_implement_it() {
+fn a_trait_call_depends_on_the_trait_and_not_its_implementors() {
     let dir = tempfile::tempdir().unwrap();
     let text = "mod clock { pub trait Clock { fn now(&self); } }
         mod real { pub struct Real; impl crate::clock::Clock for Real { fn now(&self) { crate::user::log() } } }
@@ -145,7 +146,7 @@ fn a_trait_is_used_and_not_those_that_implement_it() {
 }
 
 #[test]
-fn a_trait_for_all_types_gives_its_methods_only_where_it_is_in_scope() {
+fn blanket_impl_methods_resolve_only_where_the_trait_is_in_scope() {
     let text = "mod resolve {
             pub trait Resolve { fn poll(&self); }
             impl<T> Resolve for T { fn poll(&self) { crate::client::note() } }
@@ -167,7 +168,7 @@ fn a_trait_for_all_types_gives_its_methods_only_where_it_is_in_scope() {
 }
 
 #[test]
-fn a_shortcut_with_many_calls_stays() {
+fn a_transitive_edge_with_many_calls_is_kept() {
     let calls = |name: &str, count: usize| format!("crate::{name}::f();\n").repeat(count);
     let text = format!(
         "mod a {{ fn f() {{ {}{}{} }} }} mod b {{ pub fn f() {{ {} }} }}

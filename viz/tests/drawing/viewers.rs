@@ -1,6 +1,6 @@
-//! The same SVG in Chromium, rsvg-convert and resvg, with the letters of three fonts: all text stays
-//! inside its box, label or cluster. `make test-browser` runs it; a viewer that is not installed is
-//! said aloud and skipped.
+//! Renders the same SVG in Chromium, rsvg-convert and resvg with three fonts. All text must stay
+//! inside its node, label or cluster. `make test-browser` runs this, and a missing viewer is
+//! skipped with a notice.
 
 #![allow(
     clippy::unwrap_used,
@@ -20,7 +20,7 @@ use roxmltree::{Document, Node};
 
 /// Fonts with the metrics of Times, Arial and DejaVu Serif.
 const FONTS: [&str; 3] = ["Liberation Serif", "Liberation Sans", "DejaVu Serif"];
-/// What a viewer may round, in points.
+/// Tolerance for a viewer's rounding, in points.
 const SLACK: f64 = 0.6;
 
 /// Records, clusters and labels in many scripts.
@@ -54,7 +54,7 @@ fn charts() -> Vec<(String, String)> {
     charts.into_iter().map(|(name, dot)| (name, drawn(&dot))).collect()
 }
 
-/// `svg` with another font before all that it asks for.
+/// Returns `svg` with `font` first in every font list.
 fn in_font(svg: &str, font: &str) -> String {
     let with = svg.replacen("font-family=\"", &format!("font-family=\"{font}, "), 1);
     assert_ne!(with, svg);
@@ -70,7 +70,8 @@ fn is_there(program: &str) -> bool {
     is_present
 }
 
-/// What holds a text: the outline of its box, the ground of its label or cluster.
+/// Returns the shape that contains a text: its node's outline, or its label's or cluster's
+/// background.
 fn holder<'a>(text: Node<'a, 'a>) -> Option<(&'static str, Node<'a, 'a>)> {
     for group in text.ancestors().skip(1) {
         let class = group.attribute("class").unwrap_or("").split(' ').next().unwrap_or("");
@@ -95,7 +96,7 @@ fn bounds(shape: Node<'_, '_>) -> [f64; 4] {
         let [cx, cy, rx, ry] = ["cx", "cy", "rx", "ry"].map(number);
         [cx - rx, cy - ry, 2.0 * rx, 2.0 * ry]
     };
-    // Everything in a chart stands in one group that is moved.
+    // All chart content is in one translated group.
     let moves = shape.ancestors().filter_map(|node| node.attribute("transform"));
     let moved: Vec<(f64, f64)> = moves
         .map(|moved| {
@@ -120,7 +121,7 @@ fn with_texts(svg: &str, keep: impl Fn(Node<'_, '_>) -> bool) -> String {
     out + &svg[from..]
 }
 
-/// Every text of a tree with where its letters are.
+/// Collects every text in a tree with its bounding box.
 fn texts(group: &usvg::Group, found: &mut Vec<(String, usvg::Rect)>) {
     for node in group.children() {
         match node {
@@ -134,7 +135,7 @@ fn texts(group: &usvg::Group, found: &mut Vec<(String, usvg::Rect)>) {
     }
 }
 
-/// Whether any font has all letters of `text`.
+/// Whether any font has all glyphs of `text`.
 fn is_drawable(fonts: &usvg::fontdb::Database, text: &str) -> bool {
     let has = |font: &ttf_parser::Face<'_>, character| font.glyph_index(character).is_some();
     text.chars().filter(|character| character.is_alphanumeric()).all(|character| {
@@ -237,7 +238,7 @@ fn rsvg_keeps_text_in_its_node() {
     eprintln!("rsvg-convert: {letters} pixels of letters inside");
 }
 
-/// Writes what it finds into the page, one line for each text.
+/// Writes its results into the page, one line per text.
 const SCRIPT: &str = r#"
 const out = [];
 for (const svg of document.querySelectorAll("svg")) for (const text of svg.querySelectorAll("text")) {

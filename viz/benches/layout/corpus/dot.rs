@@ -1,5 +1,5 @@
-//! Writes a chart as DOT, in the plain way in which people write such files by hand; and the same
-//! chart with given sizes in place of texts, so that `dot` and another engine get equal boxes.
+//! Writes a chart as DOT in two forms: with labels, as people write it by hand, and with fixed
+//! sizes instead of labels, so that `dot` and another engine lay out identical nodes.
 
 use std::fmt::Write;
 
@@ -10,23 +10,23 @@ use super::{Chart, ChartEdge, ChartNode};
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
 
-/// The chart as text: `dot` measures the texts itself.
+/// Writes the chart with labels, which `dot` measures itself.
 pub(crate) fn write(chart: &Chart) -> String {
     write_with(chart, &Texts)
 }
 
-/// The chart with the sizes of `sized`, which was made from it: `dot` measures no text.
+/// Writes the chart with the fixed sizes of `sized`, so that `dot` measures no text.
 pub(crate) fn write_sized(chart: &Chart, sized: &SizedGraph) -> String {
     write_with(chart, &Sizes(sized))
 }
 
-/// What stands in the brackets behind a box, a cluster and an arrow.
+/// The attribute lists of nodes, clusters and edges.
 trait Attributes {
     fn defaults(&self) -> &'static str;
     fn of_box(&self, chart: &Chart, index: usize) -> String;
     fn of_cluster(&self, chart: &Chart, index: usize) -> String;
     fn label(&self, chart: &Chart, index: usize) -> Option<String>;
-    /// The part of a record that an arrow without field meets.
+    /// The record port for an edge that names no field.
     fn head(&self, of: &ChartNode) -> Option<&'static str>;
 }
 
@@ -84,7 +84,7 @@ fn write_level(
     }
 }
 
-/// Texts as they are.
+/// Attributes with the original labels.
 struct Texts;
 
 impl Attributes for Texts {
@@ -109,7 +109,7 @@ impl Attributes for Texts {
         let fields = of.fields.iter().enumerate();
         cells.extend(fields.map(|(index, field)| format!("<f{index}> {}", plain(field))));
         let cells = cells.join("|");
-        // Cells run across the reading direction; braces turn them, so fields stand below each other.
+        // Record cells run across the rank direction; braces flip them, so that fields are stacked.
         let label = match chart.direction {
             Direction::LeftRight | Direction::RightLeft => cells,
             Direction::TopDown | Direction::BottomUp => format!("{{{cells}}}"),
@@ -130,7 +130,7 @@ impl Attributes for Texts {
     }
 }
 
-/// Room of given sizes.
+/// Attributes with fixed sizes.
 struct Sizes<'a>(&'a SizedGraph);
 
 impl Attributes for Sizes<'_> {
@@ -161,7 +161,7 @@ impl Attributes for Sizes<'_> {
     }
 }
 
-/// Cells of a record: its head, and one for each field.
+/// Returns the cells of a record: its header, and one per field.
 fn rows(of: &SizedNode) -> String {
     let width = of.size.width.floor();
     let cell = |port: &str, height: f64| {

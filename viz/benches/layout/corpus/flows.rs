@@ -1,5 +1,5 @@
-//! Generated call flows, as engineers draw them of databases, runtimes and servers: an entry, chains
-//! through the clusters of their owners, branches that rejoin, shared helpers, calls back.
+//! Generates call flows like those drawn for databases, runtimes and servers: an entry, call chains
+//! through clusters, branches that rejoin, shared helpers and back edges.
 
 use raftlens_viz::Direction;
 
@@ -119,28 +119,28 @@ const NOTES: [&str; 12] = [
     "如果失败则重试",
 ];
 
-/// What kind of chart is made.
+/// Parameters of a generated chart.
 struct Recipe {
     nodes: usize,
     clusters: usize,
     depth: usize,
-    /// Arrows to boxes that are called already, for each box.
+    /// Edges to nodes that already have a caller, per node.
     rejoin: f64,
-    /// Arrows back to an earlier cluster, for each box.
+    /// Back edges to an earlier cluster, per node.
     back: f64,
     records: f64,
     labels: f64,
     notes: f64,
-    /// Arrows of one box.
+    /// Out-degree of the hub.
     hub: usize,
-    /// Calls of one helper.
+    /// In-degree of the shared helper.
     helper: usize,
     parts: usize,
 }
 
 impl Recipe {
     fn new(random: &mut Random) -> Self {
-        // Small charts are the most frequent ones, as in life.
+        // Small charts are the most common, as in practice.
         let nodes = match random.below(10) {
             0..3 => random.between(5, 12),
             3..7 => random.between(12, 24),
@@ -200,7 +200,7 @@ fn clusters(recipe: &Recipe, random: &mut Random) -> Vec<ChartCluster> {
         let from = if random.chance(0.5) { open.len().saturating_sub(1) } else { 0 };
         let parent = nested.then(|| open[random.between(from, open.len() - 1)]);
         depths.push(parent.map_or(0, |parent| depths[parent] + 1));
-        // Steps of 7 through 26 names meet no name twice.
+        // 7 and 26 are coprime, so no name repeats.
         let name = OWNERS[(first + 7 * index) % OWNERS.len()].to_owned();
         clusters.push(ChartCluster { name, parent });
     }
@@ -234,7 +234,7 @@ impl Maker {
         }
     }
 
-    /// Calls go on from where they are, mostly inside a cluster, and sometimes return a few steps.
+    /// Extends call chains, mostly within a cluster, and sometimes backtracks a few steps.
     fn chains(&mut self) {
         let part = self.recipe.nodes.div_ceil(self.recipe.parts);
         let mut begin = 0;
@@ -250,7 +250,7 @@ impl Maker {
             let caller = count.saturating_sub(back).max(begin);
             let home = self.chart.nodes[caller].cluster;
             let cluster = if self.random.chance(0.68) { home } else { self.next_cluster(home) };
-            // Several calls of one function stand beside each other: a fan.
+            // Fan-out: one function has several callees.
             let fan = if self.random.chance(0.2) { self.random.between(2, 4) } else { 1 };
             for _ in 0..fan.min(self.recipe.nodes - count) {
                 let callee = self.add_node(cluster);
@@ -259,7 +259,7 @@ impl Maker {
         }
     }
 
-    /// Flows mostly enter clusters in their order; a few boxes stand in none.
+    /// Flows mostly enter clusters in order; a few nodes have no cluster.
     fn next_cluster(&mut self, home: Option<usize>) -> Option<usize> {
         let count = self.recipe.clusters;
         match self.random.below(10) {
@@ -313,7 +313,7 @@ impl Maker {
         }
     }
 
-    /// Self loops, data beside calls, and boxes that nothing is connected with.
+    /// Adds self-loops, data edges parallel to calls, and isolated nodes.
     fn oddities(&mut self) {
         let count = self.chart.nodes.len();
         if self.random.chance(0.08) {
@@ -347,7 +347,8 @@ impl Maker {
         }
     }
 
-    /// Turns boxes into records; arrows leave at fields, roughly in their order, and some meet one.
+    /// Turns nodes into records. Edges leave from fields, roughly in order, and some end at a
+    /// field.
     fn records(&mut self) {
         for index in 0..self.chart.nodes.len() {
             if !self.random.chance(self.recipe.records) {

@@ -1,14 +1,14 @@
-//! Large graphs of layers, flat or in clusters: for measuring time and memory.
+//! Large layered graphs, flat or clustered, for measuring time and memory.
 
 use raftlens_viz::Direction;
 
 use super::{Chart, ChartCluster, ChartEdge, ChartNode, Random};
 
-/// Layers and boxes beside each other that share a cluster: 25 boxes.
+/// A cluster covers this many layers and this many nodes per layer.
 const BLOCK: usize = 5;
 
-/// A layered call graph of `nodes` boxes. About 1.3 arrows a box, most to the next layer and to a
-/// near place; with `clustered`, each block of 25 neighbours is a cluster.
+/// Returns a layered call graph with about 1.3 edges per node, most to a nearby node in the next
+/// layer. With `clustered`, each block of 25 nodes is a cluster.
 pub(crate) fn chart(nodes: usize, clustered: bool) -> Chart {
     let mut random = Random::new(nodes as u64);
     let width = ((nodes as f64).sqrt().ceil() as usize).max(1).next_multiple_of(BLOCK);
@@ -52,5 +52,5 @@ pub(crate) fn chart(nodes: usize, clustered: bool) -> Chart {
     chart
 }
 
-/// The sizes that are measured, in boxes.
+/// The sizes that are measured, in nodes.
 pub(crate) const SIZES: [usize; 6] = [100, 300, 1_000, 2_000, 5_000, 10_000];

@@ -23,28 +23,28 @@ use raftlens_viz::{
 
 pub(crate) use random::Random;
 
-/// How many charts there are at least.
+/// Minimum size of the corpus.
 pub(crate) const CHARTS: usize = 320;
 
-/// One chart, before anything is measured.
+/// A chart before its text is measured.
 #[derive(Clone, Debug)]
 pub(crate) struct Chart {
-    /// What its file is called.
+    /// The file name.
     pub(crate) name: String,
     /// Left to right, or top down.
     pub(crate) direction: Direction,
-    /// Boxes in the order in which the file has them.
+    /// Nodes in file order.
     pub(crate) nodes: Vec<ChartNode>,
-    /// Clusters, outer ones before inner ones; each holds a box, itself or in an inner one.
+    /// Clusters, outer before inner. Each contains a node, directly or indirectly.
     pub(crate) clusters: Vec<ChartCluster>,
-    /// Arrows in the order in which the file has them.
+    /// Edges in file order.
     pub(crate) edges: Vec<ChartEdge>,
 }
 
-/// A box of a chart.
+/// A node of a chart.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ChartNode {
-    /// What is written into it; also its name in the file.
+    /// The label, which is also the node's name in the file.
     pub(crate) title: String,
     /// A second line.
     pub(crate) note: Option<String>,
@@ -63,18 +63,18 @@ pub(crate) struct ChartCluster {
     pub(crate) parent: Option<usize>,
 }
 
-/// An arrow of a chart.
+/// An edge of a chart.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ChartEdge {
-    /// Index of the box it starts at.
+    /// Index of the source node.
     pub(crate) from: usize,
-    /// Index of the box it ends at.
+    /// Index of the target node.
     pub(crate) to: usize,
-    /// The field it leaves.
+    /// The source port.
     pub(crate) from_field: Option<usize>,
-    /// The field it meets.
+    /// The target port.
     pub(crate) to_field: Option<usize>,
-    /// What is written at it.
+    /// The edge label.
     pub(crate) label: Option<String>,
     /// Whether it is dashed: data, not a call.
     pub(crate) is_data: bool,
@@ -122,7 +122,8 @@ impl Chart {
         graph
     }
 
-    /// The sizes of everything in its file: the way in that a user's chart takes.
+    /// Returns the sizes after a round trip through DOT, which is the path that a user's chart
+    /// takes.
     pub(crate) fn sized_from_dot(&self) -> SizedGraph {
         let read = FlowGraph::from_dot(dot::write(self).as_bytes(), &DotOptions::default());
         let graph = sized(&read.expect("a file that `dot` reads as well"));
@@ -148,7 +149,7 @@ impl Chart {
         }
     }
 
-    /// Names of the clusters around something, outermost first.
+    /// Returns the names of `innermost` and its ancestors, outermost first.
     fn path(&self, innermost: Option<usize>) -> Vec<String> {
         let around = std::iter::successors(innermost, |index| self.clusters[*index].parent);
         let mut names: Vec<String> =
@@ -157,7 +158,7 @@ impl Chart {
         names
     }
 
-    /// The chart without one box and its arrows; clusters that become empty go as well.
+    /// The chart without one node and its edges; clusters that become empty go as well.
     pub(crate) fn without(&self, gone: usize) -> Chart {
         let mut chart = self.clone();
         chart.nodes.remove(gone);
@@ -170,7 +171,7 @@ impl Chart {
         chart
     }
 
-    /// Brings boxes into the order in which a file has them: cluster by cluster.
+    /// Sorts the nodes into file order, cluster by cluster.
     fn settle(&mut self) {
         self.drop_empty_clusters();
         let (mut order, mut clusters) = (Vec::with_capacity(self.nodes.len()), Vec::new());
@@ -187,7 +188,7 @@ impl Chart {
         self.edges.sort_by_key(|edge| edge.from);
     }
 
-    /// Walks through a level as the file has it: each cluster with what is in it, then boxes.
+    /// Visits a level in file order: each cluster with its contents, then the nodes.
     fn collect(&self, level: Option<usize>, nodes: &mut Vec<usize>, clusters: &mut Vec<usize>) {
         for (index, cluster) in self.clusters.iter().enumerate() {
             if cluster.parent == level {
@@ -198,7 +199,7 @@ impl Chart {
         nodes.extend((0..self.nodes.len()).filter(|index| self.nodes[*index].cluster == level));
     }
 
-    /// Clusters in the order in which they are met: a [`FlowGraph`] numbers them so as well.
+    /// Renumbers clusters in order of first use, as a [`FlowGraph`] does.
     fn reorder_clusters(&mut self, order: &[usize]) {
         let mut place = vec![0; order.len()];
         for (new, old) in order.iter().enumerate() {
@@ -234,7 +235,7 @@ impl Chart {
         self.clusters = kept;
     }
 
-    /// Adds an arrow unless the same one is there; whether it did.
+    /// Adds an edge unless it exists, and returns whether it was added.
     fn connect(&mut self, edge: ChartEdge) -> bool {
         let is_new = !self.edges.contains(&edge);
         if is_new {

@@ -1,6 +1,6 @@
-//! Numbers that are the same for the same seed, on every machine and with every version of a library.
+//! A seeded PRNG whose output does not depend on the platform or on a library version.
 
-/// A source of such numbers (SplitMix64, Steele and others 2014).
+/// SplitMix64 (Steele, Lea and Flood, 2014).
 #[derive(Clone, Debug)]
 pub(crate) struct Random(u64);
 
@@ -19,12 +19,12 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    /// A number below `limit`, which is not zero.
+    /// Returns a number in `0..limit`; `limit` must not be zero.
     pub(crate) fn below(&mut self, limit: usize) -> usize {
         (self.next() % limit as u64) as usize
     }
 
-    /// A number of a range, both ends included.
+    /// Returns a number in `min..=max`.
     pub(crate) fn between(&mut self, min: usize, max: usize) -> usize {
         min + self.below(max - min + 1)
     }
@@ -34,7 +34,7 @@ impl Random {
         ((self.next() >> 11) as f64) < probability * (1_u64 << 53) as f64
     }
 
-    /// One of several.
+    /// Returns a random element.
     pub(crate) fn pick<'a, T: ?Sized>(&mut self, from: &[&'a T]) -> &'a T {
         from[self.below(from.len())]
     }

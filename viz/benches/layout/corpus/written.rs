@@ -2,11 +2,11 @@
 //!
 //! ```text
 //! # name TB                      a chart; left to right unless TB is said
-//! @Owner/Inner: a b{f,g} c"note" boxes of a cluster; `@:` has those of none; b is a record
+//! @Owner/Inner: a b{f,g} c"note" nodes of a cluster; `@:` has those of none; b is a record
 //! a > b c : label                calls; `~` in place of `>` is data
 //! b.f > c.g                      from field to field
 //! ```
-//! Nothing may be mentioned in an arrow that was not declared: a slip shows at once.
+//! Nothing may be mentioned in an edge that was not declared: a slip shows at once.
 
 use raftlens_viz::Direction;
 
@@ -60,7 +60,7 @@ fn nodes(chart: &mut Chart, line: &str) {
             chart.clusters.len() - 1
         }));
     }
-    // Spaces inside notes and between fields do not part boxes.
+    // Spaces inside notes and between fields do not separate nodes.
     let mut open = false;
     let parts = nodes.split(|c: char| {
         open = if c == '"' { !open } else { open };

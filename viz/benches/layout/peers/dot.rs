@@ -1,4 +1,4 @@
-//! The peer `dot`: run as a process with a time limit, and its JSON read back.
+//! Runs `dot` as a subprocess with a timeout, and parses its JSON output.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -12,25 +12,25 @@ use serde_json::Value;
 
 use crate::corpus::Chart;
 
-/// How long it may take.
+/// Timeout of one run.
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
-/// Straight pieces that stand for one piece of a curve.
+/// Line segments per Bézier segment.
 const CURVE_STEPS: usize = 8;
 
-/// What a run of it took.
+/// The result of one run.
 pub(crate) struct Run {
-    /// What it printed; `None` when it failed or was stopped.
+    /// Stdout; `None` if it failed or timed out.
     pub(crate) output: Option<Vec<u8>>,
     pub(crate) took: Duration,
-    /// Whether it was stopped.
+    /// Whether it timed out.
     pub(crate) late: bool,
-    /// Most memory that it held, if that was asked for.
+    /// Peak resident memory, if requested.
     pub(crate) peak_kb: Option<u64>,
 }
 
-/// Runs `dot` on a file. With `watch`, its memory is looked at every 20 ms.
+/// Runs `dot` on a file. With `watch`, samples its memory every 20 ms.
 pub(crate) fn run(file: &Path, format: &str, watch: bool) -> Run {
     let start = Instant::now();
     let spawned = Command::new("dot")
@@ -71,7 +71,7 @@ fn high_water(child: &Child) -> Option<u64> {
     peak_kb(&fs::read_to_string(format!("/proc/{}/status", child.id())).ok()?)
 }
 
-/// The peak of resident memory out of the status of a process.
+/// Parses the peak resident memory from a process's status file.
 pub(crate) fn peak_kb(status: &str) -> Option<u64> {
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
     line.trim().trim_end_matches("kB").trim().parse().ok()
@@ -84,15 +84,15 @@ pub(crate) fn file(dir: &Path, name: &str, text: &str) -> PathBuf {
     path
 }
 
-/// Width and height of the picture in an answer, in points.
+/// Returns the width and height of `dot`'s layout, in points.
 pub(crate) fn size(output: &[u8]) -> Option<(f64, f64)> {
     let answer: Value = serde_json::from_str(&String::from_utf8_lossy(output)).ok()?;
     let frame = numbers(answer.get("bb")?.as_str()?);
     Some((*frame.get(2)?, *frame.get(3)?))
 }
 
-/// Reads the answer for a chart: the graph as `dot` understood it, with its arrows in the order of
-/// the answer, and their places. Arrows that it lost have no points.
+/// Parses `dot`'s output into the graph as `dot` read it, with edges in output order, and its
+/// layout. Edges that `dot` dropped have no points.
 pub(crate) fn read(
     chart: &Chart,
     graph: &SizedGraph,
@@ -140,7 +140,7 @@ pub(crate) fn read(
     Some((understood, placed))
 }
 
-/// The way of an arrow out of what would be drawn, its curves in straight pieces.
+/// Returns the route of an edge from its drawing operations, flattened to a polyline.
 fn points(edge: &Value, top: f64) -> Vec<Point> {
     let mut points = Vec::new();
     for operation in list(edge, "_draw_") {
@@ -160,7 +160,7 @@ fn points(edge: &Value, top: f64) -> Vec<Point> {
     points
 }
 
-/// The point of a cubic curve after so many steps (Bernstein's form).
+/// Evaluates a cubic Bézier curve in Bernstein form.
 fn on_curve(piece: &[Point], step: usize) -> Point {
     let (t, u) = (step as f64 / CURVE_STEPS as f64, 1.0 - step as f64 / CURVE_STEPS as f64);
     let shares = [u * u * u, 3.0 * u * u * t, 3.0 * u * t * t, t * t * t];

@@ -1,26 +1,26 @@
-//! The peer `elkrs`: a graph as ELK JSON, written and read.
+//! Runs `elkrs`: converts a graph to ELK JSON and reads the layout back.
 //!
-//! ELK gives coordinates relative to the enclosing cluster (and arrows relative to the innermost
-//! cluster that holds both ends); here they become absolute.
+//! ELK's coordinates are relative to the enclosing cluster (for edges, the innermost cluster that
+//! contains both ends). This module makes them absolute.
 
 use serde_json::{Map, Value, json};
 
 use super::order::{Child, reading_order};
 use raftlens_viz::{Direction, Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode};
 
-/// Room between a cluster's border and what is in it.
+/// Padding between a cluster's border and its contents.
 const CLUSTER_PADDING: f64 = 14.0;
 
-/// The order in which the engine gets what it places.
+/// The order in which elements are passed to ELK.
 ///
-/// It breaks cycles between clusters where it likes, which can put the entry of a chart into its
-/// middle. So an arrow that runs against the order of reading is handed to it turned round.
+/// ELK breaks cycles between clusters arbitrarily, which can put a chart's entry in the middle. So
+/// edges that run against the reading order are passed reversed.
 struct ReadingOrder {
     /// Children of the whole chart (first entry), then those of each cluster.
     levels: Vec<Vec<Child>>,
-    /// For each box, its place if all levels are read one after the other.
+    /// Each node's position in a depth-first traversal of the levels.
     place: Vec<usize>,
-    /// For each arrow, whether it runs backwards.
+    /// For each edge, whether it runs backwards.
     against: Vec<bool>,
 }
 
@@ -42,17 +42,17 @@ impl ReadingOrder {
     }
 }
 
-/// Places `graph`; its nesting must not be deeper than the stack of a thread allows.
+/// Lays out `graph`. Its nesting depth is limited by the thread's stack.
 pub(crate) fn place(graph: &SizedGraph) -> Option<Placed> {
     let order = ReadingOrder::of(graph);
     let answer = elkrs::create_elk().layout_json(&write(graph, &order).to_string()).ok()?;
     read(graph, &order, &answer)
 }
 
-/// The graph as ELK JSON, children and arrows in reading order.
+/// The graph as ELK JSON, children and edges in reading order.
 fn write(graph: &SizedGraph, order: &ReadingOrder) -> Value {
     let mut edges: Vec<usize> = (0..graph.arrows.len()).collect();
-    // Arrows of one box stay in their order, boxes are taken in reading order.
+    // Nodes are visited in reading order, and the edges of a node keep their order.
     edges.sort_by_key(|index| order.place[graph.arrows[*index].from]);
     let writer = Writer { graph, order, ports: ports(graph, order) };
     json!({
@@ -63,9 +63,9 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> Value {
     })
 }
 
-/// How ELK is asked to lay out.
+/// Returns the ELK layout options.
 fn options(graph: &SizedGraph) -> Value {
-    // More tries find fewer crossings; on large graphs they cost seconds and find little.
+    // More iterations reduce crossings, but on large graphs they cost seconds for little gain.
     let tries = match graph.arrows.len() {
         0..80 => 20,
         80..400 => 7,
@@ -100,7 +100,7 @@ fn options(graph: &SizedGraph) -> Value {
     })
 }
 
-/// Writes one graph; ports are made beforehand, because each belongs to an arrow.
+/// Writes one graph; ports are made beforehand, because each belongs to an edge.
 struct Writer<'a> {
     graph: &'a SizedGraph,
     order: &'a ReadingOrder,
@@ -120,7 +120,7 @@ impl Writer<'_> {
             .collect()
     }
 
-    /// A box; one with rows has its ports fixed, others let the engine spread arrows on their sides.
+    /// Returns a node. Records have fixed ports; on other nodes ELK distributes the edges.
     fn sized_node(&self, index: usize) -> Value {
         let sized = &self.graph.boxes[index];
         let mut out = json!({
@@ -135,7 +135,7 @@ impl Writer<'_> {
         out
     }
 
-    /// A cluster: its title is room above the children, and never wider than the cluster.
+    /// Returns a cluster, with top padding and a minimum width for its title.
     fn cluster(&self, index: usize) -> Value {
         let title = self.graph.clusters[index].title;
         let top = title.height + CLUSTER_PADDING;
@@ -154,7 +154,7 @@ impl Writer<'_> {
         })
     }
 
-    /// An arrow, turned round where it runs against the reading order, with room for its label.
+    /// Returns an edge with space for its label, reversed if it runs against the reading order.
     fn edge(&self, index: usize) -> Value {
         let edge = &self.graph.arrows[index];
         let end = |of_node: usize, which: &str| match has_rows(&self.graph.boxes[of_node]) {
@@ -169,7 +169,7 @@ impl Writer<'_> {
         out.insert("sources".to_owned(), json!([source]));
         out.insert("targets".to_owned(), json!([target]));
         if let Some(label) = edge.label {
-            // Inline: the arrow runs through its label, so it is clear whose label it is.
+            // An inline label lies on its edge, so it is clear which edge it belongs to.
             let inline = json!({
                 "elk.edgeLabels.placement": "CENTER",
                 "elk.edgeLabels.inline": "true",
@@ -187,13 +187,13 @@ impl Writer<'_> {
     }
 }
 
-/// Whether arrows must meet this box at certain heights.
+/// Whether edges must attach to this node at fixed heights.
 fn has_rows(sized: &SizedNode) -> bool {
     !sized.ports.is_empty() || sized.anchor.is_some()
 }
 
-/// For each box with rows, one port per arrow end: at the row's height, on the side that the arrow
-/// comes from.
+/// Returns one port per edge end of each record, at the row's height and on the side facing the
+/// edge.
 fn ports(graph: &SizedGraph, order: &ReadingOrder) -> Vec<Vec<Value>> {
     let mut ports = vec![Vec::new(); graph.boxes.len()];
     for (index, edge) in graph.arrows.iter().enumerate() {
@@ -219,7 +219,7 @@ fn ports(graph: &SizedGraph, order: &ReadingOrder) -> Vec<Vec<Value>> {
     ports
 }
 
-/// Reads places back; `None` if anything is missing or not a number.
+/// Parses the layout; `None` if a coordinate is missing or not finite.
 fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Placed> {
     let mut placed = Placed {
         boxes: vec![Rect::default(); graph.boxes.len()],
@@ -228,7 +228,7 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
         size: Size::default(),
     };
     let mut open = vec![(laid_out, Point::default())];
-    // Children know where they are inside their parent, so origins are handed down.
+    // Child coordinates are relative to the parent, so origins are passed down.
     while let Some((node, origin)) = open.pop() {
         for child in list(node, "children") {
             let place = rect(child, origin)?;
@@ -253,7 +253,7 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
     complete.then_some(placed)
 }
 
-/// One polyline from all sections of an arrow, and the place of its label.
+/// Returns an edge's sections as one polyline, and its label position.
 fn read_edge(edge: &Value, origin: Point) -> Option<PlacedEdge> {
     let mut points = Vec::new();
     for section in list(edge, "sections") {
@@ -263,7 +263,7 @@ fn read_edge(edge: &Value, origin: Point) -> Option<PlacedEdge> {
         }
         points.push(point(section.get("endPoint")?, origin)?);
     }
-    // Pieces of no length have no direction, which the drawing of heads needs.
+    // Zero-length segments have no direction, which arrowheads need.
     points.dedup();
     let label = list(edge, "labels").first().map(|label| rect(label, origin));
     let label = match label {
@@ -280,7 +280,7 @@ fn split_id(node: &Value) -> Option<(&str, usize)> {
     Some((kind, number.parse().ok()?))
 }
 
-/// A list, or nothing where ELK leaves it out.
+/// Returns an array field, or an empty slice if ELK omits it.
 fn list<'a>(node: &'a Value, key: &str) -> &'a [Value] {
     node.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
@@ -296,12 +296,12 @@ fn rect(shape: &Value, origin: Point) -> Option<Rect> {
     Some(Rect { x: corner.x, y: corner.y, width, height })
 }
 
-/// A finite number; anything else makes the answer unreadable rather than the picture wrong.
+/// Returns a finite number. Anything else fails the parse instead of producing a wrong layout.
 fn number(of: &Value, key: &str) -> Option<f64> {
     of.get(key).and_then(Value::as_f64).filter(|number| number.is_finite())
 }
 
-/// The size of the picture, which begins at the origin except for arrows that go round outside.
+/// Computes the layout's size. It starts at the origin, unless edges are routed outside.
 fn fit(placed: &mut Placed) {
     let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
     let rects = placed.boxes.iter().chain(&placed.clusters).chain(labels);

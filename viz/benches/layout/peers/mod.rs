@@ -1,8 +1,8 @@
-//! What our layout is measured against: `dot` as a process, and the library `elkrs`.
+//! The baselines for our layout: `dot` as a subprocess, and the `elkrs` library.
 
 pub(crate) mod dot;
 pub(crate) mod elk;
-/// The order of reading is that of `viz`, which hands it to `dot`.
+/// The same reading order that `viz` passes to `dot`.
 #[path = "../../../src/layout/reading_order.rs"]
 #[allow(dead_code, reason = "its tests run in the library")]
 mod order;
@@ -15,15 +15,15 @@ use std::thread;
 
 use raftlens_viz::{Embedded, Layout, Placed, SizedGraph};
 
-/// Stack of the threads that layouts run on; the peer recurses as deep as a chain is long.
+/// Stack size of layout threads. `elkrs` recurses once per node of a chain.
 const STACK_BYTES: usize = 1 << 30;
 
-/// Ours; `None` when it fails.
+/// Runs our layout; `None` if it fails.
 pub(crate) fn ours(graph: &SizedGraph) -> Option<Placed> {
     Embedded.place(graph).ok()
 }
 
-/// `elkrs`; `None` when it fails in whatever way.
+/// Runs `elkrs`; `None` if it fails or panics.
 pub(crate) fn elkrs(graph: &SizedGraph) -> Option<Placed> {
     thread::scope(|scope| {
         let builder = thread::Builder::new().stack_size(STACK_BYTES);

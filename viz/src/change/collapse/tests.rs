@@ -201,7 +201,7 @@ fn depth_limit_collapses_distant_nodes() {
 }
 
 #[test]
-fn failures_stay_in_sight() {
+fn failed_nodes_are_retained() {
     let mut graph = shop(4, 100);
     let failing = graph.find_identity("op 3 99").unwrap();
     graph.add_failures(failing, 2);
@@ -211,7 +211,7 @@ fn failures_stay_in_sight() {
 }
 
 #[test]
-fn folds_are_data_for_other_programs() {
+fn collapsed_groups_are_exported() {
     let collapsed = folded(&shop(5, 200), CollapseOptions::default());
     let json = serde_json::to_value(collapsed.collapsed_groups()).unwrap();
     let first = &json[0];

@@ -64,7 +64,7 @@ fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
 }
 
 #[test]
-fn each_part_says_which_views_have_it() {
+fn each_element_records_which_views_contain_it() {
     let chart = Chart::parse(CHART).unwrap();
     let (source, run) = (source(), run());
     let documented = std::slice::from_ref(&chart);

@@ -8,7 +8,7 @@ fn refused(text: &str) -> DotError {
 }
 
 #[test]
-fn errors_say_where_and_what_to_do() {
+fn errors_have_a_position_and_a_hint() {
     let table = [
         ("", "x.dot: line 1, column 1: no graph found: expected `digraph NAME {`"),
         (

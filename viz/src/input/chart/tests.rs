@@ -99,7 +99,7 @@ fn defaults_hold_inside_their_cluster_and_backslash_n_is_the_name() {
 }
 
 #[test]
-fn errors_say_where() {
+fn errors_have_a_position() {
     let table = [
         ("digraph a {\n  b -> c\n  c -> \n}", 4),
         ("digraph a {\n  b -> \"c\n}", 2),

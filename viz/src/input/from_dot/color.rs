@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn colours_are_those_of_graphviz() {
+    fn colours_match_graphviz() {
         let table = [
             ("red", [255, 0, 0]),
             ("Green", [0, 255, 0]),

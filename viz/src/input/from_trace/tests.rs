@@ -227,7 +227,7 @@ fn a_selection_is_an_induced_subgraph() {
 }
 
 #[test]
-fn nothing_to_draw_is_an_error_that_says_why() {
+fn an_empty_result_is_an_error_with_a_reason() {
     let empty = FlowGraph::from_trace(&TraceSet::default(), &Options::default());
     assert_eq!(empty.unwrap_err(), FromTraceError::Empty);
     let traces = set(vec![span(1, 0, "a", "", (0, 1))]);

@@ -71,7 +71,7 @@ fn text_stays_inside_whatever_the_font() {
 }
 
 #[test]
-fn every_text_is_pinned_and_inside_the_picture() {
+fn every_text_has_a_fixed_length_and_is_inside_the_chart() {
     let graph = graph();
     let scene = measure(&graph);
     let placed = Embedded.place(&scene.sized).unwrap();
@@ -112,7 +112,7 @@ fn ids_are_unique_and_made_of_names() {
 }
 
 #[test]
-fn the_description_says_which_way_the_chart_is_read() {
+fn description_states_the_rank_direction() {
     let ways = [
         ("LR", "left to right"),
         ("RL", "right to left"),

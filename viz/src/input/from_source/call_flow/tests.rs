@@ -147,7 +147,7 @@ fn callees_are_in_source_order_and_noise_is_counted() {
 }
 
 #[test]
-fn branches_are_frames_and_structs_are_records() {
+fn branches_are_clusters_and_structs_are_records() {
     let graph = chart(BAKERY, "Shop::take", "");
     assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
     assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
@@ -156,7 +156,7 @@ fn branches_are_frames_and_structs_are_records() {
 }
 
 #[test]
-fn a_callee_of_two_branches_is_in_neither_frame() {
+fn a_callee_of_two_branches_is_in_neither_cluster() {
     let source =
         "fn a(x: u8) { if x > 0 { if x > 1 { b(); c() } else { b() } } } fn b() {} fn c() {}";
     let graph = chart(source, "a", "");
