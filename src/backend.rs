@@ -105,8 +105,8 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     Ok(fetched.report)
 }
 
-fn report_limit(name: &str, is_reached: bool, limit: u64) {
-    if is_reached {
+fn report_limit(name: &str, limit_reached: bool, limit: u64) {
+    if limit_reached {
         let more = limit.saturating_mul(10);
         note!("{name}: reached the limit of {limit} traces; there may be more: add limit={more}");
     }
@@ -114,7 +114,7 @@ fn report_limit(name: &str, is_reached: bool, limit: u64) {
 
 /// Fetches faster traces as a baseline when `input` selects only slow ones, which cannot be
 /// explained without it. Traces in `selected` are excluded.
-pub(crate) fn read_faster(input: &str, selected: &TraceSet) -> Option<TraceSet> {
+pub(crate) fn fetch_baseline(input: &str, selected: &TraceSet) -> Option<TraceSet> {
     if is_database(input) || input.starts_with(live::PROMETHEUS_SCHEME) {
         // These queries have no duration filter.
         return None;

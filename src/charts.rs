@@ -27,7 +27,7 @@ pub(crate) const REFERENCES: [(&str, &str); 6] = [
 ];
 
 /// Charts of related paths. Much of that code has no spans, so a trace shows little of them.
-const NEIGHBOURS: [(&str, &str); 7] = [
+const RELATED: [(&str, &str); 7] = [
     ("lease_life", include_str!("../dot/7_lease_life.dot")),
     ("delegates", include_str!("../dot/8_delegates.dot")),
     ("snapshot_cache", include_str!("../dot/9_snapshot_cache.dot")),
@@ -39,13 +39,13 @@ const NEIGHBOURS: [(&str, &str); 7] = [
 
 /// Loads a built-in chart by name, or a DOT file.
 pub(crate) fn find(name: &str) -> Result<Chart> {
-    let mut all = REFERENCES.iter().chain(&NEIGHBOURS);
+    let mut all = REFERENCES.iter().chain(&RELATED);
     if let Some((_, text)) = all.find(|(known, _)| *known == name) {
         return Chart::parse(text).with_context(|| format!("the built-in chart {name}"));
     }
     let path = Path::new(name);
     if !path.exists() {
-        let known = REFERENCES.iter().chain(&NEIGHBOURS).map(|(known, _)| *known);
+        let known = REFERENCES.iter().chain(&RELATED).map(|(known, _)| *known);
         let known: Vec<_> = known.collect();
         let known = known.join(", ");
         return Err(Usage(format!(
@@ -61,14 +61,14 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
 
 /// Whether an input has a DOT file extension.
 pub(crate) fn is_dot(input: &str) -> bool {
-    let ending = Path::new(input).extension().and_then(|ending| ending.to_str());
-    ending.is_some_and(|extension| {
+    let extension = Path::new(input).extension().and_then(|extension| extension.to_str());
+    extension.is_some_and(|extension| {
         extension.eq_ignore_ascii_case("dot") || extension.eq_ignore_ascii_case("gv")
     })
 }
 
 /// Reads a DOT file as authored, and warns if it contains more than one graph.
-pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> {
+pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGraph> {
     let path = PathBuf::from(input);
     let bytes = std::fs::read(&path).with_context(|| format!("cannot open {input}"))?;
     let options = DotOptions { file: Some(path), include: include.to_vec() };
@@ -88,29 +88,28 @@ pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> 
 
 /// Adds the notes, fields and call order of the built-in chart `name`, if there is one, to `graph`.
 pub(crate) fn annotate(graph: &mut FlowGraph, name: &str) -> Result<()> {
-    if let Some((_, text)) = REFERENCES.iter().chain(&NEIGHBOURS).find(|(known, _)| *known == name)
-    {
+    if let Some((_, text)) = REFERENCES.iter().chain(&RELATED).find(|(known, _)| *known == name) {
         graph.annotate_from(&FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?);
     }
     Ok(())
 }
 
 /// The DOT files in a directory, sorted by name; not recursive.
-pub(crate) fn in_folder(folder: &Path) -> Result<Vec<PathBuf>> {
-    let name = folder.display();
-    let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).with_context(|| format!("cannot open {name}"))? {
-        found.push(entry.with_context(|| format!("cannot open {name}"))?.path());
+pub(crate) fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
+    let name = dir.display();
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(dir).with_context(|| format!("cannot open {name}"))? {
+        paths.push(entry.with_context(|| format!("cannot open {name}"))?.path());
     }
-    found.retain(|path| is_dot(&path.to_string_lossy()));
-    if found.is_empty() {
+    paths.retain(|path| is_dot(&path.to_string_lossy()));
+    if paths.is_empty() {
         return Err(Usage(format!("{name}: no .dot or .gv file in this directory")).into());
     }
-    found.order();
-    Ok(found)
+    paths.order();
+    Ok(paths)
 }
 
 /// The node IDs of a chart, which identify functions and branches.
-pub(crate) fn boxes(chart: &Chart) -> Vec<String> {
-    chart.boxes.iter().map(|chart_box| chart_box.id.clone()).collect()
+pub(crate) fn node_ids(chart: &Chart) -> Vec<String> {
+    chart.boxes.iter().map(|node| node.id.clone()).collect()
 }

@@ -42,7 +42,7 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
 ];
 
 /// Use cases of `draw` with their arguments, shown before its options.
-const DRAWN: [(&str, &str); 6] = [
+const DRAW_USE_CASES: [(&str, &str); 6] = [
     ("the calls of a request", "traces.json -o chart.svg"),
     ("module dependencies", "--source src -o parts.svg"),
     ("callers of a function", "--source src --to Lease::renew -o callers.svg"),
@@ -52,25 +52,25 @@ const DRAWN: [(&str, &str); 6] = [
 ];
 
 /// Help headings, assigned where each option is defined. The default is "Options".
-pub(crate) const READ: &str = "Input";
-pub(crate) const WRITTEN: &str = "Output";
-pub(crate) const LOOKS: &str = "Appearance";
-pub(crate) const PLANTED: &str = "Fault injection and scripts";
+pub(crate) const INPUT: &str = "Input";
+pub(crate) const OUTPUT: &str = "Output";
+pub(crate) const APPEARANCE: &str = "Appearance";
+pub(crate) const FAULTS: &str = "Fault injection and scripts";
 pub(crate) const IN_TRACE: &str = "In a trace";
 pub(crate) const IN_SOURCE: &str = "In Rust source";
 pub(crate) const IN_BOTH: &str = "In both";
 
 /// Configures the command for short help.
 pub(crate) fn short(command: Command) -> Command {
-    let verbs: Vec<String> =
-        command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
+    let subcommands: Vec<String> =
+        command.get_subcommands().map(|subcommand| subcommand.get_name().to_owned()).collect();
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{}\n{{options}}\n\n\
          See `raftlens COMMAND --help` for options and an example, or the man pages.\n",
         groups(&command),
         heading("Options")
     );
-    verbs.iter().fold(command.help_template(template), |command, name| {
+    subcommands.iter().fold(command.help_template(template), |command, name| {
         command.mut_subcommand(name, short_subcommand)
     })
 }
@@ -79,65 +79,70 @@ pub(crate) fn short(command: Command) -> Command {
 fn groups(command: &Command) -> String {
     let mut text = String::new();
     let known = |name: &str| {
-        SUBCOMMANDS.iter().any(|(_, verbs)| verbs.iter().any(|(verb, _)| *verb == name))
+        SUBCOMMANDS
+            .iter()
+            .any(|(_, subcommands)| subcommands.iter().any(|(subcommand, _)| *subcommand == name))
     };
-    let line = |text: &mut String, verb: &Command| {
-        let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
+    let line = |text: &mut String, subcommand: &Command| {
+        let about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
         let literal = *Styles::styled().get_literal();
         // Writing into a string cannot fail.
         let _ = writeln!(
             text,
             "  {literal}{:<12}{literal:#} {}",
-            verb.get_name(),
+            subcommand.get_name(),
             first_sentence(&about)
         );
     };
-    for (group, verbs) in SUBCOMMANDS {
+    for (group, subcommands) in SUBCOMMANDS {
         let _ = writeln!(text, "\n{}", heading(group));
-        for verb in verbs.iter().filter_map(|(name, _)| command.find_subcommand(name)) {
-            line(&mut text, verb);
+        for subcommand in subcommands.iter().filter_map(|(name, _)| command.find_subcommand(name)) {
+            line(&mut text, subcommand);
         }
     }
-    let mut others = command.get_subcommands().filter(|verb| !known(verb.get_name())).peekable();
+    let mut others =
+        command.get_subcommands().filter(|subcommand| !known(subcommand.get_name())).peekable();
     if others.peek().is_some() {
         let _ = writeln!(text, "\n{}", heading("More"));
-        others.for_each(|verb| line(&mut text, verb));
+        others.for_each(|subcommand| line(&mut text, subcommand));
     }
     text
 }
 
-fn short_subcommand(verb: Command) -> Command {
-    let examples = SUBCOMMANDS.iter().flat_map(|(_, verbs)| *verbs);
-    let example = examples.clone().find(|(name, _)| *name == verb.get_name());
+fn short_subcommand(subcommand: Command) -> Command {
+    let examples = SUBCOMMANDS.iter().flat_map(|(_, subcommands)| *subcommands);
+    let example = examples.clone().find(|(name, _)| *name == subcommand.get_name());
     // `-h` and `--help` are the same: clap's long help takes three lines per option.
     let help = Arg::new("help").short('h').long("help").action(ArgAction::HelpShort);
-    let draws = verb.get_name() == "draw";
-    let verb = verb.mut_args(short_option);
-    let verb = verb.disable_help_flag(true).arg(help.help("Print help"));
+    let draws = subcommand.get_name() == "draw";
+    let subcommand = subcommand.mut_args(short_option);
+    let subcommand = subcommand.disable_help_flag(true).arg(help.help("Print help"));
     if draws {
         // To fit one screen, hide the options common to all reports; the man page has them.
-        let hide = |verb: Command, id| verb.mut_arg(id, |option| option.hide_short_help(true));
-        let verb = ["no_redact", "mask_sql"].into_iter().fold(verb, hide);
-        return verb.help_template(format!(
+        let hide =
+            |subcommand: Command, id| subcommand.mut_arg(id, |option| option.hide_short_help(true));
+        let subcommand = ["no_redact", "mask_sql"].into_iter().fold(subcommand, hide);
+        return subcommand.help_template(format!(
             "{{about-with-newline}}\n{}{{usage-heading}} {{usage}}\n\n{{all-args}}",
-            answers()
+            draw_use_cases()
         ));
     }
     match example {
         Some((name, words)) => {
             let heading = heading("Example");
-            verb.after_help(format!("{heading}\n  raftlens {name} {words}"))
+            subcommand.after_help(format!("{heading}\n  raftlens {name} {words}"))
         }
-        None => verb,
+        None => subcommand,
     }
 }
 
 /// Formats the use cases of `draw`, one per line.
-fn answers() -> String {
+fn draw_use_cases() -> String {
     let command = |words: &str| format!("raftlens draw {words}");
-    let width = DRAWN.iter().map(|(_, words)| command(words).len()).max().unwrap_or_default();
+    let width =
+        DRAW_USE_CASES.iter().map(|(_, words)| command(words).len()).max().unwrap_or_default();
     let line = |(answer, words): &(&str, &str)| format!("  {:<width$}  {answer}\n", command(words));
-    DRAWN.iter().map(line).chain(["\n".to_owned()]).collect()
+    DRAW_USE_CASES.iter().map(line).chain(["\n".to_owned()]).collect()
 }
 
 /// Shortens an option's help to its first sentence.
@@ -155,9 +160,9 @@ fn heading(text: &str) -> String {
 
 /// The first sentence of a text; the full stop in "e.g. 10s" does not end one.
 fn first_sentence(text: &str) -> &str {
-    let begins = |at: usize| text[at..].chars().next().is_some_and(|letter| !letter.is_lowercase());
+    let starts = |at: usize| text[at..].chars().next().is_some_and(|letter| !letter.is_lowercase());
     let mut stops = text.match_indices(". ").map(|(at, stop)| (at, at + stop.len()));
-    let end = stops.find(|&(at, next)| begins(next) && !text[..at].ends_with("e.g"));
+    let end = stops.find(|&(at, next)| starts(next) && !text[..at].ends_with("e.g"));
     end.map_or(text, |(at, _)| &text[..at]).trim_end_matches('.')
 }
 

@@ -14,10 +14,10 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 
 use crate::backend::{
-    clickhouse, clickhouse_error, is_database, is_live, read_faster, read_live, with_trace,
+    clickhouse, clickhouse_error, fetch_baseline, is_database, is_live, read_live, with_trace,
 };
 use crate::input_names::{source_name, source_names};
-use crate::output::{in_words, note};
+use crate::output::{error_chain, note};
 use crate::progress::Progress;
 use crate::{input_format, redaction, repairs, terminal};
 
@@ -179,7 +179,7 @@ fn read_directory(directory: &str) -> Result<ReadReport> {
             Ok(report) => report,
             // A file without spans does not fail the others.
             Err(error) => {
-                note!("{}", in_words(&error));
+                note!("{}", error_chain(&error));
                 continue;
             }
         };
@@ -310,7 +310,7 @@ impl Source {
                 return Err(anyhow::Error::new(error).context(source_name(input)));
             }
             let mut report = report;
-            if let Some(faster) = read_faster(input, &report.traces) {
+            if let Some(faster) = fetch_baseline(input, &report.traces) {
                 report.traces.append(faster);
             }
             let of_spans = format::anomalies(&report.traces);

@@ -24,10 +24,10 @@ pub(crate) struct WithInputFormat<A: Args> {
     #[command(flatten)]
     args: A,
     /// Read files in this format instead of detecting it. An unknown name lists all formats.
-    #[arg(long, value_name = "NAME", help_heading = help::READ)]
+    #[arg(long, value_name = "NAME", help_heading = help::INPUT)]
     input_format: Option<InputFormat>,
     /// Read JSON or CSV files with this TOML mapping of their fields.
-    #[arg(long, value_name = "FILE", conflicts_with = "input_format", help_heading = help::READ)]
+    #[arg(long, value_name = "FILE", conflicts_with = "input_format", help_heading = help::INPUT)]
     mapping: Option<PathBuf>,
 }
 

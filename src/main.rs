@@ -63,11 +63,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 #[command(name = "raftlens", version, propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
-    verb: Verb,
+    command: Command,
 }
 
 #[derive(Debug, Subcommand)]
-enum Verb {
+enum Command {
     /// Check charts against the source that they document, and against a run.
     Check(WithInputFormat<Redacted<Mapped<cmd::check::CheckArgs>>>),
     /// Print completions for a shell.
@@ -95,10 +95,10 @@ enum Verb {
 }
 
 fn main() -> ExitCode {
-    let words =
+    let args_text =
         help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
-    let cli = Cli::from_arg_matches(&words).unwrap_or_else(|error| error.exit());
-    let result = run(cli.verb);
+    let cli = Cli::from_arg_matches(&args_text).unwrap_or_else(|error| error.exit());
+    let result = run(cli.command);
     repairs::print_pending();
     match result {
         Ok(code) => code,
@@ -109,20 +109,20 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(verb: Verb) -> anyhow::Result<ExitCode> {
-    match verb {
-        Verb::Check(args) => cmd::check::run(args.select_format()?.select().select()),
-        Verb::Completions(args) => cmd::completions::completions(&args, Cli::command()),
-        Verb::Convert(args) => cmd::convert::run(args.select_format()?),
-        Verb::Demo(args) => cmd::demo::run(&args),
-        Verb::Diff(args) => cmd::diff::run(args.select_format()?.select()),
-        Verb::Draw(args) => cmd::draw::run(args.select_format()?.select()),
-        Verb::Explain(args) => cmd::explain::run(args.select_format()?.select().select()),
-        Verb::Man(args) => cmd::completions::man(&args, Cli::command()),
-        Verb::Record(args) => cmd::record::run(args.select()),
-        Verb::Sim(args) => cmd::sim::run(&args),
-        Verb::Slow(args) => cmd::slow::run(args.select_format()?.select().select()),
-        Verb::View(args) => cmd::view::run(args.select_format()?.select().select()),
+fn run(command: Command) -> anyhow::Result<ExitCode> {
+    match command {
+        Command::Check(args) => cmd::check::run(args.select_format()?.select().select()),
+        Command::Completions(args) => cmd::completions::completions(&args, Cli::command()),
+        Command::Convert(args) => cmd::convert::run(args.select_format()?),
+        Command::Demo(args) => cmd::demo::run(&args),
+        Command::Diff(args) => cmd::diff::run(args.select_format()?.select()),
+        Command::Draw(args) => cmd::draw::run(args.select_format()?.select()),
+        Command::Explain(args) => cmd::explain::run(args.select_format()?.select().select()),
+        Command::Man(args) => cmd::completions::man(&args, Cli::command()),
+        Command::Record(args) => cmd::record::run(args.select()),
+        Command::Sim(args) => cmd::sim::run(&args),
+        Command::Slow(args) => cmd::slow::run(args.select_format()?.select().select()),
+        Command::View(args) => cmd::view::run(args.select_format()?.select().select()),
     }
 }
 

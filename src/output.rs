@@ -50,7 +50,7 @@ pub(crate) fn diagnostic(words: Arguments<'_>) {
 
 /// Prints the error that ends the program, redacted and safe for a terminal.
 pub(crate) fn error(error: &anyhow::Error) {
-    let message = in_words(error);
+    let message = error_chain(error);
     stderr(&format!(
         "raftlens: {}\n",
         terminal::error_message(&redaction::selected().text(&message))
@@ -87,7 +87,7 @@ pub(crate) fn text(text: &str) {
 }
 
 /// Formats an error chain, omitting causes that an outer message already contains.
-pub(crate) fn in_words(error: &anyhow::Error) -> String {
+pub(crate) fn error_chain(error: &anyhow::Error) -> String {
     let mut words = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
         if !words.contains(&cause) {
@@ -129,15 +129,15 @@ mod tests {
         let full = || std::io::Error::other("no room");
         let named =
             anyhow::Error::new(full()).context("x could not be written: no room; make some");
-        assert_eq!(in_words(&named), "x could not be written: no room; make some");
-        assert_eq!(in_words(&anyhow::Error::new(full()).context("x")), "x: no room");
+        assert_eq!(error_chain(&named), "x could not be written: no room; make some");
+        assert_eq!(error_chain(&anyhow::Error::new(full()).context("x")), "x: no room");
     }
 
     #[test]
     fn written_file_has_default_permissions() {
         use std::os::unix::fs::PermissionsExt as _;
-        let folder = tempfile::tempdir().unwrap();
-        let [ours, other] = ["ours", "other"].map(|name| folder.path().join(name));
+        let dir = tempfile::tempdir().unwrap();
+        let [ours, other] = ["ours", "other"].map(|name| dir.path().join(name));
         write_file(&ours, "chart").unwrap();
         std::fs::write(&other, "chart").unwrap();
         let [ours, other] = [ours, other].map(|path| path.metadata().unwrap().permissions().mode());
@@ -146,8 +146,8 @@ mod tests {
 
     #[test]
     fn fifo_is_written_in_place() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("pipe");
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("pipe");
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
         let reader = std::thread::spawn({
             let path = path.clone();

@@ -9,7 +9,7 @@ use crate::input_names::source_name;
 use crate::{charts, input};
 
 /// The inputs of an overlay.
-pub(crate) struct Asked<'a> {
+pub(crate) struct Inputs<'a> {
     /// Built-in chart names, files and directories.
     pub(crate) charts: &'a [String],
     /// Rust source.
@@ -25,22 +25,22 @@ pub(crate) struct Asked<'a> {
 }
 
 #[cfg(not(feature = "source"))]
-pub(crate) fn merged(_: &Asked<'_>) -> Result<FlowGraph> {
+pub(crate) fn merged(_: &Inputs<'_>) -> Result<FlowGraph> {
     Err(crate::without::missing("source"))
 }
 
 /// Reads all views and merges them.
 #[cfg(feature = "source")]
-pub(crate) fn merged(asked: &Asked<'_>) -> Result<FlowGraph> {
+pub(crate) fn merged(inputs: &Inputs<'_>) -> Result<FlowGraph> {
     use raftlens_viz::merge::{Views, merge};
 
-    let documented = read_charts(asked.charts)?;
-    let source = match asked.source {
+    let documented = read_charts(inputs.charts)?;
+    let source = match inputs.source {
         [] => None,
-        paths => Some(crate::source::read(paths, asked.precise, asked.verbose)?),
+        paths => Some(crate::source::read(paths, inputs.precise, inputs.verbose)?),
     };
-    let run = asked.run.map(|run| measured(run, &documented)).transpose()?;
-    let title = match (asked.title, documented.as_slice()) {
+    let run = inputs.run.map(|run| read_trace(run, &documented)).transpose()?;
+    let title = match (inputs.title, documented.as_slice()) {
         (Some(title), _) => title.to_owned(),
         (None, [chart]) => chart.title.clone(),
         (None, charts) => format!("{} charts", charts.len()),
@@ -73,7 +73,7 @@ pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
             found.push(charts::find(name)?);
             continue;
         }
-        for path in charts::in_folder(Path::new(name))? {
+        for path in charts::read_dir(Path::new(name))? {
             found.push(charts::find(&path.to_string_lossy())?);
         }
     }
@@ -81,9 +81,9 @@ pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
 }
 
 /// Reads a trace as a flow graph restricted to the charts' nodes.
-fn measured(run: &str, documented: &[Chart]) -> Result<FlowGraph> {
+fn read_trace(run: &str, documented: &[Chart]) -> Result<FlowGraph> {
     let traces = input::read(run)?;
-    let boxes = documented.iter().flat_map(charts::boxes).collect();
-    let options = Options { boxes: Some(boxes), ..Options::default() };
+    let node_ids = documented.iter().flat_map(charts::node_ids).collect();
+    let options = Options { boxes: Some(node_ids), ..Options::default() };
     FlowGraph::from_trace(&traces, &options).with_context(|| source_name(run))
 }

@@ -17,32 +17,32 @@ use crate::usage::Usage;
 #[derive(Debug, Args)]
 pub(crate) struct PictureArgs {
     /// Output file; `-` for standard output. The extension selects the format.
-    #[arg(short, long, default_value = "-", help_heading = help::WRITTEN)]
+    #[arg(short, long, default_value = "-", help_heading = help::OUTPUT)]
     pub(crate) output: String,
     /// Output format, if the extension does not select it.
-    #[arg(short, long, help_heading = help::WRITTEN)]
+    #[arg(short, long, help_heading = help::OUTPUT)]
     format: Option<FormatArg>,
     /// Layout engine.
-    #[arg(long, default_value = "embedded", help_heading = help::LOOKS)]
+    #[arg(long, default_value = "embedded", help_heading = help::APPEARANCE)]
     layout: LayoutArg,
     /// Direction of the edges, also as LR, TB, RL or BT. The default is whichever fits a screen
     /// better.
-    #[arg(long, value_name = "WAY", ignore_case = true, help_heading = help::LOOKS)]
+    #[arg(long, value_name = "WAY", ignore_case = true, help_heading = help::APPEARANCE)]
     direction: Option<DirectionArg>,
     /// Target aspect ratio, such as 16:9 or 1.78.
-    #[arg(long, value_name = "W:H|RATIO", value_parser = parse_aspect, help_heading = help::LOOKS)]
+    #[arg(long, value_name = "W:H|RATIO", value_parser = parse_aspect, help_heading = help::APPEARANCE)]
     aspect: Option<f64>,
     /// Title of the chart.
-    #[arg(long, help_heading = help::LOOKS)]
+    #[arg(long, help_heading = help::APPEARANCE)]
     pub(crate) title: Option<String>,
     /// URL template for links to the code, with {file} and {line}.
-    #[arg(long, value_name = "TEMPLATE", help_heading = help::WRITTEN)]
+    #[arg(long, value_name = "TEMPLATE", help_heading = help::OUTPUT)]
     source_url: Option<String>,
     /// Write an SVG without the search and zoom script.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     no_script: bool,
     /// Scale of a PNG (default 2) or PDF (default 1) relative to the SVG.
-    #[arg(long, value_name = "FACTOR", help_heading = help::WRITTEN)]
+    #[arg(long, value_name = "FACTOR", help_heading = help::OUTPUT)]
     scale: Option<f64>,
 }
 
@@ -116,7 +116,7 @@ impl PictureArgs {
     }
 
     /// Applies `--direction` to `graph`.
-    pub(crate) fn turn(&self, graph: &mut FlowGraph) {
+    pub(crate) fn apply_direction(&self, graph: &mut FlowGraph) {
         if let Some(direction) = self.direction {
             graph.set_direction(direction.into());
         }
@@ -138,8 +138,8 @@ impl PictureArgs {
                 )));
             }
         }
-        let wishes = [("--previous", has_previous), ("--aspect", self.aspect.is_some())];
-        let Some((option, _)) = wishes.iter().find(|(_, is_given)| *is_given) else {
+        let hints = [("--previous", has_previous), ("--aspect", self.aspect.is_some())];
+        let Some((option, _)) = hints.iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
         };
         // These options would have no effect.
@@ -178,11 +178,11 @@ impl PictureArgs {
             previous,
             aspect: self.aspect,
         };
-        let mut turned = None;
+        let mut oriented = None;
         if self.direction.is_some() {
-            self.turn(turned.insert(graph.clone()));
+            self.apply_direction(oriented.insert(graph.clone()));
         }
-        let text = draw(turned.as_ref().unwrap_or(graph), &options)?;
+        let text = draw(oriented.as_ref().unwrap_or(graph), &options)?;
         let bytes = match format {
             FormatArg::Png | FormatArg::Pdf => self.render(&text, format)?,
             FormatArg::Svg if !self.no_script => interactive(&text).into_bytes(),
@@ -213,12 +213,12 @@ impl PictureArgs {
     }
 
     /// Whether the output is a directory for several diagrams.
-    pub(crate) fn is_folder(&self) -> bool {
+    pub(crate) fn is_dir(&self) -> bool {
         self.output.ends_with(['/', std::path::MAIN_SEPARATOR]) || Path::new(&self.output).is_dir()
     }
 
     /// File extension for diagrams in the output directory.
-    pub(crate) fn ending(&self) -> &'static str {
+    pub(crate) fn extension(&self) -> &'static str {
         match self.format {
             None | Some(FormatArg::Svg) => "svg",
             Some(FormatArg::Png) => "png",
@@ -230,15 +230,15 @@ impl PictureArgs {
     }
 
     fn picture_format(&self) -> Result<FormatArg> {
-        if self.is_folder() {
+        if self.is_dir() {
             return Ok(self.format.unwrap_or(FormatArg::Svg));
         }
         self.format_of(&self.output)
     }
 
     fn format_of(&self, output: &str) -> Result<FormatArg> {
-        let ending = Path::new(output).extension().and_then(|ending| ending.to_str());
-        Ok(match (self.format, ending) {
+        let extension = Path::new(output).extension().and_then(|extension| extension.to_str());
+        Ok(match (self.format, extension) {
             (Some(format), _) => format,
             (None, Some("svg")) => FormatArg::Svg,
             (None, Some("png")) => FormatArg::Png,

@@ -6,8 +6,8 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 /// Delay before progress is first shown.
-const FIRST_AFTER: Duration = Duration::from_secs(2);
-const EVERY: Duration = Duration::from_millis(200);
+const INITIAL_DELAY: Duration = Duration::from_secs(2);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A progress line on stderr, cleared on drop.
 pub(crate) struct Progress {
@@ -29,10 +29,10 @@ impl Progress {
     /// Advances by `bytes`.
     fn add(&mut self, bytes: usize) {
         self.done += bytes as u64;
-        if !self.is_terminal || self.started.elapsed() < FIRST_AFTER {
+        if !self.is_terminal || self.started.elapsed() < INITIAL_DELAY {
             return;
         }
-        if self.shown.is_none_or(|shown| shown.elapsed() >= EVERY) {
+        if self.shown.is_none_or(|shown| shown.elapsed() >= REFRESH_INTERVAL) {
             self.shown = Some(Instant::now());
             let megabytes = self.done >> 20;
             let share = (100 * self.done).checked_div(self.total);
@@ -43,8 +43,8 @@ impl Progress {
     }
 
     /// Wraps `input` to show how much has been read.
-    pub(crate) fn reading<R: Read>(self, input: R) -> Reading<R> {
-        Reading { input, progress: self }
+    pub(crate) fn reading<R: Read>(self, input: R) -> ProgressReader<R> {
+        ProgressReader { input, progress: self }
     }
 }
 
@@ -57,12 +57,12 @@ impl Drop for Progress {
 }
 
 /// A reader that reports its progress.
-pub(crate) struct Reading<R> {
+pub(crate) struct ProgressReader<R> {
     input: R,
     progress: Progress,
 }
 
-impl<R: Read> Read for Reading<R> {
+impl<R: Read> Read for ProgressReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let bytes = self.input.read(buffer)?;
         self.progress.add(bytes);
@@ -72,32 +72,32 @@ impl<R: Read> Read for Reading<R> {
 
 /// Shows the activity and elapsed time for work of unknown length. The line is cleared on drop;
 /// nothing else may write to stderr until then.
-pub(crate) struct Busy(Option<(Sender<()>, JoinHandle<()>)>);
+pub(crate) struct Spinner(Option<(Sender<()>, JoinHandle<()>)>);
 
-impl Busy {
+impl Spinner {
     pub(crate) fn with(what: String) -> Self {
         if !io::stderr().is_terminal() {
-            return Busy(None);
+            return Spinner(None);
         }
         let (end, ended) = mpsc::channel::<()>();
         let show = move || {
             let started = Instant::now();
-            let mut wait = FIRST_AFTER;
+            let mut wait = INITIAL_DELAY;
             while ended.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
                 let seconds = started.elapsed().as_secs();
                 let _ = write!(io::stderr(), "\r\x1b[Kraftlens: {what}, {seconds} s");
                 wait = Duration::from_secs(1);
             }
-            if started.elapsed() >= FIRST_AFTER {
+            if started.elapsed() >= INITIAL_DELAY {
                 let _ = write!(io::stderr(), "\r\x1b[K");
             }
         };
         // If the thread cannot be spawned, continue without the line.
-        Busy(thread::Builder::new().spawn(show).ok().map(|thread| (end, thread)))
+        Spinner(thread::Builder::new().spawn(show).ok().map(|thread| (end, thread)))
     }
 }
 
-impl Drop for Busy {
+impl Drop for Spinner {
     fn drop(&mut self) {
         if let Some((end, thread)) = self.0.take() {
             drop(end);

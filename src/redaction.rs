@@ -16,10 +16,10 @@ pub(crate) struct Redacted<A: Args> {
     #[command(flatten)]
     args: A,
     /// Show passwords, tokens, cookies and API keys instead of REDACTED.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     no_redact: bool,
     /// Replace the string and number literals of SQL statements by `?`.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     mask_sql: bool,
 }
 

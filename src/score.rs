@@ -20,7 +20,7 @@ use crate::input::read;
 use crate::output::{self, say};
 
 /// Label of a clean run in the confusion matrix.
-const NOTHING: &str = "nothing";
+const NO_CAUSE: &str = "nothing";
 
 /// One run of the ground truth.
 struct Run<'a> {
@@ -31,16 +31,16 @@ struct Run<'a> {
 #[derive(Default)]
 struct Score {
     runs: usize,
-    right: usize,
+    correct: usize,
     clean_runs: usize,
-    clean_right: usize,
+    clean_correct: usize,
     /// Confusion matrix: run counts by injected cause, then by cause found.
     matrix: BTreeMap<String, BTreeMap<String, usize>>,
 }
 
 /// Scores every run in `truth`. `causes_of` returns the causes found, most frequent first.
 pub(crate) fn run(
-    folder: &Path,
+    dir: &Path,
     truth: &Path,
     json: bool,
     causes_of: impl Fn(&TraceSet) -> Vec<String>,
@@ -51,7 +51,7 @@ pub(crate) fn run(
     let runs = parse(&content).with_context(|| name)?;
     let mut score = Score::default();
     for run in &runs {
-        let path = folder.join(run.trace);
+        let path = dir.join(run.trace);
         let found = causes_of(&read(&path.to_string_lossy())?);
         score.add(run, &found);
     }
@@ -80,49 +80,49 @@ fn parse_run(run: &Value) -> Result<Run<'_>> {
         bail!("`trace` is {trace}: expected a relative path inside the directory");
     }
     let causes = run.get("causes").and_then(Value::as_array).context("missing array `causes`")?;
-    let word = |cause| Value::as_str(cause).context("a cause is not a string");
-    Ok(Run { trace, causes: causes.iter().map(word).collect::<Result<_>>()? })
+    let name = |cause| Value::as_str(cause).context("a cause is not a string");
+    Ok(Run { trace, causes: causes.iter().map(name).collect::<Result<_>>()? })
 }
 
 impl Score {
     fn add(&mut self, run: &Run<'_>, found: &[String]) {
-        let words = |causes: &mut Vec<&str>| {
+        let names = |causes: &mut Vec<&str>| {
             causes.order();
             causes.dedup();
-            if causes.is_empty() { NOTHING.to_owned() } else { causes.join("+") }
+            if causes.is_empty() { NO_CAUSE.to_owned() } else { causes.join("+") }
         };
-        let mut planted = run.causes.clone();
-        let planted_words = words(&mut planted);
-        let many = planted.len().max(1);
-        let mut named: Vec<&str> = found.iter().take(many).map(String::as_str).collect();
-        let named_words = words(&mut named);
-        let is_right = usize::from(planted_words == named_words);
-        if planted.is_empty() {
+        let mut injected = run.causes.clone();
+        let injected_names = names(&mut injected);
+        let many = injected.len().max(1);
+        let mut reported: Vec<&str> = found.iter().take(many).map(String::as_str).collect();
+        let reported_names = names(&mut reported);
+        let is_correct = usize::from(injected_names == reported_names);
+        if injected.is_empty() {
             self.clean_runs += 1;
-            self.clean_right += is_right;
+            self.clean_correct += is_correct;
         } else {
             self.runs += 1;
-            self.right += is_right;
+            self.correct += is_correct;
         }
-        let row = self.matrix.entry(planted_words).or_default();
-        *row.entry(named_words).or_default() += 1;
+        let row = self.matrix.entry(injected_names).or_default();
+        *row.entry(reported_names).or_default() += 1;
     }
 
     fn as_json(&self) -> Value {
         json!({
-            "runs": self.runs, "right": self.right,
-            "clean_runs": self.clean_runs, "clean_right": self.clean_right,
+            "runs": self.runs, "right": self.correct,
+            "clean_runs": self.clean_runs, "clean_right": self.clean_correct,
             "matrix": self.matrix,
         })
     }
 
     fn print(&self) {
-        say!("{} of {} runs with an injected fault are correct", self.right, self.runs);
-        say!("{} of {} clean runs are correct", self.clean_right, self.clean_runs);
-        for (planted, row) in &self.matrix {
+        say!("{} of {} runs with an injected fault are correct", self.correct, self.runs);
+        say!("{} of {} clean runs are correct", self.clean_correct, self.clean_runs);
+        for (injected, row) in &self.matrix {
             let cells: Vec<_> =
                 row.iter().map(|(found, count)| format!("{found} {count}")).collect();
-            say!("  injected {planted}: {}", cells.join(", "));
+            say!("  injected {injected}: {}", cells.join(", "));
         }
     }
 }

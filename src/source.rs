@@ -11,7 +11,7 @@ use crate::report::figures;
 use crate::usage::Usage;
 
 /// Maximum number of items of one kind listed individually.
-const NAMED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// Reads the call graph of the source in `paths`, corrects it by the index at `precise` if there is
 /// one, and reports on standard error what could not be read or resolved.
@@ -61,38 +61,38 @@ pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) 
 }
 
 fn report_details(read: &SourceGraph) {
-    report_unread(&read.left_out);
+    report_skipped(&read.left_out);
     let by_name = read.calls.iter().filter(|call| call.is_by_name).count();
-    let mut whys: BTreeMap<String, usize> = BTreeMap::new();
+    let mut reason_counts: BTreeMap<String, usize> = BTreeMap::new();
     for unresolved in &read.unresolved {
-        let why = match &unresolved.why {
+        let reason = match &unresolved.why {
             raftlens_viz::from_source::UnresolvedReason::Receiver { .. } => {
                 "unknown receiver type, and several methods have that name".to_owned()
             }
-            why => why.to_string(),
+            reason => reason.to_string(),
         };
-        *whys.entry(why).or_default() += 1;
+        *reason_counts.entry(reason).or_default() += 1;
     }
     let (functions, calls) = (read.functions.len(), read.calls.len());
     note!(
         "{} lines, {functions} functions, {calls} calls ({by_name} resolved by name only)",
         read.lines
     );
-    for (why, count) in whys {
-        note!("{}: {why}", figures::count(count, "unresolved call"));
+    for (reason, count) in reason_counts {
+        note!("{}: {reason}", figures::count(count, "unresolved call"));
     }
 }
 
 /// Prints each distinct read error once, with its first location.
-fn report_unread(left_out: &[SkippedSource]) {
+fn report_skipped(skipped: &[SkippedSource]) {
     let mut reasons: Vec<(&SkippedSource, usize)> = Vec::new();
-    for it in left_out {
-        match reasons.iter_mut().find(|(known, _)| known.why == it.why) {
+    for entry in skipped {
+        match reasons.iter_mut().find(|(known, _)| known.why == entry.why) {
             Some((_, count)) => *count += 1,
-            None => reasons.push((it, 1)),
+            None => reasons.push((entry, 1)),
         }
     }
-    for (first, count) in reasons.iter().take(NAMED) {
+    for (first, count) in reasons.iter().take(MAX_LISTED) {
         let more = if *count > 1 {
             format!(" (and {})", figures::count(count - 1, "more location"))
         } else {
@@ -100,8 +100,8 @@ fn report_unread(left_out: &[SkippedSource]) {
         };
         note!("skipped: {first}{more}");
     }
-    if reasons.len() > NAMED {
-        let more: usize = reasons.iter().skip(NAMED).map(|(_, count)| count).sum();
+    if reasons.len() > MAX_LISTED {
+        let more: usize = reasons.iter().skip(MAX_LISTED).map(|(_, count)| count).sum();
         note!("skipped {}", figures::count(more, "more location"));
     }
 }

@@ -17,7 +17,7 @@ pub(crate) struct Mapped<A: Args> {
     #[command(flatten)]
     args: A,
     /// Treat your spans as those of the Raft convention: raft.read=get,raft.apply_wait=wait_applied
-    #[arg(long, value_name = "ROLE=NAME,...", help_heading = help::READ)]
+    #[arg(long, value_name = "ROLE=NAME,...", help_heading = help::INPUT)]
     raft_spans: Option<SpanMapping>,
 }
 

@@ -11,49 +11,50 @@ use crate::usage::Usage;
 /// Hexadecimal digits in a full ID.
 const DIGITS: usize = 32;
 /// Maximum number of IDs listed for an ambiguous prefix.
-const NAMED_MAX: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// Parses a full ID.
 pub(crate) fn parse(text: &str) -> Result<TraceId> {
-    number_of(text).ok_or_else(|| {
+    parse_hex(text).ok_or_else(|| {
         Usage(format!("trace id {text}: give up to {DIGITS} hexadecimal digits")).into()
     })
 }
 
-fn number_of(text: &str) -> Option<TraceId> {
+fn parse_hex(text: &str) -> Option<TraceId> {
     let digits = text.len() <= DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     u128::from_str_radix(text, 16).ok().filter(|_| digits).map(TraceId)
 }
 
-/// Resolves `asked` to a trace: an exact ID, in the input's or raftlens' notation, or else a unique
+/// Resolves `query` to a trace: an exact ID, in the input's or raftlens' notation, or else a unique
 /// prefix. A well-formed ID that matches no trace is returned as is.
-pub(crate) fn find(traces: &TraceSet, asked: &str) -> Result<TraceId> {
+pub(crate) fn find(traces: &TraceSet, query: &str) -> Result<TraceId> {
     let ids: BTreeSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
-    let number = number_of(asked);
-    let whole = number.into_iter().chain([foreign_trace_id(asked)]);
+    let number = parse_hex(query);
+    let whole = number.into_iter().chain([foreign_trace_id(query)]);
     if let Some(id) = whole.into_iter().find(|id| ids.contains(id)) {
         return Ok(id);
     }
-    let start = asked.to_ascii_lowercase();
-    let begins_so = |id: &&TraceId| {
+    let start = query.to_ascii_lowercase();
+    let has_prefix = |id: &&TraceId| {
         let digits = id.to_string();
         // 64-bit IDs may be written with some or all leading zeros omitted.
         let short = digits.get(DIGITS / 2..).filter(|_| id.0 >> 64 == 0);
-        let ways = [Some(&*digits), short, Some(digits.trim_start_matches('0'))];
-        ways.into_iter().flatten().any(|form| form.starts_with(&start))
+        let matchers = [Some(&*digits), short, Some(digits.trim_start_matches('0'))];
+        matchers.into_iter().flatten().any(|form| form.starts_with(&start))
     };
-    let found: Vec<&TraceId> = ids.iter().filter(begins_so).filter(|_| !start.is_empty()).collect();
+    let found: Vec<&TraceId> =
+        ids.iter().filter(has_prefix).filter(|_| !start.is_empty()).collect();
     match (found.as_slice(), number) {
         ([one], _) => Ok(**one),
         ([], Some(number)) => Ok(number),
-        ([], None) => parse(asked),
+        ([], None) => parse(query),
         (several, _) => {
-            let named: Vec<_> = several.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-            let more = if several.len() > NAMED_MAX { ", ..." } else { "" };
+            let listed: Vec<_> = several.iter().take(MAX_LISTED).map(ToString::to_string).collect();
+            let more = if several.len() > MAX_LISTED { ", ..." } else { "" };
             let message = format!(
-                "trace id {asked}: ambiguous, {} traces match: {}{more}",
+                "trace id {query}: ambiguous, {} traces match: {}{more}",
                 several.len(),
-                named.join(", ")
+                listed.join(", ")
             );
             Err(Usage(message).into())
         }
@@ -73,7 +74,7 @@ mod tests {
         let ids = [0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736, 0x4bff << 112, 0x0a1b_2c3d_4e5f_6071];
         let span = |id: &u128| Span { trace_id: TraceId(*id), ..Span::default() };
         let traces = TraceSet { spans: ids.iter().map(span).collect(), ..TraceSet::default() };
-        for (asked, expected) in [
+        for (query, expected) in [
             ("4bf92f3577b34da6a3ce929d0e0e4736", ids[0]),
             ("4BF92F35", ids[0]),
             ("4bff", ids[1]),
@@ -83,7 +84,7 @@ mod tests {
             // No match: the caller reports that.
             ("77", 0x77),
         ] {
-            assert_eq!(find(&traces, asked).unwrap(), TraceId(expected), "{asked}");
+            assert_eq!(find(&traces, query).unwrap(), TraceId(expected), "{query}");
         }
         let error = find(&traces, "4bf").unwrap_err().to_string();
         assert!(error.contains("2 traces match: 4bf92f35"), "{error}");

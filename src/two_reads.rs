@@ -12,7 +12,7 @@ use crate::output::say;
 use crate::slow;
 
 /// Minimum difference for a wait to be reported, as a fraction of the longer read.
-const LEAST_SHARE: f64 = 0.02;
+const MIN_SHARE: f64 = 0.02;
 
 /// One read from each of two inputs.
 pub(crate) struct TwoReads([JudgedRead; 2]);
@@ -35,7 +35,7 @@ impl TwoReads {
     }
 
     /// Whether both took about the same time.
-    pub(crate) fn are_as_long(&self, same_share: f64) -> bool {
+    pub(crate) fn have_similar_duration(&self, same_share: f64) -> bool {
         let [before, after] = self.durations_ns();
         before.abs_diff(after) as f64 <= before as f64 * same_share
     }
@@ -47,7 +47,7 @@ impl TwoReads {
         let mut waits: Vec<Wait> =
             both.map(|((state, before), (_, after))| Wait { state, ns: [before, after] }).collect();
         let longest = self.durations_ns().into_iter().max().unwrap_or(0) as f64;
-        waits.retain(|wait| wait.ns[0].abs_diff(wait.ns[1]) as f64 > longest * LEAST_SHARE);
+        waits.retain(|wait| wait.ns[0].abs_diff(wait.ns[1]) as f64 > longest * MIN_SHARE);
         waits.order_by_key(|wait| Reverse(wait.ns[0].abs_diff(wait.ns[1])));
         waits
     }
@@ -57,8 +57,8 @@ impl TwoReads {
         let [shorter, longer] = [before.min(after), before.max(after)].map(write_duration);
         let (which, slower) = if after >= before { ("second", 1) } else { ("first", 0) };
         let difference = write_duration(before.abs_diff(after));
-        let why = &self.0[slower].verdict.sentence;
-        say!("the {which} read took {difference} longer ({longer} vs {shorter}): {why}");
+        let reason = &self.0[slower].verdict.sentence;
+        say!("the {which} read took {difference} longer ({longer} vs {shorter}): {reason}");
         for line in &self.0[slower].verdict.evidence {
             say!("  - {line}");
         }
@@ -75,7 +75,7 @@ impl TwoReads {
     }
 
     pub(crate) fn report(&self) -> Value {
-        let wait = |it: Wait| json!({ "state": it.state.as_str(), "ns": it.ns });
+        let wait = |item: Wait| json!({ "state": item.state.as_str(), "ns": item.ns });
         json!({
             "reads": self.0.iter().map(slow::json::read).collect::<Vec<_>>(),
             "waits": self.waits().into_iter().map(wait).collect::<Vec<_>>(),

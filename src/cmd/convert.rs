@@ -22,7 +22,7 @@ use crate::help;
 use crate::input;
 use crate::input_names::source_name;
 use crate::output::{note, say};
-use crate::progress::Busy;
+use crate::progress::Spinner;
 use crate::report::figures;
 
 /// Arguments of `raftlens convert`.
@@ -33,14 +33,14 @@ pub(crate) struct ConvertArgs {
     #[arg(required_unless_present = "from", default_value = "", hide_default_value = true)]
     input: String,
     /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::READ)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::INPUT)]
     from: Option<String>,
     /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
     /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
-    #[arg(short, long, default_value = "-", help_heading = help::WRITTEN)]
+    #[arg(short, long, default_value = "-", help_heading = help::OUTPUT)]
     output: String,
     /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
-    #[arg(short, long, help_heading = help::WRITTEN)]
+    #[arg(short, long, help_heading = help::OUTPUT)]
     format: Option<String>,
     /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME.
     #[arg(
@@ -53,7 +53,7 @@ pub(crate) struct ConvertArgs {
     )]
     slow: Option<Slow>,
     /// Keep only this trace. May be repeated.
-    #[arg(long, value_name = "ID", value_parser = parse_trace_id, help_heading = help::READ)]
+    #[arg(long, value_name = "ID", value_parser = parse_trace_id, help_heading = help::INPUT)]
     trace_id: Vec<TraceId>,
     /// Keep only traces that involve this service; store-2 is store 2. May be repeated.
     #[arg(long, value_name = "NAME")]
@@ -63,10 +63,10 @@ pub(crate) struct ConvertArgs {
     #[arg(long)]
     full_record: bool,
     /// Read the intact part of a damaged file.
-    #[arg(long, help_heading = help::READ)]
+    #[arg(long, help_heading = help::INPUT)]
     partial: bool,
     /// Print a summary as JSON on standard output.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
 }
 
@@ -124,7 +124,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     };
     let traces = std::mem::take(&mut report.traces);
     // A progress line would interleave with output on stdout.
-    let busy = (args.output != "-").then(|| Busy::with(format!("{source}: writing {target}")));
+    let busy = (args.output != "-").then(|| Spinner::with(format!("{source}: writing {target}")));
     let converted = convert(args, traces, target).with_context(|| source.clone())?;
     write(&converted.written, &args.output, target)?;
     drop(busy);
@@ -135,7 +135,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     for warning in &report.warnings {
         note!("{source}: {warning}");
     }
-    converted.tell(&args.output, target);
+    converted.print_diagnostics(&args.output, target);
     if args.json {
         say!("{}", summary(args, target, &report, &converted, damage.as_deref()));
     }
@@ -163,13 +163,13 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
         Some(mut view) => (std::mem::take(&mut view.traces), Some(view)),
         None => (recorded, None),
     };
-    let unshown = match target {
+    let hidden = match target {
         // Jaeger output has its references chosen so that a viewer finds the root span.
         Format::JaegerJson => viewer::check(&viewer::hide_ambiguous_links(&written)),
         _ => viewer::check(&written),
     };
     let losses = format::losses(&written, target);
-    Ok(Converted { written, recorded_spans, waited_with, view, unshown, losses })
+    Ok(Converted { written, recorded_spans, waited_with, view, unshown: hidden, losses })
 }
 
 /// Explains why the filters matched no trace.
@@ -190,7 +190,7 @@ fn nothing_selected(args: &ConvertArgs, traces: &TraceSet) -> String {
 
 impl Converted {
     /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
-    fn tell(&self, output: &str, target: Format) {
+    fn print_diagnostics(&self, output: &str, target: Format) {
         if self.waited_with > 0 {
             let traces = figures::count(self.waited_with, "more trace");
             note!("kept {traces} that slow reads were batched with");
@@ -213,8 +213,8 @@ impl Converted {
             if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
                 continue;
             }
-            let (told, trace) = (fault.describe(1 + found.count()), first.trace_id);
-            note!("{output}: {told}; see trace {trace}");
+            let (message, trace) = (fault.describe(1 + found.count()), first.trace_id);
+            note!("{output}: {message}; see trace {trace}");
         }
         if !self.losses.is_none() {
             note!("{output}: {}", self.losses);
@@ -274,11 +274,11 @@ fn summary(
         .iter()
         .map(|warning| json!({ "text": warning.to_string(), "count": warning.count() }))
         .collect();
-    let mut unshown: BTreeMap<Fault, Vec<&DisplayError>> = BTreeMap::new();
-    for it in &converted.unshown {
-        unshown.entry(it.fault).or_default().push(it);
+    let mut hidden: BTreeMap<Fault, Vec<&DisplayError>> = BTreeMap::new();
+    for item in &converted.unshown {
+        hidden.entry(item.fault).or_default().push(item);
     }
-    let unshown = unshown.into_iter().map(|(fault, found)| {
+    let hidden = hidden.into_iter().map(|(fault, found)| {
         let first = found.first().map(|problem| problem.trace_id.to_string());
         json!({ "text": fault.describe(found.len()), "count": found.len(), "trace_id": first })
     });
@@ -292,7 +292,7 @@ fn summary(
         "shown_spans": converted.written.spans.len(),
         "damage": damage,
         "warnings": warnings,
-        "unshown": unshown.collect::<Vec<_>>(),
+        "unshown": hidden.collect::<Vec<_>>(),
         "lost": list(&converted.losses.lost),
         "own_tags": list(&converted.losses.own_tags),
     })

@@ -15,7 +15,7 @@ use tracing::level_filters::LevelFilter;
 
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::demo::faults::{self, Fault};
-use crate::demo::{Drive, Progress, report, results};
+use crate::demo::{Driver, Progress, report, results};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::note;
@@ -27,7 +27,7 @@ use crate::report::figures;
 #[derive(Debug, Args)]
 pub(crate) struct DemoArgs {
     /// Directory for the page, charts and traces.
-    #[arg(short, long = "output", alias = "out", value_name = "DIR", default_value = "out", help_heading = help::WRITTEN)]
+    #[arg(short, long = "output", alias = "out", value_name = "DIR", default_value = "out", help_heading = help::OUTPUT)]
     out: PathBuf,
     /// Keep the stores' data in this directory, and reuse what is there.
     #[arg(long, value_name = "DIR")]
@@ -36,10 +36,10 @@ pub(crate) struct DemoArgs {
     #[arg(long, value_name = "URL")]
     jaeger: Option<String>,
     /// Layout engine for the charts.
-    #[arg(long, default_value = "embedded", help_heading = help::LOOKS)]
+    #[arg(long, default_value = "embedded", help_heading = help::APPEARANCE)]
     layout: LayoutArg,
     /// Print the results as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     #[command(flatten)]
     report: ReportArgs,
@@ -49,7 +49,7 @@ pub(crate) struct DemoArgs {
 }
 
 /// Span capacity: enough for a few thousand reads traced per function, not just per stage.
-const SPANS_MAX: usize = 400_000;
+const MAX_SPANS: usize = 400_000;
 
 pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     if args.data.is_some() && !IS_ON_DISK {
@@ -71,16 +71,15 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     };
     let data = match (&args.data, &temporary) {
         (Some(data), _) => data.clone(),
-        (None, Some(folder)) => folder.path().to_owned(),
+        (None, Some(dir)) => dir.path().to_owned(),
         (None, None) => unreachable!("either --data or a temporary directory is set"),
     };
-    for folder in [&data, &args.out] {
-        std::fs::create_dir_all(folder)
-            .with_context(|| format!("cannot create {}", folder.display()))?;
+    for dir in [&data, &args.out] {
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     }
     // Fail fast on an invalid URL.
     let jaeger = Destination::find(args.jaeger.as_deref()).context("cannot set up tracing")?;
-    let Some((traces, faults)) = drive(args, data, runtime, interrupt, &progress)? else {
+    let Some((traces, faults)) = run_scenarios(args, data, runtime, interrupt, &progress)? else {
         progress.finish();
         note!("interrupted; nothing was written");
         return Ok(ExitCode::from(130));
@@ -109,7 +108,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
 }
 
 /// Runs the cluster and its reads; `None` when the user interrupted it.
-fn drive(
+fn run_scenarios(
     args: &DemoArgs,
     data: PathBuf,
     runtime: Runtime,
@@ -119,11 +118,11 @@ fn drive(
     let recording = init()
         .service_name("raftlens")
         .level(LevelFilter::TRACE)
-        .max_spans(SPANS_MAX)
+        .max_spans(MAX_SPANS)
         .memory()
         .local_only();
     let guard = recording.install().context("cannot set up tracing")?;
-    let finished = runtime.block_on(Drive::run(data, args.seed, progress, interrupt));
+    let finished = runtime.block_on(Driver::run(data, args.seed, progress, interrupt));
     // Stop all tasks so that no more spans are recorded.
     runtime.shutdown_timeout(Duration::from_secs(5));
     let Some(faults) = finished? else { return Ok(None) };

@@ -43,13 +43,13 @@ pub(crate) struct DiffArgs {
     /// The later traces or chart.
     after: String,
     /// Compare only what starts at this span name or function.
-    #[arg(long, value_name = "SPAN_NAME", help_heading = help::READ)]
+    #[arg(long, value_name = "SPAN_NAME", help_heading = help::INPUT)]
     root: Option<String>,
     /// Compare only the nodes of a chart, as for `raftlens draw`. May be repeated.
-    #[arg(long, value_name = "NAME|PATH", help_heading = help::READ)]
+    #[arg(long, value_name = "NAME|PATH", help_heading = help::INPUT)]
     chart: Vec<String>,
     /// Print the changes as JSON on standard output.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     #[command(flatten)]
     picture: PictureArgs,
@@ -99,7 +99,7 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
     }
     let is_same = difference.changes.is_empty() && reasons.reasons.is_empty();
     let is_same = is_same && requests.is_none_or(|comparison| is_as_long(&comparison));
-    let is_same = is_same && reads.is_none_or(|pair| pair.are_as_long(SAME_SHARE));
+    let is_same = is_same && reads.is_none_or(|pair| pair.have_similar_duration(SAME_SHARE));
     Ok(if is_same { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -136,7 +136,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
             return Err(Usage(format!("{option}: charts are compared as a whole")).into());
         }
         let graphs =
-            [charts::read_drawn(&args.before, &[])?, charts::read_drawn(&args.after, &[])?];
+            [charts::read_authored(&args.before, &[])?, charts::read_authored(&args.after, &[])?];
         return Ok(Read {
             graphs,
             reads: None,
@@ -147,7 +147,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
     }
     let documented = overlay::read_charts(&args.chart)?;
     let boxes: Option<Vec<String>> =
-        (!documented.is_empty()).then(|| documented.iter().flat_map(charts::boxes).collect());
+        (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
     let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };
     let mut traces = [input::read(&args.before)?, input::read(&args.after)?];
     let [before, after] = FlowGraph::from_two_runs([&traces[0], &traces[1]], &options);

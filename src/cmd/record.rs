@@ -34,7 +34,7 @@ pub(crate) struct RecordArgs {
     allow_host: Vec<String>,
     /// Output file, as OTLP JSON lines. It has the extension .part until it is complete; an earlier
     /// recording is appended to.
-    #[arg(short, long, value_name = "FILE", required_unless_present = "forward", help_heading = help::WRITTEN)]
+    #[arg(short, long, value_name = "FILE", required_unless_present = "forward", help_heading = help::OUTPUT)]
     output: Option<PathBuf>,
     /// Forward traces, metrics and logs to this OTLP backend. Use http://HOST:4318, or
     /// http://HOST:4317 for gRPC. The OTEL_EXPORTER_OTLP_* variables give the default URL, headers,
@@ -82,7 +82,7 @@ pub(crate) struct RecordArgs {
     #[arg(long = "on-change", alias = "tell", value_name = "COMMAND", requires = "explain")]
     tell: Option<String>,
     /// Print the counts at the end as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
 }
 

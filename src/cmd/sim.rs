@@ -72,27 +72,27 @@ pub(crate) struct SimArgs {
     turns: Option<String>,
     /// Directory for the explanation of a violation. With several seeds, each gets a subdirectory
     /// sim-SEED. The default is out/sim-SEED.
-    #[arg(short, long = "output", alias = "out", value_name = "DIR", help_heading = help::WRITTEN)]
+    #[arg(short, long = "output", alias = "out", value_name = "DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Draw the answer to a question of dot/QUESTIONS.md instead of running seeds.
-    #[arg(long, value_name = "NAME|all", conflicts_with_all = ["seeds", "faults", "time", "rule_off"], help_heading = help::PLANTED)]
+    #[arg(long, value_name = "NAME|all", conflicts_with_all = ["seeds", "faults", "time", "rule_off"], help_heading = help::FAULTS)]
     question: Option<String>,
     /// Inject causes of slow reads: random, none, or one or two causes. The output directory
     /// (out/planted by default) gets the traces of each seed and truth.json for `raftlens slow
     /// --score`.
-    #[arg(long = "inject", alias = "plant", value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::PLANTED)]
+    #[arg(long = "inject", alias = "plant", value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::FAULTS)]
     plant: Option<String>,
     /// Inject into real in-process clusters instead of simulated ones. They use threads, RocksDB
     /// and the system clock, run sequentially and are not deterministic. Not every cause is
     /// supported.
-    #[arg(long, requires = "plant", conflicts_with = "jobs", help_heading = help::PLANTED)]
+    #[arg(long, requires = "plant", conflicts_with = "jobs", help_heading = help::FAULTS)]
     real: bool,
     /// Run this script instead of seeds. Its diagram and traces go to the output directory,
     /// out/script by default.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "faults", "time", "question"], help_heading = help::PLANTED)]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "faults", "time", "question"], help_heading = help::FAULTS)]
     script: Option<PathBuf>,
     /// Print the results as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
 }
 

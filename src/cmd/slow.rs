@@ -40,7 +40,7 @@ pub(crate) struct SlowArgs {
     #[arg(required_unless_present = "from", value_name = "INPUT")]
     inputs: Vec<String>,
     /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", help_heading = help::READ)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", help_heading = help::INPUT)]
     from: Option<String>,
     /// Compare with traces from a healthy period. May be repeated. By default, raftlens looks for a
     /// change point within the input.
@@ -94,7 +94,7 @@ pub(crate) struct SlowArgs {
     what_if: Vec<WhatIf>,
     /// Buffer for assembling traces, e.g. 200MiB. A trace whose spans are further apart in the
     /// input is analyzed in part.
-    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Settings::default().window_bytes), help_heading = help::READ)]
+    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Settings::default().window_bytes), help_heading = help::INPUT)]
     window_bytes: ByteSize,
     /// Number of threads. The default is one per CPU; the results are the same.
     #[arg(short = 'j', long = "jobs", alias = "threads", value_name = "N")]
@@ -103,23 +103,23 @@ pub(crate) struct SlowArgs {
     #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
     dry_run: bool,
     /// Print the results as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     /// Output format. `markdown` is for tickets and pull requests; `folded` prints critical paths
     /// as folded stacks in microseconds, for flame graph tools.
-    #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::WRITTEN)]
+    #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::OUTPUT)]
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
     /// Draw the call graph with the regression marked (.svg, .png, .pdf, .dot, .mmd). For Raft
     /// reads, a directory that gets one chart per cause.
-    #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::WRITTEN)]
+    #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Score the findings against the injected faults in this file.
     #[arg(
         long,
         value_name = "truth.json",
-        conflicts_with_all = ["from", "out", "group_by", "totals", "what_if"], help_heading = help::PLANTED)]
+        conflicts_with_all = ["from", "out", "group_by", "totals", "what_if"], help_heading = help::FAULTS)]
     score: Option<PathBuf>,
 }
 

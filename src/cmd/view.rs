@@ -17,7 +17,7 @@ use crate::input_names::short_name;
 use crate::output::{self, MAX_PAGE_BYTES, note};
 use crate::slow::database;
 use crate::slow::period::{Moment, parse_moment, period};
-use crate::view::{self, Place};
+use crate::view::{self, ServeOptions};
 
 /// Arguments of `raftlens view`.
 #[derive(Debug, Args)]
@@ -26,7 +26,7 @@ pub(crate) struct ViewArgs {
     #[arg(required_unless_present = "listen", value_name = "INPUT")]
     inputs: Vec<String>,
     /// Write the page to a self-contained HTML file and exit.
-    #[arg(short, long, value_name = "FILE.html", conflicts_with = "listen", help_heading = help::WRITTEN)]
+    #[arg(short, long, value_name = "FILE.html", conflicts_with = "listen", help_heading = help::OUTPUT)]
     output: Option<String>,
     /// Receive OTLP and show it live. The addresses are as for `raftlens record`.
     #[arg(
@@ -61,17 +61,17 @@ pub(crate) struct ViewArgs {
 }
 
 pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
-    let place = Place { address: args.serve, opens_browser: !args.no_open };
+    let serve_options = ServeOptions { address: args.serve, opens_browser: !args.no_open };
     if let Some(listen) = &args.listen {
         let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
         let mut page = Page::live("live");
         args.log_url.iter().for_each(|url| page.set_log_url(url));
-        view::listen(listen, page, &place)?;
+        view::listen(listen, page, &serve_options)?;
         return Ok(ExitCode::SUCCESS);
     }
     let page = read(args)?;
     match &args.output {
-        None => view::serve(page, &place)?,
+        None => view::serve(page, &serve_options)?,
         Some(path) => {
             let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
             output::write(path, file.as_bytes())?;

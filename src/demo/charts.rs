@@ -31,7 +31,7 @@ pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec
     let mut written = Vec::new();
     for (name, text) in charts::REFERENCES {
         let chart = Chart::parse(text).with_context(|| format!("the built-in chart {name}"))?;
-        let wanted = charts::boxes(&chart);
+        let wanted = charts::node_ids(&chart);
         let mut graph = all.select(|node| wanted.contains(&node.identity));
         graph.title = chart.title;
         charts::annotate(&mut graph, name)?;
@@ -55,29 +55,29 @@ fn overview(mut reads: FlowGraph) -> FlowGraph {
     graph.title =
         "A read, from request to response (calls · p50 / p99): click a stage for its chart"
             .to_owned();
-    let mut places: HashMap<NodeId, NodeId> = HashMap::new();
+    let mut nodes: HashMap<NodeId, NodeId> = HashMap::new();
     let mut stages = Vec::new();
     for (identity, chart, note) in STAGES {
         let Some(id) = reads.find_identity(identity) else { continue };
         let mut node = reads.node(id).clone();
         (node.title, node.note) = (identity.to_owned(), Some(note.to_owned()));
         (node.owner, node.file, node.line) = (Vec::new(), Some(format!("{chart}.svg")), None);
-        places.insert(id, graph.add_node(node));
+        nodes.insert(id, graph.add_node(node));
         stages.push(id);
     }
     let mut next: HashMap<NodeId, Vec<(NodeId, &FlowEdge)>> = HashMap::new();
-    reads.edges().for_each(|(_, from, to, arrow)| next.entry(from).or_default().push((to, arrow)));
+    reads.edges().for_each(|(_, from, to, edge)| next.entry(from).or_default().push((to, edge)));
     for stage in &stages {
         // Breadth first through the functions between two stages.
         let mut seen = HashSet::from([*stage]);
         let mut open = VecDeque::from([(*stage, EdgeKind::Call)]);
         while let Some((from, kind)) = open.pop_front() {
-            for (to, arrow) in
+            for (to, edge) in
                 next.get(&from).into_iter().flatten().filter(|(to, _)| seen.insert(*to))
             {
-                let kind = kind.max(arrow.kind);
-                match places.get(to) {
-                    Some(place) => drop(graph.add_edge(places[stage], *place, FlowEdge::new(kind))),
+                let kind = kind.max(edge.kind);
+                match nodes.get(to) {
+                    Some(node) => drop(graph.add_edge(nodes[stage], *node, FlowEdge::new(kind))),
                     None => open.push_back((*to, kind)),
                 }
             }
@@ -89,7 +89,7 @@ fn overview(mut reads: FlowGraph) -> FlowGraph {
         .filter(|(_, from, to, _)| stages.first() == Some(from) && to.index() >= functions)
     {
         let wait = graph.add_node(FlowNode { owner: Vec::new(), ..reads.node(to).clone() });
-        graph.add_edge(places[&from], wait, FlowEdge::new(EdgeKind::Call));
+        graph.add_edge(nodes[&from], wait, FlowEdge::new(EdgeKind::Call));
     }
     graph
 }

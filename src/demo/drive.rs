@@ -15,10 +15,10 @@ use crate::interrupt::Interrupt;
 use crate::propagation::OtelPropagator;
 
 /// Timeout for a scenario to reach its expected state.
-const PATIENCE: Duration = Duration::from_secs(10);
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The running cluster that the scenarios use.
-pub(crate) struct Drive {
+pub(crate) struct Driver {
     pub(crate) cluster: Cluster,
     pub(crate) client: Client,
     pub(crate) config: Config,
@@ -31,7 +31,7 @@ pub(crate) const OTHER_KEY: &[u8] = b"user-007";
 /// The region of [`KEY`].
 pub(crate) const REGION: RegionId = RegionId(1);
 
-impl Drive {
+impl Driver {
     /// Runs the demo in `data`. Returns the injected faults, or `None` if it was interrupted.
     pub(crate) async fn run(
         data: PathBuf,
@@ -47,14 +47,14 @@ impl Drive {
         let fast = config.config.clone();
         let cluster = Cluster::start(config).await.context("the cluster did not start")?;
         let client = cluster.client();
-        let mut drive = Drive { cluster, client, config: fast };
-        let driven = tokio::select! {
-            driven = drive.drive(progress) => driven.map(Some),
+        let mut driver = Driver { cluster, client, config: fast };
+        let outcome = tokio::select! {
+            driven = driver.drive(progress) => driven.map(Some),
             () = interrupt.wait() => Ok(None),
         };
         // Always stop the cluster, so that nothing still writes to the directory.
-        drive.cluster.stop().await;
-        driven
+        driver.cluster.stop().await;
+        outcome
     }
 
     async fn drive(&mut self, progress: &Progress) -> Result<Vec<Fault>> {
@@ -64,7 +64,7 @@ impl Drive {
                 self.cluster.start_store(id).context(needs)?;
             }
         }
-        self.cluster.wait_for_leaders(PATIENCE).await.context("no leaders were elected")?;
+        self.cluster.wait_for_leaders(SCENARIO_TIMEOUT).await.context("no leaders were elected")?;
         progress.step("writing");
         self.write_keys().await?;
         progress.step("reading in every mode");
@@ -99,18 +99,18 @@ impl Drive {
             (
                 "new leader cannot commit its first entry",
                 Symptom::Cause(&[Cause::NewLeader]),
-                Box::pin(leader::before_its_no_op(self)),
+                Box::pin(leader::uncommitted_no_op(self)),
             ),
             (
                 "follower partitioned",
                 Symptom::Cause(&[Cause::ReadIndexLate, Cause::NoLeader]),
-                Box::pin(leader::none_known(self)),
+                Box::pin(leader::no_known_leader(self)),
             ),
             (
                 "requests with a wrong store, epoch or term",
                 Symptom::Cause(&[Cause::Refused, Cause::EpochChange]),
                 Box::pin(async {
-                    refused::wrong_addressee(self).await?;
+                    refused::invalid_context(self).await?;
                     refused::flashback(self).await
                 }),
             ),
@@ -152,7 +152,7 @@ impl Drive {
 
     /// Waits for [`REGION`] to have a leader and returns its store.
     pub(crate) async fn leader(&self) -> Result<StoreId> {
-        self.until("a leader", || async {
+        self.poll_until("a leader", || async {
             let (_, leader) = self.cluster.pd().region(REGION)?;
             let leader = leader?.store();
             // The routing table may be stale; a successful leader read confirms it.
@@ -168,7 +168,11 @@ impl Drive {
     }
 
     /// Polls `attempt` until it returns a value or times out.
-    pub(crate) async fn until<T, F>(&self, what: &str, mut attempt: impl FnMut() -> F) -> Result<T>
+    pub(crate) async fn poll_until<T, F>(
+        &self,
+        what: &str,
+        mut attempt: impl FnMut() -> F,
+    ) -> Result<T>
     where
         F: Future<Output = Option<T>>,
     {
@@ -180,9 +184,9 @@ impl Drive {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(PATIENCE, tries)
+        tokio::time::timeout(SCENARIO_TIMEOUT, tries)
             .await
-            .with_context(|| format!("timed out after {PATIENCE:?} waiting for {what}"))
+            .with_context(|| format!("timed out after {SCENARIO_TIMEOUT:?} waiting for {what}"))
     }
 }
 

@@ -33,7 +33,7 @@ pub(crate) struct Fault {
 }
 
 /// The reads that have the symptom of a fault.
-struct Found {
+struct Matches {
     /// Their causes, in the order of the symptom.
     causes: Vec<String>,
     reads: usize,
@@ -42,11 +42,11 @@ struct Found {
 
 impl Fault {
     /// Looks for the symptom among the root spans of the reader's view.
-    fn find(&self, view: &TraceSet) -> Found {
+    fn find(&self, view: &TraceSet) -> Matches {
         let during = view.spans.iter().filter(|span| self.active_ns.contains(&span.start_ns));
         let is_bad =
             |span: &Span| span.has_failed() || span.attribute("slow") == Some(&Value::Bool(true));
-        let mut found = Found { causes: Vec::new(), reads: 0, max_ns: 0 };
+        let mut found = Matches { causes: Vec::new(), reads: 0, max_ns: 0 };
         let mut add = |name: String, has_symptom: &dyn Fn(&Span) -> bool| {
             let before = found.reads;
             for read in during.clone().filter(|span| has_symptom(span)) {
@@ -78,7 +78,7 @@ pub(crate) fn render(report: &mut Report, faults: &[Fault], view: &TraceSet) {
         Table::new([("injected fault", Left), ("reads", Right), ("max", Right), ("found", Left)]);
     let mut hits = 0;
     for fault in faults {
-        let Found { causes, reads, max_ns } = fault.find(view);
+        let Matches { causes, reads, max_ns } = fault.find(view);
         hits += usize::from(reads > 0);
         match reads {
             0 => table.row([fault.what, "-", "-", "not found"]),
@@ -95,7 +95,7 @@ pub(crate) fn render(report: &mut Report, faults: &[Fault], view: &TraceSet) {
 /// The same as JSON.
 pub(crate) fn json(faults: &[Fault], view: &TraceSet) -> serde_json::Value {
     let row = |fault: &Fault| {
-        let Found { causes, reads, max_ns } = fault.find(view);
+        let Matches { causes, reads, max_ns } = fault.find(view);
         json!({"fault": fault.what, "found": causes, "reads": reads, "max_ns": max_ns})
     };
     faults.iter().map(row).collect()

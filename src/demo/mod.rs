@@ -7,7 +7,7 @@ pub(crate) mod faults;
 pub(crate) mod report;
 pub(crate) mod results;
 
-pub(crate) use drive::Drive;
+pub(crate) use drive::Driver;
 
 use std::io::IsTerminal as _;
 use std::time::Duration;

@@ -56,10 +56,10 @@ pub(crate) fn is_verbose() -> bool {
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Print all details and evidence.
-    #[arg(short, long, help_heading = help::WRITTEN)]
+    #[arg(short, long, help_heading = help::OUTPUT)]
     verbose: bool,
     /// When to use colour. `auto` uses it on a terminal, unless NO_COLOR is set.
-    #[arg(long, value_name = "WHEN", default_value = "auto", help_heading = help::WRITTEN)]
+    #[arg(long, value_name = "WHEN", default_value = "auto", help_heading = help::OUTPUT)]
     color: ColorChoice,
 }
 

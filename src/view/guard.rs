@@ -50,8 +50,8 @@ impl Guard {
         match is_same {
             true => Ok(()),
             false => {
-                let words = "missing or wrong token; use the full URL that raftlens view printed";
-                Err((StatusCode::UNAUTHORIZED, words.to_owned()))
+                let message = "missing or wrong token; use the full URL that raftlens view printed";
+                Err((StatusCode::UNAUTHORIZED, message.to_owned()))
             }
         }
     }
@@ -71,8 +71,8 @@ fn is_loopback(host: &str) -> bool {
 
 /// The decoded value of a query parameter.
 pub(super) fn query(uri: &Uri, key: &str) -> Option<String> {
-    let words = uri.query()?.split('&');
-    let value = words.filter_map(|word| word.split_once('=')).find(|(name, _)| *name == key)?.1;
+    let message = uri.query()?.split('&');
+    let value = message.filter_map(|word| word.split_once('=')).find(|(name, _)| *name == key)?.1;
     Some(
         percent_encoding::percent_decode_str(&value.replace('+', " "))
             .decode_utf8_lossy()
@@ -84,7 +84,7 @@ pub(super) fn query(uri: &Uri, key: &str) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn asked(guard: &Guard, uri: &str, host: &str) -> Option<StatusCode> {
+    fn status_of(guard: &Guard, uri: &str, host: &str) -> Option<StatusCode> {
         let mut headers = HeaderMap::new();
         headers.insert(HOST, host.parse().unwrap());
         guard.check(&uri.parse().unwrap(), &headers).err().map(|(status, _)| status)
@@ -95,10 +95,10 @@ mod tests {
         let guard = Guard::new("127.0.0.1:7238".parse().unwrap());
         assert_eq!(guard.url(), "http://127.0.0.1:7238/");
         for host in ["127.0.0.1:7238", "localhost:7238", "LOCALHOST", "[::1]:7238", "127.0.0.1"] {
-            assert_eq!(asked(&guard, "/", host), None, "{host}");
+            assert_eq!(status_of(&guard, "/", host), None, "{host}");
         }
         for host in ["example.org", "example.org:7238", "localhost.example.org", ""] {
-            assert_eq!(asked(&guard, "/", host), Some(StatusCode::FORBIDDEN), "{host}");
+            assert_eq!(status_of(&guard, "/", host), Some(StatusCode::FORBIDDEN), "{host}");
         }
     }
 
@@ -107,10 +107,10 @@ mod tests {
         let guard = Guard::new("192.0.2.1:7238".parse().unwrap());
         let url = guard.url();
         let (_, query) = url.split_once('?').unwrap();
-        assert_eq!(asked(&guard, &format!("/api/work?{query}"), "192.0.2.1:7238"), None);
+        assert_eq!(status_of(&guard, &format!("/api/work?{query}"), "192.0.2.1:7238"), None);
         for uri in ["/", "/?token=", "/?token=00000000000000000000000000000000"] {
             assert_eq!(
-                asked(&guard, uri, "192.0.2.1:7238"),
+                status_of(&guard, uri, "192.0.2.1:7238"),
                 Some(StatusCode::UNAUTHORIZED),
                 "{uri}"
             );

@@ -19,13 +19,13 @@ use tempfile::TempDir;
 
 use super::Shared;
 use super::open_traces::OpenTraces;
-use super::settled_traces::Joined;
+use super::settled_traces::Updated;
 use crate::output::note;
 use crate::record::watch::tls_hint;
 use crate::redaction;
 
 /// Rotation interval of the receiver's file.
-const FILE_AGE: Duration = Duration::from_secs(1);
+const ROTATION_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum backlog of files; the spans of older ones are counted and dropped.
 const MAX_WAITING: usize = 8;
 /// Interval for polling files and updating the page.
@@ -34,32 +34,32 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 const MAX_SHOWN_SPANS: usize = 50_000;
 
 /// A receiver that feeds a page.
-pub(super) struct Receiving {
+pub(super) struct LiveReceiver {
     receiver: Receiver,
     page: Shared,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 /// Starts receiving spans on `listen` and adding them to `page`.
-pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
-    let folder = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let mut settings = Settings::new(listen, folder.path().join("live.otlp.jsonl"));
-    settings.rotate_after = Some(FILE_AGE);
+pub(super) async fn receive(listen: Listen, page: Shared) -> Result<LiveReceiver> {
+    let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
+    let mut settings = Settings::new(listen, dir.path().join("live.otlp.jsonl"));
+    settings.rotate_after = Some(ROTATION_INTERVAL);
     let receiver = Receiver::start(settings).await?;
     let addresses: Vec<String> =
         [receiver.grpc(), receiver.http()].iter().flatten().map(ToString::to_string).collect();
     note!("receiving spans on {}", addresses.join(" and "));
     let live = Live { addresses, ..Live::default() };
-    let filling = Filling { page: Arc::clone(&page), live, open: OpenTraces::default() };
-    let path = folder.path().to_owned();
+    let feed = PageFeed { page: Arc::clone(&page), live, open: OpenTraces::default() };
+    let path = dir.path().to_owned();
     thread::Builder::new()
         .name("raftlens-live".to_owned())
-        .spawn(move || filling.run(&path))
+        .spawn(move || feed.run(&path))
         .context("cannot start a thread")?;
-    Ok(Receiving { receiver, page, _folder: folder })
+    Ok(LiveReceiver { receiver, page, _dir: dir })
 }
 
-impl Receiving {
+impl LiveReceiver {
     /// On the first TLS attempt, shows advice on stderr and on the page. Never returns.
     pub(super) async fn warn_on_tls(&self) {
         while self.receiver.tls_attempts() == 0 {
@@ -78,71 +78,72 @@ impl Receiving {
 }
 
 /// The completed files, oldest first.
-fn complete_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut files: Vec<PathBuf> =
-        entries.filter(|path| path.extension().is_some_and(|ending| ending == "jsonl")).collect();
+fn complete_files(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut files: Vec<PathBuf> = entries
+        .filter(|path| path.extension().is_some_and(|extension| extension == "jsonl"))
+        .collect();
     files.order();
     files
 }
 
-struct Filling {
+struct PageFeed {
     page: Shared,
     live: Live,
     open: OpenTraces,
 }
 
-impl Filling {
+impl PageFeed {
     /// Runs until the directory is deleted.
-    fn run(mut self, folder: &Path) {
+    fn run(mut self, dir: &Path) {
         self.update_page(TraceSet::default(), None, None);
-        while folder.exists() {
+        while dir.exists() {
             thread::sleep(POLL_INTERVAL);
-            let files = complete_files(folder);
+            let files = complete_files(dir);
             let late = files.len().saturating_sub(MAX_WAITING);
             for (number, path) in files.iter().enumerate() {
                 let traces = read(path);
                 match number < late {
                     true => self.live.dropped += traces.spans.len() as u64,
-                    false => self.take(traces),
+                    false => self.add(traces),
                 }
             }
             let complete = self.open.complete(Instant::now());
             let is_new = !complete.spans.is_empty() || !files.is_empty();
             if is_new {
-                let (joined, so_far) = (self.open.joined(), self.so_far());
-                self.update_page(complete, joined, so_far);
+                let (late_merges, incomplete) = (self.open.take_updated(), self.incomplete());
+                self.update_page(complete, late_merges, incomplete);
             }
         }
     }
 
-    fn take(&mut self, mut traces: TraceSet) {
+    fn add(&mut self, mut traces: TraceSet) {
         crate::span_mapping::apply(&mut traces);
         redaction::selected().apply(&mut traces);
         self.live.received += traces.spans.len() as u64;
-        self.live.dropped += self.open.take(traces, Instant::now());
+        self.live.dropped += self.open.add(traces, Instant::now());
     }
 
     /// The incomplete traces; `None` while there are too many to refresh repeatedly.
-    fn so_far(&self) -> Option<TraceSet> {
-        (self.open.span_count() <= MAX_SHOWN_SPANS).then(|| self.open.so_far())
+    fn incomplete(&self) -> Option<TraceSet> {
+        (self.open.span_count() <= MAX_SHOWN_SPANS).then(|| self.open.snapshot())
     }
 
     fn update_page(
         &mut self,
         complete: TraceSet,
-        joined: Option<Joined>,
-        so_far: Option<TraceSet>,
+        late_merges: Option<Updated>,
+        incomplete: Option<TraceSet>,
     ) {
         let mut page = self.page.write().unwrap_or_else(PoisonError::into_inner);
         page.set_live(self.live.clone());
         if !complete.spans.is_empty() {
             page.add(complete);
         }
-        if let Some(Joined { before, now }) = joined {
+        if let Some(Updated { before, now }) = late_merges {
             page.replace(&before, now);
         }
-        page.show_provisional(so_far.unwrap_or_default());
+        page.show_provisional(incomplete.unwrap_or_default());
     }
 }
 

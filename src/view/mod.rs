@@ -25,7 +25,7 @@ use guard::Guard;
 
 /// Options for serving the page.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Place {
+pub(crate) struct ServeOptions {
     pub(crate) address: SocketAddr,
     pub(crate) opens_browser: bool,
 }
@@ -34,10 +34,10 @@ pub(crate) struct Place {
 type Shared = Arc<RwLock<Page>>;
 
 /// Serves a page until the program is interrupted.
-pub(crate) fn serve(page: Page, place: &Place) -> Result<()> {
+pub(crate) fn serve(page: Page, options: &ServeOptions) -> Result<()> {
     runtime()?.block_on(async {
         let interrupt = Interrupt::listen().context("cannot handle signals")?;
-        let served = open(Arc::new(RwLock::new(page)), place).await?;
+        let served = open(Arc::new(RwLock::new(page)), options).await?;
         tokio::select! {
             () = interrupt.wait() => {}
             () = served => {}
@@ -47,18 +47,18 @@ pub(crate) fn serve(page: Page, place: &Place) -> Result<()> {
 }
 
 /// Receives spans into a page and serves it, until the program is interrupted.
-pub(crate) fn listen(listen: Listen, page: Page, place: &Place) -> Result<()> {
+pub(crate) fn listen(listen: Listen, page: Page, options: &ServeOptions) -> Result<()> {
     runtime()?.block_on(async {
         let interrupt = Interrupt::listen().context("cannot handle signals")?;
         let page = Arc::new(RwLock::new(page));
-        let receiving = live::receive(listen, Arc::clone(&page)).await?;
-        let served = open(page, place).await?;
+        let receiver = live::receive(listen, Arc::clone(&page)).await?;
+        let served = open(page, options).await?;
         tokio::select! {
             () = interrupt.wait() => {}
             () = served => {}
-            () = receiving.warn_on_tls() => {}
+            () = receiver.warn_on_tls() => {}
         }
-        receiving.stop().await
+        receiver.stop().await
     })
 }
 
@@ -68,14 +68,14 @@ fn runtime() -> Result<Runtime> {
 }
 
 /// Binds and prints the URL. The returned future serves the page.
-async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
-    let listener = bind(place.address).await?;
+async fn open(page: Shared, options: &ServeOptions) -> Result<impl Future<Output = ()>> {
+    let listener = bind(options.address).await?;
     let address = listener.local_addr().context("cannot get the listening address")?;
     let guard = Guard::new(address);
     let url = guard.url();
     say!("{url}");
     note!("serving the page; press Ctrl+C to stop");
-    if place.opens_browser && std::io::stdout().is_terminal() {
+    if options.opens_browser && std::io::stdout().is_terminal() {
         open_browser(&url);
     }
     Ok(server::serve(listener, page, guard))

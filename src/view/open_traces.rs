@@ -8,53 +8,53 @@ use std::time::{Duration, Instant};
 use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 
-use super::settled_traces::{Admission, Joined, SettledTraces};
+use super::settled_traces::{Admission, SettledTraces, Updated};
 
 /// Idle time after which a trace is complete; SDKs export every 5 seconds.
-const SETTLE: Duration = Duration::from_secs(6);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(6);
 /// Idle time for a trace without a root span, which is exported only when the request ends.
-const SETTLE_WITHOUT_ROOT: Duration = Duration::from_secs(60);
+const ROOTLESS_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of buffered spans; beyond it the oldest traces are flushed as they are.
 const MAX_SPANS: usize = if cfg!(test) { 4_000 } else { 400_000 };
 
 /// The incomplete traces, and the recently completed ones.
 #[derive(Debug, Default)]
 pub(super) struct OpenTraces {
-    open: HashMap<TraceId, Open>,
+    open: HashMap<TraceId, OpenTrace>,
     spans: usize,
     settled: SettledTraces,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenTrace {
     spans: Vec<(Arc<Resource>, Span)>,
     has_root: bool,
     touched: Instant,
 }
 
-impl Open {
+impl OpenTrace {
     fn is_complete(&self, now: Instant) -> bool {
-        let settle = if self.has_root { SETTLE } else { SETTLE_WITHOUT_ROOT };
-        now.duration_since(self.touched) >= settle
+        let timeout = if self.has_root { IDLE_TIMEOUT } else { ROOTLESS_IDLE_TIMEOUT };
+        now.duration_since(self.touched) >= timeout
     }
 
     /// The deduplicated spans: exporters retry unacknowledged requests.
-    fn once(mut self) -> Vec<(Arc<Resource>, Span)> {
+    fn into_unique_spans(mut self) -> Vec<(Arc<Resource>, Span)> {
         let mut known = HashSet::with_capacity(self.spans.len());
-        self.spans.retain(|(_, it)| known.insert(it.span_id));
+        self.spans.retain(|(_, entry)| known.insert(entry.span_id));
         self.spans
     }
 }
 
 impl OpenTraces {
     /// Adds received spans and returns the number that arrived too late.
-    pub(super) fn take(&mut self, traces: TraceSet, now: Instant) -> u64 {
+    pub(super) fn add(&mut self, traces: TraceSet, now: Instant) -> u64 {
         let resources: Vec<Arc<Resource>> = traces.resources.into_iter().map(Arc::new).collect();
-        let nobody = Arc::new(Resource::default());
+        let unknown_resource = Arc::new(Resource::default());
         let mut late = 0;
         for span in traces.spans {
-            let resource = resources.get(span.resource as usize).unwrap_or(&nobody);
-            let span = match self.settled.take(resource, span) {
+            let resource = resources.get(span.resource as usize).unwrap_or(&unknown_resource);
+            let span = match self.settled.merge(resource, span) {
                 Admission::Open(span) => span,
                 Admission::Joins => continue,
                 Admission::TooLate => {
@@ -62,7 +62,7 @@ impl OpenTraces {
                     continue;
                 }
             };
-            let open = self.open.entry(span.trace_id).or_insert_with(|| Open {
+            let open = self.open.entry(span.trace_id).or_insert_with(|| OpenTrace {
                 spans: Vec::new(),
                 has_root: false,
                 touched: now,
@@ -78,16 +78,16 @@ impl OpenTraces {
     /// Removes and returns the complete traces, plus the oldest incomplete ones if the buffer is
     /// full.
     pub(super) fn complete(&mut self, now: Instant) -> TraceSet {
-        let mut complete = Collected::default();
-        for (id, open) in self.open.extract_if(|_, it| it.is_complete(now)) {
+        let mut complete = TraceSetBuilder::default();
+        for (id, open) in self.open.extract_if(|_, entry| entry.is_complete(now)) {
             self.spans -= open.spans.len();
-            let spans = open.once();
+            let spans = open.into_unique_spans();
             complete.add(spans.iter().cloned());
             self.settled.add(id, spans, now);
         }
         if self.spans > MAX_SPANS {
             let mut oldest: Vec<(Instant, TraceId)> =
-                self.open.iter().map(|(id, it)| (it.touched, *id)).collect();
+                self.open.iter().map(|(id, entry)| (entry.touched, *id)).collect();
             oldest.order();
             for (_, id) in oldest {
                 if self.spans <= MAX_SPANS / 2 {
@@ -95,7 +95,7 @@ impl OpenTraces {
                 }
                 let Some(open) = self.open.remove(&id) else { continue };
                 self.spans -= open.spans.len();
-                let spans = open.once();
+                let spans = open.into_unique_spans();
                 complete.add(spans.iter().cloned());
                 self.settled.add(id, spans, now);
             }
@@ -105,8 +105,8 @@ impl OpenTraces {
     }
 
     /// Completed traces that received late spans.
-    pub(super) fn joined(&mut self) -> Option<Joined> {
-        self.settled.joined()
+    pub(super) fn take_updated(&mut self) -> Option<Updated> {
+        self.settled.take_updated()
     }
 
     /// Number of buffered spans.
@@ -115,25 +115,25 @@ impl OpenTraces {
     }
 
     /// A snapshot of the incomplete traces.
-    pub(super) fn so_far(&self) -> TraceSet {
-        let mut collected = Collected::default();
-        self.open.values().for_each(|trace| collected.add(trace.spans.iter().cloned()));
-        collected.traces
+    pub(super) fn snapshot(&self) -> TraceSet {
+        let mut builder = TraceSetBuilder::default();
+        self.open.values().for_each(|trace| builder.add(trace.spans.iter().cloned()));
+        builder.traces
     }
 }
 
 /// Builds a trace set with deduplicated resources.
 #[derive(Default)]
-pub(super) struct Collected {
+pub(super) struct TraceSetBuilder {
     pub(super) traces: TraceSet,
-    places: HashMap<*const Resource, u32>,
+    resource_indexes: HashMap<*const Resource, u32>,
     /// Keeps the resources alive, so that their addresses stay valid as keys.
     resources: Vec<Arc<Resource>>,
 }
 
-impl Collected {
+impl TraceSetBuilder {
     pub(super) fn add(&mut self, spans: impl IntoIterator<Item = (Arc<Resource>, Span)>) {
-        let Collected { traces, places, resources } = self;
+        let TraceSetBuilder { traces, resource_indexes: places, resources } = self;
         for (resource, mut span) in spans {
             span.resource = *places.entry(Arc::as_ptr(&resource)).or_insert_with(|| {
                 traces.resources.push((*resource).clone());
@@ -170,33 +170,36 @@ mod tests {
     fn parts_that_come_seconds_apart_are_one_trace() {
         let start = Instant::now();
         let mut traces = OpenTraces::default();
-        assert_eq!(traces.take(part(1, 1, None), start), 0);
+        assert_eq!(traces.add(part(1, 1, None), start), 0);
         assert!(traces.complete(after(start, 5)).spans.is_empty());
-        assert_eq!(traces.so_far().spans.len(), 1);
-        assert_eq!(traces.take(part(1, 2, Some(1)), after(start, 5)), 0);
+        assert_eq!(traces.snapshot().spans.len(), 1);
+        assert_eq!(traces.add(part(1, 2, Some(1)), after(start, 5)), 0);
         assert!(traces.complete(after(start, 10)).spans.is_empty());
         let whole = traces.complete(after(start, 11));
         assert_eq!((whole.spans.len(), whole.resources.len(), traces.span_count()), (2, 2, 0));
-        assert_eq!(traces.take(part(1, 2, Some(1)), after(start, 12)), 0, "it was sent again");
-        assert!(traces.joined().is_none());
+        assert_eq!(traces.add(part(1, 2, Some(1)), after(start, 12)), 0, "it was sent again");
+        assert!(traces.take_updated().is_none());
         for (span, shown) in [(3, 2), (4, 3)] {
-            assert_eq!(traces.take(part(1, span, Some(1)), after(start, 13)), 0);
-            let joined = traces.joined().unwrap();
-            assert_eq!((joined.before.spans.len(), joined.now.spans.len()), (shown, shown + 1));
+            assert_eq!(traces.add(part(1, span, Some(1)), after(start, 13)), 0);
+            let take_updated = traces.take_updated().unwrap();
+            assert_eq!(
+                (take_updated.before.spans.len(), take_updated.now.spans.len()),
+                (shown, shown + 1)
+            );
         }
         assert!(traces.complete(after(start, 200)).spans.is_empty());
-        assert_eq!(traces.take(part(1, 5, Some(1)), after(start, 201)), 1, "it came too late");
+        assert_eq!(traces.add(part(1, 5, Some(1)), after(start, 201)), 1, "it came too late");
     }
 
     #[test]
     fn long_request_waits_for_its_root_span() {
         let start = Instant::now();
         let mut traces = OpenTraces::default();
-        traces.take(part(1, 2, Some(1)), start);
+        traces.add(part(1, 2, Some(1)), start);
         assert!(traces.complete(after(start, 30)).spans.is_empty());
-        traces.take(part(1, 1, None), after(start, 30));
+        traces.add(part(1, 1, None), after(start, 30));
         assert_eq!(traces.complete(after(start, 36)).spans.len(), 2);
-        traces.take(part(2, 4, Some(3)), after(start, 40));
+        traces.add(part(2, 4, Some(3)), after(start, 40));
         assert_eq!(traces.complete(after(start, 100)).spans.len(), 1, "nobody sent the beginning");
     }
 
@@ -205,7 +208,7 @@ mod tests {
         let start = Instant::now();
         let mut traces = OpenTraces::default();
         for trace in 0..=MAX_SPANS as u128 {
-            traces.take(part(trace, 1, None), start);
+            traces.add(part(trace, 1, None), start);
         }
         assert!(traces.complete(start).spans.len() >= MAX_SPANS / 2);
         assert!(traces.span_count() <= MAX_SPANS / 2);

@@ -26,18 +26,18 @@ const MAX_CONNECTIONS: usize = 64;
 const JSON: &str = "application/json";
 const HTML: &str = "text/html; charset=utf-8";
 
-type Answer = Response<Full<Bytes>>;
+type HttpResponse = Response<Full<Bytes>>;
 
 struct Server {
     page: Shared,
     guard: Guard,
     /// Response cache, keyed by path and page version.
-    written: Mutex<Vec<(&'static str, u64, Bytes)>>,
+    cache: Mutex<Vec<(&'static str, u64, Bytes)>>,
 }
 
 /// Serves the page until cancelled.
 pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
-    let server = Arc::new(Server { page, guard, written: Mutex::default() });
+    let server = Arc::new(Server { page, guard, cache: Mutex::default() });
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
@@ -48,58 +48,62 @@ pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
         };
         let server = Arc::clone(&server);
         tokio::spawn(async move {
-            let answer = service_fn(|request| answer(Arc::clone(&server), request));
+            let response = service_fn(|request| answer(Arc::clone(&server), request));
             let mut http = hyper::server::conn::http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(Duration::from_secs(30));
             // Ignore clients that disconnect mid-request.
-            let _ = http.serve_connection(TokioIo::new(stream), answer).await;
+            let _ = http.serve_connection(TokioIo::new(stream), response).await;
             drop(permit);
         });
     }
 }
 
-async fn answer(server: Arc<Server>, request: Request<Incoming>) -> Result<Answer, Infallible> {
+async fn answer(
+    server: Arc<Server>,
+    request: Request<Incoming>,
+) -> Result<HttpResponse, Infallible> {
     let respond = move || server.respond(&request);
     // Serializing a large page is slow and must not block other requests.
-    let answer = tokio::task::spawn_blocking(respond).await;
-    Ok(answer.unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "internal server error")))
+    let response = tokio::task::spawn_blocking(respond).await;
+    Ok(response
+        .unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "internal server error")))
 }
 
 impl Server {
-    fn respond(&self, request: &Request<Incoming>) -> Answer {
-        if let Err((status, words)) = self.guard.check(request.uri(), request.headers()) {
-            return plain(status, &words);
+    fn respond(&self, request: &Request<Incoming>) -> HttpResponse {
+        if let Err((status, message)) = self.guard.check(request.uri(), request.headers()) {
+            return plain(status, &message);
         }
         if request.method() != Method::GET {
             return plain(StatusCode::METHOD_NOT_ALLOWED, "only GET is supported");
         }
         let page = self.page.read().unwrap_or_else(PoisonError::into_inner);
-        let word = |key: &str| query(request.uri(), key).unwrap_or_default();
+        let param = |key: &str| query(request.uri(), key).unwrap_or_default();
         match request.uri().path() {
             "/" => body(HTML, SHELL),
-            "/api/overview" | "/api/all" if word("version") == page.version().to_string() => {
+            "/api/overview" | "/api/all" if param("version") == page.version().to_string() => {
                 plain(StatusCode::NO_CONTENT, "")
             }
-            "/api/overview" => self.once("overview", &page, Page::overview),
-            "/api/work" => self.once("work", &page, Page::work),
-            "/api/values" => self.once("values", &page, Page::values),
+            "/api/overview" => self.cached("overview", &page, Page::overview),
+            "/api/work" => self.cached("work", &page, Page::work),
+            "/api/values" => self.cached("values", &page, Page::values),
             // One response, so that all rows belong to the same version.
             "/api/all" => {
-                let values = if word("values").is_empty() { "null".into() } else { page.values() };
+                let values = if param("values").is_empty() { "null".into() } else { page.values() };
                 let (overview, work) = (page.overview(), page.work());
                 let all =
                     format!("{{\"overview\":{overview},\"work\":{work},\"values\":{values}}}");
                 body(JSON, all)
             }
-            "/api/chart" => found(page.chart(&word("open"))),
-            "/api/timeline" => found(page.timeline(&word("id"))),
+            "/api/chart" => json_or_not_found(page.chart(&param("open"))),
+            "/api/timeline" => json_or_not_found(page.timeline(&param("id"))),
             "/report.html" => match page.file(MAX_PAGE_BYTES) {
                 Err(error) => plain(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),
                 Ok(file) => {
-                    let mut answer = body(HTML, file);
+                    let mut response = body(HTML, file);
                     let name = HeaderValue::from_static("attachment; filename=\"report.html\"");
-                    answer.headers_mut().insert(CONTENT_DISPOSITION, name);
-                    answer
+                    response.headers_mut().insert(CONTENT_DISPOSITION, name);
+                    response
                 }
             },
             _ => plain(StatusCode::NOT_FOUND, "not found"),
@@ -107,8 +111,13 @@ impl Server {
     }
 
     /// Serializes a response once per page version.
-    fn once(&self, name: &'static str, page: &Page, write: impl Fn(&Page) -> String) -> Answer {
-        let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
+    fn cached(
+        &self,
+        name: &'static str,
+        page: &Page,
+        write: impl Fn(&Page) -> String,
+    ) -> HttpResponse {
+        let mut written = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         let known = written.iter().find(|entry| (entry.0, entry.1) == (name, page.version()));
         if let Some((.., known)) = known {
             return body(JSON, known.clone());
@@ -120,21 +129,21 @@ impl Server {
     }
 }
 
-fn found(json: Option<String>) -> Answer {
+fn json_or_not_found(json: Option<String>) -> HttpResponse {
     match json {
         Some(json) => body(JSON, json),
         None => plain(StatusCode::NOT_FOUND, "not found"),
     }
 }
 
-fn plain(status: StatusCode, words: &str) -> Answer {
-    let mut answer = body("text/plain; charset=utf-8", words.to_owned());
-    *answer.status_mut() = status;
-    answer
+fn plain(status: StatusCode, message: &str) -> HttpResponse {
+    let mut response = body("text/plain; charset=utf-8", message.to_owned());
+    *response.status_mut() = status;
+    response
 }
 
-fn body(kind: &'static str, content: impl Into<Bytes>) -> Answer {
-    let mut answer = Response::new(Full::new(content.into()));
+fn body(kind: &'static str, content: impl Into<Bytes>) -> HttpResponse {
+    let mut response = Response::new(Full::new(content.into()));
     // The page carries its own CSP; this header also forbids framing.
     let headers: [(HeaderName, &str); 5] = [
         (CONTENT_TYPE, kind),
@@ -145,8 +154,8 @@ fn body(kind: &'static str, content: impl Into<Bytes>) -> Answer {
     ];
     for (name, value) in headers {
         if let Ok(value) = HeaderValue::from_str(value) {
-            answer.headers_mut().insert(name, value);
+            response.headers_mut().insert(name, value);
         }
     }
-    answer
+    response
 }

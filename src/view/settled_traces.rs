@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
 
-use super::open_traces::Collected;
+use super::open_traces::TraceSetBuilder;
 
 /// Time to wait for late spans: an exporter that cannot connect retries for about a minute.
-const KEPT_FOR: Duration = Duration::from_secs(120);
+const RETENTION: Duration = Duration::from_secs(120);
 /// Maximum number of retained spans; beyond it the oldest traces are evicted.
 const MAX_SPANS: usize = if cfg!(test) { 4_000 } else { 200_000 };
 /// Capacity of each of the two generations of evicted trace IDs.
@@ -19,7 +19,7 @@ const MAX_EVICTED: usize = 200_000;
 
 /// Traces that received late spans.
 #[derive(Debug, Default)]
-pub(super) struct Joined {
+pub(super) struct Updated {
     /// The traces as previously shown.
     pub(super) before: TraceSet,
     /// The traces including the late spans.
@@ -44,7 +44,7 @@ pub(super) struct SettledTraces {
     order: VecDeque<(Instant, TraceId)>,
     spans: usize,
     /// Traces that received late spans since the last poll.
-    joined: HashSet<TraceId>,
+    take_updated: HashSet<TraceId>,
     /// Evicted trace IDs: the current and the previous generation.
     gone: [HashSet<TraceId>; 2],
 }
@@ -65,14 +65,14 @@ impl SettledTraces {
     }
 
     /// Merges a span if its trace is already complete.
-    pub(super) fn take(&mut self, resource: &Arc<Resource>, span: Span) -> Admission {
+    pub(super) fn merge(&mut self, resource: &Arc<Resource>, span: Span) -> Admission {
         let Some(settled) = self.known.get_mut(&span.trace_id) else {
-            let is_gone = self.gone.iter().any(|generation| generation.contains(&span.trace_id));
-            return if is_gone { Admission::TooLate } else { Admission::Open(span) };
+            let is_evicted = self.gone.iter().any(|generation| generation.contains(&span.trace_id));
+            return if is_evicted { Admission::TooLate } else { Admission::Open(span) };
         };
         // Exporters retry unacknowledged requests, so skip duplicates.
-        if !settled.spans.iter().any(|(_, it)| it.span_id == span.span_id) {
-            self.joined.insert(span.trace_id);
+        if !settled.spans.iter().any(|(_, entry)| entry.span_id == span.span_id) {
+            self.take_updated.insert(span.trace_id);
             settled.spans.push((Arc::clone(resource), span));
             self.spans += 1;
         }
@@ -80,22 +80,22 @@ impl SettledTraces {
     }
 
     /// The traces that received late spans since the last call.
-    pub(super) fn joined(&mut self) -> Option<Joined> {
-        let [mut before, mut now] = [(); 2].map(|()| Collected::default());
-        for id in mem::take(&mut self.joined) {
+    pub(super) fn take_updated(&mut self) -> Option<Updated> {
+        let [mut before, mut now] = [(); 2].map(|()| TraceSetBuilder::default());
+        for id in mem::take(&mut self.take_updated) {
             let Some(settled) = self.known.get_mut(&id) else { continue };
             before.add(settled.spans.iter().take(settled.shown).cloned());
             now.add(settled.spans.iter().cloned());
             settled.shown = settled.spans.len();
         }
-        let joined = Joined { before: before.traces, now: now.traces };
-        (!joined.now.spans.is_empty()).then_some(joined)
+        let take_updated = Updated { before: before.traces, now: now.traces };
+        (!take_updated.now.spans.is_empty()).then_some(take_updated)
     }
 
     /// Evicts traces that exceed the age or size limit.
     pub(super) fn evict(&mut self, now: Instant) {
         while let Some((since, id)) = self.order.front()
-            && (self.spans > MAX_SPANS || now.duration_since(*since) > KEPT_FOR)
+            && (self.spans > MAX_SPANS || now.duration_since(*since) > RETENTION)
         {
             if let Some(settled) = self.known.remove(id) {
                 self.spans -= settled.spans.len();

@@ -30,7 +30,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// Copies the charts and the source that they document into a temporary directory.
-fn copied() -> tempfile::TempDir {
+fn copy_workspace() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     copy(&root().join("core/src"), &folder.path().join("core/src"));
     copy(&root().join("dot"), &folder.path().join("dot"));
@@ -38,7 +38,7 @@ fn copied() -> tempfile::TempDir {
 }
 
 /// Replaces `old`, which must occur in the file.
-fn change(file: &Path, old: &str, new: &str) {
+fn replace_in_file(file: &Path, old: &str, new: &str) {
     let text = fs::read_to_string(file).unwrap();
     assert!(text.contains(old), "{} has no {old:?}", file.display());
     fs::write(file, text.replace(old, new)).unwrap();
@@ -53,7 +53,7 @@ fn built_in_charts_match_the_source() {
 
 #[test]
 fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
-    let folder = copied();
+    let folder = copy_workspace();
     let source = folder.path().join("core/src/peer");
     for file in ["read/read_index.rs", "hibernate.rs", "read/forwarded_reads.rs"] {
         let path = source.join(file);
@@ -62,8 +62,8 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
             .unwrap();
     }
     let file = source.join("read/read_index.rs");
-    change(&file, "pending.push_command(read);", "drop(read);");
-    change(
+    replace_in_file(&file, "pending.push_command(read);", "drop(read);");
+    replace_in_file(
         &file,
         "let region = self.region_id();\n        if self.is_splitting()",
         "let region = self.region_id();\n        let _ = self.is_leader();\n        if self.is_splitting()",

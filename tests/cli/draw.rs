@@ -24,7 +24,7 @@ fn inputs() -> tempfile::TempDir {
     folder
 }
 
-fn must(output: Output) -> Vec<u8> {
+fn run_ok(output: Output) -> Vec<u8> {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     output.stdout
 }
@@ -39,12 +39,12 @@ fn width(png: &[u8]) -> u32 {
 fn png_and_pdf_are_drawn_from_traces_and_charts() {
     let folder = inputs();
     for input in ["trace.json", "chart.dot"] {
-        let png = must(draw(folder.path(), &[input, "-f", "png"]));
-        let large = must(draw(folder.path(), &[input, "-f", "png", "--scale", "4"]));
+        let png = run_ok(draw(folder.path(), &[input, "-f", "png"]));
+        let large = run_ok(draw(folder.path(), &[input, "-f", "png", "--scale", "4"]));
         assert!(width(&large).abs_diff(2 * width(&png)) <= 2, "twice the scale that is usual");
-        must(draw(folder.path(), &[input, "-o", "chart.pdf"]));
+        run_ok(draw(folder.path(), &[input, "-o", "chart.pdf"]));
         assert!(fs::read(folder.path().join("chart.pdf")).unwrap().starts_with(b"%PDF-"));
-        must(draw(folder.path(), &[input, "-o", "chart.png"]));
+        run_ok(draw(folder.path(), &[input, "-o", "chart.png"]));
         assert_eq!(fs::read(folder.path().join("chart.png")).unwrap(), png);
     }
 }
@@ -52,10 +52,10 @@ fn png_and_pdf_are_drawn_from_traces_and_charts() {
 #[test]
 fn heat_is_in_the_colours_and_in_the_legend() {
     let folder = inputs();
-    let plain = must(draw(folder.path(), &["trace.json", "-f", "svg"]));
+    let plain = run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]));
     assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
     for measure in ["count", "p50", "p99", "share"] {
-        let svg = must(draw(folder.path(), &["trace.json", "-f", "svg", "--heat", measure]));
+        let svg = run_ok(draw(folder.path(), &["trace.json", "-f", "svg", "--heat", measure]));
         let svg = String::from_utf8(svg).unwrap();
         assert!(svg.contains("class=\"box function heat"), "{measure}: {svg}");
         assert!(svg.contains("class=\"heat0\""), "{measure}: no scale in the legend: {svg}");
@@ -65,7 +65,7 @@ fn heat_is_in_the_colours_and_in_the_legend() {
 #[test]
 fn svg_has_the_search_script_unless_disabled() {
     let folder = inputs();
-    let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
+    let text = |args: &[&str]| String::from_utf8(run_ok(draw(folder.path(), args))).unwrap();
     let svg = text(&["trace.json"]);
     let plain = text(&["trace.json", "--no-script"]);
     assert!(svg.contains("<script>") && !plain.contains("<script"), "{plain}");
@@ -75,7 +75,7 @@ fn svg_has_the_search_script_unless_disabled() {
 #[test]
 fn direction_accepts_graphviz_and_d2_names() {
     let folder = inputs();
-    let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
+    let text = |args: &[&str]| String::from_utf8(run_ok(draw(folder.path(), args))).unwrap();
     for (word, same) in [("down", "TB"), ("RIGHT", "lr"), ("left", "RL"), ("up", "BT")] {
         for input in ["trace.json", "chart.dot"] {
             let svg = text(&[input, "--direction", word]);
@@ -147,7 +147,7 @@ fn many_calls(trace: u64, root: &str, names: impl Iterator<Item = String>) -> Ve
     spans
 }
 
-fn boxes(svg: &str) -> usize {
+fn node_count(svg: &str) -> usize {
     svg.matches("class=\"box ").count()
 }
 
@@ -163,14 +163,14 @@ fn a_trace_with_thousands_of_operations_fits_a_screen() {
     fs::write(&path, format!("[{}]", spans.join(","))).unwrap();
     let output = draw(folder.path(), &["trace.json", "-o", "chart.svg"]);
     let said = String::from_utf8(output.stderr.clone()).unwrap();
-    must(output);
+    run_ok(output);
     assert!(said.contains("10001 nodes") && said.contains("--expand"), "{said}");
     let svg = fs::read_to_string(folder.path().join("chart.svg")).unwrap();
-    assert!((10..=40).contains(&boxes(&svg)), "{} boxes", boxes(&svg));
+    assert!((10..=40).contains(&node_count(&svg)), "{} boxes", node_count(&svg));
     assert!(svg.contains("box function fold") && svg.contains("100% failed"), "{svg}");
 
-    let more = must(draw(folder.path(), &["trace.json", "-f", "svg", "--most", "90"]));
-    assert!((60..=90).contains(&boxes(&String::from_utf8(more).unwrap())));
+    let more = run_ok(draw(folder.path(), &["trace.json", "-f", "svg", "--most", "90"]));
+    assert!((60..=90).contains(&node_count(&String::from_utf8(more).unwrap())));
     let wrong = draw(folder.path(), &["trace.json", "-f", "svg", "--open", "no such thing"]);
     assert_eq!(wrong.status.code(), Some(2));
 }
@@ -181,8 +181,8 @@ fn names_that_differ_only_in_ids_share_a_node() {
     let names = (0..3_000).map(|id| format!("GET /product/{id}"));
     let spans = many_calls(1, "GET /", names);
     fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
-    let svg = String::from_utf8(must(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
-    assert_eq!(boxes(&svg), 2, "{svg}");
+    let svg = String::from_utf8(run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    assert_eq!(node_count(&svg), 2, "{svg}");
     assert!(svg.contains(">GET /product/*<"), "{svg}");
 }
 
@@ -194,12 +194,12 @@ fn each_root_operation_gets_a_chart() {
         spans.extend(many_calls(trace, root, ["a", "b"].map(str::to_owned).into_iter()));
     }
     fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
-    must(draw(folder.path(), &["trace.json", "-o", "charts/"]));
+    run_ok(draw(folder.path(), &["trace.json", "-o", "charts/"]));
     for (name, title) in [("GET_cart", "1 request "), ("POST_order", "2 requests ")] {
         let svg = fs::read_to_string(folder.path().join(format!("charts/{name}.svg"))).unwrap();
-        assert!(svg.contains(title) && boxes(&svg) == 3, "{svg}");
+        assert!(svg.contains(title) && node_count(&svg) == 3, "{svg}");
     }
     // A small graph is not collapsed.
-    let svg = String::from_utf8(must(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
-    assert_eq!(boxes(&svg), 4);
+    let svg = String::from_utf8(run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    assert_eq!(node_count(&svg), 4);
 }

@@ -11,7 +11,7 @@ fn raftlens(words: &[&str]) -> String {
 }
 
 /// Returns the subcommands that `--help` lists: indented, and followed by two spaces.
-fn verbs() -> Vec<String> {
+fn subcommands() -> Vec<String> {
     let help = raftlens(&["--help"]);
     let verb = |line: &str| {
         let word = line.strip_prefix("  ")?.split_whitespace().next()?.to_owned();
@@ -25,11 +25,11 @@ fn help_is_short_and_has_an_example_for_each_subcommand() {
     let help = raftlens(&["--help"]);
     assert!(help.lines().count() < 50, "{help}");
     assert!(!help.contains("More:"), "a verb stands in no group of src/help.rs:\n{help}");
-    let verbs = verbs();
+    let subcommands = subcommands();
     for verb in ["draw", "explain", "demo", "completions"] {
-        assert!(verbs.iter().any(|known| known == verb), "{verb}: {help}");
+        assert!(subcommands.iter().any(|known| known == verb), "{verb}: {help}");
     }
-    for verb in verbs {
+    for verb in subcommands {
         let help = raftlens(&[&verb, "--help"]);
         assert!(help.contains(&format!("\n  raftlens {verb} ")), "no example: {help}");
         assert!(help.lines().count() < 70, "{help}");
@@ -44,7 +44,7 @@ fn completions_and_man_pages_cover_every_subcommand() {
     raftlens(&["man", pages.to_str().unwrap()]);
     assert!(fs::read_to_string(pages.join("raftlens.1")).unwrap().contains(".TH raftlens 1"));
     let scripts = ["bash", "zsh", "fish"].map(|shell| raftlens(&["completions", shell]));
-    for verb in verbs() {
+    for verb in subcommands() {
         let page = fs::read_to_string(pages.join(format!("raftlens-{verb}.1"))).unwrap();
         assert!(page.contains("SYNOPSIS"), "{page}");
         assert!(scripts.iter().all(|script| script.contains(&verb)), "{verb}");
@@ -65,7 +65,7 @@ fn every_option_is_documented() {
     let folder = tempfile::tempdir().unwrap();
     raftlens(&["man", folder.path().to_str().unwrap()]);
     let known = fs::read_to_string("docs/options.md").unwrap();
-    for verb in verbs() {
+    for verb in subcommands() {
         let page = fs::read_to_string(folder.path().join(format!("raftlens-{verb}.1"))).unwrap();
         let rows = known.split("\n## ").find(|rows| rows.starts_with(&format!("{verb}\n")));
         for option in options(&page) {

@@ -14,7 +14,7 @@ const CHARTS: [&str; 6] = [
 ];
 
 /// Returns the ids of the dimmed elements of an SVG.
-fn faint(picture: &str) -> Vec<String> {
+fn dimmed(picture: &str) -> Vec<String> {
     let groups = picture.split("<g ").filter_map(|group| group.split_once('>'));
     let is_faint = groups.map(|(head, _)| head).filter(|head| head.contains(" faint"));
     let id = |head: &str| head.split("id=\"").nth(1)?.split('"').next().map(str::to_owned);
@@ -43,7 +43,7 @@ fn every_unexecuted_element_is_explained() {
         raftlens(&["draw", "--chart", dot, "--source", source, "--trace", run, "-o", "views.svg"]);
         let picture = std::fs::read_to_string(folder.path().join("views.svg")).unwrap();
         assert!(picture.contains("id=\"box-"), "{chart} has no boxes");
-        for id in faint(&picture) {
+        for id in dimmed(&picture) {
             let row = format!("| {chart} | `{id}` |");
             assert!(
                 page.contains(&row),
@@ -57,5 +57,5 @@ fn every_unexecuted_element_is_explained() {
 fn dimmed_elements_are_found() {
     let picture =
         r#"<g id="box-a" class="box"></g><g id="box-b" class="box never-taken faint"></g>"#;
-    assert_eq!(faint(picture), ["box-b"]);
+    assert_eq!(dimmed(picture), ["box-b"]);
 }

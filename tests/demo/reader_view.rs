@@ -26,7 +26,7 @@ fn said(output: &Output) -> String {
 }
 
 /// Returns the output directory of the demo, which runs once.
-fn demonstration() -> &'static Path {
+fn demo_dir() -> &'static Path {
     static FOLDER: OnceLock<tempfile::TempDir> = OnceLock::new();
     let folder = FOLDER.get_or_init(|| {
         let folder = tempfile::tempdir().unwrap();
@@ -50,7 +50,7 @@ fn is_read(span: &Span) -> bool {
 /// Asserts that each trace is one connected tree, and that child spans cover every read of 1 ms or
 /// more.
 #[track_caller]
-fn assert_tells(shown: &TraceSet) -> usize {
+fn assert_complete(shown: &TraceSet) -> usize {
     assert_eq!(viewer::check(shown), []);
     // The client span is the parent of a simulated read.
     let clients = shown.spans.iter().filter(|span| &*span.name == "operation");
@@ -76,15 +76,15 @@ fn assert_tells(shown: &TraceSet) -> usize {
 
 #[test]
 fn demo_traces_are_complete() {
-    let folder = demonstration();
+    let folder = demo_dir();
     let all = shown(&folder.join("traces.jaeger.json"));
-    assert!(assert_tells(&all) > 20);
+    assert!(assert_complete(&all) > 20);
     let services = all.resources.iter().filter_map(|it| it.service_name());
     for store in ["store-1", "store-2", "store-3"] {
         assert!(services.clone().any(|name| name == store), "no {store}");
     }
     let slow = shown(&folder.join("slow_reads.jaeger.json"));
-    assert!(assert_tells(&slow) > 20);
+    assert!(assert_complete(&slow) > 20);
     assert!(slow.spans.len() * 2 < all.spans.len());
 }
 
@@ -97,7 +97,7 @@ fn simulated_traces_are_complete_under_every_fault() {
         let name = entry.unwrap().file_name().into_string().unwrap();
         if name.ends_with(".otlp.jsonl") {
             raftlens(folder.path(), &["convert", &name, "-o", "run.jaeger.json"]);
-            long += assert_tells(&shown(&folder.path().join("run.jaeger.json")));
+            long += assert_complete(&shown(&folder.path().join("run.jaeger.json")));
         }
     }
     assert!(long > 100, "{long}");
@@ -105,7 +105,7 @@ fn simulated_traces_are_complete_under_every_fault() {
 
 #[test]
 fn reader_view_and_full_record_give_the_same_verdicts_and_charts() {
-    let folder = demonstration();
+    let folder = demo_dir();
     for verb in [&["slow", "--totals"][..], &["draw", "--title", "all"], &["slow", "--json"]] {
         let of = |file| raftlens(folder, &[verb, &[file]].concat()).stdout;
         let (record, view) = (of("traces.otlp.jsonl"), of("traces.jaeger.json"));
@@ -118,7 +118,7 @@ fn reader_view_and_full_record_give_the_same_verdicts_and_charts() {
 
 #[test]
 fn slow_reads_file_has_the_same_causes_as_the_full_record() {
-    let folder = demonstration();
+    let folder = demo_dir();
     let causes = |file: &str| {
         let said: Value =
             serde_json::from_slice(&raftlens(folder, &["slow", "--json", file]).stdout).unwrap();
@@ -133,7 +133,7 @@ fn slow_reads_file_has_the_same_causes_as_the_full_record() {
 
 #[test]
 fn two_reads_are_compared_by_their_waits() {
-    let folder = demonstration();
+    let folder = demo_dir();
     let all = shown(&folder.join("slow_reads.jaeger.json"));
     let mut reads: Vec<&Span> = all.spans.iter().filter(|it| it.text("cause").is_some()).collect();
     reads.sort_by_key(|span| span.duration_ns());
@@ -154,7 +154,7 @@ fn two_reads_are_compared_by_their_waits() {
 
 #[test]
 fn convert_filters_traces() {
-    let folder = demonstration();
+    let folder = demo_dir();
     let convert = |arguments: &[&str]| {
         let arguments = [&["convert", "traces.otlp.jsonl", "--json"][..], arguments].concat();
         let output = raftlens(folder, &arguments);

@@ -24,22 +24,22 @@ use crate::{charts, input, output, source};
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
     /// DOT charts, or directories of them (not searched recursively).
-    #[arg(required_unless_present_any = ["no_circles", "trace"])]
+    #[arg(required_unless_present_any = ["deny_cycles", "trace"])]
     charts: Vec<PathBuf>,
     /// The Rust source that they document: a crate, a directory of crates, or a file. May be
     /// repeated.
-    #[arg(long, required_unless_present = "trace", value_name = "PATH", help_heading = help::READ)]
+    #[arg(long, required_unless_present = "trace", value_name = "PATH", help_heading = help::INPUT)]
     source: Vec<PathBuf>,
     /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
     /// alone cannot.
-    #[arg(long, value_name = "INDEX.scip", help_heading = help::READ)]
+    #[arg(long, value_name = "INDEX.scip", help_heading = help::INPUT)]
     precise: Option<PathBuf>,
     /// List what could not be read or resolved in the source, instead of one summary line.
     #[arg(long)]
     verbose: bool,
     /// A trace of a run; every edge that it took must be in the chart. Without charts: list the Raft
     /// verdicts that its spans support.
-    #[arg(long, value_name = "INPUT", help_heading = help::READ)]
+    #[arg(long, value_name = "INPUT", help_heading = help::INPUT)]
     trace: Option<String>,
     /// Maximum number of undrawn functions along an edge.
     #[arg(long, value_name = "FUNCTIONS", default_value_t = CheckOptions::default().through)]
@@ -49,9 +49,9 @@ pub(crate) struct CheckArgs {
     allow_undrawn: bool,
     /// Fail on dependency cycles between modules, crates or files. Needs no chart.
     #[arg(long = "deny-cycles", alias = "no-circles", value_name = "PART", num_args = 0..=1, default_missing_value = "module", require_equals = true)]
-    no_circles: Option<PartArg>,
+    deny_cycles: Option<PartArg>,
     /// Print the results as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     /// Fix names, files and edges of the charts in place.
     #[arg(long = "fix", alias = "write")]
@@ -67,7 +67,7 @@ struct Outcome {
 }
 
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
-    if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.no_circles) {
+    if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
         return raft_spans::run(trace, args.json);
     }
     if args.source.is_empty() {
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     }
     let paths = files(&args.charts)?;
     let source = source::read(&args.source, args.precise.as_deref(), args.verbose)?;
-    let run = args.trace.as_deref().map(measured).transpose()?;
+    let run = args.trace.as_deref().map(read_trace).transpose()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
     let mut outcomes = Vec::new();
     for path in paths {
@@ -87,33 +87,33 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
         let text = String::from_utf8(bytes).with_context(|| name.clone())?;
         outcomes.push(Outcome { path, text, chart, checked });
     }
-    let mut left = 0;
+    let mut remaining = 0;
     for outcome in &outcomes {
-        left += match args.write {
+        remaining += match args.write {
             true => write_fixed(outcome)?,
             false => outcome.checked.faults.len(),
         };
     }
-    let parts = args.no_circles.map(|part| source.parts(part.kind(None)));
-    let circles = parts.iter().flat_map(|parts| {
-        parts.circles.iter().map(|circle| parts.describe(circle)).collect::<Vec<_>>()
+    let parts = args.deny_cycles.map(|part| source.parts(part.kind(None)));
+    let cycles = parts.iter().flat_map(|parts| {
+        parts.circles.iter().map(|cycle| parts.describe(cycle)).collect::<Vec<_>>()
     });
-    let circles: Vec<String> = circles.collect();
-    left += circles.len();
+    let cycles: Vec<String> = cycles.collect();
+    remaining += cycles.len();
     if args.json {
         let mut report = report(&outcomes);
         if parts.is_some() {
-            report["circles"] = json!(circles);
+            report["circles"] = json!(cycles);
         }
         output::pretty_json(&report);
     } else {
         print(&outcomes, args.write);
-        circles.iter().for_each(|circle| say!("cycle: {circle}"));
+        cycles.iter().for_each(|cycle| say!("cycle: {cycle}"));
         if let Some(parts) = parts.filter(|parts| parts.circles.is_empty()) {
             say!("no dependency cycles in {}", figures::count(parts.parts.len(), "part"));
         }
     }
-    Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Expands directories to the DOT files in them.
@@ -124,13 +124,13 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>> {
             found.push(path.clone());
             continue;
         }
-        found.extend(charts::in_folder(path)?);
+        found.extend(charts::read_dir(path)?);
     }
     Ok(found)
 }
 
 /// Reads a trace as a flow graph.
-fn measured(trace: &str) -> Result<FlowGraph> {
+fn read_trace(trace: &str) -> Result<FlowGraph> {
     let traces = input::read(trace)?;
     FlowGraph::from_trace(&traces, &Options::default()).with_context(|| source_name(trace))
 }
@@ -140,24 +140,24 @@ fn write_fixed(outcome: &Outcome) -> Result<usize> {
     if outcome.checked.faults.is_empty() {
         return Ok(0);
     }
-    let mended = fix_chart(&outcome.text, &outcome.chart, &outcome.checked.faults);
-    if mended.text != outcome.text {
-        output::write_file(&outcome.path, &mended.text)?;
+    let fixed = fix_chart(&outcome.text, &outcome.chart, &outcome.checked.faults);
+    if fixed.text != outcome.text {
+        output::write_file(&outcome.path, &fixed.text)?;
     }
-    for fault in &mended.left {
-        note!("{}: needs a manual fix: {fault}", outcome.path.display());
+    for mismatch in &fixed.left {
+        note!("{}: needs a manual fix: {mismatch}", outcome.path.display());
     }
-    Ok(mended.left.len())
+    Ok(fixed.left.len())
 }
 
 fn print(outcomes: &[Outcome], is_fixed: bool) {
     for Outcome { path, checked, .. } in outcomes {
         let name = path.display();
-        for fault in &checked.faults {
-            say!("{name}: {fault}");
+        for mismatch in &checked.faults {
+            say!("{name}: {mismatch}");
         }
-        let CheckReport { boxes, arrows, not_checked, faults } = checked;
-        let faults = match (faults.len(), is_fixed) {
+        let CheckReport { boxes, arrows, not_checked, faults: mismatches } = checked;
+        let mismatches = match (mismatches.len(), is_fixed) {
             (0, _) => "no mismatches".to_owned(),
             (count, false) => format!(
                 "{}; --fix corrects the unambiguous ones",
@@ -166,7 +166,7 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
             (count, true) => format!("{} before the fix", figures::count(count, "mismatch")),
         };
         say!(
-            "{name}: {} and {} match the code, {} not checked (not calls); {faults}",
+            "{name}: {} and {} match the code, {} not checked (not calls); {mismatches}",
             figures::count(*boxes, "node"),
             figures::count(*arrows, "edge"),
             figures::count(*not_checked, "edge")
@@ -176,9 +176,9 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
 
 /// The results as JSON.
 fn report(outcomes: &[Outcome]) -> Value {
-    let fault = |fault: &Mismatch| {
-        let mut entry = json!({ "kind": fault.kind(), "text": fault.to_string() });
-        match fault {
+    let mismatch = |mismatch: &Mismatch| {
+        let mut entry = json!({ "kind": mismatch.kind(), "text": mismatch.to_string() });
+        match mismatch {
             Mismatch::NoCode { name, now, .. } => {
                 entry["box"] = json!(name);
                 entry["now"] = json!(now.as_ref().map(|(now, _)| now));
@@ -202,7 +202,7 @@ fn report(outcomes: &[Outcome]) -> Value {
             "boxes": checked.boxes,
             "arrows": checked.arrows,
             "not_checked": checked.not_checked,
-            "faults": checked.faults.iter().map(fault).collect::<Vec<_>>(),
+            "faults": checked.faults.iter().map(mismatch).collect::<Vec<_>>(),
         })
     });
     json!({ "charts": charts.collect::<Vec<_>>() })

@@ -24,10 +24,10 @@ pub(super) fn draw(
     traces: &TraceSet,
     trace_id: Option<TraceId>,
 ) -> Result<Option<ExitCode>> {
-    let mut told = as_functions(traces);
-    told.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
+    let mut timings = as_functions(traces);
+    timings.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
     let branches = Logs::from_traces(traces).read_branches();
-    if told.spans.is_empty() && branches.is_empty() {
+    if timings.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }
     let title = args.picture.title.clone().unwrap_or_else(|| match charts {
@@ -40,9 +40,9 @@ pub(super) fn draw(
         args.picture.write(&graph, Heat::None, None)?;
         return Ok(Some(ExitCode::SUCCESS));
     }
-    let logged = FlowGraph::from_trace(&told, &Options::default())?;
+    let logged = FlowGraph::from_trace(&timings, &Options::default())?;
     let graph = overlay::merged_log(&title, charts, &logged)?;
-    report_log_coverage(&graph, &told);
+    report_log_coverage(&graph, &timings);
     let heat = if args.heat == HeatArg::None { Heat::Share } else { args.heat.into() };
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
@@ -63,23 +63,26 @@ fn annotate(graph: &mut FlowGraph, branch: &ReadBranch) {
 }
 
 /// Prints the time of each node that the log covers, and the number of nodes it does not.
-fn report_log_coverage(graph: &FlowGraph, told: &TraceSet) {
+fn report_log_coverage(graph: &FlowGraph, timings: &TraceSet) {
     let mut times: BTreeMap<&str, u64> = BTreeMap::new();
-    for span in &told.spans {
+    for span in &timings.spans {
         *times.entry(&span.name).or_default() += span.duration_ns();
     }
-    let known: Vec<_> = graph.nodes().filter(|(_, it)| it.calls > 0).collect();
-    let mut told: Vec<_> = known
+    let known: Vec<_> = graph.nodes().filter(|(_, entry)| entry.calls > 0).collect();
+    let mut timings: Vec<_> = known
         .iter()
-        .map(|(_, it)| {
-            let name = it.identity.rsplit("::").next().unwrap_or(&it.identity);
-            (times.get(name).copied().unwrap_or(0), &it.identity)
+        .map(|(_, entry)| {
+            let name = entry.identity.rsplit("::").next().unwrap_or(&entry.identity);
+            (times.get(name).copied().unwrap_or(0), &entry.identity)
         })
         .collect();
-    told.order_by(|left, right| right.cmp(left));
-    let told: Vec<_> =
-        told.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
-    let silent = graph.node_count() - known.len();
-    let told = if told.is_empty() { "no node".to_owned() } else { told.join(", ") };
-    note!("the log has timings for {told}; no data for {}", figures::count(silent, "node"));
+    timings.order_by(|left, right| right.cmp(left));
+    let timings: Vec<_> =
+        timings.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
+    let without_data = graph.node_count() - known.len();
+    let timings = if timings.is_empty() { "no node".to_owned() } else { timings.join(", ") };
+    note!(
+        "the log has timings for {timings}; no data for {}",
+        figures::count(without_data, "node")
+    );
 }

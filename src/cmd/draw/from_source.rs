@@ -10,19 +10,19 @@ use raftlens_viz::from_source::{
 };
 use raftlens_viz::{FlowGraph, Options, fitted_font_size};
 
-use super::{DrawArgs, HeatArg, source_parts, write_picture};
+use super::{DrawArgs, HeatArg, source_parts, write_chart};
 use crate::cmd::Usage;
 use crate::input_names::source_name;
 use crate::output::note;
 use crate::{input, source};
 
 /// Default depth of the plain call graph, and the depth down to which it is reduced to stay legible.
-const SOURCE_DEPTH: usize = 6;
-const SOURCE_DEPTH_MIN: usize = 2;
+const DEFAULT_DEPTH: usize = 6;
+const MIN_DEPTH: usize = 2;
 /// Smallest font size that is legible without zooming, in points.
-const READABLE_POINTS: f64 = 8.0;
+const MIN_FONT_SIZE: f64 = 8.0;
 /// Default node limit of the plain call graph.
-pub(super) const SOURCE_BOXES_MAX: usize = 150;
+pub(super) const DEFAULT_MAX_NODES: usize = 150;
 
 /// The values of `--notes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -36,12 +36,12 @@ pub(super) enum NotesArg {
 }
 
 pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
-    let for_traces = [
+    let trace_only_options = [
         ("an input", !args.input().is_empty()),
         ("--trace-id", args.trace_id.is_some()),
         ("--heat", args.heat != HeatArg::None && args.trace.is_none()),
     ];
-    if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
+    if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
         bail!(Usage(format!(
             "{option}: source code has no measurements; add a trace with --trace"
         )));
@@ -55,7 +55,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
     if args.all_calls || !has_start {
         reject_chart_options(args, if args.all_calls { "--all-calls" } else { "a whole source" })?;
     }
-    let run = args.trace.as_deref().map(read_run).transpose()?;
+    let run = args.trace.as_deref().map(read_trace).transpose()?;
     let model = source::read_model(&args.source, args.precise.as_deref())?;
     let root = match (&run, &args.root, &args.to) {
         (Some(run), None, None) => Some(model.measured_root(run).context(
@@ -67,7 +67,8 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
         call_flow(args, &model, root)?
     } else {
         source::report(model.graph(), args.verbose, None);
-        if let Some(parts) = source_parts::asked(args, model.graph()).filter(|_| !has_start) {
+        if let Some(parts) = source_parts::select_parts(args, model.graph()).filter(|_| !has_start)
+        {
             return source_parts::draw(args, &parts);
         }
         call_graph(args, model.graph(), root)?
@@ -75,7 +76,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
     if run.is_some_and(|run| graph.add_measurements(&run) == 0) {
         note!("--trace: no span is named after a function in this chart, so it shows no latencies");
     }
-    write_picture(args, &graph)
+    write_chart(args, &graph)
 }
 
 /// Fails if an option of call-flow charts is given for `drawn`, which would ignore it.
@@ -83,7 +84,7 @@ pub(super) fn reject_chart_options(args: &DrawArgs, drawn: &str) -> Result<()> {
     let options = [
         ("--notes", args.notes.is_some()),
         ("--hide", !args.hide.is_empty()),
-        ("--expand", !args.open.is_empty()),
+        ("--expand", !args.expand.is_empty()),
     ];
     match options.iter().find(|(_, is_given)| *is_given) {
         Some((option, _)) => {
@@ -93,7 +94,7 @@ pub(super) fn reject_chart_options(args: &DrawArgs, drawn: &str) -> Result<()> {
     }
 }
 
-fn read_run(name: &str) -> Result<FlowGraph> {
+fn read_trace(name: &str) -> Result<FlowGraph> {
     FlowGraph::from_trace(&input::read(name)?, &Options::default())
         .with_context(|| source_name(name))
 }
@@ -113,10 +114,10 @@ fn call_flow(args: &DrawArgs, model: &SourceModel, root: Option<String>) -> Resu
     options.title = title(args, root.as_deref());
     options.root = root;
     options.to.clone_from(&args.to);
-    options.max_nodes = args.most.unwrap_or(options.max_nodes);
+    options.max_nodes = args.max_nodes.unwrap_or(options.max_nodes);
     options.max_depth = args.depth;
     options.hide.clone_from(&args.hide);
-    options.expand.clone_from(&args.open);
+    options.expand.clone_from(&args.expand);
     options.notes = match args.notes {
         Some(NotesArg::Off) => Notes::Off,
         Some(NotesArg::Short) | None => Notes::Short,
@@ -140,8 +141,8 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
     let mut options = FlowOptions {
         title: title(args, root.as_deref()),
         root,
-        depth: args.depth.unwrap_or(SOURCE_DEPTH),
-        most: args.most.unwrap_or(SOURCE_BOXES_MAX),
+        depth: args.depth.unwrap_or(DEFAULT_DEPTH),
+        most: args.max_nodes.unwrap_or(DEFAULT_MAX_NODES),
     };
     let drawn = |options: &FlowOptions| match &args.to {
         None => flow_graph(read, options),
@@ -149,14 +150,14 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
     };
     let mut graph = drawn(&options)?;
     let is_part = options.root.is_some() || args.to.is_some();
-    if is_part && args.depth.is_none() && args.most.is_none() {
-        while options.depth > SOURCE_DEPTH_MIN && fitted_font_size(&graph)? < READABLE_POINTS {
+    if is_part && args.depth.is_none() && args.max_nodes.is_none() {
+        while options.depth > MIN_DEPTH && fitted_font_size(&graph)? < MIN_FONT_SIZE {
             options.depth -= 1;
             graph = drawn(&options)?;
         }
-        if options.depth < SOURCE_DEPTH {
+        if options.depth < DEFAULT_DEPTH {
             let depth = options.depth;
-            note!("drawn to depth {depth}, to stay legible (--depth {SOURCE_DEPTH} shows more)");
+            note!("drawn to depth {depth}, to stay legible (--depth {DEFAULT_DEPTH} shows more)");
         }
     }
     if graph.edge_count() == 0 {

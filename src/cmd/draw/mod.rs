@@ -29,7 +29,7 @@ use crate::{charts, overlay, trace_id};
 use from_source as source_parts;
 
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
-const DOT_BOXES_MAX: usize = 400;
+const MAX_DOT_NODES: usize = 400;
 
 /// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
@@ -58,11 +58,11 @@ pub(crate) struct DrawArgs {
     /// Maximum number of nodes. The default is 40 for a trace, 35 for a source with --root or --to, otherwise 150. The rest is
     /// collapsed and counted. A DOT file is collapsed like a trace if it has over 400 nodes.
     #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
-    most: Option<usize>,
+    max_nodes: Option<usize>,
     /// Show what is collapsed; may be repeated. For a trace: a group, a service, or a node with its callees. For a
     /// source: a function with its callees, or getters, conversions, logging, metrics, errors or test-doubles.
     #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
-    open: Vec<String>,
+    expand: Vec<String>,
     /// Do not draw this function, type or module; may be repeated.
     #[arg(long, value_name = "NAME", requires = "source", help_heading = help::IN_SOURCE)]
     hide: Vec<String>,
@@ -76,7 +76,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, help_heading = help::IN_SOURCE)]
     verbose: bool,
     /// Additional search directory for files that a DOT file includes.
-    #[arg(short = 'I', value_name = "DIR", help_heading = help::READ)]
+    #[arg(short = 'I', value_name = "DIR", help_heading = help::INPUT)]
     include: Vec<PathBuf>,
     /// Draw only this trace; the first digits of its id are enough.
     #[arg(long, value_name = "HEX", help_heading = help::IN_TRACE)]
@@ -104,7 +104,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, value_name = "INPUT", conflicts_with_all = ["input", "from"], help_heading = help::IN_TRACE)]
     trace: Option<String>,
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
-    #[arg(long, value_name = "OLD.json", help_heading = help::LOOKS)]
+    #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
     previous: Option<PathBuf>,
     /// Colour nodes and edges by this measure. Nodes are coloured by self time.
     #[arg(long, value_name = "MEASURE", default_value = "none", help_heading = help::IN_TRACE)]
@@ -167,7 +167,8 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     }
     let mut traces = args.traces()?;
     let trace_id = args.trace_id.as_deref();
-    let trace_id = trace_id.map(|asked| trace_id::find(&traces, asked)).transpose()?;
+    let trace_id =
+        trace_id.map(|overlay_inputs| trace_id::find(&traces, overlay_inputs)).transpose()?;
     if !charts.is_empty()
         && let Some(code) = from_log::draw(args, &charts, &traces, trace_id)?
     {
@@ -182,9 +183,9 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         title: title.unwrap_or_else(|| default_title(args)),
         trace_id,
         root: args.root.clone(),
-        boxes: (!charts.is_empty()).then(|| charts.iter().flat_map(charts::boxes).collect()),
+        boxes: (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect()),
     };
-    if args.picture.is_folder() {
+    if args.picture.is_dir() {
         return operations::draw_each(args, &traces, &options);
     }
     let mut graph =
@@ -193,47 +194,53 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         charts::annotate(&mut graph, name)?;
     }
     // An explicit chart is drawn with all of its nodes.
-    let boxes_max = if charts.is_empty() { DEFAULT_MAX_NODES } else { usize::MAX };
+    let default_max_nodes = if charts.is_empty() { DEFAULT_MAX_NODES } else { usize::MAX };
     let is_chosen = options.trace_id.is_some() || options.root.is_some() || !charts.is_empty();
-    if is_chosen || graph.node_count() <= args.most.unwrap_or(boxes_max) {
-        return write_picture(args, &fold(args, graph, boxes_max)?);
+    if is_chosen || graph.node_count() <= args.max_nodes.unwrap_or(default_max_nodes) {
+        return write_chart(args, &collapse(args, graph, default_max_nodes)?);
     }
     // A graph this large mixes several operations: draw the largest and list the others.
     let graph = operations::largest(args, &traces, options)?.unwrap_or(graph);
-    write_picture(args, &fold(args, graph, boxes_max)?)
+    write_chart(args, &collapse(args, graph, default_max_nodes)?)
 }
 
-/// Collapses the graph to `--max-nodes`, or `boxes_max` by default, and reports what was collapsed.
-pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> Result<FlowGraph> {
+/// Collapses the graph to `--max-nodes`, or `default_max_nodes` by default, and reports what was collapsed.
+pub(crate) fn collapse(
+    args: &DrawArgs,
+    mut graph: FlowGraph,
+    default_max_nodes: usize,
+) -> Result<FlowGraph> {
     graph.add_wait_nodes();
     let mut options = CollapseOptions::default();
-    options.boxes_max = args.most.unwrap_or(boxes_max);
+    options.boxes_max = args.max_nodes.unwrap_or(default_max_nodes);
     options.depth_max = args.depth;
-    options.open.clone_from(&args.open);
+    options.open.clone_from(&args.expand);
     // With an explicit node limit or filter, do not collapse further for legibility.
-    let is_chosen = args.most.is_some() || args.root.is_some() || args.trace_id.is_some();
+    let is_chosen = args.max_nodes.is_some() || args.root.is_some() || args.trace_id.is_some();
     // The same goes for an authored chart.
     let is_chosen = is_chosen || options.boxes_max == usize::MAX;
-    let folded = match is_chosen {
+    let collapsed = match is_chosen {
         true => graph.collapsed(&options),
         false => graph.collapsed_until_legible(&options),
     };
-    let folded = folded.map_err(|error| Usage(format!("--expand: {error}")))?;
-    if let Some(fold) = folded.collapsed_groups().iter().max_by_key(|fold| fold.members.len()) {
-        let stay = folded.node_count() - folded.collapsed_groups().len();
+    let collapsed = collapsed.map_err(|error| Usage(format!("--expand: {error}")))?;
+    if let Some(options) =
+        collapsed.collapsed_groups().iter().max_by_key(|options| options.members.len())
+    {
+        let retained = collapsed.node_count() - collapsed.collapsed_groups().len();
         note!(
-            "drew {stay} of {} nodes and collapsed the rest into {} \
+            "drew {retained} of {} nodes and collapsed the rest into {} \
              (--expand {:?} expands one, --max-nodes {} all)",
             graph.node_count(),
-            figures::count(folded.collapsed_groups().len(), "group"),
-            fold.name,
+            figures::count(collapsed.collapsed_groups().len(), "group"),
+            options.name,
             graph.node_count()
         );
     }
-    Ok(folded)
+    Ok(collapsed)
 }
 
-fn write_picture(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
+fn write_chart(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
     let previous = args.previous.as_deref().map(|path| previous(path, graph)).transpose()?;
     args.picture.write(graph, args.heat.into(), previous)?;
     Ok(ExitCode::SUCCESS)
@@ -252,25 +259,28 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
 
 /// Draws a DOT file as authored.
 fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
-    let for_traces = [
+    let trace_only_options = [
         ("--trace-id", args.trace_id.is_some()),
         ("--root", args.root.is_some()),
         ("--chart", !args.chart.is_empty()),
         ("--heat", args.heat != HeatArg::None),
         ("another input", !args.more.is_empty()),
     ];
-    if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
+    if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
         return Err(Usage(format!(
             "{option}: not supported for a DOT file, which has no measurements; pass a trace"
         ))
         .into());
     }
-    let mut graph = charts::read_drawn(args.input(), &args.include)?;
+    let mut graph = charts::read_authored(args.input(), &args.include)?;
     if let Some(title) = &args.picture.title {
         graph.title.clone_from(title);
     }
-    let is_large = graph.node_count() > DOT_BOXES_MAX;
-    write_picture(args, &fold(args, graph, if is_large { DEFAULT_MAX_NODES } else { usize::MAX })?)
+    let is_large = graph.node_count() > MAX_DOT_NODES;
+    write_chart(
+        args,
+        &collapse(args, graph, if is_large { DEFAULT_MAX_NODES } else { usize::MAX })?,
+    )
 }
 
 /// Draws charts overlaid with the source and a trace.
@@ -285,7 +295,7 @@ fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
         return Err(Usage(format!("{option}: {reason}")).into());
     }
     from_source::reject_chart_options(args, "--chart")?;
-    let graph = overlay::merged(&overlay::Asked {
+    let graph = overlay::merged(&overlay::Inputs {
         charts: &args.chart,
         source: &args.source,
         precise: args.precise.as_deref(),
@@ -293,7 +303,7 @@ fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
         verbose: args.verbose,
         title: args.picture.title.as_deref(),
     })?;
-    write_picture(args, &graph)
+    write_chart(args, &graph)
 }
 
 fn default_title(args: &DrawArgs) -> String {

@@ -8,19 +8,19 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::{DEFAULT_MAX_NODES, FlowGraph, Options, RootOperation, root_operations};
 
-use super::{DrawArgs, default_title, fold};
+use super::{DrawArgs, collapse, default_title};
 use crate::input_names::source_name;
 use crate::output::note;
 use crate::report::figures;
 
 /// Maximum number of undrawn operations listed.
-const NAMED_MAX: usize = 5;
+const MAX_LISTED: usize = 5;
 /// Maximum length of a listed name, in characters.
-const NAME_MAX: usize = 60;
+const MAX_NAME_CHARS: usize = 60;
 /// Maximum number of charts written to a directory; operations with the most total time come first.
-const CHARTS_MAX: usize = 100;
+const MAX_CHARTS: usize = 100;
 /// Maximum length of a file name stem, in characters.
-const FILE_NAME_MAX: usize = 80;
+const MAX_FILE_NAME_CHARS: usize = 80;
 
 /// If there are several operations, charts the one with the most total time and lists the others.
 pub(super) fn largest(
@@ -43,24 +43,24 @@ pub(super) fn largest(
         );
         return chart(args, &run, first, options).map(Some);
     }
-    let all_ns: u128 = operations.iter().map(|operation| operation.total_ns).sum();
-    let named: Vec<String> =
-        others.iter().take(NAMED_MAX).map(|operation| shortened(&operation.name)).collect();
-    let more = if others.len() > NAMED_MAX { ", ..." } else { "" };
+    let total_ns: u128 = operations.iter().map(|operation| operation.total_ns).sum();
+    let listed: Vec<String> =
+        others.iter().take(MAX_LISTED).map(|operation| truncate(&operation.name)).collect();
+    let more = if others.len() > MAX_LISTED { ", ..." } else { "" };
     note!(
         "{} root operations; drew {} ({:.0}% of total time). Others: \
          {}{more} (--root NAME draws one of them, -o DIR/ draws each)",
         operations.len(),
         first.name,
-        first.total_ns as f64 / all_ns.max(1) as f64 * 100.0,
-        named.join(", ")
+        first.total_ns as f64 / total_ns.max(1) as f64 * 100.0,
+        listed.join(", ")
     );
     chart(args, traces, first, options).map(Some)
 }
 
 /// Truncates a name for use in a list.
-fn shortened(name: &str) -> String {
-    match name.char_indices().nth(NAME_MAX) {
+fn truncate(name: &str) -> String {
+    match name.char_indices().nth(MAX_NAME_CHARS) {
         Some((at, _)) => format!("{}...", &name[..at]),
         None => name.to_owned(),
     }
@@ -68,24 +68,23 @@ fn shortened(name: &str) -> String {
 
 /// Writes one chart per operation to the output directory.
 pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -> Result<ExitCode> {
-    let folder = Path::new(&args.picture.output);
-    std::fs::create_dir_all(folder)
-        .with_context(|| format!("cannot create {}", folder.display()))?;
+    let dir = Path::new(&args.picture.output);
+    std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let operations = root_operations(traces);
     let mut names: Vec<String> = Vec::new();
-    for operation in operations.iter().take(CHARTS_MAX) {
+    for operation in operations.iter().take(MAX_CHARTS) {
         let graph =
-            fold(args, chart(args, traces, operation, options.clone())?, DEFAULT_MAX_NODES)?;
+            collapse(args, chart(args, traces, operation, options.clone())?, DEFAULT_MAX_NODES)?;
         let name = file_name(&operation.name);
         let same = names.iter().filter(|known| **known == name).count();
         let number = if same > 0 { format!("-{}", same + 1) } else { String::new() };
-        let path = folder.join(format!("{name}{number}.{}", args.picture.ending()));
+        let path = dir.join(format!("{name}{number}.{}", args.picture.extension()));
         names.push(name);
         args.picture.write_to(&path.to_string_lossy(), &graph, args.heat.into(), None)?;
         note!("wrote {}", path.display());
     }
-    if operations.len() > CHARTS_MAX {
-        let more = operations.len() - CHARTS_MAX;
+    if operations.len() > MAX_CHARTS {
+        let more = operations.len() - MAX_CHARTS;
         note!("skipped the {} with the least total time", figures::count(more, "operation"));
     }
     Ok(ExitCode::SUCCESS)
@@ -111,7 +110,7 @@ fn file_name(name: &str) -> String {
     let plain: String =
         name.chars().map(|character| if is_plain(character) { character } else { '_' }).collect();
     let parts: Vec<&str> = plain.split('_').filter(|part| !part.is_empty()).collect();
-    let short: String = parts.join("_").chars().take(FILE_NAME_MAX).collect();
+    let short: String = parts.join("_").chars().take(MAX_FILE_NAME_CHARS).collect();
     if short.is_empty() { "chart".to_owned() } else { short }
 }
 

@@ -40,10 +40,10 @@ pub(crate) struct ExplainArgs {
     #[arg(required = true, num_args = 1.., value_names = ["INPUT", "TRACE_ID"])]
     words: Vec<String>,
     /// Print the results as JSON.
-    #[arg(long, help_heading = help::WRITTEN)]
+    #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
     /// Output format. `markdown` is for tickets and pull requests.
-    #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::WRITTEN)]
+    #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,

@@ -8,10 +8,10 @@ use raftlens_core::{
 };
 use tokio::task::JoinSet;
 
-use crate::demo::drive::{Drive, KEY, REGION};
+use crate::demo::drive::{Driver, KEY, REGION};
 
 /// Holds all append and heartbeat responses in transit to `leader`.
-fn hold_acknowledgements(drive: &Drive, leader: StoreId) -> [FilterId; 2] {
+fn hold_acknowledgements(driver: &Driver, leader: StoreId) -> [FilterId; 2] {
     use raft::eraftpb::MessageType::{MsgAppendResponse, MsgHeartbeatResponse};
     [MsgAppendResponse, MsgHeartbeatResponse].map(|kind| {
         let filter = MessageFilter {
@@ -20,28 +20,28 @@ fn hold_acknowledgements(drive: &Drive, leader: StoreId) -> [FilterId; 2] {
             region: Some(REGION),
             ..MessageFilter::default()
         };
-        drive.cluster.network().add_filter(filter, Action::Hold)
+        driver.cluster.network().add_filter(filter, Action::Hold)
     })
 }
 
 /// Modes 4, 5 and 7: the lease expires because acknowledgements are held. The first read issues a
 /// ReadIndex request, later reads are batched with it, and a replica read waits for the same
 /// quorum. Then the acknowledgements are released.
-pub(crate) async fn expired(drive: &Drive) -> Result<()> {
+pub(crate) async fn expired(driver: &Driver) -> Result<()> {
     for _ in 0..4 {
-        let leader = drive.leader().await?;
+        let leader = driver.leader().await?;
         let follower = StoreId(leader.0 % 3 + 1);
-        let held = hold_acknowledgements(drive, leader);
+        let held = hold_acknowledgements(driver, leader);
         // Longer than the lease, but shorter than the leader's check-quorum timeout.
-        tokio::time::sleep(drive.config.max_leader_lease + Duration::from_millis(10)).await;
+        tokio::time::sleep(driver.config.max_leader_lease + Duration::from_millis(10)).await;
         let mut reads = JoinSet::new();
         for from in [ReadFrom::Leader; 6].into_iter().chain([ReadFrom::Replica(follower); 2]) {
-            let client = drive.client.clone();
+            let client = driver.client.clone();
             reads.spawn(async move { client.read(KEY, from).await });
         }
         tokio::time::sleep(Duration::from_millis(15)).await;
         for filter in held {
-            drive.cluster.network().remove_filter(filter);
+            driver.cluster.network().remove_filter(filter);
         }
         while let Some(read) = reads.join_next().await {
             read??;
@@ -52,32 +52,32 @@ pub(crate) async fn expired(drive: &Drive) -> Result<()> {
 
 /// Suspect lease: a leader transfer is in progress and its outcome is unknown. Every read needs a
 /// quorum, and reads are not batched (rule B2).
-pub(crate) async fn suspect(drive: &Drive) -> Result<()> {
-    let leader = drive.leader().await?;
+pub(crate) async fn suspect(driver: &Driver) -> Result<()> {
+    let leader = driver.leader().await?;
     let target = StoreId(leader.0 % 3 + 1);
     let timeout_now = MessageFilter {
         from: Some(leader),
         kind: Some(MessageKind::Raft(raft::eraftpb::MessageType::MsgTimeoutNow)),
         ..MessageFilter::default()
     };
-    let dropped = drive.cluster.network().add_filter(timeout_now, Action::Drop);
+    let dropped = driver.cluster.network().add_filter(timeout_now, Action::Drop);
     // The leader sends `MsgTimeoutNow` only once the target has caught up, so retry.
-    drive
-        .until("a suspect lease", || async {
-            drive.client.transfer_leader(REGION, target).await.ok()?;
-            let answer = drive.client.read(KEY, ReadFrom::Leader).await.ok()?;
+    driver
+        .poll_until("a suspect lease", || async {
+            driver.client.transfer_leader(REGION, target).await.ok()?;
+            let answer = driver.client.read(KEY, ReadFrom::Leader).await.ok()?;
             (answer.reject == Some(RejectReason::Suspect)).then_some(())
         })
         .await?;
     for _ in 0..20 {
-        drive.read(ReadFrom::Leader).await?;
+        driver.read(ReadFrom::Leader).await?;
     }
-    drive.cluster.network().remove_filter(dropped);
+    driver.cluster.network().remove_filter(dropped);
     // The transfer is aborted after one election timeout. A read then proposes its own entry, which
     // renews the lease and makes it valid again (rule L5).
-    drive
-        .until("a valid lease", || async {
-            let answer = drive.client.read(KEY, ReadFrom::Leader).await.ok()?;
+    driver
+        .poll_until("a valid lease", || async {
+            let answer = driver.client.read(KEY, ReadFrom::Leader).await.ok()?;
             answer.reject.is_none().then_some(())
         })
         .await

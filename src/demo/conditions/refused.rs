@@ -3,15 +3,15 @@
 use anyhow::Result;
 use raftlens_core::{AdminCommand, Error, PeerId, ReadFrom, RegionId, SnapContext, StoreId};
 
-use crate::demo::drive::{Drive, KEY, expect_error};
+use crate::demo::drive::{Driver, KEY, expect_error};
 
 /// Requests that name the wrong store, replica, region, epoch, term or key.
-pub(crate) async fn wrong_addressee(drive: &Drive) -> Result<()> {
-    drive.leader().await?;
-    let (kv, good) = drive.client.context(KEY, ReadFrom::Leader)?;
-    type Spoil = fn(&mut SnapContext);
+pub(crate) async fn invalid_context(driver: &Driver) -> Result<()> {
+    driver.leader().await?;
+    let (kv, good) = driver.client.context(KEY, ReadFrom::Leader)?;
+    type Corrupt = fn(&mut SnapContext);
     type Expected = fn(&Error) -> bool;
-    let cases: [(&str, Spoil, Expected); 6] = [
+    let cases: [(&str, Corrupt, Expected); 6] = [
         (
             "a read for another store",
             |ctx| ctx.header.store_id = StoreId(99),
@@ -43,9 +43,9 @@ pub(crate) async fn wrong_addressee(drive: &Drive) -> Result<()> {
             |error| matches!(error, Error::DataIsNotReady { .. }),
         ),
     ];
-    for (what, spoil, expected) in cases {
+    for (what, corrupt, expected) in cases {
         let mut ctx = good.clone();
-        spoil(&mut ctx);
+        corrupt(&mut ctx);
         expect_error(what, kv.async_snapshot(ctx).await, expected)?;
     }
     let outside = kv.get(good, b"zzz".to_vec()).await;
@@ -55,9 +55,9 @@ pub(crate) async fn wrong_addressee(drive: &Drive) -> Result<()> {
 }
 
 /// A region in flashback accepts only flashback requests.
-pub(crate) async fn flashback(drive: &Drive) -> Result<()> {
-    drive.leader().await?;
-    let (kv, ctx) = drive.client.context(KEY, ReadFrom::Leader)?;
+pub(crate) async fn flashback(driver: &Driver) -> Result<()> {
+    driver.leader().await?;
+    let (kv, ctx) = driver.client.context(KEY, ReadFrom::Leader)?;
     let mut flashback = ctx.clone();
     flashback.header.flashback = true;
     let early = kv.async_snapshot(flashback.clone()).await;
@@ -71,5 +71,5 @@ pub(crate) async fn flashback(drive: &Drive) -> Result<()> {
     })?;
     kv.async_snapshot(flashback).await?;
     kv.admin(ctx, AdminCommand::SetFlashback(false)).await?;
-    drive.read(ReadFrom::Leader).await
+    driver.read(ReadFrom::Leader).await
 }

@@ -9,7 +9,7 @@ use super::recorded::Recorded;
 
 /// A function in its cluster: `Peer/leader` and `Peer::ready_to_handle_read`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct Function {
     pub(crate) owner: String,
     pub(crate) identity: String,
 }
@@ -17,8 +17,8 @@ pub(crate) struct Place {
 /// A call of one function by another.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Call {
-    pub(crate) from: Place,
-    pub(crate) to: Place,
+    pub(crate) from: Function,
+    pub(crate) to: Function,
 }
 
 impl fmt::Display for Call {
@@ -31,15 +31,15 @@ impl fmt::Display for Call {
 pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeSet<Call> {
     let place = |index: usize| {
         let drawn = &chart.boxes[index];
-        Place { owner: drawn.owner.join("/"), identity: drawn.id.clone() }
+        Function { owner: drawn.owner.join("/"), identity: drawn.id.clone() }
     };
-    let has_span = |place: &Place| {
+    let has_span = |place: &Function| {
         let mut spans = recorded.iter().filter(|one| one.is_span);
         spans.any(|span| span.identity == place.identity && span.owner == place.owner)
     };
-    let calls = chart.arrows.iter().filter(|arrow| arrow.kind == EdgeKind::Call);
+    let calls = chart.arrows.iter().filter(|edge| edge.kind == EdgeKind::Call);
     calls
-        .map(|arrow| Call { from: place(arrow.from), to: place(arrow.to) })
+        .map(|edge| Call { from: place(edge.from), to: place(edge.to) })
         .filter(|call| has_span(&call.from) && has_span(&call.to))
         .collect()
 }
@@ -48,9 +48,9 @@ pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeS
 pub(crate) fn measured(graph: &FlowGraph) -> BTreeSet<Call> {
     let place = |id| {
         let flow_box = graph.node(id);
-        Place { owner: flow_box.owner.join("/"), identity: flow_box.identity.clone() }
+        Function { owner: flow_box.owner.join("/"), identity: flow_box.identity.clone() }
     };
-    let calls = graph.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Call);
+    let calls = graph.edges().filter(|(.., edge)| edge.kind == EdgeKind::Call);
     calls.map(|(_, from, to, _)| Call { from: place(from), to: place(to) }).collect()
 }
 

@@ -21,7 +21,7 @@ use compare::compare;
 use coverage::{Call, coverage, documented, is_enough, measured};
 use raftlens_viz::{Chart, ChartNode, FlowGraph, NodeKind, Options};
 use recorded::Recorded;
-use tables::{Difference, Thing, differences, in_no_chart, names_in_code};
+use tables::{Difference, Element, differences, in_no_chart, names_in_code};
 
 const NOTES: &str = include_str!("notes.txt");
 const PAGE: &str = include_str!("differences.md");
@@ -36,7 +36,7 @@ const CHARTS: [(&str, &str); 6] = [
 ];
 
 /// Charts of related paths. They also show steps that have no span.
-const NEIGHBOURS: [(&str, &str); 7] = [
+const RELATED: [(&str, &str); 7] = [
     ("lease_life", include_str!("../../../dot/7_lease_life.dot")),
     ("delegates", include_str!("../../../dot/8_delegates.dot")),
     ("snapshot_cache", include_str!("../../../dot/9_snapshot_cache.dot")),
@@ -56,13 +56,13 @@ fn charts() -> Vec<Named> {
     CHARTS.map(parsed).into()
 }
 
-fn neighbours() -> Vec<Named> {
-    NEIGHBOURS.map(parsed).into()
+fn related_charts() -> Vec<Named> {
+    RELATED.map(parsed).into()
 }
 
 fn all_charts() -> Vec<Named> {
     let mut all = charts();
-    all.extend(neighbours());
+    all.extend(related_charts());
     all
 }
 
@@ -71,47 +71,47 @@ fn root() -> &'static Path {
 }
 
 fn core_records() -> BTreeSet<Recorded> {
-    recorded::in_folder(&root().join("core/src"))
+    recorded::in_dir(&root().join("core/src"))
 }
 
 /// Panics with one error per line, if there are any.
 #[track_caller]
-fn assert_none(faults: &[String]) {
-    assert!(faults.is_empty(), "{} faults:\n{}", faults.len(), faults.join("\n"));
+fn assert_none(errors: &[String]) {
+    assert!(errors.is_empty(), "{} faults:\n{}", errors.len(), errors.join("\n"));
 }
 
 #[test]
 fn every_node_and_edge_of_the_notes_is_drawn_or_explained() {
     let notes = notes::parse(NOTES);
     let rows = differences(PAGE);
-    let (mut boxes, mut arrows, mut boxes_kept, mut arrows_kept) = (0, 0, 0, 0);
-    let mut faults = Vec::new();
+    let (mut nodes, mut edges, mut boxes_kept, mut arrows_kept) = (0, 0, 0, 0);
+    let mut errors = Vec::new();
     for ((name, ours), notes) in charts().iter().zip(&notes) {
         assert_eq!(*name, notes.name);
         let rows: Vec<&Difference> = rows.iter().filter(|row| row.chart == *name).collect();
         let found = compare(notes, ours, &rows);
-        boxes += notes.boxes.len();
-        arrows += notes.arrows.len();
-        boxes_kept += found.boxes_kept;
-        arrows_kept += found.arrows_kept;
-        faults.extend(found.faults);
+        nodes += notes.nodes.len();
+        edges += notes.edges.len();
+        boxes_kept += found.nodes_kept;
+        arrows_kept += found.edges_kept;
+        errors.extend(found.errors);
     }
     for row in rows.iter().filter(|row| CHARTS.iter().all(|(name, _)| row.chart != *name)) {
-        faults.push(format!("a row is about no chart: {row:?}"));
+        errors.push(format!("a row is about no chart: {row:?}"));
     }
-    println!("as in the notes: {boxes_kept} of {boxes} boxes, {arrows_kept} of {arrows} arrows");
+    println!("as in the notes: {boxes_kept} of {nodes} boxes, {arrows_kept} of {edges} arrows");
     for change in ["renamed", "moved", "retired", "redrawn", "added"] {
         let count = |is_box: bool| {
             let of_kind = |row: &&Difference| {
-                let thing = row.notes.as_ref().or(row.here.as_ref());
-                row.has(change) && matches!(thing, Some(Thing::Box(_))) == is_box
+                let element = row.notes.as_ref().or(row.here.as_ref());
+                row.has(change) && matches!(element, Some(Element::Node(_))) == is_box
             };
             rows.iter().filter(of_kind).count()
         };
         println!("{change}: {} boxes, {} arrows", count(true), count(false));
     }
-    assert_none(&faults);
-    assert_eq!((boxes, arrows), (95, 111), "the notes are complete");
+    assert_none(&errors);
+    assert_eq!((nodes, edges), (95, 111), "the notes are complete");
 }
 
 #[test]
@@ -120,28 +120,28 @@ fn a_missing_edge_or_node_is_detected() {
     let rows = differences(PAGE);
     let rows: Vec<&Difference> = rows.iter().filter(|row| row.chart == "inspect").collect();
     let ours = Chart::parse(CHARTS[2].1).unwrap();
-    let faults = |chart: &Chart, rows: &[&Difference]| compare(&notes[2], chart, rows).faults;
+    let errors = |chart: &Chart, rows: &[&Difference]| compare(&notes[2], chart, rows).errors;
 
     let mut broken = ours.clone();
     broken.arrows.remove(0);
     assert_eq!(
-        faults(&broken, &rows),
+        errors(&broken, &rows),
         ["inspect: propose -> inspect is not drawn, and has no row"]
     );
 
     let mut broken = ours.clone();
     broken.boxes[0].id = "Peer::suggest".to_owned();
-    assert_eq!(faults(&broken, &rows), ["inspect: propose is renamed, and no row says so"]);
+    assert_eq!(errors(&broken, &rows), ["inspect: propose is renamed, and no row says so"]);
 
     let mut broken = ours.clone();
     broken.boxes[0].owner.push("inner".to_owned());
-    assert_eq!(faults(&broken, &rows), ["inspect: propose is moved, and no row says so"]);
+    assert_eq!(errors(&broken, &rows), ["inspect: propose is moved, and no row says so"]);
 
     // Both a missing row and a superfluous row are errors.
-    assert_eq!(faults(&ours, &[]).len(), 1);
+    assert_eq!(errors(&ours, &[]).len(), 1);
     let needless = differences(&PAGE.replace("| inspect | - |", "| inspect | `bound` |"));
     let needless: Vec<&Difference> = needless.iter().filter(|row| row.chart == "inspect").collect();
-    assert!(!faults(&ours, &needless).is_empty());
+    assert!(!errors(&ours, &needless).is_empty());
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn every_chart_in_the_directory_is_covered() {
         .filter(|path| path.extension().is_some_and(|ending| ending == "dot"))
         .map(|path| fs::read_to_string(path).unwrap())
         .collect();
-    let mut known: Vec<&str> = CHARTS.iter().chain(&NEIGHBOURS).map(|(_, text)| *text).collect();
+    let mut known: Vec<&str> = CHARTS.iter().chain(&RELATED).map(|(_, text)| *text).collect();
     here.sort();
     known.sort_unstable();
     assert!(here == known, "{} files in dot/, {} charts here", here.len(), known.len());
@@ -173,7 +173,7 @@ fn node_identities_are_unique_within_a_chart() {
 }
 
 /// Returns an error if a node does not correspond to an item in the source.
-fn code_fault(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<String> {
+fn code_error(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<String> {
     let id = &drawn.id;
     let Some(url) = &drawn.url else { return Some(format!("{id} has no URL")) };
     if drawn.classes.iter().any(|class| class == "external") {
@@ -190,15 +190,15 @@ fn code_fault(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<S
 #[test]
 fn every_node_is_defined_in_the_file_of_its_url() {
     let in_code: BTreeMap<String, String> = names_in_code(PAGE).into_iter().collect();
-    let boxes: Vec<ChartNode> =
+    let nodes: Vec<ChartNode> =
         all_charts().into_iter().flat_map(|(_, chart)| chart.boxes).collect();
-    let faults: Vec<String> =
-        boxes.iter().filter_map(|drawn| code_fault(drawn, &in_code)).collect();
-    assert_none(&faults);
+    let errors: Vec<String> =
+        nodes.iter().filter_map(|drawn| code_error(drawn, &in_code)).collect();
+    assert_none(&errors);
     // An obsolete row is an error, like a missing one.
     for id in in_code.keys() {
-        let mut drawn = boxes.iter().filter(|drawn| drawn.id == *id);
-        let is_needed = drawn.any(|drawn| code_fault(drawn, &BTreeMap::new()).is_some());
+        let mut drawn = nodes.iter().filter(|drawn| drawn.id == *id);
+        let is_needed = drawn.any(|drawn| code_error(drawn, &BTreeMap::new()).is_some());
         assert!(is_needed, "{id} needs no row in the table of names");
     }
 }
@@ -206,37 +206,37 @@ fn every_node_is_defined_in_the_file_of_its_url() {
 #[test]
 fn a_node_without_code_is_detected() {
     let chart = Chart::parse(CHARTS[2].1).unwrap();
-    let fault = |change: fn(&mut ChartNode)| {
+    let error = |change: fn(&mut ChartNode)| {
         let mut drawn =
             chart.boxes.iter().find(|drawn| drawn.id == "Peer::inspect").unwrap().clone();
-        assert_eq!(code_fault(&drawn, &BTreeMap::new()), None);
+        assert_eq!(code_error(&drawn, &BTreeMap::new()), None);
         change(&mut drawn);
-        code_fault(&drawn, &BTreeMap::new()).unwrap()
+        code_error(&drawn, &BTreeMap::new()).unwrap()
     };
-    let wrong_file = fault(|drawn| drawn.url = Some("core/src/lease/mod.rs".to_owned()));
+    let wrong_file = error(|drawn| drawn.url = Some("core/src/lease/mod.rs".to_owned()));
     assert_eq!(wrong_file, "Peer::inspect: core/src/lease/mod.rs defines no Peer::inspect");
-    let no_file = fault(|drawn| drawn.url = Some("core/src/nothing.rs".to_owned()));
+    let no_file = error(|drawn| drawn.url = Some("core/src/nothing.rs".to_owned()));
     assert_eq!(no_file, "Peer::inspect: there is no file core/src/nothing.rs");
-    let no_function = fault(|drawn| drawn.id = "Peer::inspekt".to_owned());
+    let no_function = error(|drawn| drawn.id = "Peer::inspekt".to_owned());
     assert_eq!(
         no_function,
         "Peer::inspekt: core/src/peer/read/inspect.rs defines no Peer::inspekt"
     );
-    let foreign = fault(|drawn| drawn.classes.push("external".to_owned()));
+    let foreign = error(|drawn| drawn.classes.push("external".to_owned()));
     assert!(foreign.contains("not raft-rs"), "{foreign}");
 }
 
 /// Returns the mismatches between what is recorded and what is drawn. Only the charts from the
 /// notes are restricted to recorded nodes.
-fn recording_faults(
+fn recording_errors(
     charts: &[(&str, Chart)],
-    neighbours: &[(&str, Chart)],
+    related_charts: &[(&str, Chart)],
     recorded: &BTreeSet<Recorded>,
     elsewhere: &[String],
 ) -> Vec<String> {
-    let mut faults = Vec::new();
+    let mut errors = Vec::new();
     let is_of_notes = |name: &str| charts.iter().any(|(known, _)| *known == name);
-    for (name, chart) in charts.iter().chain(neighbours) {
+    for (name, chart) in charts.iter().chain(related_charts) {
         for drawn in &chart.boxes {
             let owner = drawn.owner.join("/");
             let owners: Vec<&str> = recorded
@@ -246,10 +246,10 @@ fn recording_faults(
                 .collect();
             if owners.is_empty() {
                 if is_of_notes(name) {
-                    faults.push(format!("{name}: {} is drawn, and never recorded", drawn.id));
+                    errors.push(format!("{name}: {} is drawn, and never recorded", drawn.id));
                 }
             } else if !owners.contains(&owner.as_str()) {
-                faults.push(format!(
+                errors.push(format!(
                     "{name}: {} is drawn in {owner}, recorded in {owners:?}",
                     drawn.id
                 ));
@@ -257,49 +257,49 @@ fn recording_faults(
         }
     }
     let is_drawn = |identity: &str| {
-        let mut boxes = charts.iter().chain(neighbours).flat_map(|(_, chart)| &chart.boxes);
-        boxes.any(|drawn| drawn.id == identity)
+        let mut nodes = charts.iter().chain(related_charts).flat_map(|(_, chart)| &chart.boxes);
+        nodes.any(|drawn| drawn.id == identity)
     };
     let identities: BTreeSet<&str> = recorded.iter().map(|one| one.identity.as_str()).collect();
     for identity in &identities {
         match (is_drawn(identity), elsewhere.iter().any(|other| other == identity)) {
             (false, false) => {
-                faults.push(format!("{identity} is recorded, and in no chart or table"))
+                errors.push(format!("{identity} is recorded, and in no chart or table"))
             }
-            (true, true) => faults.push(format!("{identity} is in a chart, so its row is wrong")),
+            (true, true) => errors.push(format!("{identity} is in a chart, so its row is wrong")),
             (true, false) | (false, true) => {}
         }
     }
     for other in elsewhere.iter().filter(|other| !identities.contains(other.as_str())) {
-        faults.push(format!("{other} is in the table, and never recorded"));
+        errors.push(format!("{other} is in the table, and never recorded"));
     }
-    faults
+    errors
 }
 
 #[test]
 fn recorded_spans_are_drawn_in_their_clusters() {
-    let (charts, neighbours) = (charts(), neighbours());
-    let faults = recording_faults(&charts, &neighbours, &core_records(), &in_no_chart(PAGE));
-    assert_none(&faults);
+    let (charts, related_charts) = (charts(), related_charts());
+    let errors = recording_errors(&charts, &related_charts, &core_records(), &in_no_chart(PAGE));
+    assert_none(&errors);
 }
 
 #[test]
 fn a_node_in_the_wrong_cluster_is_detected() {
-    let (mut charts, mut neighbours) = (charts(), neighbours());
+    let (mut charts, mut related_charts) = (charts(), related_charts());
     let recorded = core_records();
     // In a chart from the notes, and in `lease_life`.
-    for (_, chart) in [&mut charts[2], &mut neighbours[0]] {
+    for (_, chart) in [&mut charts[2], &mut related_charts[0]] {
         let index = chart.boxes.iter().position(|drawn| drawn.id == "Lease::inspect").unwrap();
         chart.boxes[index].owner = vec!["Peer".to_owned()];
     }
-    let faults = recording_faults(&charts, &neighbours, &recorded, &in_no_chart(PAGE));
-    let fault =
+    let errors = recording_errors(&charts, &related_charts, &recorded, &in_no_chart(PAGE));
+    let error =
         |chart| format!(r#"{chart}: Lease::inspect is drawn in Peer, recorded in ["Lease"]"#);
-    assert_eq!(faults, [fault("inspect"), fault("lease_life")]);
+    assert_eq!(errors, [error("inspect"), error("lease_life")]);
 }
 
 /// The calls in the trace that the demo writes.
-fn demonstrated() -> BTreeSet<Call> {
+fn demo_calls() -> BTreeSet<Call> {
     let out = tempfile::tempdir().unwrap();
     let status = Command::new(env!("CARGO_BIN_EXE_raftlens"))
         .args(["demo", "--out"])
@@ -315,7 +315,7 @@ fn demonstrated() -> BTreeSet<Call> {
 
 #[test]
 fn demo_covers_90_percent_of_documented_calls() {
-    let (recorded, ran) = (core_records(), demonstrated());
+    let (recorded, ran) = (core_records(), demo_calls());
     let (mut all_found, mut all_missing) = (BTreeSet::new(), BTreeSet::new());
     for (name, chart) in all_charts() {
         let calls = documented(&chart, &recorded);
@@ -362,7 +362,7 @@ fn records_keep_their_fields_and_ports() {
     let expected = NodeKind::Struct { fields: fields.map(str::to_owned).into() };
     assert_eq!(chart.boxes[queue].kind, expected);
     let ports: BTreeSet<&str> =
-        chart.arrows.iter().filter_map(|arrow| arrow.to_port.as_deref()).collect();
+        chart.arrows.iter().filter_map(|edge| edge.to_port.as_deref()).collect();
     assert_eq!(ports, BTreeSet::from([fields[0], fields[3]]));
 }
 

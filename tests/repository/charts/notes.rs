@@ -7,13 +7,13 @@ use raftlens_viz::EdgeKind;
 pub(crate) struct NotesChart {
     /// `async_snapshot`, `router_send`, ...
     pub(crate) name: String,
-    pub(crate) boxes: Vec<NotesBox>,
-    pub(crate) arrows: Vec<NotesArrow>,
+    pub(crate) nodes: Vec<NotesNode>,
+    pub(crate) edges: Vec<NotesEdge>,
 }
 
 /// One node of the notes.
 #[derive(Debug)]
-pub(crate) struct NotesBox {
+pub(crate) struct NotesNode {
     /// The node name, which our charts also use.
     pub(crate) name: String,
     /// Its clusters, outermost first, joined by `/`.
@@ -24,7 +24,7 @@ pub(crate) struct NotesBox {
 
 /// An edge in the notes, between node names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct NotesArrow {
+pub(crate) struct NotesEdge {
     pub(crate) from: String,
     pub(crate) to: String,
     pub(crate) kind: EdgeKind,
@@ -45,12 +45,12 @@ pub(crate) fn parse(text: &str) -> Vec<NotesChart> {
                 let (name, rest) = rest.split_once(" @ ").unwrap();
                 let (owner, title) = rest.split_once(" = ").unwrap();
                 let [name, owner, title] = [name, owner, title].map(str::to_owned);
-                chart.boxes.push(NotesBox { name, owner, title });
+                chart.nodes.push(NotesNode { name, owner, title });
             }
             "call" | "data" => {
                 let (from, to) = rest.split_once(" -> ").unwrap();
                 let kind = if word == "call" { EdgeKind::Call } else { EdgeKind::Data };
-                chart.arrows.push(NotesArrow { from: from.to_owned(), to: to.to_owned(), kind });
+                chart.edges.push(NotesEdge { from: from.to_owned(), to: to.to_owned(), kind });
             }
             _ => panic!("notes.txt: {line:?}"),
         }

@@ -39,7 +39,7 @@ fn both_sources(raft_rs: &Path) -> SourceGraph {
 }
 
 /// Rewrites the chart's raft-rs nodes to refer to local source, and counts them.
-fn opened((name, mut chart): Named, version: &str) -> (Named, usize) {
+fn with_local_source((name, mut chart): Named, version: &str) -> (Named, usize) {
     let mut count = 0;
     for drawn in &mut chart.boxes {
         let is_external = drawn.classes.iter().any(|class| class == "external");
@@ -56,43 +56,43 @@ fn opened((name, mut chart): Named, version: &str) -> (Named, usize) {
 
 #[test]
 fn raft_rs_nodes_match_its_source() {
-    let (folder, version) = raft_rs();
-    let source = both_sources(&folder);
-    let (mut faults, mut boxes, mut arrows) = (Vec::new(), 0, 0);
+    let (dir, version) = raft_rs();
+    let source = both_sources(&dir);
+    let (mut errors, mut nodes, mut edges) = (Vec::new(), 0, 0);
     for named in all_charts() {
-        let ((name, chart), count) = opened(named, &version);
-        boxes += count;
+        let ((name, chart), count) = with_local_source(named, &version);
+        nodes += count;
         let checked = check(&chart, &source, None, CheckOptions::default());
-        faults.extend(checked.faults.iter().map(|fault| format!("{name}: {fault}")));
+        errors.extend(checked.faults.iter().map(|error| format!("{name}: {error}")));
         if name == "raft_read_index" {
-            arrows = checked.arrows;
+            edges = checked.arrows;
         }
     }
-    println!("{boxes} boxes of raft-rs {version}; {arrows} arrows of raft_read_index are calls");
-    assert_none(&faults);
-    assert!(boxes > 0 && arrows > 0);
+    println!("{nodes} boxes of raft-rs {version}; {edges} arrows of raft_read_index are calls");
+    assert_none(&errors);
+    assert!(nodes > 0 && edges > 0);
 }
 
 #[test]
 fn a_wrong_raft_rs_node_is_detected() {
-    let (folder, version) = raft_rs();
-    let source = both_sources(&folder);
+    let (dir, version) = raft_rs();
+    let source = both_sources(&dir);
     let chart = all_charts().into_iter().find(|(name, _)| *name == "raft_read_index").unwrap();
-    let ((_, chart), _) = opened(chart, &version);
+    let ((_, chart), _) = with_local_source(chart, &version);
     let place = |id: &str| chart.boxes.iter().position(|drawn| drawn.id == id).unwrap();
     let (advance, recv_ack) = (place("ReadOnly::advance"), place("ReadOnly::recv_ack"));
-    let faults = |chart| check(&chart, &source, None, CheckOptions::default()).faults;
+    let errors = |chart| check(&chart, &source, None, CheckOptions::default()).faults;
 
     let mut wrong = chart.clone();
     wrong.boxes[advance].id = "ReadOnly::advanse".to_owned();
-    assert!(matches!(&faults(wrong)[..], [Mismatch::NoCode { of, .. }] if *of == advance));
+    assert!(matches!(&errors(wrong)[..], [Mismatch::NoCode { of, .. }] if *of == advance));
 
     let mut wrong = chart.clone();
     wrong.boxes[advance].url = Some("src/raft.rs".to_owned());
-    assert!(matches!(&faults(wrong)[..], [Mismatch::Moved { of, .. }] if *of == advance));
+    assert!(matches!(&errors(wrong)[..], [Mismatch::Moved { of, .. }] if *of == advance));
 
     let mut wrong = chart.clone();
-    let call = wrong.arrows.iter().find(|arrow| arrow.to == advance).unwrap().clone();
+    let call = wrong.arrows.iter().find(|edge| edge.to == advance).unwrap().clone();
     wrong.arrows.push(raftlens_viz::ChartEdge { from: recv_ack, ..call });
-    assert!(matches!(&faults(wrong)[..], [Mismatch::NoCall { .. }]));
+    assert!(matches!(&errors(wrong)[..], [Mismatch::NoCall { .. }]));
 }

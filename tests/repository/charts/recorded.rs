@@ -25,9 +25,9 @@ const TRACING_SPANS: [&str; 2] = ["info_span", "trace_span"];
 const EVENTS: [&str; 3] = ["case", "variable", "record"];
 
 /// Returns everything that the sources under `dir` record.
-pub(crate) fn in_folder(folder: &Path) -> BTreeSet<Recorded> {
+pub(crate) fn in_dir(dir: &Path) -> BTreeSet<Recorded> {
     let mut found = BTreeSet::new();
-    for path in rust_files(folder) {
+    for path in rust_files(dir) {
         // The macros themselves record nothing.
         if path.file_name().is_some_and(|name| name != "spans.rs") {
             found.extend(in_source(&fs::read_to_string(&path).unwrap(), &titles_beside(&path)));
@@ -44,10 +44,10 @@ fn titles_beside(path: &Path) -> Vec<String> {
     sources.flat_map(|file| titles(&tokens(&fs::read_to_string(file).unwrap()))).collect()
 }
 
-/// All `.rs` files below `folder`, in the order of their paths.
-pub(crate) fn rust_files(folder: &Path) -> Vec<PathBuf> {
+/// All `.rs` files below `dir`, in the order of their paths.
+pub(crate) fn rust_files(dir: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<PathBuf> =
-        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     let files = paths.into_iter().flat_map(|path| match path.is_dir() {
         true => rust_files(&path),
@@ -66,7 +66,7 @@ pub(crate) fn in_source(source: &str, beside: &[String]) -> Vec<Recorded> {
     }
     let mut found = Vec::new();
     for (at, window) in tokens.windows(3).enumerate() {
-        let [Token::Word(name), Token::Mark("!"), Token::Mark("(")] = window else { continue };
+        let [Token::Word(name), Token::Punct("!"), Token::Punct("(")] = window else { continue };
         let arguments = &tokens[at + 3..][..arguments_end(&tokens[at + 3..])];
         if SPANS.contains(&name.as_str()) {
             let texts = texts(arguments);
@@ -102,10 +102,10 @@ fn arguments_end(tokens: &[Token]) -> usize {
     let mut depth = 0usize;
     for (at, token) in tokens.iter().enumerate() {
         match token {
-            Token::Mark("(") => depth += 1,
-            Token::Mark(")") if depth == 0 => return at,
-            Token::Mark(")") => depth -= 1,
-            Token::Word(_) | Token::Text(_) | Token::Mark(_) => {}
+            Token::Punct("(") => depth += 1,
+            Token::Punct(")") if depth == 0 => return at,
+            Token::Punct(")") => depth -= 1,
+            Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
         }
     }
     tokens.len()
@@ -119,14 +119,14 @@ fn texts(arguments: &[Token]) -> Vec<&str> {
 fn text(token: &Token) -> Option<&str> {
     match token {
         Token::Text(text) => Some(text),
-        Token::Word(_) | Token::Mark(_) => None,
+        Token::Word(_) | Token::Punct(_) => None,
     }
 }
 
 /// The string given to a field: `key = "..."`, or `... .key = "..."`.
 fn field<'a>(arguments: &'a [Token], key: &str) -> Option<&'a str> {
     arguments.windows(3).find_map(|window| match window {
-        [Token::Word(name), Token::Mark("="), Token::Text(value)] if name == key => {
+        [Token::Word(name), Token::Punct("="), Token::Text(value)] if name == key => {
             Some(value.as_str())
         }
         _ => None,
@@ -141,11 +141,11 @@ fn titles(tokens: &[Token]) -> Vec<String> {
         let mut depth = 0usize;
         for token in &tokens[at..] {
             match token {
-                Token::Mark("{") => depth += 1,
-                Token::Mark("}") if depth == 1 => break,
-                Token::Mark("}") => depth -= 1,
+                Token::Punct("{") => depth += 1,
+                Token::Punct("}") if depth == 1 => break,
+                Token::Punct("}") => depth -= 1,
                 Token::Text(title) => found.push(title.clone()),
-                Token::Word(_) | Token::Mark(_) => {}
+                Token::Word(_) | Token::Punct(_) => {}
             }
         }
     }

@@ -11,11 +11,11 @@ pub(crate) enum Token {
     /// The contents of a string literal, with escapes unprocessed.
     Text(String),
     /// Punctuation; `::` and `->` are single tokens.
-    Mark(&'static str),
+    Punct(&'static str),
 }
 
 /// The punctuation that is tokenized. Other characters are skipped.
-const MARKS: [&str; 18] =
+const PUNCTUATION: [&str; 18] =
     ["::", "->", "=>", "(", ")", "{", "}", "[", "]", "<", ">", ",", ";", ":", "=", "!", "#", "."];
 
 /// Splits source into tokens.
@@ -41,8 +41,8 @@ pub(crate) fn tokens(source: &str) -> Vec<Token> {
             let end = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
             found.push(Token::Word(rest[..end].to_owned()));
             end
-        } else if let Some(mark) = MARKS.into_iter().find(|mark| rest.starts_with(mark)) {
-            found.push(Token::Mark(mark));
+        } else if let Some(mark) = PUNCTUATION.into_iter().find(|mark| rest.starts_with(mark)) {
+            found.push(Token::Punct(mark));
             mark.len()
         } else {
             first.len_utf8()
@@ -106,9 +106,9 @@ fn defines_item(tokens: &[Token], name: &str) -> bool {
     let mut depth = 0usize;
     tokens.windows(2).any(|pair| {
         match pair[0] {
-            Token::Mark("{") => depth += 1,
-            Token::Mark("}") => depth = depth.saturating_sub(1),
-            Token::Word(_) | Token::Text(_) | Token::Mark(_) => {}
+            Token::Punct("{") => depth += 1,
+            Token::Punct("}") => depth = depth.saturating_sub(1),
+            Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
         }
         let is_item = |word: &str| ["fn", "struct", "enum", "trait", "type"].contains(&word);
         depth == 0
@@ -131,7 +131,7 @@ fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
     let before = at.checked_sub(1).and_then(|before| tokens.get(before));
     let begins_item = match before {
         None => true,
-        Some(Token::Mark(mark)) => ["}", ";", "{", "]", ")"].contains(mark),
+        Some(Token::Punct(mark)) => ["}", ";", "{", "]", ")"].contains(mark),
         Some(Token::Word(before)) => before == "pub",
         Some(Token::Text(_)) => false,
     };
@@ -141,13 +141,13 @@ fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
     let (mut of_type, mut angles, mut in_bounds) = (None, 0usize, false);
     for (ahead, token) in tokens.iter().enumerate().skip(at + 1) {
         match token {
-            Token::Mark("<") => angles += 1,
-            Token::Mark(">") => angles = angles.saturating_sub(1),
-            Token::Mark("{") if angles == 0 => {
+            Token::Punct("<") => angles += 1,
+            Token::Punct(">") => angles = angles.saturating_sub(1),
+            Token::Punct("{") if angles == 0 => {
                 let body = &tokens[ahead + 1..];
                 return Some(Block { kind, of_type: of_type?, body: &body[..body_end(body)] });
             }
-            Token::Mark(";") => return None,
+            Token::Punct(";") => return None,
             Token::Word(found) if angles == 0 && !in_bounds => {
                 in_bounds = found == "where";
                 // The self type of an `impl` is the last word: after `for`, and at the end of a
@@ -156,7 +156,7 @@ fn block(tokens: &[Token], at: usize) -> Option<Block<'_>> {
                     of_type = Some(found.as_str());
                 }
             }
-            Token::Word(_) | Token::Text(_) | Token::Mark(_) => {}
+            Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
         }
     }
     None
@@ -167,10 +167,10 @@ fn body_end(body: &[Token]) -> usize {
     let mut depth = 0usize;
     for (at, token) in body.iter().enumerate() {
         match token {
-            Token::Mark("{") => depth += 1,
-            Token::Mark("}") if depth == 0 => return at,
-            Token::Mark("}") => depth -= 1,
-            Token::Word(_) | Token::Text(_) | Token::Mark(_) => {}
+            Token::Punct("{") => depth += 1,
+            Token::Punct("}") if depth == 0 => return at,
+            Token::Punct("}") => depth -= 1,
+            Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
         }
     }
     body.len()
@@ -182,9 +182,9 @@ impl Block<'_> {
         let mut depth = 0usize;
         self.body.iter().enumerate().any(|(at, token)| {
             match token {
-                Token::Mark("{" | "(" | "[") => depth += 1,
-                Token::Mark("}" | ")" | "]") => depth = depth.saturating_sub(1),
-                Token::Word(_) | Token::Text(_) | Token::Mark(_) => {}
+                Token::Punct("{" | "(" | "[") => depth += 1,
+                Token::Punct("}" | ")" | "]") => depth = depth.saturating_sub(1),
+                Token::Word(_) | Token::Text(_) | Token::Punct(_) => {}
             }
             depth == 0 && word(token) == Some(member) && self.is_member(at)
         })
@@ -193,8 +193,8 @@ impl Block<'_> {
     fn is_member(&self, at: usize) -> bool {
         let before = at.checked_sub(1).and_then(|before| self.body.get(before));
         match self.kind {
-            "enum" => matches!(before, None | Some(Token::Mark("," | "]"))),
-            "struct" => self.body.get(at + 1) == Some(&Token::Mark(":")),
+            "enum" => matches!(before, None | Some(Token::Punct("," | "]"))),
+            "struct" => self.body.get(at + 1) == Some(&Token::Punct(":")),
             _ => before.and_then(word) == Some("fn"),
         }
     }
@@ -203,7 +203,7 @@ impl Block<'_> {
 fn word(token: &Token) -> Option<&str> {
     match token {
         Token::Word(word) => Some(word),
-        Token::Text(_) | Token::Mark(_) => None,
+        Token::Text(_) | Token::Punct(_) => None,
     }
 }
 

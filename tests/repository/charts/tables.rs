@@ -10,9 +10,9 @@ use raftlens_viz::EdgeKind;
 pub(crate) struct Difference {
     pub(crate) chart: String,
     /// The element in the notes; `None` if we added it.
-    pub(crate) notes: Option<Thing>,
+    pub(crate) notes: Option<Element>,
     /// The element in our chart; `None` if we removed it.
-    pub(crate) here: Option<Thing>,
+    pub(crate) here: Option<Element>,
     /// The node's cluster in our chart, if stated.
     pub(crate) owner: Option<String>,
     /// `renamed`, `moved`, `retired`, `added`, `redrawn`.
@@ -21,9 +21,9 @@ pub(crate) struct Difference {
 
 /// A node or an edge.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Thing {
-    Box(String),
-    Arrow(String, String, EdgeKind),
+pub(crate) enum Element {
+    Node(String),
+    Edge(String, String, EdgeKind),
 }
 
 /// A row of one of the other two tables, without its reason.
@@ -69,20 +69,26 @@ fn difference(row: &Row) -> Difference {
     let known = ["renamed", "moved", "retired", "added", "redrawn"];
     let changes: Vec<String> = row[3].split(", ").map(str::to_owned).collect();
     assert!(changes.iter().all(|change| known.contains(&change.as_str())), "{row:?}");
-    Difference { chart: row[0].clone(), notes: thing(&row[1]), here: thing(here), owner, changes }
+    Difference {
+        chart: row[0].clone(),
+        notes: element(&row[1]),
+        here: element(here),
+        owner,
+        changes,
+    }
 }
 
-fn thing(cell: &str) -> Option<Thing> {
+fn element(cell: &str) -> Option<Element> {
     if cell == "-" {
         return None;
     }
     let inside = unquoted(cell);
-    let arrow = |sign: &str, kind| {
+    let edge = |sign: &str, kind| {
         let (from, to) = inside.split_once(sign)?;
-        Some(Thing::Arrow(from.to_owned(), to.to_owned(), kind))
+        Some(Element::Edge(from.to_owned(), to.to_owned(), kind))
     };
-    let found = arrow(" -> ", EdgeKind::Call).or_else(|| arrow(" ~> ", EdgeKind::Data));
-    Some(found.unwrap_or_else(|| Thing::Box(inside.to_owned())))
+    let found = edge(" -> ", EdgeKind::Call).or_else(|| edge(" ~> ", EdgeKind::Data));
+    Some(found.unwrap_or_else(|| Element::Node(inside.to_owned())))
 }
 
 fn unquoted(cell: &str) -> &str {
@@ -95,12 +101,12 @@ impl Difference {
     }
 }
 
-impl fmt::Display for Thing {
+impl fmt::Display for Element {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Thing::Box(name) => f.write_str(name),
-            Thing::Arrow(from, to, EdgeKind::Call) => write!(f, "{from} -> {to}"),
-            Thing::Arrow(from, to, EdgeKind::Data) => write!(f, "{from} ~> {to}"),
+            Element::Node(name) => f.write_str(name),
+            Element::Edge(from, to, EdgeKind::Call) => write!(f, "{from} -> {to}"),
+            Element::Edge(from, to, EdgeKind::Data) => write!(f, "{from} ~> {to}"),
         }
     }
 }

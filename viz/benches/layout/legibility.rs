@@ -16,7 +16,7 @@ use crate::table::{Row, Table};
 
 /// Size of a laptop screen, and font size of a node name, in points.
 const SCREEN: (f64, f64) = (1440.0, 800.0);
-const NAME: f64 = 12.0;
+const FONT_SIZE: f64 = 12.0;
 const REQUESTS: u64 = 20;
 
 /// A tiered system: each tier calls the next one.
@@ -80,7 +80,7 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
         let peer =
             peers::dot::run(&file, "json", false).output.and_then(|it| peers::dot::size(&it));
         let peer = peer.map_or(f64::NAN, |(width, height)| {
-            NAME * (SCREEN.0 / width).min(SCREEN.1 / height).min(1.0)
+            FONT_SIZE * (SCREEN.0 / width).min(SCREEN.1 / height).min(1.0)
         });
         let case = format!("legibility: {}", system.name);
         table.row(&Row { case: &case, ours, peer, peer_name: "dot", unit: "pt", runs: 1 });
@@ -108,9 +108,13 @@ fn traces(system: &System) -> TraceSet {
     for request in 0..REQUESTS {
         let start_ns = request * 1_000_000_000;
         let root = first[request as usize % first.len()];
-        let mut maker =
-            Maker { system, operations: &operations, trace: request + 1, spans: &mut traces.spans };
-        maker.run(root, None, (start_ns, start_ns + 900_000_000));
+        let mut generator = Generator {
+            system,
+            operations: &operations,
+            trace: request + 1,
+            spans: &mut traces.spans,
+        };
+        generator.run(root, None, (start_ns, start_ns + 900_000_000));
     }
     traces
 }
@@ -150,14 +154,14 @@ fn operations(system: &System, random: &mut Random) -> (Vec<Operation>, Vec<usiz
 }
 
 /// Generates the spans of one request.
-struct Maker<'a> {
+struct Generator<'a> {
     system: &'a System,
     operations: &'a [Operation],
     trace: u64,
     spans: &'a mut Vec<Span>,
 }
 
-impl Maker<'_> {
+impl Generator<'_> {
     fn run(&mut self, operation: usize, parent: Option<SpanId>, (start_ns, end_ns): (u64, u64)) {
         let Operation { service, name, calls } = &self.operations[operation];
         let mut parent = self.span((*service, name, SpanKind::Server), parent, (start_ns, end_ns));

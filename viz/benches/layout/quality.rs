@@ -17,9 +17,9 @@ use crate::table::{Row, Table};
 /// The baseline engines.
 const PEERS: [&str; 3] = ["dot", "dot, our sizes", "elkrs"];
 
-type Figure = (&'static str, &'static str, fn(&Quality) -> f64);
+type Metric = (&'static str, &'static str, fn(&Quality) -> f64);
 
-const FIGURES: [Figure; 12] = [
+const METRICS: [Metric; 12] = [
     ("crossings", "count", |it| it.crossings as f64),
     ("independent crossings", "count", |it| it.independent_crossings as f64),
     ("arrows through boxes", "count", |it| it.through_boxes as f64),
@@ -73,7 +73,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
     for (peer_name, ((ours, theirs, runs), failed)) in
         PEERS.into_iter().zip(sums.into_iter().zip(peer_failures))
     {
-        for (name, unit, figure) in FIGURES {
+        for (name, unit, figure) in METRICS {
             let (case, ours, peer) = (format!("quality: {name}"), figure(&ours), figure(&theirs));
             table.row(&Row { case: &case, ours, peer, peer_name, unit, runs });
         }
@@ -115,7 +115,7 @@ fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGr
     let engine = engine.replace(", ", "_").replace(' ', "_");
     let counted = quality(graph, placed);
     let figures: Vec<String> =
-        FIGURES.iter().map(|(.., figure)| format!("{:.3}", figure(&counted))).collect();
+        METRICS.iter().map(|(.., figure)| format!("{:.3}", figure(&counted))).collect();
     let line = format!("{},{},{}\n", chart.name, chart.nodes.len(), figures.join(","));
     let place = dir.join(&engine);
     let written = fs::create_dir_all(&place)
@@ -127,7 +127,7 @@ fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGr
 /// Adds a line to a table, with a heading if it is the first one.
 fn append(file: &Path, line: &str) -> std::io::Result<()> {
     if !file.exists() {
-        let names: Vec<&str> = FIGURES.iter().map(|(name, ..)| *name).collect();
+        let names: Vec<&str> = METRICS.iter().map(|(name, ..)| *name).collect();
         fs::write(file, format!("chart,boxes,{}\n", names.join(",")))?;
     }
     fs::OpenOptions::new().append(true).open(file)?.write_all(line.as_bytes())

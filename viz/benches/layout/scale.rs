@@ -24,7 +24,7 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
             let run = peers::dot::run(&file, "json", true);
             let dots = run.output.as_ref().map_or(f64::NAN, |_| run.took.as_secs_f64());
             let dot_mb = run.peak_kb.map_or(f64::NAN, |kb| kb as f64 / 1024.0);
-            let dot_name = if run.late { "dot, over 60 s" } else { "dot" };
+            let dot_name = if run.timed_out { "dot, over 60 s" } else { "dot" };
             for (peer_name, peer, peer_mb) in [(dot_name, dots, dot_mb), ("elkrs", elkrs, elkrs_mb)]
             {
                 let case = format!("scale: {nodes} boxes, {kind}, time");

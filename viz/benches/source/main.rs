@@ -125,7 +125,7 @@ fn found(graph: &SourceGraph, truth: &mir::Truth) -> BTreeSet<Edge> {
         }
         let from = &graph.functions[call.from];
         let to = &graph.functions[call.declared.unwrap_or(call.to)];
-        let is_operator = to.of_trait.as_deref().is_some_and(names::is_unwritten);
+        let is_operator = to.of_trait.as_deref().is_some_and(names::is_implicit);
         if truth.callers.contains(&from.name) && !is_operator {
             found.insert((from.name.clone(), to.name.clone()));
         }

@@ -9,7 +9,7 @@ use std::path::Path;
 use raftlens_viz::from_source::{NameKind, SourceGraph};
 
 use crate::Edge;
-use crate::names::{Callee, callee, is_unwritten, last};
+use crate::names::{Callee, callee, is_implicit, last};
 
 /// The ground truth from the compiler.
 pub(crate) struct Truth {
@@ -54,7 +54,7 @@ pub(crate) fn calls(text: &str, root: &Path, graph: &SourceGraph) -> Truth {
             let to = match callee(text) {
                 Some(Callee::Path(path)) => path_name(&path, &of_function, &types, &modules),
                 Some(Callee::OfTrait(of, of_trait, method)) => {
-                    if is_unwritten(&of_trait) {
+                    if is_implicit(&of_trait) {
                         continue;
                     }
                     let own = format!("{of}::{method}");

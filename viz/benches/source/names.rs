@@ -1,7 +1,7 @@
 //! Names as the compiler prints them in MIR, and as they are compared.
 
 /// Traits whose methods are called implicitly, by operators, loops, scope ends and attributes.
-const UNWRITTEN: [&str; 26] = [
+const IMPLICIT: [&str; 26] = [
     "Add",
     "AddAssign",
     "Deref",
@@ -30,8 +30,8 @@ const UNWRITTEN: [&str; 26] = [
     "Future",
 ];
 
-pub(crate) fn is_unwritten(name: &str) -> bool {
-    UNWRITTEN.contains(&name)
+pub(crate) fn is_implicit(name: &str) -> bool {
+    IMPLICIT.contains(&name)
 }
 
 /// A callee.

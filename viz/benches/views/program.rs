@@ -22,9 +22,9 @@ const NODES: std::ops::RangeInclusive<usize> = 12..=30;
 /// Maximum call depth of a chart.
 const DEPTH: usize = 4;
 /// Maximum spans per trace.
-const SPANS_A_TRACE: usize = 30;
+const SPANS_PER_TRACE: usize = 30;
 /// Spans per export batch.
-const SPANS_A_LINE: usize = 500;
+const SPANS_PER_LINE: usize = 500;
 
 /// The program's call graph and the charts derived from it.
 pub(crate) struct Program {
@@ -72,7 +72,12 @@ impl Program {
         let mut entries: Vec<(usize, String)> = entries.into_iter().collect();
         entries.sort_unstable();
         let (entries, charts) = entries.into_iter().unzip();
-        Program { charts, entries, calls, names: source.functions.iter().map(says).collect() }
+        Program {
+            charts,
+            entries,
+            calls,
+            names: source.functions.iter().map(span_identity).collect(),
+        }
     }
 
     /// Writes a run of `spans` spans as OTLP JSON lines. `number` varies the branches and
@@ -89,10 +94,10 @@ impl Program {
         let mut line = one_process();
         let mut left = spans;
         while left > 0 {
-            let mut trace = run.trace(left.min(SPANS_A_TRACE));
+            let mut trace = run.trace(left.min(SPANS_PER_TRACE));
             left -= trace.len();
             line.spans.append(&mut trace);
-            if line.spans.len() >= SPANS_A_LINE || left == 0 {
+            if line.spans.len() >= SPANS_PER_LINE || left == 0 {
                 write(&line, &mut file, format::Format::OtlpJsonLines).unwrap();
                 line = one_process();
             }
@@ -165,7 +170,7 @@ impl Run<'_> {
 }
 
 /// Name and attributes of a function's spans.
-fn says(function: &raftlens_viz::from_source::Function) -> (ArcStr, Vec<Attribute>) {
+fn span_identity(function: &raftlens_viz::from_source::Function) -> (ArcStr, Vec<Attribute>) {
     let title = function.name.rsplit("::").next().unwrap_or(&function.name);
     let text =
         |key: &str, value: &str| Attribute { key: key.into(), value: Value::Str(value.into()) };

@@ -17,7 +17,7 @@ use serde_json::Value;
 
 /// The structure that both parsers must agree on.
 #[derive(Debug, PartialEq, Default)]
-struct Seen {
+struct Structure {
     /// Nodes with the clusters around each.
     nodes: BTreeMap<String, BTreeSet<String>>,
     /// Edges by endpoint names, with their multiplicity.
@@ -54,9 +54,9 @@ fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Option<Output> {
     Some(output)
 }
 
-fn ours(bytes: &[u8]) -> Seen {
+fn ours(bytes: &[u8]) -> Structure {
     let graph = FlowGraph::from_dot(bytes, &DotOptions::default()).unwrap();
-    let mut seen = Seen::default();
+    let mut seen = Structure::default();
     for (_, node) in graph.nodes() {
         seen.nodes.insert(node.identity.clone(), node.owner.iter().cloned().collect());
     }
@@ -67,7 +67,7 @@ fn ours(bytes: &[u8]) -> Seen {
     seen
 }
 
-fn theirs(json: &[u8]) -> Seen {
+fn theirs(json: &[u8]) -> Structure {
     let answer: Value = serde_json::from_str(&String::from_utf8_lossy(json)).unwrap();
     let list = |of: &Value, key: &str| of[key].as_array().cloned().unwrap_or_default();
     let names: BTreeMap<u64, String> = list(&answer, "objects")
@@ -77,7 +77,7 @@ fn theirs(json: &[u8]) -> Seen {
         })
         .collect();
     let subgraphs = answer["_subgraph_cnt"].as_u64().unwrap();
-    let mut seen = Seen::default();
+    let mut seen = Structure::default();
     for (id, name) in names.iter().filter(|(id, _)| **id >= subgraphs) {
         seen.nodes.insert(name.clone(), BTreeSet::new());
         assert!(*id >= subgraphs);

@@ -10,7 +10,7 @@ use crate::mutated;
 /// Mutations per target.
 const ROUNDS: usize = 4_000;
 /// Tokens that the mutator inserts.
-const PIECES: [&str; 28] = [
+const DICTIONARY: [&str; 28] = [
     "{",
     "}",
     "[",
@@ -43,10 +43,10 @@ const PIECES: [&str; 28] = [
 
 #[test]
 fn any_dot_is_parsed_or_rejected() {
-    mutated::replay(targets::TARGETS[0], &PIECES, ROUNDS, targets::read);
+    mutated::replay(targets::TARGETS[0], &DICTIONARY, ROUNDS, targets::read);
 }
 
 #[test]
 fn any_macros_are_expanded_or_rejected() {
-    mutated::replay(targets::TARGETS[1], &PIECES, ROUNDS, targets::read);
+    mutated::replay(targets::TARGETS[1], &DICTIONARY, ROUNDS, targets::read);
 }

@@ -10,7 +10,7 @@ use crate::mutated;
 /// Number of mutations.
 const ROUNDS: usize = 1_500;
 /// Tokens that the mutator inserts.
-const PIECES: [&str; 32] = [
+const DICTIONARY: [&str; 32] = [
     "{",
     "}",
     "(",
@@ -48,7 +48,7 @@ const PIECES: [&str; 32] = [
 #[test]
 fn any_source_is_read_or_rejected() {
     let (mut parsed, mut refused) = (0, 0);
-    mutated::replay(source::TARGET, &PIECES, ROUNDS, |bytes| {
+    mutated::replay(source::TARGET, &DICTIONARY, ROUNDS, |bytes| {
         let graph = source::read(bytes);
         match graph.lines {
             0 => refused += 1,

@@ -12,19 +12,23 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use crate::fixtures::{chart, connect, data, place};
+use crate::fixtures::{add_node, chart, connect, data};
 use raftlens_viz::{Chart, DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
 
 /// One of everything: kinds, nesting, ports, both edges, a loop, and text that needs escaping.
 fn everything() -> FlowGraph {
     let mut graph = FlowGraph::new("One of everything");
-    let start = place(&mut graph, "RaftKV", "RaftKv::async_snapshot", NodeKind::Function);
-    let read = place(&mut graph, "LocalReader", "LocalReader::read", NodeKind::Function);
-    let lease = place(&mut graph, "LocalReader/leader lease", "Valid", NodeKind::Case);
-    let bound =
-        place(&mut graph, "LocalReader/leader lease", "Lease<\"bound\"> & {x}", NodeKind::Variable);
+    let start = add_node(&mut graph, "RaftKV", "RaftKv::async_snapshot", NodeKind::Function);
+    let read = add_node(&mut graph, "LocalReader", "LocalReader::read", NodeKind::Function);
+    let lease = add_node(&mut graph, "LocalReader/leader lease", "Valid", NodeKind::Case);
+    let bound = add_node(
+        &mut graph,
+        "LocalReader/leader lease",
+        "Lease<\"bound\"> & {x}",
+        NodeKind::Variable,
+    );
     let fields = vec!["term".to_owned(), "n".to_owned(), "cb|Vec<u8>".to_owned()];
-    let command = place(&mut graph, "", "RaftCommand", NodeKind::Struct { fields });
+    let command = add_node(&mut graph, "", "RaftCommand", NodeKind::Struct { fields });
     connect(&mut graph, start, read, EdgeKind::Call);
     connect(&mut graph, read, lease, EdgeKind::Data);
     connect(&mut graph, lease, bound, EdgeKind::Call);

@@ -7,7 +7,7 @@
     reason = "a test stops, and says what it skips"
 )]
 
-use crate::fixtures::{connect, place};
+use crate::fixtures::{add_node, connect};
 use raftlens_viz::{
     DotOptions, DrawOptions, EdgeHints, EdgeKind, Embedded, FlowGraph, Format, Layout, LayoutError,
     NodeKind, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, draw, layout_violations,
@@ -60,7 +60,7 @@ fn cycles_loops_and_parallel_edges() {
     let nodes: Vec<_> = names
         .iter()
         .enumerate()
-        .map(|(i, name)| place(&mut graph, ["x", "x/y", "z", ""][i], name, NodeKind::Function))
+        .map(|(i, name)| add_node(&mut graph, ["x", "x/y", "z", ""][i], name, NodeKind::Function))
         .collect();
     for (from, to) in [(0, 1), (1, 2), (2, 3), (3, 0), (1, 0), (2, 0)] {
         connect(&mut graph, nodes[from], nodes[to], EdgeKind::Call);
@@ -76,7 +76,7 @@ fn cycles_loops_and_parallel_edges() {
 #[test]
 fn one_node_that_calls_itself() {
     let mut graph = FlowGraph::new("recursion");
-    let at = place(&mut graph, "Tree", "walk", NodeKind::Function);
+    let at = add_node(&mut graph, "Tree", "walk", NodeKind::Function);
     connect(&mut graph, at, at, EdgeKind::Call);
     check("recursion", &graph);
 }
@@ -84,11 +84,11 @@ fn one_node_that_calls_itself() {
 #[test]
 fn a_hub_and_a_chain() {
     let mut graph = FlowGraph::new("hub");
-    let hub = place(&mut graph, "Peer", "hub", NodeKind::Function);
+    let hub = add_node(&mut graph, "Peer", "hub", NodeKind::Function);
     let mut last = hub;
     for index in 0..40 {
         let owner = ["Peer", "Store", "Peer/inner"][index % 3];
-        let next = place(&mut graph, owner, &format!("call_{index}"), NodeKind::Function);
+        let next = add_node(&mut graph, owner, &format!("call_{index}"), NodeKind::Function);
         connect(&mut graph, hub, next, EdgeKind::Call);
         connect(&mut graph, last, next, EdgeKind::Data);
         last = next;
@@ -102,7 +102,7 @@ fn clusters_nested_thirty_deep() {
     let mut last = None;
     for depth in 1..=30 {
         let owner = (0..depth).map(|level| format!("c{level}")).collect::<Vec<_>>().join("/");
-        let next = place(&mut graph, &owner, &format!("f{depth}"), NodeKind::Function);
+        let next = add_node(&mut graph, &owner, &format!("f{depth}"), NodeKind::Function);
         if let Some(last) = last {
             connect(&mut graph, last, next, EdgeKind::Call);
             connect(&mut graph, next, last, EdgeKind::Data);
@@ -194,7 +194,7 @@ fn generated(seed: u64, nodes: usize) -> FlowGraph {
                 _ => NodeKind::Function,
             };
             let name = format!("{}_{index}", "function_name".repeat(1 + below(4)));
-            place(&mut graph, owners[below(owners.len())], &name, kind)
+            add_node(&mut graph, owners[below(owners.len())], &name, kind)
         })
         .collect();
     for index in 0..nodes * 3 / 2 {

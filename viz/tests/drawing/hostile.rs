@@ -58,7 +58,7 @@ const KNOWN: [&str; 10] =
     ["svg", "title", "desc", "style", "g", "a", "rect", "path", "text", "tspan"];
 
 /// Returns executable content, and characters that reorder or break the surrounding text.
-fn faults(svg: &str) -> Vec<String> {
+fn violations(svg: &str) -> Vec<String> {
     let mut faults = Vec::new();
     let xml = roxmltree::Document::parse(svg).unwrap();
     for node in xml.descendants().filter(|node| node.is_element()) {
@@ -86,7 +86,7 @@ fn hostile_names_give_well_formed_inert_svg() {
             let options = DrawOptions { source_url, heat: Heat::P99, ..DrawOptions::default() };
             let svg = draw(&graph(&text), &options).unwrap();
             let start: String = text.chars().take(40).collect();
-            assert_eq!(faults(&svg), Vec::<String>::new(), "{start:?}");
+            assert_eq!(violations(&svg), Vec::<String>::new(), "{start:?}");
             // A tooltip line has up to 4,000 characters, and escaping can expand each to four or
             // five.
             assert!(svg.len() < 1_500_000, "{start:?} made {} bytes", svg.len());
@@ -98,7 +98,7 @@ fn hostile_names_give_well_formed_inert_svg() {
 fn executable_content_is_detected() {
     let svg = |inside: &str| format!("<svg>{inside}</svg>");
     for bad in ["<script/>", "<g onload=''/>", "<a href='javascript:1'/>", "\u{202e}"] {
-        assert!(!faults(&svg(bad)).is_empty(), "{bad}");
+        assert!(!violations(&svg(bad)).is_empty(), "{bad}");
     }
-    assert!(faults(&svg("<a href='src/a.rs'/>")).is_empty());
+    assert!(violations(&svg("<a href='src/a.rs'/>")).is_empty());
 }

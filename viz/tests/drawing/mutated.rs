@@ -17,9 +17,9 @@ fn seeds(name: &str) -> Vec<Vec<u8>> {
 }
 
 /// Prints the input if the reader panics.
-struct Culprit<'a>(&'a [u8]);
+struct PrintOnPanic<'a>(&'a [u8]);
 
-impl Drop for Culprit<'_> {
+impl Drop for PrintOnPanic<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("this is not survived: {:.4000}", String::from_utf8_lossy(self.0));
@@ -28,7 +28,7 @@ impl Drop for Culprit<'_> {
 }
 
 /// Applies one mutation, which may insert one of `pieces`.
-fn change(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8>], &[&str])) {
+fn mutate(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8>], &[&str])) {
     let start = random.random_range(0..=bytes.len());
     let slice = start..random.random_range(start..=bytes.len());
     match random.random_range(0..7) {
@@ -58,7 +58,7 @@ fn change(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8
 }
 
 /// Replaces one word with another from the same input, so that it usually still parses.
-fn exchange_word(random: &mut SmallRng, bytes: &mut Vec<u8>) {
+fn replace_word(random: &mut SmallRng, bytes: &mut Vec<u8>) {
     let is_word = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || !byte.is_ascii();
     let word = |random: &mut SmallRng| {
         let start = random.random_range(0..=bytes.len());
@@ -81,12 +81,12 @@ pub(crate) fn replay(name: &str, pieces: &[&str], rounds: usize, mut read: impl 
             let times = random.random_range(1..5);
             for _ in 0..times {
                 match round % 2 {
-                    0 => exchange_word(&mut random, &mut bytes),
-                    _ => change(&mut random, &mut bytes, (&seeds, pieces)),
+                    0 => replace_word(&mut random, &mut bytes),
+                    _ => mutate(&mut random, &mut bytes, (&seeds, pieces)),
                 }
             }
         }
-        let _culprit = Culprit(&bytes);
+        let _culprit = PrintOnPanic(&bytes);
         read(&bytes);
     }
 }

@@ -7,7 +7,7 @@ use raftlens_viz::{
 use resvg::tiny_skia::Pixmap;
 
 /// No font but the built-in one.
-fn alone(scale: Option<f64>) -> PictureOptions {
+fn builtin_font_only(scale: Option<f64>) -> PictureOptions {
     let fonts = PictureFonts { system: false, ..PictureFonts::default() };
     PictureOptions { scale, fonts }
 }
@@ -20,7 +20,7 @@ fn named(title: &str) -> String {
 }
 
 /// Counts the pixels that are darker than any line or background, which must be text.
-fn ink(picture: &[u8]) -> usize {
+fn text_pixels(picture: &[u8]) -> usize {
     let pixels = Pixmap::decode_png(picture).unwrap();
     pixels.pixels().iter().filter(|pixel| pixel.red() < 90 && pixel.blue() < 110).count()
 }
@@ -28,8 +28,8 @@ fn ink(picture: &[u8]) -> usize {
 #[test]
 fn text_renders_without_installed_fonts() {
     for title in ["propose", "Проверка", "εγγραφή", "çà→ñ"] {
-        let with = ink(&png(&named(title), &alone(None)).unwrap().bytes);
-        let without = ink(&png(&named(""), &alone(None)).unwrap().bytes);
+        let with = text_pixels(&png(&named(title), &builtin_font_only(None)).unwrap().bytes);
+        let without = text_pixels(&png(&named(""), &builtin_font_only(None)).unwrap().bytes);
         assert!(with > without + 100, "{title}: {with} dark pixels, {without} without a title");
     }
 }
@@ -38,7 +38,7 @@ fn text_renders_without_installed_fonts() {
 fn scale_is_pixels_per_point() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
     let size = |scale| {
-        let picture = png(&svg, &alone(scale)).unwrap();
+        let picture = png(&svg, &builtin_font_only(scale)).unwrap();
         assert_eq!(picture.notes, Vec::<String>::new());
         Pixmap::decode_png(&picture.bytes).unwrap().width()
     };
@@ -50,7 +50,7 @@ fn scale_is_pixels_per_point() {
 #[test]
 fn pdf_keeps_text_as_text() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
-    let page = pdf(&svg, &alone(None)).unwrap().bytes;
+    let page = pdf(&svg, &builtin_font_only(None)).unwrap().bytes;
     let has = |word: &str| page.windows(word.len()).any(|part| part == word.as_bytes());
     assert!(page.starts_with(b"%PDF-") && has("RaftlensSans") && has("ToUnicode"));
 }
@@ -63,10 +63,13 @@ fn huge_images_are_scaled_down_or_rejected() {
              <rect width=\"9\" height=\"9\"/></svg>"
         )
     };
-    let small = png(&blank(30_000), &alone(None)).unwrap();
+    let small = png(&blank(30_000), &builtin_font_only(None)).unwrap();
     assert!(small.notes[0].contains("0.27"), "{:?}", small.notes);
-    assert!(pdf(&blank(30_000), &alone(None)).unwrap().notes[0].contains("0.48"));
-    for result in [png(&blank(400_000), &alone(None)), pdf(&blank(400_000), &alone(None))] {
+    assert!(pdf(&blank(30_000), &builtin_font_only(None)).unwrap().notes[0].contains("0.48"));
+    for result in [
+        png(&blank(400_000), &builtin_font_only(None)),
+        pdf(&blank(400_000), &builtin_font_only(None)),
+    ] {
         assert!(matches!(result, Err(PictureError::TooLarge { .. })), "{result:?}");
     }
 }
@@ -74,11 +77,11 @@ fn huge_images_are_scaled_down_or_rejected() {
 #[test]
 fn invalid_scale_or_svg_is_rejected() {
     for scale in [0.0, -1.0, f64::NAN, f64::INFINITY, 1e9] {
-        let result = png(&named("x"), &alone(Some(scale)));
+        let result = png(&named("x"), &builtin_font_only(Some(scale)));
         assert!(matches!(result, Err(PictureError::BadScale(_))), "{result:?}");
     }
     for svg in ["", "<svg", "<html/>"] {
-        let result = png(svg, &alone(None));
+        let result = png(svg, &builtin_font_only(None));
         assert!(matches!(result, Err(PictureError::BadSvg(_))), "{result:?}");
     }
 }

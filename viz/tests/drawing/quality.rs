@@ -40,8 +40,8 @@ fn no_overlaps_node_crossings_or_lost_edges() {
 }
 
 /// Returns the minimum distance from a route to a node, sampled at one-point intervals.
-fn room(way: &[Point], rect: &Rect) -> f64 {
-    let steps = way.windows(2).flat_map(|piece| {
+fn clearance(route: &[Point], rect: &Rect) -> f64 {
+    let steps = route.windows(2).flat_map(|piece| {
         let (x, y) = (piece[1].x - piece[0].x, piece[1].y - piece[0].y);
         let count = x.hypot(y).ceil().max(1.0) as usize;
         (0..=count).map(move |step| {
@@ -50,9 +50,9 @@ fn room(way: &[Point], rect: &Rect) -> f64 {
         })
     });
     let off = |at: f64, from: f64, end: f64| (from - at).max(at - end).max(0.0);
-    let room =
+    let clearance =
         steps.map(|(x, y)| off(x, rect.x, rect.right()).hypot(off(y, rect.y, rect.bottom())));
-    room.fold(f64::INFINITY, f64::min)
+    clearance.fold(f64::INFINITY, f64::min)
 }
 
 #[test]
@@ -65,9 +65,9 @@ fn rounded_corners_keep_two_points_of_clearance() {
             let drawn = edge.flattened();
             for (index, rect) in placed.boxes.iter().enumerate() {
                 let is_end = index == sized.from || index == sized.to;
-                let left = room(&drawn, rect);
+                let left = clearance(&drawn, rect);
                 // Rounding cannot add clearance where the polyline itself is closer.
-                if !is_end && left < room(&edge.points, rect).min(2.0) - 0.1 {
+                if !is_end && left < clearance(&edge.points, rect).min(2.0) - 0.1 {
                     near.push(format!("{}: {left:.2} points to box {index}", chart.name));
                 }
             }

@@ -21,7 +21,7 @@ use roxmltree::{Document, Node};
 /// Fonts with the metrics of Times, Arial and DejaVu Serif.
 const FONTS: [&str; 3] = ["Liberation Serif", "Liberation Sans", "DejaVu Serif"];
 /// Tolerance for a viewer's rounding, in points.
-const SLACK: f64 = 0.6;
+const TOLERANCE: f64 = 0.6;
 
 /// Records, clusters and labels in many scripts.
 const SCRIPTS: &str = r#"digraph {
@@ -62,7 +62,7 @@ fn in_font(svg: &str, font: &str) -> String {
 }
 
 /// Whether `program` can be started.
-fn is_there(program: &str) -> bool {
+fn is_installed(program: &str) -> bool {
     let is_present = Command::new(program).arg("--version").output().is_ok();
     if !is_present {
         eprintln!("SKIPPED: {program} is not installed; NOTHING was tried in it");
@@ -72,7 +72,7 @@ fn is_there(program: &str) -> bool {
 
 /// Returns the shape that contains a text: its node's outline, or its label's or cluster's
 /// background.
-fn holder<'a>(text: Node<'a, 'a>) -> Option<(&'static str, Node<'a, 'a>)> {
+fn container<'a>(text: Node<'a, 'a>) -> Option<(&'static str, Node<'a, 'a>)> {
     for group in text.ancestors().skip(1) {
         let class = group.attribute("class").unwrap_or("").split(' ').next().unwrap_or("");
         let (kind, part) = match class {
@@ -175,10 +175,10 @@ fn resvg_keeps_text_in_its_node() {
                     eprintln!("SKIPPED in resvg: no font here has the letters of {letters}");
                     continue;
                 };
-                let Some((_, shape)) = holder(*text) else { continue };
+                let Some((_, shape)) = container(*text) else { continue };
                 let [left, _, right, _] = bounds(shape);
-                let inside = f64::from(rect.left()) >= left - SLACK
-                    && f64::from(rect.right()) <= right + SLACK;
+                let inside = f64::from(rect.left()) >= left - TOLERANCE
+                    && f64::from(rect.right()) <= right + TOLERANCE;
                 assert!(inside, "{name} in {font}: {:?} {rect:?} in {left}..{right}", text.text());
                 tried += 1;
             }
@@ -192,7 +192,7 @@ fn resvg_keeps_text_in_its_node() {
 #[test]
 #[ignore = "make test-browser"]
 fn rsvg_keeps_text_in_its_node() {
-    if !is_there("rsvg-convert") {
+    if !is_installed("rsvg-convert") {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
@@ -218,7 +218,7 @@ fn rsvg_keeps_text_in_its_node() {
             let xml = Document::parse(&svg).unwrap();
             let held = xml.descendants().filter(|it| it.has_tag_name("text") && is_kind(*it));
             let rooms: Vec<[f64; 4]> =
-                held.filter_map(|text| holder(text)).map(|(_, shape)| bounds(shape)).collect();
+                held.filter_map(|text| container(text)).map(|(_, shape)| bounds(shape)).collect();
             let drawn = picture(&with_texts(&svg, is_kind));
             for (index, (one, other)) in drawn.pixels().iter().zip(empty.pixels()).enumerate() {
                 if one == other {
@@ -267,7 +267,7 @@ fn chromium_keeps_text_in_its_node() {
     let mut expected = 0;
     for (name, svg) in charts() {
         let xml = Document::parse(&svg).unwrap();
-        let held = |it: &Node<'_, '_>| it.has_tag_name("text") && holder(*it).is_some();
+        let held = |it: &Node<'_, '_>| it.has_tag_name("text") && container(*it).is_some();
         expected += FONTS.len() * xml.descendants().filter(held).count();
         for font in FONTS {
             let svg = in_font(&svg, font);
@@ -288,7 +288,7 @@ fn chromium_keeps_text_in_its_node() {
     assert_eq!(lines.len(), expected, "{}", String::from_utf8_lossy(&output.stderr));
     for line in &lines {
         let over: f64 = line.split(" @ ").nth(1).unwrap().parse().unwrap();
-        assert!(over <= SLACK, "{line}: {over} points outside");
+        assert!(over <= TOLERANCE, "{line}: {over} points outside");
     }
     eprintln!("{program}: {} texts inside", lines.len());
 }

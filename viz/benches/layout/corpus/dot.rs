@@ -23,7 +23,7 @@ pub(crate) fn write_sized(chart: &Chart, sized: &SizedGraph) -> String {
 /// The attribute lists of nodes, clusters and edges.
 trait Attributes {
     fn defaults(&self) -> &'static str;
-    fn of_box(&self, chart: &Chart, index: usize) -> String;
+    fn of_node(&self, chart: &Chart, index: usize) -> String;
     fn of_cluster(&self, chart: &Chart, index: usize) -> String;
     fn label(&self, chart: &Chart, index: usize) -> Option<String>;
     /// The record port for an edge that names no field.
@@ -80,7 +80,7 @@ fn write_level(
         let _ = writeln!(out, "{indent}}}");
     }
     for (index, _) in chart.nodes.iter().enumerate().filter(|(_, it)| it.cluster == level) {
-        let _ = writeln!(out, "{indent}n{index} [{}];", attributes.of_box(chart, index));
+        let _ = writeln!(out, "{indent}n{index} [{}];", attributes.of_node(chart, index));
     }
 }
 
@@ -92,7 +92,7 @@ impl Attributes for Texts {
         "node [shape=box]"
     }
 
-    fn of_box(&self, chart: &Chart, index: usize) -> String {
+    fn of_node(&self, chart: &Chart, index: usize) -> String {
         let of = &chart.nodes[index];
         let mut lines = vec![of.title.as_str()];
         lines.extend(of.note.as_deref());
@@ -138,7 +138,7 @@ impl Attributes for Sizes<'_> {
         "node [shape=box fixedsize=true label=\"\"]"
     }
 
-    fn of_box(&self, _: &Chart, index: usize) -> String {
+    fn of_node(&self, _: &Chart, index: usize) -> String {
         let of = &self.0.boxes[index];
         let Size { width, height } = of.size;
         let mut authored = format!("width={:.4} height={:.4}", width / INCH, height / INCH);

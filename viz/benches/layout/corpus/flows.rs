@@ -179,15 +179,15 @@ pub(super) fn chart(seed: u64) -> Chart {
         clusters: clusters(&recipe, &mut random),
         edges: Vec::new(),
     };
-    let mut maker = Maker { chart, recipe, random };
-    maker.chains();
-    maker.rejoins();
-    maker.hubs();
-    maker.oddities();
-    maker.words();
-    maker.records();
-    maker.chart.settle();
-    maker.chart
+    let mut generator = Generator { chart, recipe, random };
+    generator.chains();
+    generator.rejoins();
+    generator.hubs();
+    generator.special_cases();
+    generator.words();
+    generator.records();
+    generator.chart.sort_nodes();
+    generator.chart
 }
 
 fn clusters(recipe: &Recipe, random: &mut Random) -> Vec<ChartCluster> {
@@ -207,13 +207,13 @@ fn clusters(recipe: &Recipe, random: &mut Random) -> Vec<ChartCluster> {
     clusters
 }
 
-struct Maker {
+struct Generator {
     chart: Chart,
     recipe: Recipe,
     random: Random,
 }
 
-impl Maker {
+impl Generator {
     fn add_node(&mut self, cluster: Option<usize>) -> usize {
         let random = &mut self.random;
         let mut title = format!("{}_{}", random.pick(&VERBS), random.pick(&NOUNS));
@@ -314,7 +314,7 @@ impl Maker {
     }
 
     /// Adds self-loops, data edges parallel to calls, and isolated nodes.
-    fn oddities(&mut self) {
+    fn special_cases(&mut self) {
         let count = self.chart.nodes.len();
         if self.random.chance(0.08) {
             let at = self.random.below(count);

@@ -48,7 +48,7 @@ pub(crate) fn chart(nodes: usize, clustered: bool) -> Chart {
             chart.connect(ChartEdge { from: far, to: index, ..ChartEdge::default() });
         }
     }
-    chart.settle();
+    chart.sort_nodes();
     chart
 }
 

@@ -159,20 +159,20 @@ impl Chart {
     }
 
     /// The chart without one node and its edges; clusters that become empty go as well.
-    pub(crate) fn without(&self, gone: usize) -> Chart {
+    pub(crate) fn without(&self, removed: usize) -> Chart {
         let mut chart = self.clone();
-        chart.nodes.remove(gone);
-        chart.edges.retain(|edge| edge.from != gone && edge.to != gone);
+        chart.nodes.remove(removed);
+        chart.edges.retain(|edge| edge.from != removed && edge.to != removed);
         for edge in &mut chart.edges {
-            edge.from -= usize::from(edge.from > gone);
-            edge.to -= usize::from(edge.to > gone);
+            edge.from -= usize::from(edge.from > removed);
+            edge.to -= usize::from(edge.to > removed);
         }
         chart.drop_empty_clusters();
         chart
     }
 
     /// Sorts the nodes into file order, cluster by cluster.
-    fn settle(&mut self) {
+    fn sort_nodes(&mut self) {
         self.drop_empty_clusters();
         let (mut order, mut clusters) = (Vec::with_capacity(self.nodes.len()), Vec::new());
         self.collect(None, &mut order, &mut clusters);

@@ -45,7 +45,7 @@ fn read(text: &str) -> Chart {
             None => edges(&mut chart, line),
         }
     }
-    chart.settle();
+    chart.sort_nodes();
     chart
 }
 

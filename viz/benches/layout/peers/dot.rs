@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::corpus::Chart;
 
 /// Timeout of one run.
-pub(crate) const LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
 /// Line segments per Bézier segment.
@@ -25,7 +25,7 @@ pub(crate) struct Run {
     pub(crate) output: Option<Vec<u8>>,
     pub(crate) took: Duration,
     /// Whether it timed out.
-    pub(crate) late: bool,
+    pub(crate) timed_out: bool,
     /// Peak resident memory, if requested.
     pub(crate) peak_kb: Option<u64>,
 }
@@ -40,7 +40,7 @@ pub(crate) fn run(file: &Path, format: &str, watch: bool) -> Run {
         .stderr(Stdio::null())
         .spawn();
     let Ok(mut child) = spawned else {
-        return Run { output: None, took: start.elapsed(), late: false, peak_kb: None };
+        return Run { output: None, took: start.elapsed(), timed_out: false, peak_kb: None };
     };
     let (sender, receiver) = mpsc::channel();
     let mut pipe = child.stdout.take();
@@ -50,11 +50,11 @@ pub(crate) fn run(file: &Path, format: &str, watch: bool) -> Run {
         let _ = sender.send((read, output));
     });
     let mut peak_kb = None;
-    let step = if watch { Duration::from_millis(20) } else { LIMIT };
+    let step = if watch { Duration::from_millis(20) } else { TIMEOUT };
     let output = loop {
         match receiver.recv_timeout(step) {
             Ok((_, output)) => break Some(output),
-            Err(_) if start.elapsed() >= LIMIT => break None,
+            Err(_) if start.elapsed() >= TIMEOUT => break None,
             Err(_) => peak_kb = high_water(&child).max(peak_kb),
         }
     };
@@ -64,7 +64,7 @@ pub(crate) fn run(file: &Path, format: &str, watch: bool) -> Run {
         let _ = child.kill();
     }
     let succeeded = child.wait().is_ok_and(|status| status.success());
-    Run { output: output.filter(|_| succeeded), took, late, peak_kb }
+    Run { output: output.filter(|_| succeeded), took, timed_out: late, peak_kb }
 }
 
 fn high_water(child: &Child) -> Option<u64> {

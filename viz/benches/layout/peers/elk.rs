@@ -21,7 +21,7 @@ struct ReadingOrder {
     /// Each node's position in a depth-first traversal of the levels.
     place: Vec<usize>,
     /// For each edge, whether it runs backwards.
-    against: Vec<bool>,
+    is_reversed: Vec<bool>,
 }
 
 impl ReadingOrder {
@@ -38,7 +38,7 @@ impl ReadingOrder {
         }
         let edges = graph.arrows.iter();
         let against = edges.map(|edge| place[edge.from] > place[edge.to]).collect();
-        ReadingOrder { levels, place, against }
+        ReadingOrder { levels, place, is_reversed: against }
     }
 }
 
@@ -162,7 +162,7 @@ impl Writer<'_> {
             false => format!("b{of_node}"),
         };
         let (tail, head) = (end(edge.from, "t"), end(edge.to, "h"));
-        let turned = self.order.against[index];
+        let turned = self.order.is_reversed[index];
         let (source, target) = if turned { (head, tail) } else { (tail, head) };
         let mut out = Map::new();
         out.insert("id".to_owned(), json!(format!("a{index}")));
@@ -197,7 +197,7 @@ fn has_rows(sized: &SizedNode) -> bool {
 fn ports(graph: &SizedGraph, order: &ReadingOrder) -> Vec<Vec<Value>> {
     let mut ports = vec![Vec::new(); graph.boxes.len()];
     for (index, edge) in graph.arrows.iter().enumerate() {
-        let turned = order.against[index];
+        let turned = order.is_reversed[index];
         let ends =
             [(edge.from, edge.from_port, "t", !turned), (edge.to, edge.to_port, "h", turned)];
         for (of_node, port, which, east) in ends {
@@ -242,7 +242,7 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
         for edge in list(node, "edges") {
             let (_, index) = split_id(edge)?;
             let mut edge = read_edge(edge, origin)?;
-            if *order.against.get(index)? {
+            if *order.is_reversed.get(index)? {
                 edge.points.reverse();
             }
             *placed.arrows.get_mut(index)? = edge;
