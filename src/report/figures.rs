@@ -57,8 +57,6 @@ pub(crate) fn time_of_day_ms(epoch_ns: u64) -> String {
 }
 
 /// The date of a Unix time, in UTC: `2026-08-09`.
-///
-/// This is `civil_from_days` of <https://howardhinnant.github.io/date_algorithms.html>.
 pub(crate) fn date(epoch_ns: u64) -> String {
     // Every `u64` of nanoseconds is in jiff's range.
     let timestamp = jiff::Timestamp::from_nanosecond(epoch_ns.into()).unwrap_or_default();

@@ -79,11 +79,9 @@ impl OpenTraces {
     /// full.
     pub(super) fn complete(&mut self, now: Instant) -> TraceSet {
         let mut complete = TraceSetBuilder::default();
-        for (id, open) in self.open.extract_if(|_, entry| entry.is_complete(now)) {
-            self.spans -= open.spans.len();
-            let spans = open.into_unique_spans();
-            complete.add(spans.iter().cloned());
-            self.settled.add(id, spans, now);
+        let idle: Vec<_> = self.open.extract_if(|_, entry| entry.is_complete(now)).collect();
+        for (id, open) in idle {
+            self.settle(id, open, now, &mut complete);
         }
         if self.spans > MAX_SPANS {
             let mut oldest: Vec<(Instant, TraceId)> =
@@ -94,14 +92,25 @@ impl OpenTraces {
                     break;
                 }
                 let Some(open) = self.open.remove(&id) else { continue };
-                self.spans -= open.spans.len();
-                let spans = open.into_unique_spans();
-                complete.add(spans.iter().cloned());
-                self.settled.add(id, spans, now);
+                self.settle(id, open, now, &mut complete);
             }
         }
         self.settled.evict(now);
         complete.traces
+    }
+
+    /// Moves a trace that was removed from `self.open` to `complete` and to the settled traces.
+    fn settle(
+        &mut self,
+        id: TraceId,
+        open: OpenTrace,
+        now: Instant,
+        complete: &mut TraceSetBuilder,
+    ) {
+        self.spans -= open.spans.len();
+        let spans = open.into_unique_spans();
+        complete.add(spans.iter().cloned());
+        self.settled.add(id, spans, now);
     }
 
     /// Completed traces that received late spans.

@@ -77,8 +77,9 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
         let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
         let text = draw(&folded, &options).expect("a file");
         let file = peers::dot::file(dir.path(), system.name, &text);
-        let peer =
-            peers::dot::run(&file, "json", false).output.and_then(|it| peers::dot::size(&it));
+        let peer = peers::dot::run(&file, "json", false)
+            .output
+            .and_then(|output| peers::dot::size(&output));
         let peer = peer.map_or(f64::NAN, |(width, height)| {
             FONT_SIZE * (SCREEN.0 / width).min(SCREEN.1 / height).min(1.0)
         });

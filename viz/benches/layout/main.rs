@@ -44,8 +44,8 @@ fn main() {
     }
     let options = Options {
         only: after("--only"),
-        charts: after("--charts").and_then(|it| it.parse().ok()).unwrap_or(corpus::CHARTS),
-        seed: after("--seed").and_then(|it| it.parse().ok()).unwrap_or(stability::SEED),
+        charts: after("--charts").and_then(|value| value.parse().ok()).unwrap_or(corpus::CHARTS),
+        seed: after("--seed").and_then(|value| value.parse().ok()).unwrap_or(stability::SEED),
         dump: after("--dump").map(PathBuf::from),
     };
     let mut table = Table::new(words.iter().any(|word| word == "--json"));

@@ -20,18 +20,18 @@ const PEERS: [&str; 3] = ["dot", "dot, our sizes", "elkrs"];
 type Metric = (&'static str, &'static str, fn(&Quality) -> f64);
 
 const METRICS: [Metric; 12] = [
-    ("crossings", "count", |it| it.crossings as f64),
-    ("independent crossings", "count", |it| it.independent_crossings as f64),
-    ("arrows through boxes", "count", |it| it.through_boxes as f64),
-    ("arrows through foreign clusters", "count", |it| it.through_clusters as f64),
-    ("overlapping boxes", "count", |it| it.box_overlaps as f64),
-    ("overlapping clusters", "count", |it| it.cluster_overlaps as f64),
-    ("containment faults", "count", |it| it.containment as f64),
-    ("arrows against the reading", "count", |it| it.against as f64),
-    ("length", "pt", |it| it.length),
-    ("bends", "rad/arrow", |it| it.bend),
-    ("area", "Mpt²", |it| it.area),
-    ("lost", "count", |it| it.lost as f64),
+    ("crossings", "count", |quality| quality.crossings as f64),
+    ("independent crossings", "count", |quality| quality.independent_crossings as f64),
+    ("arrows through boxes", "count", |quality| quality.through_boxes as f64),
+    ("arrows through foreign clusters", "count", |quality| quality.through_clusters as f64),
+    ("overlapping boxes", "count", |quality| quality.box_overlaps as f64),
+    ("overlapping clusters", "count", |quality| quality.cluster_overlaps as f64),
+    ("containment faults", "count", |quality| quality.containment as f64),
+    ("arrows against the reading", "count", |quality| quality.against as f64),
+    ("length", "pt", |quality| quality.length),
+    ("bends", "rad/arrow", |quality| quality.bend),
+    ("area", "Mpt²", |quality| quality.area),
+    ("lost", "count", |quality| quality.lost as f64),
 ];
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {
@@ -105,7 +105,7 @@ fn place(
 /// Writes a layout and a CSV row of its metrics, for inspecting single charts.
 fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGraph, &Placed)>) {
     let (Some(dir), Some((graph, placed))) = (&options.dump, layout) else { return };
-    let names: Vec<String> = chart.nodes.iter().map(|it| it.title.clone()).collect();
+    let names: Vec<String> = chart.nodes.iter().map(|node| node.title.clone()).collect();
     let text = layout_json(graph, placed, &names);
     // The engine-neutral JSON always has "LR", whatever the chart's direction.
     let text = match chart.direction {

@@ -47,8 +47,9 @@ fn in_child(engine: &str, nodes: usize, kind: &str) -> (f64, f64) {
     let program = std::env::current_exe().expect("the path of this program");
     let output =
         Command::new(program).args(["--child", &format!("{engine}/{nodes}/{kind}")]).output();
-    let text =
-        output.map(|it| String::from_utf8_lossy(&it.stdout).into_owned()).unwrap_or_default();
+    let text = output
+        .map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
+        .unwrap_or_default();
     let mut numbers = text.split_whitespace().filter_map(|word| word.parse().ok());
     (numbers.next().unwrap_or(f64::NAN), numbers.next().unwrap_or(f64::NAN))
 }

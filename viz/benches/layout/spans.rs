@@ -71,8 +71,9 @@ fn wide_seconds(template: &TraceSet, names: usize) -> f64 {
 fn traces() -> TraceSet {
     let mut random = Random::new(3);
     let text = |text: String| -> ArcStr { ArcStr::from(text) };
-    let names: Vec<ArcStr> = (0..FUNCTIONS).map(|it| text(format!("function_{it}"))).collect();
-    let scopes: Vec<ArcStr> = (0..6).map(|it| text(format!("bench::module_{it}"))).collect();
+    let names: Vec<ArcStr> =
+        (0..FUNCTIONS).map(|index| text(format!("function_{index}"))).collect();
+    let scopes: Vec<ArcStr> = (0..6).map(|index| text(format!("bench::module_{index}"))).collect();
     let empty = text(String::new());
     let mut spans: Vec<Span> = Vec::with_capacity(SPANS);
     for index in 0..SPANS {

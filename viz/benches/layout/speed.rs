@@ -16,7 +16,8 @@ const ROUNDS: usize = 3;
 pub(crate) fn measure(options: &Options, table: &mut Table) {
     let charts = corpus::charts(options.charts);
     group(table, "all charts", &charts, ROUNDS);
-    let mut medium: Vec<Chart> = charts.into_iter().filter(|it| it.nodes.len() >= 20).collect();
+    let mut medium: Vec<Chart> =
+        charts.into_iter().filter(|chart| chart.nodes.len() >= 20).collect();
     for nodes in [100, 300] {
         medium.extend([false, true].map(|clustered| layered::chart(nodes, clustered)));
     }

@@ -53,12 +53,12 @@ pub(crate) fn calls(text: &str, root: &Path, graph: &SourceGraph) -> Truth {
         for text in texts {
             let to = match callee(text) {
                 Some(Callee::Path(path)) => path_name(&path, &of_function, &types, &modules),
-                Some(Callee::OfTrait(of, of_trait, method)) => {
-                    if is_implicit(&of_trait) {
+                Some(Callee::OfTrait(self_type, trait_name, method)) => {
+                    if is_implicit(&trait_name) {
                         continue;
                     }
-                    let own = format!("{of}::{method}");
-                    let declared = format!("{of_trait}::{method}");
+                    let own = format!("{self_type}::{method}");
+                    let declared = format!("{trait_name}::{method}");
                     let is_of_type = known.contains(own.as_str());
                     Some(if is_of_type { own } else { declared })
                 }
@@ -94,19 +94,19 @@ fn head_name(
             let text = std::fs::read_to_string(root.join(file)).unwrap_or_default();
             text.lines().map(str::to_owned).collect()
         });
-        let (of_trait, of) = implementation(&lines[line - 1..], column)?;
+        let (trait_name, self_type) = implementation(&lines[line - 1..], column)?;
         // The type is a macro argument, so it can only be inferred from the receiver.
-        let of = match of.starts_with('$') {
+        let self_type = match self_type.starts_with('$') {
             true => last(signature.strip_prefix("(_1: &")?.split([',', ')']).next()?),
-            false => of,
+            false => self_type,
         };
-        if of_trait.is_some_and(|it| it == "Message") {
+        if trait_name.is_some_and(|name| name == "Message") {
             return None;
         }
         // A function nested in a method has its own name.
         return Some(match method.rsplit_once("::") {
             Some((_, inner)) => inner.to_owned(),
-            None => format!("{of}::{method}"),
+            None => format!("{self_type}::{method}"),
         });
     }
     let path: Vec<&str> = head.split("::").collect();
@@ -142,7 +142,7 @@ fn implementation(lines: &[String], column: usize) -> Option<(Option<String>, St
     }
     let head = rest.split(['{']).next()?.split(" where").next()?.trim();
     match head.split_once(" for ") {
-        Some((of_trait, of)) => Some((Some(last(of_trait)), last(of))),
+        Some((trait_name, self_type)) => Some((Some(last(trait_name)), last(self_type))),
         None => Some((None, last(head))),
     }
 }
@@ -179,14 +179,14 @@ fn path_name(
     let (name, above) = path.split_last()?;
     match above.split_last() {
         None => Some(name.clone()),
-        Some((of, before)) => {
+        Some((self_type, before)) => {
             let is_here = before.first().is_none_or(|first| modules.contains(first));
-            let whole = format!("{of}::{name}");
+            let whole = format!("{self_type}::{name}");
             // A macro-generated type is known only by its methods.
-            if (types.contains(of) || compiled.contains_key(&whole)) && is_here {
+            if (types.contains(self_type) || compiled.contains_key(&whole)) && is_here {
                 Some(whole)
             } else {
-                (modules.contains(of) && is_here).then(|| name.clone())
+                (modules.contains(self_type) && is_here).then(|| name.clone())
             }
         }
     }

@@ -49,8 +49,8 @@ pub(crate) fn callee(text: &str) -> Option<Callee> {
         let end = closing(inner)?;
         let method = inner[end + 1..].strip_prefix("::")?;
         let method = without_generics(method);
-        let (of, of_trait) = split_as(&inner[..end])?;
-        return Some(Callee::OfTrait(last(of), last(of_trait), method));
+        let (self_type, trait_name) = split_as(&inner[..end])?;
+        return Some(Callee::OfTrait(last(self_type), last(trait_name), method));
     }
     // `peer::snapshot::<impl peer::Peer<E>>::f`.
     // Elsewhere `<impl ..>` is an argument.

@@ -63,14 +63,14 @@ fn main() {
     }
     type Part = fn(&Parts) -> f64;
     let cases: [(&str, Part); 6] = [
-        ("two runs diffed, three views merged, from files to SVG", |it| {
-            it.runs + it.graphs + it.difference + it.source + it.merge
+        ("two runs diffed, three views merged, from files to SVG", |item| {
+            item.runs + item.graphs + item.difference + item.source + item.merge
         }),
-        ("of that, reading the runs", |it| it.runs),
-        ("of that, their graphs", |it| it.graphs),
-        ("of that, the difference and its picture", |it| it.difference),
-        ("of that, reading the source", |it| it.source),
-        ("of that, the three views and their picture", |it| it.merge),
+        ("of that, reading the runs", |item| item.runs),
+        ("of that, their graphs", |item| item.graphs),
+        ("of that, the difference and its picture", |item| item.difference),
+        ("of that, reading the source", |item| item.source),
+        ("of that, the three views and their picture", |item| item.merge),
     ];
     for (number, (case, part)) in cases.into_iter().enumerate() {
         let mut seconds: Vec<f64> = all.iter().map(part).collect();
@@ -122,8 +122,8 @@ fn measure(runs: &[PathBuf; 2], charts: &[String], source: &[PathBuf]) -> (Parts
         let picture = draw(&merged, &DrawOptions::default()).unwrap();
         (merged, picture)
     });
-    let in_all = merged.nodes().filter(|(_, it)| {
-        let seen = it.seen.unwrap_or_default();
+    let in_all = merged.nodes().filter(|(_, item)| {
+        let seen = item.seen.unwrap_or_default();
         [seen.documented, seen.coded, seen.measured] == [Some(true); 3]
     });
     let in_all = in_all.count();

@@ -145,8 +145,8 @@ impl Source<'_> {
     }
 
     /// Returns true for one in `n` byte values, and false once the bytes are exhausted.
-    fn chance(&mut self, of: u8) -> bool {
-        self.byte() % of == of - 1
+    fn chance(&mut self, n: u8) -> bool {
+        self.byte() % n == n - 1
     }
 
     fn reference(&mut self, limit: usize) -> Option<usize> {

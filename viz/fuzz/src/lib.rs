@@ -36,8 +36,8 @@ fn check(graph: &FlowGraph) {
         Ok(again) => again,
         Err(error) => panic!("what was written cannot be read: {error}\n{text}"),
     };
-    let names = |of: &FlowGraph| -> Vec<(String, Vec<String>)> {
-        of.nodes().map(|(_, it)| (it.identity.clone(), it.owner.clone())).collect()
+    let names = |graph: &FlowGraph| -> Vec<(String, Vec<String>)> {
+        graph.nodes().map(|(_, node)| (node.identity.clone(), node.owner.clone())).collect()
     };
     assert_eq!(names(graph), names(&again), "{text}");
     assert_eq!(graph.edge_count(), again.edge_count(), "{text}");

@@ -145,8 +145,10 @@ pub(crate) struct NotExecuted {
 
 impl NotExecuted {
     pub(crate) fn new(graph: &FlowGraph) -> NotExecuted {
-        let mut nodes: Vec<bool> = graph.nodes().map(|(_, it)| it.calls == 0).collect();
-        let mut edges: Vec<bool> = graph.edges().map(|(.., it)| it.count == 0).collect();
+        let mut nodes: Vec<bool> =
+            graph.nodes().map(|(_, provenance)| provenance.calls == 0).collect();
+        let mut edges: Vec<bool> =
+            graph.edges().map(|(.., provenance)| provenance.count == 0).collect();
         for (id, from, to, _) in graph.edges() {
             if !edges[id.index()] {
                 nodes[from.index()] = false;
@@ -156,8 +158,8 @@ impl NotExecuted {
         // In a merged graph, the provenance determines what was never executed.
         let never = |provenance: Provenance| provenance.is_dashed();
         if graph.is_merged() {
-            nodes = graph.nodes().map(|(_, it)| never(it.provenance)).collect();
-            edges = graph.edges().map(|(.., it)| never(it.provenance)).collect();
+            nodes = graph.nodes().map(|(_, provenance)| never(provenance.provenance)).collect();
+            edges = graph.edges().map(|(.., provenance)| never(provenance.provenance)).collect();
             return NotExecuted { nodes, edges };
         }
         // A chart without measurements is not a run that executed nothing.

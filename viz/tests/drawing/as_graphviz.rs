@@ -69,7 +69,7 @@ fn ours(bytes: &[u8]) -> Structure {
 
 fn theirs(json: &[u8]) -> Structure {
     let answer: Value = serde_json::from_str(&String::from_utf8_lossy(json)).unwrap();
-    let list = |of: &Value, key: &str| of[key].as_array().cloned().unwrap_or_default();
+    let list = |element: &Value, key: &str| element[key].as_array().cloned().unwrap_or_default();
     let names: BTreeMap<u64, String> = list(&answer, "objects")
         .iter()
         .map(|object| {
@@ -118,23 +118,24 @@ fn rewritten_dot_is_the_same_graph() {
         let written = draw(&first, &options).unwrap();
         let again = FlowGraph::from_dot(written.as_bytes(), &DotOptions::default()).unwrap();
         let name = path.display();
-        let nodes = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.clone()).collect::<Vec<_>>();
+        let nodes =
+            |graph: &FlowGraph| graph.nodes().map(|(_, item)| item.clone()).collect::<Vec<_>>();
         for (first, again) in nodes(&first).iter().zip(&nodes(&again)) {
             assert_eq!(first, again, "{name}");
         }
         assert_eq!(first.node_count(), again.node_count(), "{name}");
         let edges = |graph: &FlowGraph| {
-            graph.edges().map(|(_, from, to, it)| (from, to, it.clone())).collect::<Vec<_>>()
+            graph.edges().map(|(_, from, to, item)| (from, to, item.clone())).collect::<Vec<_>>()
         };
         assert_eq!(edges(&first), edges(&again), "{name}");
         let (was, is) = (first.authored.as_ref().unwrap(), again.authored.as_ref().unwrap());
         assert_eq!(was.clusters, is.clusters, "{name}");
         // Nested clusters come after their parents.
-        let ranks = |of: &AuthoredGraph| -> BTreeSet<String> {
-            of.ranks.iter().map(|rank| format!("{rank:?}")).collect()
+        let ranks = |element: &AuthoredGraph| -> BTreeSet<String> {
+            element.ranks.iter().map(|rank| format!("{rank:?}")).collect()
         };
         assert_eq!(ranks(was), ranks(is), "{name}");
-        let rest = |of: &AuthoredGraph| AuthoredGraph { ranks: Vec::new(), ..of.clone() };
+        let rest = |element: &AuthoredGraph| AuthoredGraph { ranks: Vec::new(), ..element.clone() };
         assert_eq!(rest(was), rest(is), "{name}");
         assert_eq!(first.title, again.title);
         let Some(output) = graphviz("dot", &["-Tjson"], written.as_bytes()) else { continue };

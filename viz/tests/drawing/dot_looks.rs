@@ -71,7 +71,7 @@ fn each_arrowhead_has_its_shape() {
     let path = |attributes: &str| {
         let drawn = svg(&format!("digraph{{rankdir=LR a->b[{attributes}]}}"));
         let picture = roxmltree::Document::parse(&drawn).unwrap();
-        let of = |class: &str| -> Vec<(String, bool)> {
+        let element = |class: &str| -> Vec<(String, bool)> {
             picture
                 .descendants()
                 .filter(|node| node.attribute("class") == Some(class))
@@ -82,7 +82,7 @@ fn each_arrowhead_has_its_shape() {
                 })
                 .collect()
         };
-        of("head")
+        element("head")
     };
     let drawn: Vec<_> = heads.iter().map(|head| path(&format!("arrowhead={head}"))).collect();
     for (index, one) in drawn.iter().enumerate() {
@@ -111,8 +111,8 @@ fn simplified_styles_are_counted_and_reported() {
     let text = "digraph{a[color=nocolor]b[color=nocolor fillcolor=transparent]\
         c[colorscheme=blues9 fontcolor=3]d[colorscheme=blues9 fontcolor=12]\
         a->b[arrowhead=invdot]a->c[arrowhead=lvee arrowtail=none]a->d[arrowhead=odot]}";
-    let left_out = read(text).left_out;
-    assert_eq!((left_out.colors, left_out.heads), (2, 2));
+    let skipped = read(text).left_out;
+    assert_eq!((skipped.colors, skipped.heads), (2, 2));
     let drawn = svg(text);
     assert!(drawn.contains("2 unknown colours, 2 unsupported arrowhead shapes"), "{drawn}");
     let known = read("digraph{a[color=\"/blues9/3\"]a->b[arrowhead=odiamond color=red]}").left_out;

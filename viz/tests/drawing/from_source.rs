@@ -93,7 +93,7 @@ fn a_call_through_a_trait_goes_to_every_implementation() {
     ] {
         assert!(found.contains(&expected.to_owned()), "{expected}: {found:#?}");
     }
-    let is_match = |from: &str| graph.functions.iter().position(|it| it.name == from).unwrap();
+    let is_match = |from: &str| graph.functions.iter().position(|item| item.name == from).unwrap();
     let from = is_match("by_object");
     let through = graph.calls.iter().find(|call| call.from == from).unwrap();
     assert_eq!(through.kind, CallKind::Trait);
@@ -174,14 +174,14 @@ fn modules_are_followed_and_tests_are_skipped() {
         ("b/tests/it.rs", "fn not_read() {}"),
     ]);
     assert_eq!(calls(&graph), ["main -> f Direct"]);
-    let names: Vec<&str> = graph.functions.iter().map(|it| it.name.as_str()).collect();
+    let names: Vec<&str> = graph.functions.iter().map(|item| item.name.as_str()).collect();
     assert_eq!(names, ["f", "main"]);
     assert_eq!(graph.functions[0].module, "first_one::deep::leaf");
-    let mut left_out: Vec<String> = graph.left_out.iter().map(ToString::to_string).collect();
-    left_out.sort();
-    assert_eq!(left_out.len(), 2, "{left_out:?}");
-    assert!(left_out[0].contains("far.rs: line 1, column 22: "), "{left_out:?}");
-    assert!(left_out[1].contains("lib.rs: line 1, column 43: file not found for `mod lost`"));
+    let mut skipped: Vec<String> = graph.left_out.iter().map(ToString::to_string).collect();
+    skipped.sort();
+    assert_eq!(skipped.len(), 2, "{skipped:?}");
+    assert!(skipped[0].contains("far.rs: line 1, column 22: "), "{skipped:?}");
+    assert!(skipped[1].contains("lib.rs: line 1, column 43: file not found for `mod lost`"));
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn exponential_module_inclusion_is_bounded() {
     let own =
         read(&[("lib.rs", "#[path = \"lib.rs\"] mod a; #[path = \"lib.rs\"] mod b; fn f() {}")]);
     assert!(own.functions.len() < 40, "{}", own.functions.len());
-    assert!(own.left_out.iter().any(|it| it.why == "`mod a` is circular"), "{own:?}");
+    assert!(own.left_out.iter().any(|item| item.why == "`mod a` is circular"), "{own:?}");
 
     let mut files = vec![("lib.rs".to_owned(), "#[path = \"m0.rs\"] mod m;".to_owned())];
     for number in 0..20 {
@@ -303,7 +303,8 @@ fn damaged_source_never_panics() {
     for seed in 0..300 {
         let mut rng = SmallRng::seed_from_u64(seed);
         let text = &texts[rng.random_range(0..texts.len())];
-        let mut words: Vec<&str> = text.split_inclusive(|it: char| !it.is_alphanumeric()).collect();
+        let mut words: Vec<&str> =
+            text.split_inclusive(|item: char| !item.is_alphanumeric()).collect();
         for _ in 0..rng.random_range(1..4) {
             let (a, b) = (rng.random_range(0..words.len()), rng.random_range(0..words.len()));
             match rng.random_range(0..4) {

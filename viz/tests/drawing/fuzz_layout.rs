@@ -20,7 +20,7 @@ fn bytes(seed: u64) -> Vec<u8> {
 #[test]
 fn fuzz_seeds_pass() {
     let dir = std::path::Path::new(".").join("fuzz-layout/seeds/place");
-    let files = std::fs::read_dir(dir).expect("seeds").map(|it| it.expect("a seed").path());
+    let files = std::fs::read_dir(dir).expect("seeds").map(|item| item.expect("a seed").path());
     let count = files.map(|path| target::run(&std::fs::read(path).expect("a seed"))).count();
     assert!(count >= 7, "{count} seeds");
 }

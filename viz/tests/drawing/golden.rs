@@ -80,10 +80,10 @@ fn dot_is_read_back_as_the_same_graph() {
     let graph = everything();
     let chart = Chart::parse(&written(&graph, Format::Dot)).unwrap();
     assert_eq!(chart.title, graph.title);
-    for of in &chart.boxes {
-        let id = graph.find_identity(&of.id).unwrap();
+    for element in &chart.boxes {
+        let id = graph.find_identity(&element.id).unwrap();
         let node = graph.node(id);
-        assert_eq!((&of.owner, &of.kind), (&node.owner, &node.kind), "{}", of.id);
+        assert_eq!((&element.owner, &element.kind), (&node.owner, &node.kind), "{}", element.id);
     }
     let ports: Vec<_> = chart.arrows.iter().filter_map(|edge| edge.to_port.as_deref()).collect();
     assert_eq!(ports, ["term", "cb|Vec<u8>"]);

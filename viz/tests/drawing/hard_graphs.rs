@@ -215,7 +215,8 @@ fn generated(seed: u64, nodes: usize) -> FlowGraph {
 fn inconsistent_graphs_are_rejected() {
     let side = |width: f64| Size { width, height: 10.0 };
     let one = |size: Size| SizedNode { size, ..SizedNode::default() };
-    let with_node = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
+    let with_node =
+        |element: SizedNode| SizedGraph { boxes: vec![element], ..SizedGraph::default() };
     for width in [f64::NAN, f64::INFINITY, -1.0, 1e9] {
         let error = Embedded.place(&with_node(one(side(width)))).unwrap_err();
         assert!(matches!(error, LayoutError::BadSize { what: "node", index: 0, .. }), "{error}");

@@ -59,24 +59,25 @@ const KNOWN: [&str; 10] =
 
 /// Returns executable content, and characters that reorder or break the surrounding text.
 fn violations(svg: &str) -> Vec<String> {
-    let mut faults = Vec::new();
+    let mut violations = Vec::new();
     let xml = roxmltree::Document::parse(svg).unwrap();
     for node in xml.descendants().filter(|node| node.is_element()) {
         let name = node.tag_name().name();
         if !KNOWN.contains(&name) {
-            faults.push(format!("element {name}"));
+            violations.push(format!("element {name}"));
         }
         for attribute in node.attributes() {
             let value = attribute.value().trim().to_lowercase();
-            let runs = ["javascript:", "data:", "vbscript:"].iter().any(|it| value.starts_with(it));
+            let runs =
+                ["javascript:", "data:", "vbscript:"].iter().any(|item| value.starts_with(item));
             if attribute.name().starts_with("on") || attribute.name() == "href" && runs {
-                faults.push(format!("attribute {}={value}", attribute.name()));
+                violations.push(format!("attribute {}={value}", attribute.name()));
             }
         }
     }
-    let is_bad = |it: char| matches!(it, '\0'..='\u{8}' | '\u{b}'..='\u{1f}' | '\u{202a}'..='\u{202e}' | '\u{fffe}' | '\u{ffff}');
-    faults.extend(svg.chars().find(|it| is_bad(*it)).map(|it| format!("{it:?}")));
-    faults
+    let is_bad = |item: char| matches!(item, '\0'..='\u{8}' | '\u{b}'..='\u{1f}' | '\u{202a}'..='\u{202e}' | '\u{fffe}' | '\u{ffff}');
+    violations.extend(svg.chars().find(|item| is_bad(*item)).map(|item| format!("{item:?}")));
+    violations
 }
 
 #[test]

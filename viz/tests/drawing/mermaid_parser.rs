@@ -147,14 +147,20 @@ fn mermaid_parses_every_chart_to_the_same_graph() {
     let texts: Vec<String> = charts.iter().map(|(_, graph)| mermaid(graph)).collect();
     let found = read(&dir, &texts);
     assert_eq!(found.len(), charts.len());
-    let mut faults = Vec::new();
+    let mut violations = Vec::new();
     for (((name, graph), text), found) in charts.iter().zip(&texts).zip(&found) {
         let seen = ["boxes", "arrows", "clusters"].map(|key| found[key].as_u64());
         if seen != counts(graph, text).map(Some) {
-            faults.push(format!("{name}: {found}\n{text}"));
+            violations.push(format!("{name}: {found}\n{text}"));
         }
     }
-    assert!(faults.is_empty(), "{} of {}:\n{}", faults.len(), charts.len(), faults.join("\n"));
+    assert!(
+        violations.is_empty(),
+        "{} of {}:\n{}",
+        violations.len(),
+        charts.len(),
+        violations.join("\n")
+    );
 }
 
 /// Guards against a parser that accepts everything.
@@ -166,5 +172,5 @@ fn mermaid_rejects_invalid_input() {
     let wrong =
         [right.replace("\"]", "]"), right.replacen("  end\n", "", 1), "no chart".to_owned()];
     let found = read(&dir, &wrong);
-    assert!(found.iter().all(|it| it["refused"].is_string()), "{found:?}");
+    assert!(found.iter().all(|item| item["refused"].is_string()), "{found:?}");
 }

@@ -13,22 +13,22 @@ fn shop() -> PathBuf {
 
 /// Returns a function's calls: callee, kind, and whether it was resolved by name only.
 fn calls(graph: &SourceGraph, from: &str) -> Vec<String> {
-    let of = |call: &&raftlens_viz::from_source::Call| graph.functions[call.from].name == from;
+    let element = |call: &&raftlens_viz::from_source::Call| graph.functions[call.from].name == from;
     let words = |call: &raftlens_viz::from_source::Call| {
         let by_name = if call.is_by_name { " by name" } else { "" };
         format!("{} {:?}{by_name}", graph.functions[call.to].name, call.kind)
     };
-    graph.calls.iter().filter(of).map(words).collect()
+    graph.calls.iter().filter(element).map(words).collect()
 }
 
 fn unresolved(graph: &SourceGraph, from: &str) -> Vec<String> {
-    let of = graph.unresolved.iter().filter(|it| graph.functions[it.from].name == from);
-    of.map(|it| it.text.clone()).collect()
+    let element = graph.unresolved.iter().filter(|item| graph.functions[item.from].name == from);
+    element.map(|item| item.text.clone()).collect()
 }
 
 fn external<'a>(graph: &'a SourceGraph, from: &str) -> Vec<&'a str> {
-    let of = graph.external.iter().filter(|it| graph.functions[it.from].name == from);
-    of.map(|it| it.name.as_str()).collect()
+    let element = graph.external.iter().filter(|item| graph.functions[item.from].name == from);
+    element.map(|item| item.name.as_str()).collect()
 }
 
 #[test]

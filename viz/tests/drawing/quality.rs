@@ -23,7 +23,7 @@ fn no_overlaps_node_crossings_or_lost_edges() {
         bad.extend(
             layout_violations(&graph, &placed)
                 .into_iter()
-                .map(|it| format!("{}: {it}", chart.name)),
+                .map(|item| format!("{}: {item}", chart.name)),
         );
         total = total + quality(&graph, &placed);
     }
@@ -80,26 +80,26 @@ fn rounded_corners_keep_two_points_of_clearance() {
 fn corpus_has_the_documented_size_and_variety() {
     let charts = corpus::charts(corpus::CHARTS);
     assert!(charts.len() >= 300);
-    let any = |has: fn(&corpus::Chart) -> bool| charts.iter().filter(|it| has(it)).count();
-    assert!(charts.iter().all(|it| (5..=62).contains(&it.nodes.len())));
-    assert!(any(|it| it.clusters.len() >= 8) >= 3);
-    assert!(any(|it| it.nodes.iter().any(|of_node| !of_node.fields.is_empty())) >= 100);
-    assert!(any(|it| it.edges.iter().any(|edge| edge.from_field.is_some())) >= 100);
-    assert!(any(|it| it.edges.iter().any(|edge| edge.label.is_some())) >= 100);
-    assert!(any(|it| it.edges.iter().any(|edge| edge.from == edge.to)) >= 10);
-    let has_hub = |it: &corpus::Chart| {
-        (0..it.nodes.len()).any(|hub| {
-            it.edges.iter().filter(|edge| edge.from == hub || edge.to == hub).count() >= 15
+    let any = |has: fn(&corpus::Chart) -> bool| charts.iter().filter(|item| has(item)).count();
+    assert!(charts.iter().all(|item| (5..=62).contains(&item.nodes.len())));
+    assert!(any(|item| item.clusters.len() >= 8) >= 3);
+    assert!(any(|item| item.nodes.iter().any(|of_node| !of_node.fields.is_empty())) >= 100);
+    assert!(any(|item| item.edges.iter().any(|edge| edge.from_field.is_some())) >= 100);
+    assert!(any(|item| item.edges.iter().any(|edge| edge.label.is_some())) >= 100);
+    assert!(any(|item| item.edges.iter().any(|edge| edge.from == edge.to)) >= 10);
+    let has_hub = |item: &corpus::Chart| {
+        (0..item.nodes.len()).any(|hub| {
+            item.edges.iter().filter(|edge| edge.from == hub || edge.to == hub).count() >= 15
         })
     };
     assert!(any(has_hub) >= 8);
-    let is_deep = |it: &corpus::Chart| {
+    let is_deep = |item: &corpus::Chart| {
         let depth =
-            |cluster| std::iter::successors(Some(cluster), |at: &usize| it.clusters[*at].parent);
-        (0..it.clusters.len()).any(|cluster| depth(cluster).count() == 3)
+            |cluster| std::iter::successors(Some(cluster), |at: &usize| item.clusters[*at].parent);
+        (0..item.clusters.len()).any(|cluster| depth(cluster).count() == 3)
     };
     assert!(any(is_deep) >= 15);
-    let mut names: Vec<&str> = charts.iter().map(|it| it.name.as_str()).collect();
+    let mut names: Vec<&str> = charts.iter().map(|item| item.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), charts.len());

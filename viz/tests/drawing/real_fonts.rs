@@ -94,7 +94,7 @@ fn every_line_fits_in_every_font() {
             };
             for line in xml.descendants().filter(is_title) {
                 let line: String =
-                    line.text().unwrap().chars().filter(|it| !is_isolate(*it)).collect();
+                    line.text().unwrap().chars().filter(|item| !is_isolate(*item)).collect();
                 let Some(needs) = width(&font, &line, 12.0) else { continue };
                 assert!(
                     needs <= node_width - 18.0 + 1e-6,

@@ -112,7 +112,7 @@ fn installed_dot_also_lays_out_the_charts() {
                 // `dot` routes some edges through nodes, so only nodes, clusters and labels are
                 // checked.
                 let mut found = layout_violations(&sized, &placed);
-                found.retain(|fault| !fault.contains("passes through"));
+                found.retain(|violation| !violation.contains("passes through"));
                 assert_eq!(found, Vec::<String>::new(), "{name}");
             }
             Err(LayoutError::DotNotInstalled) => {

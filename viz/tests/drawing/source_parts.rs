@@ -37,7 +37,7 @@ fn editor() -> SourceGraph {
 }
 
 fn titles(graph: &FlowGraph) -> Vec<&str> {
-    let mut titles: Vec<&str> = graph.nodes().map(|(_, it)| it.title.as_str()).collect();
+    let mut titles: Vec<&str> = graph.nodes().map(|(_, item)| item.title.as_str()).collect();
     titles.sort_unstable();
     titles
 }
@@ -69,7 +69,7 @@ fn a_root_restricts_callers_to_paths_from_it() {
 #[test]
 fn a_module_cycle_is_reported_and_broken_at_its_weakest_edge() {
     let parts = editor().parts(PartKind::Module { levels: 1 });
-    let names: Vec<&str> = parts.parts.iter().map(|it| it.name.as_str()).collect();
+    let names: Vec<&str> = parts.parts.iter().map(|item| item.name.as_str()).collect();
     let modules = ["editor::canvas", "editor::document", "editor::history", "editor::paint"];
     assert_eq!(names, modules, "what is deeper belongs to its module");
     let [cycle] = &parts.circles[..] else { panic!("{:?}", parts.circles) };
@@ -99,7 +99,7 @@ fn dependencies_are_transitively_reduced() {
         SourceGraph::read(&[dir.path().to_owned()]).unwrap().parts(PartKind::Module { levels: 1 });
     let uses = |parts: &raftlens_viz::from_source::Parts| -> Vec<(String, String)> {
         let name = |at: usize| parts.parts[at].name.rsplit("::").next().unwrap().to_owned();
-        parts.uses.iter().map(|it| (name(it.from), name(it.to))).collect()
+        parts.uses.iter().map(|item| (name(item.from), name(item.to))).collect()
     };
     assert_eq!(uses(&parts).len(), 7);
     let brief = parts.without_shortcuts();
@@ -163,7 +163,7 @@ fn blanket_impl_methods_resolve_only_where_the_trait_is_in_scope() {
     let parts = source.parts(PartKind::Module { levels: 1 });
     assert_eq!(parts.circles, []);
     let name = |at: usize| parts.parts[at].name.rsplit("::").next().unwrap();
-    let uses: Vec<_> = parts.uses.iter().map(|it| (name(it.from), name(it.to))).collect();
+    let uses: Vec<_> = parts.uses.iter().map(|item| (name(item.from), name(item.to))).collect();
     assert_eq!(uses, [("all", "resolve"), ("resolve", "client"), ("user", "resolve")]);
 }
 

@@ -166,7 +166,7 @@ fn resvg_keeps_text_in_its_node() {
             let mut found = Vec::new();
             texts(tree.root(), &mut found);
             let xml = Document::parse(&svg).unwrap();
-            let all: Vec<_> = xml.descendants().filter(|it| it.has_tag_name("text")).collect();
+            let all: Vec<_> = xml.descendants().filter(|item| item.has_tag_name("text")).collect();
             let mut found = found.into_iter().peekable();
             for text in &all {
                 let letters = text.text().unwrap_or("");
@@ -212,11 +212,12 @@ fn rsvg_keeps_text_in_its_node() {
         {
             let svg = in_font(&svg, font);
             let is_kind = |text: Node<'_, '_>| {
-                text.ancestors()
-                    .any(|it| it.attribute("class").unwrap_or("").split(' ').next() == Some(kind))
+                text.ancestors().any(|item| {
+                    item.attribute("class").unwrap_or("").split(' ').next() == Some(kind)
+                })
             };
             let xml = Document::parse(&svg).unwrap();
-            let held = xml.descendants().filter(|it| it.has_tag_name("text") && is_kind(*it));
+            let held = xml.descendants().filter(|item| item.has_tag_name("text") && is_kind(*item));
             let rooms: Vec<[f64; 4]> =
                 held.filter_map(|text| container(text)).map(|(_, shape)| bounds(shape)).collect();
             let drawn = picture(&with_texts(&svg, is_kind));
@@ -258,7 +259,7 @@ document.querySelector("pre").textContent = out.join("\n");
 fn chromium_keeps_text_in_its_node() {
     let programs = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
     let Some(program) =
-        programs.into_iter().find(|it| Command::new(it).arg("--version").output().is_ok())
+        programs.into_iter().find(|item| Command::new(item).arg("--version").output().is_ok())
     else {
         eprintln!("SKIPPED: Chromium is not installed; NOTHING was tried in it");
         return;
@@ -267,7 +268,7 @@ fn chromium_keeps_text_in_its_node() {
     let mut expected = 0;
     for (name, svg) in charts() {
         let xml = Document::parse(&svg).unwrap();
-        let held = |it: &Node<'_, '_>| it.has_tag_name("text") && container(*it).is_some();
+        let held = |item: &Node<'_, '_>| item.has_tag_name("text") && container(*item).is_some();
         expected += FONTS.len() * xml.descendants().filter(held).count();
         for font in FONTS {
             let svg = in_font(&svg, font);

@@ -42,11 +42,11 @@ fn write_with(chart: &Chart, attributes: &dyn Attributes) -> String {
     let _ = writeln!(out, "    {};", attributes.defaults());
     write_level(chart, attributes, None, 1, &mut out);
     for (index, edge) in chart.edges.iter().enumerate() {
-        let end = |of: usize, field: Option<usize>| {
-            let head = || attributes.head(&chart.nodes[of]).map(str::to_owned);
+        let end = |node: usize, field: Option<usize>| {
+            let head = || attributes.head(&chart.nodes[node]).map(str::to_owned);
             match field.map(|field| format!("f{field}")).or_else(head) {
-                Some(port) => format!("n{of}:{port}"),
-                None => format!("n{of}"),
+                Some(port) => format!("n{node}:{port}"),
+                None => format!("n{node}"),
             }
         };
         let ChartEdge { from, to, from_field, to_field, .. } = *edge;
@@ -73,13 +73,16 @@ fn write_level(
     out: &mut String,
 ) {
     let indent = "    ".repeat(depth);
-    for (index, _) in chart.clusters.iter().enumerate().filter(|(_, it)| it.parent == level) {
+    for (index, _) in
+        chart.clusters.iter().enumerate().filter(|(_, element)| element.parent == level)
+    {
         let authored = attributes.of_cluster(chart, index);
         let _ = writeln!(out, "{indent}subgraph cluster_{index} {{\n{indent}    {authored};");
         write_level(chart, attributes, Some(index), depth + 1, out);
         let _ = writeln!(out, "{indent}}}");
     }
-    for (index, _) in chart.nodes.iter().enumerate().filter(|(_, it)| it.cluster == level) {
+    for (index, _) in chart.nodes.iter().enumerate().filter(|(_, element)| element.cluster == level)
+    {
         let _ = writeln!(out, "{indent}n{index} [{}];", attributes.of_node(chart, index));
     }
 }
@@ -93,10 +96,10 @@ impl Attributes for Texts {
     }
 
     fn of_node(&self, chart: &Chart, index: usize) -> String {
-        let of = &chart.nodes[index];
-        let mut lines = vec![of.title.as_str()];
-        lines.extend(of.note.as_deref());
-        if of.fields.is_empty() {
+        let node = &chart.nodes[index];
+        let mut lines = vec![node.title.as_str()];
+        lines.extend(node.note.as_deref());
+        if node.fields.is_empty() {
             return format!("label={}", quoted(&lines.join("\n")));
         }
         let plain = |text: &str| {
@@ -106,7 +109,7 @@ impl Attributes for Texts {
                 .collect::<String>()
         };
         let mut cells: Vec<String> = vec![format!("<head> {}", plain(&lines.join("\n")))];
-        let fields = of.fields.iter().enumerate();
+        let fields = node.fields.iter().enumerate();
         cells.extend(fields.map(|(index, field)| format!("<f{index}> {}", plain(field))));
         let cells = cells.join("|");
         // Record cells run across the rank direction; braces flip them, so that fields are stacked.
@@ -139,11 +142,11 @@ impl Attributes for Sizes<'_> {
     }
 
     fn of_node(&self, _: &Chart, index: usize) -> String {
-        let of = &self.0.boxes[index];
-        let Size { width, height } = of.size;
+        let node = &self.0.boxes[index];
+        let Size { width, height } = node.size;
         let mut authored = format!("width={:.4} height={:.4}", width / INCH, height / INCH);
-        if !of.ports.is_empty() {
-            let _ = write!(authored, " shape=none margin=0 label={}", rows(of));
+        if !node.ports.is_empty() {
+            let _ = write!(authored, " shape=none margin=0 label={}", rows(node));
         }
         authored
     }
@@ -156,22 +159,22 @@ impl Attributes for Sizes<'_> {
         self.0.arrows[index].label.map(blank)
     }
 
-    fn head(&self, of: &ChartNode) -> Option<&'static str> {
-        (!of.fields.is_empty()).then_some("head")
+    fn head(&self, node: &ChartNode) -> Option<&'static str> {
+        (!node.fields.is_empty()).then_some("head")
     }
 }
 
 /// Returns the cells of a record: its header, and one per field.
-fn rows(of: &SizedNode) -> String {
-    let width = of.size.width.floor();
+fn rows(node: &SizedNode) -> String {
+    let width = node.size.width.floor();
     let cell = |port: &str, height: f64| {
         format!(
             "<TR><TD PORT=\"{port}\" FIXEDSIZE=\"TRUE\" WIDTH=\"{width}\" HEIGHT=\"{}\"></TD></TR>",
             height.floor().max(1.0)
         )
     };
-    let head = of.ports.first().map_or(of.size.height, |port| port.area.y);
-    let fields = of.ports.iter().enumerate();
+    let head = node.ports.first().map_or(node.size.height, |port| port.area.y);
+    let fields = node.ports.iter().enumerate();
     let fields = fields.map(|(index, port)| cell(&format!("f{index}"), port.area.height));
     table(&format!("{}{}", cell("head", head), fields.collect::<String>()))
 }

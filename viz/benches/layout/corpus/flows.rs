@@ -195,7 +195,8 @@ fn clusters(recipe: &Recipe, random: &mut Random) -> Vec<ChartCluster> {
     let mut depths: Vec<usize> = Vec::new();
     let first = random.below(OWNERS.len());
     for index in 0..recipe.clusters {
-        let open: Vec<usize> = (0..index).filter(|it| depths[*it] + 1 < recipe.depth).collect();
+        let open: Vec<usize> =
+            (0..index).filter(|index| depths[*index] + 1 < recipe.depth).collect();
         let nested = !open.is_empty() && random.chance(0.2 + 0.15 * recipe.depth as f64);
         let from = if random.chance(0.5) { open.len().saturating_sub(1) } else { 0 };
         let parent = nested.then(|| open[random.between(from, open.len() - 1)]);
@@ -356,7 +357,8 @@ impl Generator {
             }
             let count = self.random.between(2, 8);
             let first = self.random.below(FIELDS.len());
-            let fields = (0..count).map(|it| FIELDS[(first + 5 * it) % FIELDS.len()].to_owned());
+            let fields =
+                (0..count).map(|index| FIELDS[(first + 5 * index) % FIELDS.len()].to_owned());
             self.chart.nodes[index].fields = fields.collect();
             let mut next = 0;
             for edge in &mut self.chart.edges {

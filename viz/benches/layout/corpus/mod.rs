@@ -93,7 +93,7 @@ impl Chart {
     /// The chart as this crate draws it.
     pub(crate) fn flow_graph(&self) -> FlowGraph {
         let mut graph = FlowGraph::new(self.name.clone());
-        let ids: Vec<_> = self.nodes.iter().map(|it| graph.add_node(self.node(it))).collect();
+        let ids: Vec<_> = self.nodes.iter().map(|node| graph.add_node(self.node(node))).collect();
         for edge in &self.edges {
             let kind = if edge.is_data { EdgeKind::Data } else { EdgeKind::Call };
             let field = |end: usize, index: Option<usize>| {
@@ -134,16 +134,16 @@ impl Chart {
         graph
     }
 
-    fn node(&self, of: &ChartNode) -> FlowNode {
-        let kind = match of.fields.is_empty() {
+    fn node(&self, node: &ChartNode) -> FlowNode {
+        let kind = match node.fields.is_empty() {
             true => NodeKind::Function,
-            false => NodeKind::Struct { fields: of.fields.clone() },
+            false => NodeKind::Struct { fields: node.fields.clone() },
         };
         FlowNode {
-            identity: of.title.clone(),
-            title: of.title.clone(),
-            note: of.note.clone(),
-            owner: self.path(of.cluster),
+            identity: node.title.clone(),
+            title: node.title.clone(),
+            note: node.note.clone(),
+            owner: self.path(node.cluster),
             kind,
             ..FlowNode::default()
         }
@@ -209,15 +209,15 @@ impl Chart {
         for cluster in &mut self.clusters {
             cluster.parent = cluster.parent.map(|parent| place[parent]);
         }
-        for of_node in &mut self.nodes {
-            of_node.cluster = of_node.cluster.map(|cluster| place[cluster]);
+        for node in &mut self.nodes {
+            node.cluster = node.cluster.map(|cluster| place[cluster]);
         }
     }
 
     fn drop_empty_clusters(&mut self) {
         let mut used = vec![false; self.clusters.len()];
-        for of_node in &self.nodes {
-            let around = std::iter::successors(of_node.cluster, |it| self.clusters[*it].parent);
+        for node in &self.nodes {
+            let around = std::iter::successors(node.cluster, |node| self.clusters[*node].parent);
             around.for_each(|cluster| used[cluster] = true);
         }
         let mut place = vec![None; used.len()];
@@ -229,8 +229,8 @@ impl Chart {
                 kept.push(ChartCluster { parent, ..cluster.clone() });
             }
         }
-        for of_node in &mut self.nodes {
-            of_node.cluster = of_node.cluster.and_then(|cluster| place[cluster]);
+        for node in &mut self.nodes {
+            node.cluster = node.cluster.and_then(|cluster| place[cluster]);
         }
         self.clusters = kept;
     }

@@ -22,7 +22,7 @@ const FILES: [&str; 4] = [
 /// All written charts.
 pub(super) fn all() -> Vec<Chart> {
     let texts =
-        FILES.iter().flat_map(|file| file.split("\n# ").map(|it| it.trim_start_matches("# ")));
+        FILES.iter().flat_map(|file| file.split("\n# ").map(|item| item.trim_start_matches("# ")));
     texts.map(read).collect()
 }
 
@@ -53,7 +53,7 @@ fn nodes(chart: &mut Chart, line: &str) {
     let (path, nodes) = line.split_once(':').expect("`@Owner: boxes`");
     let mut cluster = None;
     for name in path.split('/').filter(|name| !name.is_empty()) {
-        let is_match = |it: &ChartCluster| it.name == name && it.parent == cluster;
+        let is_match = |item: &ChartCluster| item.name == name && item.parent == cluster;
         let known = chart.clusters.iter().position(is_match);
         cluster = Some(known.unwrap_or_else(|| {
             chart.clusters.push(ChartCluster { name: name.to_owned(), parent: cluster });
@@ -103,13 +103,13 @@ fn edges(chart: &mut Chart, line: &str) {
 }
 
 fn end(chart: &Chart, word: &str) -> (usize, Option<usize>) {
-    let find = |title: &str| chart.nodes.iter().position(|it| it.title == title);
+    let find = |title: &str| chart.nodes.iter().position(|item| item.title == title);
     if let Some(index) = find(word) {
         return (index, None);
     }
     let known = word.rsplit_once('.').and_then(|(title, field)| {
         let index = find(title)?;
-        let field = chart.nodes[index].fields.iter().position(|it| it == field)?;
+        let field = chart.nodes[index].fields.iter().position(|item| item == field)?;
         Some((index, Some(field)))
     });
     known.unwrap_or_else(|| panic!("{}: no box {word}", chart.name))

@@ -144,7 +144,7 @@ pub(crate) fn read(
 fn points(edge: &Value, top: f64) -> Vec<Point> {
     let mut points = Vec::new();
     for operation in list(edge, "_draw_") {
-        let is_curve = operation.get("op").and_then(Value::as_str).is_some_and(|it| it == "b");
+        let is_curve = operation.get("op").and_then(Value::as_str).is_some_and(|op| op == "b");
         if !is_curve {
             continue;
         }
@@ -164,8 +164,9 @@ fn points(edge: &Value, top: f64) -> Vec<Point> {
 fn on_curve(piece: &[Point], step: usize) -> Point {
     let (t, u) = (step as f64 / CURVE_STEPS as f64, 1.0 - step as f64 / CURVE_STEPS as f64);
     let shares = [u * u * u, 3.0 * u * u * t, 3.0 * u * t * t, t * t * t];
-    let sum =
-        |of: fn(&Point) -> f64| piece.iter().zip(shares).map(|(at, share)| of(at) * share).sum();
+    let sum = |object: fn(&Point) -> f64| {
+        piece.iter().zip(shares).map(|(at, share)| object(at) * share).sum()
+    };
     Point { x: sum(|at| at.x), y: sum(|at| at.y) }
 }
 
@@ -173,6 +174,6 @@ fn numbers(text: &str) -> Vec<f64> {
     text.split(',').filter_map(|part| part.trim().parse().ok()).collect()
 }
 
-fn list<'a>(of: &'a Value, key: &str) -> &'a [Value] {
-    of.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+fn list<'a>(object: &'a Value, key: &str) -> &'a [Value] {
+    object.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }

@@ -297,15 +297,15 @@ fn rect(shape: &Value, origin: Point) -> Option<Rect> {
 }
 
 /// Returns a finite number. Anything else fails the parse instead of producing a wrong layout.
-fn number(of: &Value, key: &str) -> Option<f64> {
-    of.get(key).and_then(Value::as_f64).filter(|number| number.is_finite())
+fn number(object: &Value, key: &str) -> Option<f64> {
+    object.get(key).and_then(Value::as_f64).filter(|number| number.is_finite())
 }
 
 /// Computes the layout's size. It starts at the origin, unless edges are routed outside.
 fn fit(placed: &mut Placed) {
     let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
     let rects = placed.boxes.iter().chain(&placed.clusters).chain(labels);
-    let corners = rects.flat_map(|it| [(it.x, it.y), (it.right(), it.bottom())]);
+    let corners = rects.flat_map(|rect| [(rect.x, rect.y), (rect.right(), rect.bottom())]);
     let points = placed.arrows.iter().flat_map(|edge| &edge.points).map(|at| (at.x, at.y));
     let (mut min, mut max) = ((f64::MAX, f64::MAX), (f64::MIN, f64::MIN));
     for (x, y) in corners.chain(points) {

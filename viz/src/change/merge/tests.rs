@@ -55,10 +55,10 @@ fn source() -> SourceGraph {
 }
 
 fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
-    let nodes = graph.nodes().map(|(_, it)| (it.identity.clone(), it.provenance));
-    let edges = graph.edges().map(|(_, from, to, it)| {
+    let nodes = graph.nodes().map(|(_, item)| (item.identity.clone(), item.provenance));
+    let edges = graph.edges().map(|(_, from, to, item)| {
         let [from, to] = [from, to].map(|id| graph.node(id).title.as_str());
-        (format!("{from} -> {to}"), it.provenance)
+        (format!("{from} -> {to}"), item.provenance)
     });
     nodes.chain(edges).collect()
 }
@@ -89,7 +89,7 @@ fn each_element_records_which_views_contain_it() {
         ("read_local -> inspect", CodeOnly),
     ];
     let expected: BTreeMap<String, Provenance> =
-        expected.into_iter().map(|(name, it)| (name.to_owned(), it)).collect();
+        expected.into_iter().map(|(name, item)| (name.to_owned(), item)).collect();
     assert_eq!(drawn(&graph), expected);
     let propose = graph.find_identity("Peer::propose").unwrap();
     assert_eq!(graph.node(propose).calls, 3);
@@ -106,7 +106,7 @@ fn omitted_views_mark_nothing_as_absent() {
     let source = source();
     let graph = merge("", &Views { documented, source: Some(&source), run: None });
     let authored: Vec<_> =
-        drawn(&graph).into_iter().filter(|(_, it)| *it != Provenance::Unsaid).collect();
+        drawn(&graph).into_iter().filter(|(_, item)| *item != Provenance::Unsaid).collect();
     assert_eq!(
         authored,
         [

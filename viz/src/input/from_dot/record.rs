@@ -48,8 +48,7 @@ pub(crate) fn cells(
             '|' => {
                 count += 1;
                 if count < MAX_FIELDS {
-                    let column = is_column == (depth % 2 == 1);
-                    let done = std::mem::take(field).finish(column);
+                    let done = std::mem::take(field).finish();
                     current.fields.push(done);
                 } else {
                     field.lines.push('|');
@@ -111,7 +110,7 @@ fn port_name(raw: &str) -> String {
 
 impl FieldList {
     fn finish(mut self, is_column: bool) -> Cell {
-        self.fields.push(self.field.finish(is_column));
+        self.fields.push(self.field.finish());
         let cells = self.fields.into_iter().enumerate();
         let grid = cells.map(|(index, cell)| {
             let at = if is_column { (0, index) } else { (index, 0) };
@@ -133,7 +132,7 @@ impl Field {
         is_port.then_some(end)
     }
 
-    fn finish(self, _is_column: bool) -> Cell {
+    fn finish(self) -> Cell {
         match self.inside {
             Some(inside) => Cell { port: self.port, has_border: true, ..inside },
             None => {

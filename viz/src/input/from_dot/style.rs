@@ -1,10 +1,9 @@
 //! Parses the DOT styles and colours of nodes, clusters and edges.
 
+use super::INCH;
 use super::color::{color_in, is_unknown};
 use crate::graph::authored::{ArrowHead, AuthoredStyle, HeadShape, Rgba, Shape};
 
-/// Points in an inch, the unit of `width` and `height`.
-const INCH: f64 = 72.0;
 /// Maximum width and height of a node, in points.
 const MAX_WIDTH: f64 = 2_000.0;
 /// Maximum number of outlines around a node.

@@ -20,20 +20,20 @@ use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId};
 const MAX_CALLS: usize = 2_000;
 /// Minimum percentage of calls in which the attribute is present and differs.
 const MIN_DIFFERING_PERCENT: usize = 90;
-/// Maximum cardinality of a subject attribute.
+/// Maximum cardinality of a discriminator attribute.
 const MAX_VALUES: usize = 100;
 /// Maximum percentage of value transitions that may have a reverse transition.
 const MAX_REVERSED_PERCENT: usize = 10;
 /// Maximum value length; longer strings are payloads.
 const MAX_LENGTH: usize = 200;
 
-/// The distinguishing attribute (subject) of each operation name.
+/// The discriminator (distinguishing attribute) of each operation name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Discriminators {
     keys: BTreeMap<String, String>,
 }
 
-/// Statistics of a candidate subject attribute.
+/// Statistics of a candidate discriminator attribute.
 #[derive(Default)]
 struct Candidate {
     differs: usize,
@@ -67,7 +67,7 @@ impl Candidate {
 }
 
 impl Discriminators {
-    /// Looks at the operations that call themselves in `graph`, which was made without subjects.
+    /// Looks at the operations that call themselves in `graph`, which was made without discriminators.
     pub(super) fn find(
         traces: &TraceSet,
         scope: &Scope<'_>,
@@ -106,12 +106,12 @@ impl Discriminators {
         discriminators
     }
 
-    /// Whether no operation needs a subject.
+    /// Whether no operation needs a discriminator.
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 
-    /// Returns a span's subject.
+    /// Returns a span's discriminator.
     pub(super) fn value<'a>(&self, span: &'a Span) -> Option<&'a str> {
         if self.keys.is_empty() {
             return None;
@@ -119,7 +119,7 @@ impl Discriminators {
         text(span.attribute(self.keys.get(&*span.name)?)?)
     }
 
-    /// Merges in the subjects found for other spans.
+    /// Merges in the discriminators found for other spans.
     pub(super) fn add(&mut self, others: &Discriminators) {
         for (name, key) in &others.keys {
             self.keys.entry(name.clone()).or_insert_with(|| key.clone());
@@ -147,7 +147,7 @@ fn best_attribute<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
     discriminating.min().map(|(_, key)| key)
 }
 
-/// A text that may be a subject.
+/// A text that may be a discriminator.
 fn text(value: &Value) -> Option<&str> {
     value.as_str().filter(|text| !text.is_empty() && text.len() <= MAX_LENGTH)
 }

@@ -7,6 +7,7 @@ use raftlens_tracer::model::{Link, Span, SpanEvent, TraceSet, Value, find};
 use raftlens_tracer::view::SpanView as _;
 
 use super::node_map::NodeMap;
+use super::node_map::event_text;
 use super::scope::Scope;
 use super::times::{self, Coverage};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
@@ -83,7 +84,7 @@ impl<'a> EdgeBuilder<'a> {
         let event = &span.events[position];
         let mut from = function;
         let mut since_ns = span.start_ns;
-        if let Some(name) = text(event, FROM) {
+        if let Some(name) = event_text(event, FROM) {
             // The same span's own event comes first: `Expired` may exist under several owners.
             let earlier = (0..position).rev().find(|at| has_title(&span.events[*at], name));
             let found = earlier.and_then(|at| self.node_map.event_node(index, at));
@@ -93,7 +94,7 @@ impl<'a> EdgeBuilder<'a> {
             }
             since_ns = earlier.map_or(since_ns, |at| span.events[at].time_ns);
         }
-        let key = EdgeKey { port: text(event, PORT), ..EdgeKey::new(edge_kind(event)) };
+        let key = EdgeKey { port: event_text(event, PORT), ..EdgeKey::new(edge_kind(event)) };
         self.record(from, node_id, key, event.time_ns.saturating_sub(since_ns));
     }
 
@@ -136,7 +137,7 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
 
 /// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
 fn edge_kind(event: &SpanEvent) -> EdgeKind {
-    match text(event, FLOW) {
+    match event_text(event, FLOW) {
         Some("call") => EdgeKind::Call,
         Some("data") => EdgeKind::Data,
         _ if &*event.name == EVENT_CASE => EdgeKind::Data,
@@ -145,9 +146,5 @@ fn edge_kind(event: &SpanEvent) -> EdgeKind {
 }
 
 fn has_title(event: &SpanEvent, title: &str) -> bool {
-    text(event, TITLE) == Some(title)
-}
-
-fn text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
-    find(&event.attributes, key).and_then(Value::as_str)
+    event_text(event, TITLE) == Some(title)
 }

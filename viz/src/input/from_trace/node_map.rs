@@ -46,10 +46,10 @@ impl NodeMap {
             let span = &traces.spans[*index];
             for (position, event) in span.events.iter().enumerate() {
                 let Some(kind) = event_kind(event) else { continue };
-                let Some(identity) = text(event, TITLE) else { continue };
+                let Some(identity) = event_text(event, TITLE) else { continue };
                 let event = Event {
                     identity,
-                    owner: text(event, OWNER),
+                    owner: event_text(event, OWNER),
                     kind,
                     span_node: node_map.span_node(*index),
                 };
@@ -138,7 +138,7 @@ struct SpanNames {
     operations: Vec<OperationName>,
 }
 
-/// The inputs that determine a span's name: resource, owner, own name and subject.
+/// The inputs that determine a span's name: resource, owner, own name and discriminator.
 type NameKey<'a> = (u32, Option<&'a str>, &'a str, Option<&'a str>);
 
 impl SpanNames {
@@ -244,7 +244,7 @@ impl EventKind<'_> {
     }
 }
 
-/// Builds a span's node, without counts. Its subject is appended to a shared name.
+/// Builds a span's node, without counts. Its discriminator is appended to a shared name.
 fn span_to_node(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowNode {
     let service = || {
         let resource = traces.resources.get(span.resource as usize);
@@ -292,12 +292,13 @@ fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
     match &*event.name {
         EVENT_CASE => Some(EventKind::Case),
         EVENT_VARIABLE => Some(EventKind::Variable),
-        EVENT_STRUCT => Some(EventKind::Struct(text(event, FIELDS).unwrap_or(""))),
+        EVENT_STRUCT => Some(EventKind::Struct(event_text(event, FIELDS).unwrap_or(""))),
         _ => None,
     }
 }
 
-fn text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
+/// Returns a string attribute of an event.
+pub(super) fn event_text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
     find(&event.attributes, key).and_then(Value::as_str)
 }
 

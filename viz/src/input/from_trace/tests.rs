@@ -251,7 +251,7 @@ fn span_order_affects_only_node_order() {
     assert_eq!(forwards, backwards);
 }
 
-/// A request through three nested steps with the same name, each with its own subject.
+/// A request through three nested steps with the same name, each with its own discriminator.
 fn steps(key: &str, values: [&str; 3]) -> FlowGraph {
     let mut spans = vec![span(1, 0, "GET /cart", "", (0, 100))];
     for (id, value) in (2..).zip(values) {

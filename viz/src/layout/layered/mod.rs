@@ -1,9 +1,8 @@
 //! Layered (Sugiyama) layout for directed graphs with nested clusters and ports.
 //!
 //! ```text
-//! Frame --Net::parts--> Net --acyclic, rank--> Ranking --Layers::new--> Layers --order--> Layers
-//!   --ends, across, shorten--> places across --along--> places
-//!   --route (funnel, detour)--> Placed --pack, restore--> Placed
+//! Frame --Component::split--> Component --acyclic, rank--> Ranking --Layers::new, order--> Layers
+//!   --place (ports, across, along)--> coordinates --route (funnel, detour), pack--> Placed
 //! ```
 //!
 //! The phases are cycle removal, rank assignment, crossing minimization, coordinate assignment and

@@ -18,8 +18,8 @@ pub(crate) struct Arc {
 
 const NONE: u32 = u32::MAX;
 
-/// Returns positions for `nodes` nodes, normalized to start at zero in each connected component,
-/// and whether they are optimal (they may not be if `pivots` ran out).
+/// Returns positions for `nodes` nodes, normalized to start at zero in each connected component.
+/// They are feasible, but may not be optimal if the `pivots` budget runs out.
 ///
 /// The arcs must be acyclic. Each component is solved independently. `start` is a feasible initial
 /// solution; the closer it is to the optimum, the fewer pivots are needed.

@@ -249,8 +249,8 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     entries
         .extend(shading.heat_map.legend_text().map(|caption| Entry::new(Sample::Heat, &caption)));
     for provenance in Provenance::ALL_SET {
-        let nodes = graph.nodes().any(|(_, it)| it.provenance == provenance);
-        if nodes || graph.edges().any(|(.., it)| it.provenance == provenance) {
+        let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
+        if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
             entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));
         }
     }

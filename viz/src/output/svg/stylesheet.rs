@@ -81,8 +81,8 @@ fn variables(has_errors: bool, provenances: &[Provenance]) -> Vec<(String, Color
 
 /// Returns the distinct provenances in the graph.
 fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
-    let nodes = graph.nodes().map(|(_, it)| it.provenance);
-    let mut found: Vec<_> = nodes.chain(graph.edges().map(|(.., it)| it.provenance)).collect();
+    let nodes = graph.nodes().map(|(_, item)| item.provenance);
+    let mut found: Vec<_> = nodes.chain(graph.edges().map(|(.., item)| item.provenance)).collect();
     found.dedup();
     found
 }

@@ -137,7 +137,9 @@ fn services(count: usize) -> FlowGraph {
     };
     let first = add("frontend", "GET /");
     let called: Vec<_> = (0..count)
-        .map(|it| add(&format!("a-service-with-a-rather-long-name-{it}"), &format!("Get{it}")))
+        .map(|item| {
+            add(&format!("a-service-with-a-rather-long-name-{item}"), &format!("Get{item}"))
+        })
         .collect();
     for node_id in called {
         graph.add_edge(first, node_id, FlowEdge::new(EdgeKind::Call));

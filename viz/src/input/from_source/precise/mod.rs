@@ -3,9 +3,8 @@
 //!
 //! ```text
 //! SourceGraph --+
-//!               +--> places (which function is which symbol) --> sites (who names whom, where)
-//! ScipIndex ----+                                                   |
-//!                                                     SourceGraph, corrected
+//!               +--> symbols (function to symbol) --> sites (references) --> corrected SourceGraph
+//! ScipIndex ----+
 //! ```
 //!
 //! The syntax locates a call and the index identifies its callee. Where both cover a name on the

@@ -27,9 +27,9 @@ impl Walker<'_, '_> {
         let Expr::Path(path) = callee else {
             let at = CallInfo { line: line(call.paren_token.span.open()), kind: CallKind::Direct };
             let ty = self.expr(callee);
-            let args = self.arguments(&call.args, &self.inputs_of(&ty));
+            self.arguments(&call.args, &self.inputs_of(&ty));
             self.call_step(StepKind::Invoke, at.line);
-            return self.value_call(&ty, &args, "a value", at);
+            return self.value_call(&ty, "a value", at);
         };
         let at = CallInfo { line: path_line(&path.path), kind: CallKind::Direct };
         self.announce_call(&path.path);
@@ -37,13 +37,13 @@ impl Walker<'_, '_> {
         match self.resolve_path(path) {
             PathTarget::Variable(ty) => {
                 let name = path.path.get_ident().map(|ident| ident.to_string()).unwrap_or_default();
-                let args = self.arguments(&call.args, &self.inputs_of(&ty));
+                self.arguments(&call.args, &self.inputs_of(&ty));
                 if self.is_parameter(&name) {
                     self.call_step(StepKind::InvokeParameter, at.line);
                 } else if !matches!(&ty, Ty::Function(value) if value.is_known) {
                     self.call_step(StepKind::Invoke, at.line);
                 }
-                self.value_call(&ty, &args, &name, at)
+                self.value_call(&ty, &name, at)
             }
             PathTarget::Function(index) => {
                 let inputs = self.tables.functions[index].inputs.clone();
@@ -103,8 +103,8 @@ impl Walker<'_, '_> {
             }
             PathTarget::Constant(index) => {
                 let ty = self.tables.constants[index].2.clone();
-                let args = self.arguments(&call.args, &self.inputs_of(&ty));
-                self.value_call(&ty, &args, "a constant", at)
+                self.arguments(&call.args, &self.inputs_of(&ty));
+                self.value_call(&ty, "a constant", at)
             }
             PathTarget::External(qualifier, name) => {
                 self.external_call(qualifier.as_deref(), &name, &call.args, at)
@@ -137,7 +137,7 @@ impl Walker<'_, '_> {
     }
 
     /// Handles a call of a function value.
-    fn value_call(&mut self, ty: &Ty, _args: &[Ty], name: &str, at: CallInfo) -> Ty {
+    fn value_call(&mut self, ty: &Ty, name: &str, at: CallInfo) -> Ty {
         let mut ty = self.as_external(&self.unwrap_wrappers(ty));
         if let Ty::Foreign(_, args) = &ty
             && let [inner @ Ty::Function(_)] = &args[..]
