@@ -411,8 +411,9 @@ impl Inputs {
                 self.open.iter().filter(|input| input.source.is_some() && !input.has_ended).count();
             let may_open = opened < MAX_OPEN;
             let open = self.open.iter_mut().enumerate();
-            let open = open.filter(|(_, it)| !it.has_ended && (may_open || it.source.is_some()));
-            let Some((index, next)) = open.min_by_key(|(_, it)| it.reached_ns) else {
+            let open =
+                open.filter(|(_, input)| !input.has_ended && (may_open || input.source.is_some()));
+            let Some((index, next)) = open.min_by_key(|(_, input)| input.reached_ns) else {
                 let rest = self.deduplicator.take().map(finish);
                 if let Some(rest) = rest.filter(|rest| !rest.spans.is_empty()) {
                     return Ok(Some(redacted(rest)));

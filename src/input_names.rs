@@ -46,7 +46,8 @@ pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
     let quoted = |input: &T| {
         let input = input.as_ref();
         let input = &*backend(input).map_or(input.into(), |_| redaction::selected().text(input));
-        let is_plain = |it: char| it.is_alphanumeric() || "/._-+:=@%,".contains(it);
+        let is_plain =
+            |character: char| character.is_alphanumeric() || "/._-+:=@%,".contains(character);
         match !input.is_empty() && input.chars().all(is_plain) {
             true => input.to_owned(),
             false => format!("'{}'", input.replace('\'', r"'\''")),

@@ -38,7 +38,7 @@ const MAX_DEPTH: usize = 128;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tag {
     pub(crate) field: u32,
-    pub(crate) layout: u32,
+    pub(crate) wire_type: u32,
 }
 
 /// A cursor over a protobuf message.
@@ -112,7 +112,7 @@ impl<'a> Wire<'a> {
         match self.rest.split_first() {
             Some((byte @ 0x08..0x80, rest)) => {
                 self.rest = rest;
-                Ok(Tag { field: u32::from(byte >> 3), layout: u32::from(byte & 7) })
+                Ok(Tag { field: u32::from(byte >> 3), wire_type: u32::from(byte & 7) })
             }
             _ => self.long_tag(),
         }
@@ -122,7 +122,7 @@ impl<'a> Wire<'a> {
         let start = self.at();
         let tag = self.long_varint()?;
         match u32::try_from(tag) {
-            Ok(tag) if tag >> 3 > 0 => Ok(Tag { field: tag >> 3, layout: tag & 7 }),
+            Ok(tag) if tag >> 3 > 0 => Ok(Tag { field: tag >> 3, wire_type: tag & 7 }),
             _ => Err(Fault::syntax(start, format!("{tag} is not the tag of a field"))),
         }
     }
@@ -132,7 +132,7 @@ impl<'a> Wire<'a> {
     #[inline(always)]
     pub(crate) fn field_ahead(&self, tag: Tag) -> Option<(&'a [u8], &'a [u8])> {
         let mut wire = *self;
-        if !wire.takes(tag) {
+        if !wire.consume_tag(tag) {
             return None;
         }
         match *wire.rest {
@@ -146,15 +146,15 @@ impl<'a> Wire<'a> {
 
     /// Returns the offset at which `rest` starts.
     #[inline]
-    pub(crate) fn at_rest(&self, rest: &[u8]) -> usize {
+    pub(crate) fn offset_of_rest(&self, rest: &[u8]) -> usize {
         self.end - rest.len()
     }
 
     /// Consumes the next tag if it equals `tag` and is one byte long.
     #[inline(always)]
-    pub(crate) fn takes(&mut self, tag: Tag) -> bool {
+    pub(crate) fn consume_tag(&mut self, tag: Tag) -> bool {
         match self.rest.split_first() {
-            Some((byte, rest)) if u32::from(*byte) == (tag.field << 3 | tag.layout) => {
+            Some((byte, rest)) if u32::from(*byte) == (tag.field << 3 | tag.wire_type) => {
                 self.rest = rest;
                 true
             }
@@ -174,20 +174,20 @@ impl<'a> Wire<'a> {
     /// needs no copy of the cursor; copying it right after an update stalls the CPU.
     #[inline(always)]
     pub(crate) fn bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
-        match self.few_bytes_ahead() {
+        match self.short_bytes_ahead() {
             Some(parts) => Ok(parts),
-            None => self.many_bytes_ahead(),
+            None => self.long_bytes_ahead(),
         }
     }
 
     /// Like `bytes_ahead`, for fewer than 128 bytes. Returns `None` for longer or truncated values.
     #[inline(always)]
-    pub(crate) fn few_bytes_ahead(&self) -> Option<(&'a [u8], &'a [u8])> {
+    pub(crate) fn short_bytes_ahead(&self) -> Option<(&'a [u8], &'a [u8])> {
         let (length @ 0..0x80, rest) = self.rest.split_first()? else { return None };
         rest.split_at_checked(usize::from(*length))
     }
 
-    fn many_bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
+    fn long_bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
         let mut wire = *self;
         let length = wire.varint()?;
         let parts =
@@ -197,7 +197,7 @@ impl<'a> Wire<'a> {
 
     /// Advances to `rest`, as returned by [`bytes_ahead`](Self::bytes_ahead).
     #[inline]
-    pub(crate) fn go_on_at(&mut self, rest: &'a [u8]) {
+    pub(crate) fn advance_to(&mut self, rest: &'a [u8]) {
         self.rest = rest;
     }
 
@@ -291,14 +291,14 @@ impl<'a> Wire<'a> {
 
     /// Skips the value of a field.
     pub(crate) fn skip(&mut self, tag: Tag) -> Parsed<()> {
-        match tag.layout {
+        match tag.wire_type {
             VARINT => self.varint().map(drop),
             FIXED64 => self.fixed64().map(drop),
             FIXED32 => self.fixed32().map(drop),
             BYTES => self.bytes().map(drop),
-            layout => Err(Fault::syntax(
+            wire_type => Err(Fault::syntax(
                 self.at(),
-                format!("field {} has the layout {layout}, which does not exist", tag.field),
+                format!("field {} has the wire type {wire_type}, which does not exist", tag.field),
             )),
         }
     }
@@ -351,14 +351,14 @@ mod tests {
             };
             match number >> 3 {
                 0 => assert!(!tag.unwrap_err().is_truncated(), "{first}"),
-                field => assert_eq!(tag.unwrap(), Tag { field, layout: number & 7 }),
+                field => assert_eq!(tag.unwrap(), Tag { field, wire_type: number & 7 }),
             }
         }
     }
 
     #[test]
     fn peeking_at_a_field_matches_reading_it() {
-        let tag = Tag { field: 2, layout: BYTES };
+        let tag = Tag { field: 2, wire_type: BYTES };
         for length in [0, 1, 0x7f, 0x80, 0x3fff, 0x4000] {
             let mut bytes = vec![0x12];
             bytes.extend(varint(length as u64));
@@ -368,11 +368,11 @@ mod tests {
             let ahead = wire.field_ahead(tag);
             assert_eq!(ahead.is_some(), length < 0x4000);
             if let Some((field, rest)) = ahead {
-                assert_eq!((field.len(), wire.at_rest(rest)), (length, head + length));
+                assert_eq!((field.len(), wire.offset_of_rest(rest)), (length, head + length));
             }
             let cut = &bytes[..head + length - usize::from(length > 0)];
             assert_eq!(Wire::new(cut).field_ahead(tag).is_some(), length == 0);
-            assert!(wire.field_ahead(Tag { field: 3, layout: BYTES }).is_none());
+            assert!(wire.field_ahead(Tag { field: 3, wire_type: BYTES }).is_none());
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Chrome's trace events: what viewers need of ours, and the liberties that others take.
+//! Chrome trace events: the output that viewers need, and the variants that other producers write.
 
 use std::collections::HashMap;
 use std::fs;
@@ -84,7 +84,7 @@ fn asynchronous_operations_nest_by_category_and_id() {
 
 #[test]
 fn operations_of_one_id_that_overlap_are_siblings() {
-    // As async Rust writes them through tracing-chrome; `q` and `h` run side by side.
+    // As async Rust writes them through tracing-chrome; `q` and `h` run concurrently.
     let report = events(
         r#"{"ph":"b","cat":"app","id":1,"name":"request","pid":1,"tid":0,"ts":0},
         {"ph":"b","cat":"app","id":1,"name":"q","pid":1,"tid":0,"ts":10,"args":{"n":1}},
@@ -138,7 +138,7 @@ fn flows_become_links() {
 }
 
 #[test]
-fn faults_are_counted_and_survived() {
+fn malformed_events_are_counted_and_skipped() {
     let report = events(
         r#"{"ph":"E","pid":1,"tid":1,"ts":1},
         {"ph":"B","name":"late","pid":1,"tid":1,"ts":20},
@@ -203,7 +203,7 @@ fn the_closing_bracket_may_be_missing_but_not_a_part_of_an_event() {
 }
 
 #[test]
-fn ids_are_the_same_every_time_and_never_twice() {
+fn generated_ids_are_deterministic_and_unique() {
     let list = r#"{"ph":"X","name":"a","pid":1,"tid":1,"ts":0,"dur":0},
         {"ph":"X","name":"a","pid":1,"tid":1,"ts":0,"dur":0}"#;
     let (first, second) = (events(list), events(list));
@@ -266,7 +266,7 @@ fn two_nodes() -> TraceSet {
 }
 
 #[test]
-fn a_viewer_finds_nodes_tracks_nanoseconds_and_arrows() {
+fn output_has_processes_tracks_nanoseconds_and_flows() {
     let mut bytes = Vec::new();
     write(&two_nodes(), &mut bytes, Format::ChromeJson).unwrap();
     let file: Json = serde_json::from_slice(&bytes).unwrap();
@@ -352,7 +352,7 @@ fn every_track_nests() {
 }
 
 #[test]
-fn what_chrome_was_doing_when_it_saved_a_part_holds_nothing_else() {
+fn unfinished_slices_do_not_enclose_later_work() {
     let report = events(
         r#"{"ph":"X","name":"task","pid":1,"tid":1,"ts":1,"dur":2},
         {"ph":"B","name":"collect","pid":1,"tid":1,"ts":5},
@@ -364,7 +364,7 @@ fn what_chrome_was_doing_when_it_saved_a_part_holds_nothing_else() {
 }
 
 #[test]
-fn pytorch_says_from_when_it_counts() {
+fn pytorch_base_time_is_applied() {
     let text = r#"{"baseTimeNanoseconds":1790000000000000000,"traceEvents":[{"ph":"X","name":"a","pid":1,"tid":1,"ts":5,"dur":2}]}"#;
     let report = read(text.as_bytes()).unwrap();
     assert_eq!(named(&report, "a").start_ns, 1_790_000_000_000_005_000);
@@ -391,7 +391,7 @@ fn long_list(rounds: usize) -> String {
         list.extend([event("X", "around", 5, r#","dur":40"#), event("e", "load", 900, &id)]);
         match round % 700 {
             0 => events.push(event("s", "post", 12, &format!(r#","id":{}"#, round / 700))),
-            // It waits for the next slice of its thread, behind an instant.
+            // It binds to the next slice of its thread, after an instant.
             601 => events.push(event("f", "post", 55, &format!(r#","id":{}"#, round / 700))),
             _ => {}
         }
@@ -404,15 +404,15 @@ fn long_list(rounds: usize) -> String {
 }
 
 #[test]
-fn a_long_file_of_others_has_the_same_spans_in_a_stream() {
+fn streaming_a_long_third_party_file_gives_the_same_spans() {
     let whole = long_list(10_000);
     for text in [&whole[..], &whole[..whole.len() - 1_000], &whole.repeat(2)] {
         let expected = read_partial(text.as_bytes());
         let mut stream = raftlens_tracer::format::stream(text.as_bytes()).unwrap();
         let (mut found, mut error, mut largest) = (Vec::new(), None, 0);
         let with_resources = |set: TraceSet| {
-            let resource = move |it: &Span| set.resources[it.resource as usize].clone();
-            set.spans.into_iter().map(move |it| (resource(&it), Span { resource: 0, ..it }))
+            let resource = move |span: &Span| set.resources[span.resource as usize].clone();
+            set.spans.into_iter().map(move |span| (resource(&span), Span { resource: 0, ..span }))
         };
         for batch in &mut stream {
             match batch {
@@ -423,13 +423,13 @@ fn a_long_file_of_others_has_the_same_spans_in_a_stream() {
                 Err(fault) => error = Some(fault.to_string()),
             }
         }
-        assert_eq!(error, expected.error.map(|it| it.to_string()));
-        assert!(stream.warnings().iter().all(|it| expected.warnings.contains(it)));
+        assert_eq!(error, expected.error.map(|error| error.to_string()));
+        assert!(stream.warnings().iter().all(|warning| expected.warnings.contains(warning)));
         assert!(!stream.warnings().is_empty() && largest <= 1_024);
         let mut expected: Vec<_> = with_resources(expected.traces).collect();
         for spans in [&mut found, &mut expected] {
             spans.sort_by_key(|(_, span)| span.span_id);
-            // Read as a whole, what comes twice is taken once.
+            // A whole read removes duplicates.
             spans.dedup();
         }
         assert!(found.iter().filter(|(_, span)| !span.links.is_empty()).count() > 10);

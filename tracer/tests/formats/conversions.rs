@@ -1,4 +1,4 @@
-//! Every format to every other and back: what both can hold is kept, and what is lost is said.
+//! Conversion between every pair of formats preserves what both support, and reports the losses.
 
 use std::collections::{HashMap, HashSet};
 
@@ -7,7 +7,7 @@ use raftlens_tracer::format::{Detail, Fate, Format, losses, read, write};
 use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_tracer::viewer::Parents;
 
-/// The formats that are written.
+/// The writable formats.
 const WRITTEN: [Format; 5] = [
     Format::OtlpJsonLines,
     Format::OtlpJson,
@@ -73,7 +73,7 @@ fn assert_same(found: &TraceSet, expected: &TraceSet, what: &str) {
 }
 
 #[test]
-fn each_format_to_each_other_and_back() {
+fn every_pair_of_formats_round_trips() {
     for seed in 0..80 {
         let set = Maker::new(seed).set();
         for first in WRITTEN {
@@ -88,7 +88,7 @@ fn each_format_to_each_other_and_back() {
 }
 
 #[test]
-fn what_is_said_to_be_lost_is_lost_and_nothing_else() {
+fn reported_losses_match_actual_losses() {
     for seed in 0..200 {
         let mut maker = Maker::new(seed);
         maker.is_lossy = true;
@@ -134,7 +134,7 @@ fn table() -> Vec<(&'static str, Vec<&'static str>)> {
 }
 
 #[test]
-fn the_table_in_the_documentation_is_what_the_code_does() {
+fn the_documented_loss_table_matches_the_code() {
     let table = table();
     let (_, formats) = &table[0];
     assert_eq!(table.len(), 1 + Detail::ALL.len());
@@ -166,13 +166,13 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
     let is_own = detail.fate(format) == Fate::OwnTags;
     assert_eq!(names(&said.own_tags).contains(&detail), is_own, "{what}");
     if format == Format::JaegerJson && detail.fate(format) != Fate::Lost {
-        // Without our own tags, exactly what stands there is lost.
+        // Without the `raftlens.*` tags, exactly their content is lost.
         let text = String::from_utf8(bytes).unwrap().replace("\"raftlens.", "\"other.");
         let mut report = read(text.as_bytes()).unwrap();
         for span in &mut report.traces.spans {
             span.attributes.retain(|attribute| !attribute.key.starts_with("other."));
         }
-        // Links that a viewer would take for parents stand in our own tags alone.
+        // Links that a viewer would mistake for parents are only in the `raftlens.*` tags.
         let parents = Parents::of(set);
         let mut seen = set.clone();
         for (at, span) in seen.spans.iter_mut().enumerate() {
@@ -185,7 +185,7 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
 }
 
 #[test]
-fn losses_read_as_a_line() {
+fn losses_display_as_one_line() {
     let said = losses(&example(Detail::UnusedResources), Format::JaegerJson);
     assert_eq!(said.to_string(), "lost: 1 resource without spans");
     let said = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
@@ -198,7 +198,7 @@ fn losses_read_as_a_line() {
 }
 
 #[test]
-fn tracks_of_chrome_nest_whatever_the_spans_do() {
+fn chrome_tracks_nest_for_any_spans() {
     for seed in 0..200 {
         let set = Maker::new(seed).set();
         let file: serde_json::Value =

@@ -1,12 +1,12 @@
-//! What is said of databases on Raft, and of kine, from lines of their logs.
+//! Verdicts from the logs of Raft-based databases and of kine.
 //!
-//! The lines were written for this, after the sources of these programs: none of them ran.
+//! The lines were written for this test after the sources of these programs; none of them ran.
 
 use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format;
 
-/// A log, the cause that is named first, and what has to be in its sentence or the lines below it.
-const TOLD: &[(&str, &str, &[&str])] = &[
+/// A log, its top cause, and the text that the finding must contain.
+const CASES: &[(&str, &str, &[&str])] = &[
     (
         r#"Apr 02 08:00:05 edge k3s[21]: time="2024-04-02T08:00:05Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:02.1 +0000 UTC m=+7.1) (total time: 2.9s): INSERT INTO kine(name, created) values(?, ?) : [[/registry/leases/a 0]]"
 Apr 02 08:00:09 edge k3s[21]: time="2024-04-02T08:00:09Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:05.0 +0000 UTC m=+9.9) (total time: 4.0s):  SELECT * FROM ( SELECT MAX(rkv.id) AS id FROM kine AS rkv) : [[/registry/pods/% false]]"
@@ -47,7 +47,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Write took a long tim
         "disk_sync",
         &["line 1: slow fsync, 2.12 s"],
     ),
-    // A short sync explains no long read.
+    // A short fsync does not explain a long read.
     (
         "W0402 08:00:00.115000 24926 log.cc:679] Time spent Fsync log took a long time: real 0.061s\tuser 0.000s\tsys 0.000s
 W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time: 4.498s
@@ -76,7 +76,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time
         "timestamp_oracle",
         &["slow TSO, 981 ms"],
     ),
-    // Who cannot be reached is named.
+    // The unreachable peer is named.
     (
         "    2016/05/02 08:00:14 [WARN] raft: Heartbeat timeout reached, starting election
     2016/05/02 08:00:15 [ERR] raft: Failed to make RequestVote RPC to 10.0.0.24:8300: dial tcp 10.0.0.24:8300: i/o timeout
@@ -177,24 +177,24 @@ fn explain(log: &str) -> Explained {
 }
 
 #[test]
-fn what_happened_first_is_named_with_what_to_do() {
-    for (log, cause, parts) in TOLD {
+fn the_root_cause_is_reported_with_advice() {
+    for (log, cause, parts) in CASES {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
         let (name, group) = groups.iter().max_by_key(|(_, group)| group.total_ns).unwrap();
         let told = &group.slowest[0];
         let verdict = &told.verdict;
         let lines = verdict.evidence.join("\n");
-        let said = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
-        assert_eq!(name, cause, "{log}\n{said}");
+        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
+        assert_eq!(name, cause, "{log}\n{report_text}");
         for part in *parts {
-            assert!(said.contains(part), "{part} is not in\n{said}");
+            assert!(report_text.contains(part), "{part} is not in\n{report_text}");
         }
     }
 }
 
 #[test]
-fn the_first_election_of_nats_is_no_trouble_unless_it_lasts() {
+fn the_first_nats_election_is_a_finding_only_if_slow() {
     for (elected, troubles) in [("08:00:01.3", 0), ("08:02:00.0", 1)] {
         let log = format!(
             "[7] 2024/04/02 08:00:01.000000 [INF] Starting nats-server

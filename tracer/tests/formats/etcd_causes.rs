@@ -1,8 +1,7 @@
-//! Short logs of etcd, each with one trouble, in the forms in which people save and paste them: the cause that
-//! costs most is the one that the log shows.
+//! Short etcd logs with one fault each, in the forms that users save and paste. That fault must rank first.
 //!
-//! The logs in `tests/etcd_causes/` were written for this test, after the messages in etcd's source, or recorded
-//! from the clusters of `make test-etcd`.
+//! The logs in `tests/etcd_causes/` were written for this test after the messages in etcd's source, or
+//! recorded from the clusters of `make test-etcd`.
 
 use std::fs;
 use std::path::Path;
@@ -84,14 +83,14 @@ fn cause(explained: &Explained) -> Option<&str> {
 }
 
 #[test]
-fn the_trouble_in_a_log_is_the_cause() {
+fn each_log_gives_its_expected_cause() {
     for (name, expected) in CAUSES {
         assert_eq!(cause(&explain(name)), *expected, "{name}");
     }
 }
 
 #[test]
-fn logs_in_json_and_tables_say_which_pod_wrote_them() {
+fn json_and_csv_logs_identify_their_pod() {
     for name in
         ["grafana.json", "elastic.json", "loki.json", "cloud.json", "otlp.jsonl", "kibana.csv"]
     {
@@ -102,13 +101,13 @@ fn logs_in_json_and_tables_say_which_pod_wrote_them() {
 }
 
 #[test]
-fn a_line_that_says_too_long_is_never_passed_over() {
+fn took_too_long_lines_are_never_skipped() {
     let explained = explain("cut-off.log");
     assert_eq!(cause(&explained), Some("unknown"));
 }
 
 #[test]
-fn a_member_that_was_cut_off_alone_is_named_with_how_long() {
+fn a_partitioned_member_is_reported_with_the_duration() {
     let explained = explain("alone-for-a-while.log");
     let groups = explained.writes.groups();
     let groups = if groups.is_empty() { explained.reads.groups() } else { groups };
@@ -118,14 +117,14 @@ fn a_member_that_was_cut_off_alone_is_named_with_how_long() {
 }
 
 #[test]
-fn a_warning_alone_tells_how_many_keys_were_read() {
+fn a_single_warning_gives_the_key_count() {
     let explained = explain("large-range.log");
     let sentence = &explained.reads.groups()[0].1.slowest[0].verdict.sentence;
     assert_eq!(sentence, "large range read: 41201 keys, 401.2 MB");
 }
 
 #[test]
-fn a_write_counts_once_however_many_lines_tell_it() {
+fn a_write_logged_in_several_lines_counts_once() {
     let explained = explain("leases-time-out.log");
     assert_eq!((explained.writes.count(), explained.writes.failed()), (3, 3));
     let explained = explain("two-of-three-dead.log");
@@ -133,7 +132,7 @@ fn a_write_counts_once_however_many_lines_tell_it() {
 }
 
 #[test]
-fn what_was_measured_settles_what_a_log_leaves_open() {
+fn metrics_resolve_an_ambiguous_log() {
     let log = "waits-for-a-majority.log";
     assert_eq!(cause(&explain(log)), Some("disk_sync"));
     for (metrics, expected) in [
@@ -151,7 +150,7 @@ fn what_was_measured_settles_what_a_log_leaves_open() {
 }
 
 #[test]
-fn a_request_of_kubernetes_has_the_cause_that_etcd_had_then() {
+fn a_kubernetes_request_gets_the_concurrent_etcd_cause() {
     let api_server = "kube-apiserver.log";
     assert_eq!(cause(&explain(api_server)), Some("quorum_slow"));
     let explained = explain_all(&[api_server, "console.log"]);

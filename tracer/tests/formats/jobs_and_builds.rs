@@ -1,30 +1,30 @@
-//! What CI servers, workflow engines, build tools and browsers write down of their work: jobs with steps, and no
-//! traces by name.
+//! Jobs and steps from CI servers, workflow engines, build tools and browsers.
 
 use raftlens_tracer::format::read;
 use raftlens_tracer::model::{Span, Status};
 
-/// The spans of `text`, each with its caller's name, its duration in milliseconds and whether it failed.
+/// The spans of `text`, each with its parent's name, its duration in milliseconds and whether it failed.
 fn steps(text: &str) -> Vec<(String, Option<String>, u64, bool)> {
     let traces = read(text.as_bytes()).unwrap_or_else(|error| panic!("{text}: {error}")).traces;
-    let caller = |span: &Span| {
+    let parent = |span: &Span| {
         let id = span.parent_span_id?;
-        traces.spans.iter().find(|it| it.span_id == id).map(|it| it.name.to_string())
+        traces.spans.iter().find(|other| other.span_id == id).map(|other| other.name.to_string())
     };
-    assert!(traces.spans.iter().all(|it| it.trace_id == traces.spans[0].trace_id), "{text}");
+    assert!(traces.spans.iter().all(|span| span.trace_id == traces.spans[0].trace_id), "{text}");
     let failed = |span: &Span| matches!(span.status, Status::Error(_));
-    let step =
-        |it: &Span| (it.name.to_string(), caller(it), it.duration_ns() / 1_000_000, failed(it));
+    let step = |span: &Span| {
+        (span.name.to_string(), parent(span), span.duration_ns() / 1_000_000, failed(span))
+    };
     traces.spans.iter().map(step).collect()
 }
 
 fn step(
     name: &str,
-    caller: Option<&str>,
+    parent: Option<&str>,
     ms: u64,
     failed: bool,
 ) -> (String, Option<String>, u64, bool) {
-    (name.to_owned(), caller.map(str::to_owned), ms, failed)
+    (name.to_owned(), parent.map(str::to_owned), ms, failed)
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn jobs_and_their_steps_are_spans_of_one_run() {
 }
 
 #[test]
-fn jobs_that_name_no_run_are_taken_as_one() {
+fn jobs_without_a_run_id_form_one_trace() {
     let text = r#"{"items":[{"id":"a1","name":"build","status":"success","started_at":"2026-09-21T14:13:20Z","stopped_at":"2026-09-21T14:13:25Z"},
         {"id":"a2","name":"test","status":"failed","started_at":"2026-09-21T14:13:25Z","stopped_at":"2026-09-21T14:13:28Z"}]}"#;
     assert_eq!(steps(text), [step("build", None, 5_000, false), step("test", None, 3_000, true)]);
@@ -97,13 +97,13 @@ fn jobs_that_name_no_run_are_taken_as_one() {
 }
 
 #[test]
-fn requests_of_a_load_generator_are_traces_of_their_own() {
+fn load_generator_requests_are_separate_traces() {
     let text = "timeStamp,elapsed,label,responseCode,threadName,success,failureMessage,Latency\n\
                 1790000000000,120,GET /cart,200,users 1-1,true,,118\n\
                 1790000000130,900,GET /cart,500,users 1-1,false,expected 200,898\n";
     let spans = read(text.as_bytes()).unwrap().traces.spans;
     let [fast, slow] = &spans[..] else { panic!("{} spans", spans.len()) };
-    assert_eq!([fast, slow].map(|it| it.duration_ns() / 1_000_000), [120, 900]);
+    assert_eq!([fast, slow].map(|span| span.duration_ns() / 1_000_000), [120, 900]);
     assert_eq!(slow.status, Status::Error("expected 200".into()));
     assert!(fast.trace_id != slow.trace_id && &*fast.name == "GET /cart");
     assert!(
@@ -113,7 +113,7 @@ fn requests_of_a_load_generator_are_traces_of_their_own() {
 }
 
 #[test]
-fn a_log_may_tell_the_ends_of_a_span_apart() {
+fn start_and_end_may_be_separate_log_lines() {
     let line = |event: &str, second: u32, id: &str, more: &str| {
         format!(
             r#"{{"timestamp":"2026-09-21T14:13:2{second}Z","event":"{event}","trace_id":"0a","span_id":"{id}","name":"{id}"{more}}}"#
@@ -138,7 +138,7 @@ fn a_build_has_a_span_for_each_command() {
                  250\t300\t1790000000300000000\tapp\tbb\n0\t20\t1790000009020000000\tapp\tbb\n";
     let spans = read(ninja.as_bytes()).unwrap().traces.spans;
     let names: Vec<(&str, u64)> =
-        spans.iter().map(|it| (&*it.name, it.duration_ns() / 1_000_000)).collect();
+        spans.iter().map(|span| (&*span.name, span.duration_ns() / 1_000_000)).collect();
     assert_eq!(names, [("build", 300), ("a.o", 250), ("app", 50), ("build", 20), ("app", 20)]);
     assert_eq!(
         [spans[0].start_ns, spans[3].start_ns],
@@ -157,7 +157,7 @@ const CONCURRENCY_DATA = [];</script></html>"#;
 }
 
 #[test]
-fn requests_of_a_page_say_what_they_waited_for() {
+fn har_timings_become_child_spans() {
     let text = r#"{"log":{"version":"1.2","creator":{"name":"Firefox"},"pages":[{"id":"page_1","title":"shop",
         "startedDateTime":"2026-09-21T14:13:20Z","pageTimings":{"onLoad":50}}],"entries":[{"pageref":"page_1",
         "startedDateTime":"2026-09-21T14:13:20.001Z","time":30,"request":{"method":"GET","url":"http://127.0.0.1/cart?n=1"},
@@ -169,13 +169,13 @@ fn requests_of_a_page_say_what_they_waited_for() {
         step("GET 127.0.0.1/cart", Some("shop"), 30, true),
     ];
     assert_eq!(steps(text), expected);
-    // Chrome puts the stack of who asked for it first, which may be long.
+    // Chrome writes the initiator's stack first, which may be long.
     let stack = format!(r#"[{{"_initiator":{{"stack":"{}"}},"pageref""#, "at f ".repeat(40_000));
     assert_eq!(steps(&text.replace(r#"[{"pageref""#, &stack)), expected);
 }
 
 #[test]
-fn a_page_has_no_secrets_in_its_name_and_waits_for_no_socket() {
+fn har_pages_omit_query_strings_and_websockets() {
     let text = r#"{"log":{"version":"1.2","creator":{"name":"WebInspector"},"pages":[{"id":"p",
         "title":"http://127.0.0.1/shop?token=abc","startedDateTime":"2026-09-21T14:13:20Z"}],"entries":[
         {"pageref":"p","startedDateTime":"2026-09-21T14:13:20Z","time":30,"request":{"method":"GET",
@@ -190,7 +190,7 @@ fn a_page_has_no_secrets_in_its_name_and_waits_for_no_socket() {
 }
 
 #[test]
-fn tests_in_go_are_parts_of_their_package() {
+fn go_tests_are_children_of_their_package() {
     let text = r#"{"Time":"2026-09-21T14:13:20Z","Action":"start","Package":"shop/cart"}
 {"Time":"2026-09-21T14:13:20.5Z","Action":"run","Package":"shop/cart","Test":"TestPay"}
 {"Time":"2026-09-21T14:13:21Z","Action":"run","Package":"shop/cart","Test":"TestPay/by_card"}
@@ -209,7 +209,7 @@ fn tests_in_go_are_parts_of_their_package() {
 }
 
 #[test]
-fn a_reply_of_graphql_says_how_long_each_field_took() {
+fn graphql_resolvers_become_spans() {
     let text = r#"{"data":{"cart":{"total":5}},"extensions":{"tracing":{"version":1,"startTime":"2026-09-21T14:13:20Z",
         "endTime":"2026-09-21T14:13:20.025Z","duration":25000000,"parsing":{"startOffset":0,"duration":1000000},
         "validation":{"startOffset":1000000,"duration":1000000},"execution":{"resolvers":[

@@ -1,12 +1,12 @@
-//! What is said of slow requests of Kubernetes, from what its API server and the API server's clients log.
+//! Verdicts on slow Kubernetes requests, from the logs of the API server and its clients.
 //!
-//! The lines were written for this, after the sources of `k8s.io/apiserver` and `k8s.io/client-go`.
+//! The lines were written for this test after the sources of `k8s.io/apiserver` and `k8s.io/client-go`.
 
 use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format;
 
-/// A log, the cause that costs most, and what has to be in its sentence, its evidence or the next step.
-const TOLD: &[(&str, &str, &[&str])] = &[
+/// A log, its top cause, and the text that the finding must contain.
+const CASES: &[(&str, &str, &[&str])] = &[
     // A step of its own, and the line that names the webhook, which states no year.
     (
         r#"I0402 08:00:31.000000       1 trace.go:116] Trace[11]: "Call mutating webhook" configuration:till,webhook:till.shop.svc,operation:CREATE (started: 2020-04-02 08:00:01.0 +0000 UTC m=+5.1) (total time: 30.0s):
@@ -41,7 +41,7 @@ Trace[22]: [4.0s] [4.0s] END
         "admission",
         &["3.90 s of 4.00 s"],
     ),
-    // Steps that lie in each other are told one after the other.
+    // Nested steps are logged sequentially.
     (
         r#"I0402 08:02:17.000000      12 trace.go:236] Trace[23]: "List" url:/api/v1/pods,verb:LIST (02-Apr-2024 08:00:01.000) (total time: 136000ms):
 Trace[23]: ["cacher.GetList" type:pods 135900ms (08:00:01.050)]
@@ -65,7 +65,7 @@ Trace[23]: [136.0s] [136.0s] END
         "admission",
         &["webhook till.shop.svc failed or timed out"],
     ),
-    // Whoever is turned away at once is not slow, but nothing is in order.
+    // An immediate rejection is not slow, but is still a finding.
     (
         "I0402 08:00:05.000100      18 wrap.go:42] GET /api/v1/services?limit=500: (504.009µs) 429 [[kube-proxy/v1.11.19] 192.0.2.10:52472]
 I0402 08:00:05.000200      18 wrap.go:42] GET /api/v1/pods?limit=500: (2.1ms) 200 [[kubelet/v1.11.19] 192.0.2.11:52472]
@@ -85,7 +85,7 @@ I0402 08:00:05.000200      18 wrap.go:42] GET /api/v1/pods?limit=500: (2.1ms) 20
         "resource_limit",
         &["client-side rate limit", "--kube-api-qps"],
     ),
-    // The size of the answer stands in the trace of writing it.
+    // The response size is in the trace of its serialization.
     (
         r#"I0402 08:00:45.001000      11 trace.go:236] Trace[31]: "SerializeObject" audit-id:8a,method:GET,url:/api/v1/secrets (02-Apr-2024 08:00:01.002) (total time: 43998ms):
 Trace[31]: ---"Write call succeeded" writer:*gzip.Writer,size:304090734,firstWrite:true 43754ms (08:00:45.000)
@@ -104,7 +104,7 @@ E0402 08:00:09.897957       1 wrap.go:54] timeout or abort while handling: metho
         "extension_api",
         &["API server for v1beta1.tills.example.com", "kubectl get apiservices"],
     ),
-    // k3s on SQLite: what the requests waited for was no etcd.
+    // k3s on SQLite: the requests did not wait for etcd.
     (
         r#"Apr 02 08:00:06 edge k3s[17]: I0402 08:00:06.000000      17 trace.go:81] Trace[41]: "GuaranteedUpdate etcd3: *coordination.Lease" (started: 2020-04-02 08:00:01.0 +0800 CST m=+8.6) (total time: 5.0s):
 Apr 02 08:00:06 edge k3s[17]: Trace[41]: [5.0s] [5.0s] END
@@ -138,7 +138,7 @@ F0402 08:00:47.164039       1 server.go:264] leaderelection lost
         "store_unreachable",
         &["its data store at 127.0.0.1", "crictl"],
     ),
-    // What it does not reach is another server than etcd.
+    // The unreachable server is not etcd.
     (
         r#"W0402 08:00:02.000000       1 clientconn.go:1223] Err :connection error: desc = "transport: Error while dialing dial tcp 192.0.2.9:8131: connect: connection refused". Reconnecting...
 E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is not an metav1.Status: &status.statusError{Code:14, Message:"etcdserver: request timed out"}
@@ -154,7 +154,7 @@ E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is 
         "certificate",
         &["TLS certificate verification failed", "kubeadm certs"],
     ),
-    // The error says what the message does not.
+    // Only the error field has the cause.
     (
         r#"{"level":"warn","ts":"2024-04-02T08:00:02Z","msg":"retrying of unary invoker failed","error":"rpc error: code = ResourceExhausted desc = etcdserver: mvcc: database space exceeded"}
 "#,
@@ -171,8 +171,8 @@ fn explain(log: &str) -> Explained {
 }
 
 #[test]
-fn what_a_request_waited_for_is_named_with_what_to_do() {
-    for (log, cause, parts) in TOLD {
+fn the_wait_is_reported_with_advice() {
+    for (log, cause, parts) in CASES {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
         let most = groups.iter().max_by_key(|(_, group)| group.total_ns);
@@ -180,16 +180,16 @@ fn what_a_request_waited_for_is_named_with_what_to_do() {
         let told = &group.slowest[0];
         let verdict = &told.verdict;
         let lines = verdict.evidence.join("\n");
-        let said = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
-        assert_eq!(name, cause, "{log}\n{said}");
+        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
+        assert_eq!(name, cause, "{log}\n{report_text}");
         for part in *parts {
-            assert!(said.contains(part), "{part} is not in\n{said}");
+            assert!(report_text.contains(part), "{part} is not in\n{report_text}");
         }
     }
 }
 
 #[test]
-fn requests_that_were_quick_are_no_trouble() {
+fn fast_requests_give_no_finding() {
     let log = r#"I0402 08:00:05.000100      18 httplog.go:132] "HTTP" verb="GET" URI="/healthz" latency="310.2µs" userAgent="probe" audit-ID="7" srcIP="" resp=200
 I0402 08:00:05.000200      18 httplog.go:90] verb="GET" URI="/readyz" latency=1.2ms resp=200 UserAgent="probe"
 "#;

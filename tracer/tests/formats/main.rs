@@ -4,29 +4,29 @@
 mod chrome;
 mod conversions;
 mod databases_on_raft;
-mod dialects;
 mod etcd_causes;
-mod foreign_files;
+mod exported_spans;
+mod generic;
 mod jobs_and_builds;
-mod kept_spans;
 mod kubernetes_logs;
 mod log_findings;
 #[path = "../made/mod.rs"]
 mod made;
 mod mappings;
-mod other_programs;
-mod other_tracers;
+mod missing_fields;
+mod otlp_json;
 mod otlp_protobuf;
-mod refused_files;
+mod rejected_files;
 mod round_trips;
 mod store_logs;
 mod streams;
 mod tables;
+mod third_party_files;
 mod threads;
 mod tidb_logs;
 #[path = "../ugly/mod.rs"]
 mod ugly;
-mod what_spans_lack;
+mod vendor_formats;
 mod zipkin;
 
 /// Returns the stem and the text of each of the `count` files in a directory of `samples/`.

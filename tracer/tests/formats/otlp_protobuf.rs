@@ -1,5 +1,4 @@
-//! OTLP protobuf: what we write is what others read, what others write is what we read, and what is
-//! cut or damaged is placed.
+//! OTLP protobuf: interoperability with prost, and the positions of truncation and corruption.
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
@@ -39,7 +38,7 @@ fn both_forms_of_a_foreign_sample_are_the_same_spans() {
 }
 
 #[test]
-fn random_sets_come_back_whole() {
+fn random_sets_round_trip() {
     for seed in 0..400 {
         let set = Maker::new(seed).set();
         let bytes = written(&set, Format::OtlpProtobuf);
@@ -53,12 +52,12 @@ fn random_sets_come_back_whole() {
 }
 
 #[test]
-fn the_reader_of_others_sees_the_same() {
+fn prost_decodes_the_same_spans() {
     for seed in 0..100 {
         let set = Maker::new(seed).set();
         let bytes = written(&set, Format::OtlpProtobuf);
         let request = ExportTraceServiceRequest::decode(&bytes[..]).unwrap();
-        // Sorted fields and shortest lengths: nothing is left to choose.
+        // Sorted fields and minimal lengths make the encoding canonical.
         assert_eq!(request.encode_to_vec(), bytes, "seed {seed}");
         let json = serde_json::to_vec(&request).unwrap();
         if json.windows(4).any(|bytes| bytes == b"null") {
@@ -103,7 +102,7 @@ fn requests_may_follow_one_another_with_and_without_lengths() {
 }
 
 #[test]
-fn a_file_cut_anywhere_yields_its_whole_spans() {
+fn a_truncated_file_yields_its_complete_spans() {
     let mut set = Maker::new(3).set();
     set.spans.truncate(5);
     let bytes = written(&set, Format::OtlpProtobuf);
@@ -116,7 +115,7 @@ fn a_file_cut_anywhere_yields_its_whole_spans() {
                 assert_eq!((position.byte, position.line), (cut, 0));
                 assert_eq!(whole_spans, spans);
             }
-            // A resource with its spans is whole, and nothing says that another one follows.
+            // A resource with its spans is a valid request by itself.
             None => assert!(spans > 0, "cut at {cut}"),
             Some(FormatError::Unknown { .. } | FormatError::Empty) => assert!(cut < 8, "{cut}"),
             Some(error) => panic!("cut at {cut}: {error}"),
@@ -133,7 +132,7 @@ fn a_file_cut_anywhere_yields_its_whole_spans() {
 }
 
 #[test]
-fn damage_is_placed_and_never_panics() {
+fn corruption_is_located_and_never_panics() {
     let mut random = SmallRng::seed_from_u64(11);
     for seed in 0..60 {
         let bytes = written(&Maker::new(seed).set(), Format::OtlpProtobuf);
@@ -153,7 +152,7 @@ fn damage_is_placed_and_never_panics() {
 }
 
 #[test]
-fn wrong_values_are_named_with_their_place() {
+fn invalid_values_are_reported_with_their_position() {
     let mut set = Maker::new(1).set();
     set.spans.truncate(1);
     set.spans[0].name = "the-name".into();
@@ -169,7 +168,7 @@ fn wrong_values_are_named_with_their_place() {
     let FormatError::Invalid { position, .. } = &error else { panic!("{error:?}") };
     assert_eq!(position.byte, name + 8, "behind the text");
     assert!(error.to_string().contains("UTF-8"), "{error}");
-    // The layout of the name: a number instead of a text.
+    // The wire type of the name: a varint instead of a string.
     let error = changed(name - 2, 5 << 3);
     assert!(
         error.to_string().contains("field 5 of a span has the unexpected wire type 0"),
@@ -178,7 +177,7 @@ fn wrong_values_are_named_with_their_place() {
     // A name that is longer than all that follows.
     let error = changed(name - 1, 0x7f);
     assert!(matches!(error, FormatError::Syntax { .. } | FormatError::Invalid { .. }), "{error}");
-    // Without an id it is left out, and costs no other.
+    // A span without an id is skipped, and the others are kept.
     set.spans[0].span_id = raftlens_tracer::model::SpanId(0);
     let report = read_as(&written(&set, Format::OtlpProtobuf)[..], Format::OtlpProtobuf);
     assert!(report.error.is_none() && report.traces.spans.is_empty());

@@ -1,5 +1,4 @@
-//! What is written is read back: random trace sets through every format, and what each format
-//! must look like for the programs of others.
+//! Random trace sets round-trip through every format, and the output meets the needs of other tools.
 
 use raftlens_tracer::format::{Format, FormatError, OtlpLines, detect, read, read_partial, write};
 use raftlens_tracer::model::{Attribute, Link, Span, SpanId, TraceSet, Value};
@@ -8,7 +7,7 @@ use rand::{Rng, SeedableRng};
 
 use crate::made::{Maker, content};
 
-/// The formats that are text and written.
+/// The writable text formats.
 const WRITTEN: [Format; 4] =
     [Format::OtlpJsonLines, Format::OtlpJson, Format::JaegerJson, Format::ChromeJson];
 
@@ -53,7 +52,7 @@ fn a_nan_survives() {
 }
 
 #[test]
-fn a_file_cut_anywhere_yields_its_whole_spans() {
+fn a_truncated_file_yields_its_complete_spans() {
     for seed in 0..3 {
         let mut set = Maker(SmallRng::seed_from_u64(seed)).set();
         set.spans.truncate(5);
@@ -64,7 +63,7 @@ fn a_file_cut_anywhere_yields_its_whole_spans() {
             let mut most = 0;
             for cut in 1..end {
                 let report = read_partial(&written.as_bytes()[..cut]);
-                // A cut between two lines leaves a shorter file that is whole.
+                // Truncation between two lines leaves a valid file.
                 let is_line_end = format == Format::OtlpJsonLines
                     && (written.as_bytes()[cut - 1] == b'\n' || written.as_bytes()[cut] == b'\n');
                 match &report.error {
@@ -73,7 +72,7 @@ fn a_file_cut_anywhere_yields_its_whole_spans() {
                         assert_eq!(position.byte, cut, "seed {seed}, {format}");
                         assert_eq!(*whole_spans, report.traces.spans.len());
                     }
-                    // Too little to tell the format.
+                    // Too short for format detection.
                     Some(FormatError::Unknown { .. }) => assert!(cut < 20, "cut at {cut}"),
                     Some(error) => panic!("seed {seed}, {format}, cut at {cut}: {error}"),
                 }
@@ -81,7 +80,7 @@ fn a_file_cut_anywhere_yields_its_whole_spans() {
                 most = report.traces.spans.len();
                 for (_, span) in content(&report.traces) {
                     let same = whole.iter().any(|(_, original)| {
-                        // Scope and resource may stand behind the cut.
+                        // Scope and resource may follow the truncation point.
                         let scoped = Span {
                             scope_name: span.scope_name.clone(),
                             scope_version: span.scope_version.clone(),

@@ -1,8 +1,7 @@
-//! Logs of etcd as people have them: what is said of the reads in them does not depend on what was put
-//! around the lines, on where a file begins and ends, or on how it is cut into files.
+//! Verdicts from etcd logs do not depend on line prefixes, or on how the log is split into files.
 //!
-//! The logs in `tests/store_logs/` are from runs of `make test-etcd`, shortened; the name of a folder is
-//! the version of etcd and what was planted.
+//! The logs in `tests/store_logs/` are excerpts from runs of `make test-etcd`. Each directory is named after
+//! the etcd version and the injected fault.
 
 use std::fs;
 use std::path::Path;
@@ -11,11 +10,11 @@ use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format;
 use raftlens_tracer::logs::name_file;
 
-/// What such an input is called.
+/// The display name of the input kind.
 const LOG: &str = "the log of a store";
 
-/// What was planted and is found, by folder.
-const PLANTED: &[(&str, Option<&str>)] = &[
+/// The expected cause, by directory.
+const INJECTED_FAULTS: &[(&str, Option<&str>)] = &[
     ("3.4-text-slow-disk", Some("disk_sync")),
     ("3.4-text-leader-stops", Some("runtime_stall")),
     ("3.4-text-reader-stops", Some("runtime_stall")),
@@ -30,10 +29,10 @@ const PLANTED: &[(&str, Option<&str>)] = &[
     ("3.6-reader-stops", Some("runtime_stall")),
 ];
 
-fn logs(folder: &str) -> Vec<(String, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/store_logs").join(folder);
+fn logs(directory: &str) -> Vec<(String, String)> {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/store_logs").join(directory);
     let name = |number| format!("n{number}.log");
-    let read = |name: String| (name.clone(), fs::read_to_string(folder.join(name)).unwrap());
+    let read = |name: String| (name.clone(), fs::read_to_string(directory.join(name)).unwrap());
     (1..4).map(name).map(read).collect()
 }
 
@@ -61,29 +60,29 @@ fn cause(explained: &Explained) -> Option<String> {
 }
 
 #[test]
-fn the_planted_fault_is_found() {
-    for (folder, expected) in PLANTED {
-        let explained = explain(each(&logs(folder)));
-        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+fn the_injected_fault_is_found() {
+    for (directory, expected) in INJECTED_FAULTS {
+        let explained = explain(each(&logs(directory)));
+        assert_eq!(cause(&explained).as_deref(), *expected, "{directory}");
         for (_, group) in explained.reads.groups() {
             let told = &group.slowest[0];
-            assert!(!told.verdict.evidence.is_empty(), "{folder}");
+            assert!(!told.verdict.evidence.is_empty(), "{directory}");
             assert!(told.verdict.evidence[0].contains(".log:"), "{:?}", told.verdict.evidence);
         }
     }
 }
 
-/// A leader on hashicorp/raft says the same of both: that it has lost all others at once.
+/// A hashicorp/raft leader logs the same in both cases: it lost all peers at once.
 #[test]
-fn a_leader_that_did_not_run_is_no_broken_network() {
+fn a_paused_leader_is_not_a_network_partition() {
     let folders = [("raft-leader-stops", "runtime_stall"), ("raft-network-cut", "quorum_network")];
-    for (folder, expected) in folders {
-        let explained = explain(each(&logs(folder)));
-        assert_eq!(cause(&explained).as_deref(), Some(expected), "{folder}");
+    for (directory, expected) in folders {
+        let explained = explain(each(&logs(directory)));
+        assert_eq!(cause(&explained).as_deref(), Some(expected), "{directory}");
     }
 }
 
-/// Puts something around each line.
+/// Wraps each line in an envelope.
 fn wrapped(
     logs: &[(String, String)],
     wrap: impl Fn(&str, &str) -> String,
@@ -101,7 +100,7 @@ fn in_json(line: &str) -> String {
 }
 
 #[test]
-fn what_is_around_the_lines_changes_nothing() {
+fn log_envelopes_do_not_change_the_result() {
     let journald = |node: &str, line: &str| format!("Dec 18 03:40:00 {node} etcd[812]: {line}");
     let containerd =
         |_: &str, line: &str| format!("2026-12-18T03:40:00.111222333Z stderr F {line}");
@@ -121,7 +120,7 @@ fn what_is_around_the_lines_changes_nothing() {
         1 => journald(node, line),
         _ => format!("Dec 18 03:40:00 {node} kernel: nothing\n{}", journald(node, line)),
     };
-    // A file that was put together: only some lines say where they came from.
+    // A concatenated file, in which only some lines name their source.
     let together = |node: &str, line: &str| match line.len() % 3 {
         0 => journald(node, line),
         1 => containerd(node, line),
@@ -136,38 +135,41 @@ fn what_is_around_the_lines_changes_nothing() {
     type Wrap<'a> = &'a dyn Fn(&str, &str) -> String;
     let wraps: [Wrap<'_>; 8] =
         [&journald, &containerd, &kubectl, &docker, &journald_json, &mixed, &together, &klog];
-    for (folder, expected) in PLANTED {
-        let plain = logs(folder);
+    for (directory, expected) in INJECTED_FAULTS {
+        let plain = logs(directory);
         let count = explain(each(&plain)).reads.count();
         for (at, wrap) in wraps.iter().enumerate() {
             let explained = explain(each(&wrapped(&plain, wrap)));
-            assert_eq!(cause(&explained).as_deref(), *expected, "{folder}, wrap {at}");
-            assert_eq!(explained.reads.count(), count, "{folder}, wrap {at}");
+            assert_eq!(cause(&explained).as_deref(), *expected, "{directory}, wrap {at}");
+            assert_eq!(explained.reads.count(), count, "{directory}, wrap {at}");
         }
     }
 }
 
 #[test]
 fn one_file_may_hold_all_nodes() {
-    for (folder, expected) in PLANTED {
+    for (directory, expected) in INJECTED_FAULTS {
         let prefixed =
-            wrapped(&logs(folder), |node, line| format!("[pod/etcd-{node}/etcd] {line}"));
+            wrapped(&logs(directory), |node, line| format!("[pod/etcd-{node}/etcd] {line}"));
         let all: Vec<_> = prefixed.iter().map(|(_, text)| text.trim_end()).collect();
         let explained = explain([("all.log", &*all.join("\n"))]);
-        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+        assert_eq!(cause(&explained).as_deref(), *expected, "{directory}");
     }
 }
 
 #[test]
 fn a_file_may_begin_and_end_anywhere() {
-    for (folder, _) in PLANTED {
-        for (name, text) in logs(folder) {
+    for (directory, _) in INJECTED_FAULTS {
+        for (name, text) in logs(directory) {
             let step = text.len() / 40 + 1;
             for cut in (0..text.len()).step_by(step).filter(|cut| text.is_char_boundary(*cut)) {
                 for part in [&text[..cut], &text[cut..]] {
                     let Ok(stream) = format::stream(part.as_bytes()) else { continue };
                     if stream.kind() == LOG {
-                        assert!(stream.into_iter().all(|batch| batch.is_ok()), "{folder}/{name}");
+                        assert!(
+                            stream.into_iter().all(|batch| batch.is_ok()),
+                            "{directory}/{name}"
+                        );
                     }
                 }
             }
@@ -176,11 +178,13 @@ fn a_file_may_begin_and_end_anywhere() {
 }
 
 #[test]
-fn clocks_that_are_apart_are_corrected() {
+fn clock_skew_is_corrected() {
     // Moves the log of one node by an hour.
     let mut found = 0;
-    for (folder, expected) in PLANTED.iter().filter(|(_, cause)| *cause == Some("disk_sync")) {
-        let mut logs = logs(folder);
+    for (directory, expected) in
+        INJECTED_FAULTS.iter().filter(|(_, cause)| *cause == Some("disk_sync"))
+    {
+        let mut logs = logs(directory);
         for (_, text) in logs.iter_mut().take(1) {
             for (before, after) in
                 [("T03:", "T04:"), ("-18 03:", "-18 04:"), ("/18 03:", "/18 04:")]
@@ -190,22 +194,22 @@ fn clocks_that_are_apart_are_corrected() {
         }
         let explained = explain(each(&logs));
         found += usize::from(!explained.reads.logs().clock_lines().is_empty());
-        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+        assert_eq!(cause(&explained).as_deref(), *expected, "{directory}");
     }
     assert!(found > 0);
 }
 
 #[test]
-fn line_ends_colours_and_spaces_that_do_not_break_change_nothing() {
+fn line_ends_ansi_colors_and_no_break_spaces_are_ignored() {
     let spans = |text: &str| format::read(text.as_bytes()).unwrap().traces.spans;
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     for name in [
         "store_logs/3.4-text-slow-disk/n1.log",
         "store_logs/3.6-slow-disk/n1.log",
         "tidb_logs/locks.log",
     ] {
-        // More than what is read at once.
-        let text = fs::read_to_string(folder.join(name)).unwrap();
+        // Longer than one chunk.
+        let text = fs::read_to_string(directory.join(name)).unwrap();
         let text = text.repeat(1 + (140 << 10) / text.len());
         let expected = spans(&text);
         assert!(!expected.is_empty(), "{name}");
@@ -217,7 +221,7 @@ fn line_ends_colours_and_spaces_that_do_not_break_change_nothing() {
 }
 
 #[test]
-fn a_title_may_stand_above_the_columns_of_a_log() {
+fn a_title_may_precede_the_csv_header() {
     let row = |line: &str| format!("n7,\"{}\"\n", line.replace('"', "\"\""));
     let rows: String = logs("3.4-text-slow-disk")[0].1.lines().map(row).collect();
     let nodes =

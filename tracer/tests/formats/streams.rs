@@ -1,5 +1,5 @@
-//! Traces in pieces: what a stream hands out is what is read as a whole, in bounded batches, from
-//! inputs that come in bits and pieces, are packed, cut off, damaged or meant to do harm.
+//! Streaming gives the same spans as a whole read, in bounded batches, also for chunked, compressed,
+//! truncated, corrupt and malicious inputs.
 
 use std::io::{self, BufReader, Read, Write};
 
@@ -16,14 +16,14 @@ use rand::{Rng, SeedableRng};
 
 use crate::made::{Maker, content, written};
 
-/// The formats that are read in pieces.
-const IN_PIECES: [Format; 4] =
+/// The formats that are streamed.
+const STREAMED: [Format; 4] =
     [Format::OtlpJson, Format::OtlpJsonLines, Format::OtlpProtobuf, Format::JaegerJson];
 
 /// Gives a few bytes at a time, as a slow pipe does.
-struct Slow<'a>(&'a [u8], usize);
+struct SlowReader<'a>(&'a [u8], usize);
 
-impl Read for Slow<'_> {
+impl Read for SlowReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let bytes = buffer.len().min(self.1).min(self.0.len());
         buffer[..bytes].copy_from_slice(&self.0[..bytes]);
@@ -58,7 +58,7 @@ fn large(seed: u64, sets: usize) -> TraceSet {
 #[test]
 fn batches_make_up_the_whole() {
     let set = large(1, 120);
-    for format in IN_PIECES {
+    for format in STREAMED {
         let bytes = written(&set, format);
         let options = ReadOptions { batch_spans: 7, ..ReadOptions::default() };
         // Where the input holds much at a time, it is read where it stands, up to a thing that it
@@ -67,7 +67,7 @@ fn batches_make_up_the_whole() {
         let slow = [(1, 16), (13, 16), (4096, 16), (most, 16), (most, 70_001), (most, most / 4)];
         for (step, held) in slow {
             let held = held.min(2 * bytes.len());
-            let input = BufReader::with_capacity(held, Slow(&bytes, step));
+            let input = BufReader::with_capacity(held, SlowReader(&bytes, step));
             let batches: Vec<_> =
                 stream_with(input, options).unwrap().map(|batch| batch.unwrap()).collect();
             let most = batches.iter().map(|batch| batch.spans.len()).max().unwrap();
@@ -92,9 +92,9 @@ fn a_stream_may_be_read_on_another_thread() {
 }
 
 #[test]
-fn a_stream_ends_with_the_fault_that_a_whole_read_has() {
+fn streaming_and_whole_reads_give_the_same_error() {
     let set = large(2, 8);
-    for format in IN_PIECES {
+    for format in STREAMED {
         let bytes = written(&set, format);
         for cut in (1..bytes.len()).step_by(211) {
             let report = read_partial(&bytes[..cut]);
@@ -114,7 +114,7 @@ fn a_stream_ends_with_the_fault_that_a_whole_read_has() {
             assert!(batches.next().is_none(), "nothing follows the end");
             let whole = report.error.map(|error| error.to_string());
             if format == Format::JaegerJson {
-                // A trace is the least that a stream gives.
+                // A batch has at least one whole trace.
                 assert!(error.is_some() && spans <= report.traces.spans.len());
             } else {
                 assert_eq!(error.map(|error| error.to_string()), whole, "{format}, cut at {cut}");
@@ -124,7 +124,7 @@ fn a_stream_ends_with_the_fault_that_a_whole_read_has() {
     }
 }
 
-/// What others write beside what we do: fields that are passed over, some of them long.
+/// Adds fields that the reader skips, some of them long.
 fn with_unknown_fields(set: &TraceSet) -> ExportTraceServiceRequest {
     let bytes = written(set, Format::OtlpProtobuf);
     let mut request = ExportTraceServiceRequest::decode(&bytes[..]).unwrap();
@@ -145,7 +145,7 @@ fn with_unknown_fields(set: &TraceSet) -> ExportTraceServiceRequest {
 }
 
 #[test]
-fn unknown_fields_are_passed_over_wherever_the_window_ends() {
+fn unknown_fields_are_skipped_across_window_boundaries() {
     let set = large(7, 80);
     let request = with_unknown_fields(&set);
     let json = serde_json::to_string(&request).unwrap();
@@ -160,7 +160,7 @@ fn unknown_fields_are_passed_over_wherever_the_window_ends() {
         for options in [1, 3].map(|spans| ReadOptions { batch_spans: spans, ..Default::default() })
         {
             for step in [1, 3, 64] {
-                let input = BufReader::with_capacity(1, Slow(&bytes, step));
+                let input = BufReader::with_capacity(1, SlowReader(&bytes, step));
                 let batches: Vec<_> =
                     stream_with(input, options).unwrap().map(Result::unwrap).collect();
                 let read = joined(batches);
@@ -171,7 +171,7 @@ fn unknown_fields_are_passed_over_wherever_the_window_ends() {
 }
 
 #[test]
-fn a_resource_behind_its_spans_is_waited_for_or_asked_for() {
+fn a_late_resource_is_buffered_for_or_reported() {
     let spans: Vec<String> =
         (1..=20).map(|id| format!(r#"{{"traceId":"{:032x}","spanId":"{id:016x}"}}"#, 1)).collect();
     let text = format!(
@@ -203,10 +203,10 @@ fn zstd(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn packed_inputs_are_unpacked_in_one_or_in_several_parts() {
+fn single_and_multi_frame_inputs_are_decompressed() {
     let set = large(3, 20);
     let skipped_frame = [&[0x5a, 0x2a, 0x4d, 0x18, 3, 0, 0, 0][..], b"abc"].concat();
-    for format in IN_PIECES {
+    for format in STREAMED {
         let bytes = written(&set, format);
         let (left, right) = bytes.split_at(bytes.len() / 3);
         for (packing, packed) in [
@@ -221,7 +221,7 @@ fn packed_inputs_are_unpacked_in_one_or_in_several_parts() {
         ] {
             let report = read(&packed[..]).unwrap();
             assert_eq!(content(&report.traces), content(&set), "{format}, {packing}");
-            let batches = stream(BufReader::new(Slow(&packed, 5))).unwrap();
+            let batches = stream(BufReader::new(SlowReader(&packed, 5))).unwrap();
             assert_eq!(batches.compression(), Some(packing));
             let all = joined(batches.map(Result::unwrap));
             assert_eq!(content(&all), content(&set), "{format}, {packing}");
@@ -230,11 +230,11 @@ fn packed_inputs_are_unpacked_in_one_or_in_several_parts() {
 }
 
 #[test]
-fn a_packed_input_that_is_cut_yields_what_was_whole() {
+fn a_truncated_compressed_input_yields_its_complete_spans() {
     let set = large(4, 200);
     for format in [Format::OtlpJsonLines, Format::OtlpProtobuf, Format::JaegerJson] {
         let bytes = written(&set, format);
-        // In parts, since a decoder may give nothing of the part that is cut.
+        // Several frames, since a decoder may yield nothing from a truncated one.
         let parts: Vec<_> = bytes.chunks(20_000).collect();
         for pack in [gzip, zstd] {
             let packed: Vec<u8> = parts.iter().flat_map(|part| pack(part)).collect();
@@ -250,9 +250,9 @@ fn a_packed_input_that_is_cut_yields_what_was_whole() {
 }
 
 #[test]
-fn a_packed_input_without_its_end_is_cut_even_if_its_content_is_whole() {
+fn a_missing_compression_trailer_is_truncation() {
     let set = large(8, 2);
-    for format in IN_PIECES {
+    for format in STREAMED {
         let packed = gzip(&written(&set, format));
         let report = read_partial(&packed[..packed.len() - 4]);
         assert!(matches!(report.error, Some(FormatError::Cut { .. })), "{:?}", report.error);
@@ -261,7 +261,7 @@ fn a_packed_input_without_its_end_is_cut_even_if_its_content_is_whole() {
 }
 
 #[test]
-fn a_packed_input_that_is_damaged_is_named_so() {
+fn corrupt_compressed_input_is_reported() {
     let bytes = written(&large(5, 50), Format::OtlpJsonLines);
     for (pack, packing) in
         [(gzip as fn(&[u8]) -> Vec<u8>, Compression::Gzip), (zstd, Compression::Zstd)]
@@ -272,7 +272,7 @@ fn a_packed_input_that_is_damaged_is_named_so() {
         let report = read_partial(&packed[..]);
         match report.error.unwrap() {
             FormatError::Damaged { packing: found, .. } => assert_eq!(found, packing),
-            // What it unpacks to may be wrong before the unpacker notices.
+            // The output may be wrong before the decoder detects the corruption.
             error => assert!(error.to_string().contains("decompressed content"), "{error}"),
         }
     }
@@ -291,7 +291,7 @@ fn a_packed_input_that_is_damaged_is_named_so() {
     assert!(error.to_string().contains("compressed twice"), "{error}");
 }
 
-/// A small input that unpacks to `megabytes` MB of white space in a request.
+/// A small input that decompresses to `megabytes` MB of white space in a request.
 fn bomb(megabytes: usize, end: &[u8]) -> Vec<u8> {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     encoder.write_all(b"{\"resourceSpans\":[").unwrap();
@@ -304,10 +304,10 @@ fn bomb(megabytes: usize, end: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn a_bomb_is_stopped_at_the_bounds() {
+fn a_decompression_bomb_stops_at_the_limits() {
     let packed = bomb(24, b"]}");
     assert!(packed.len() < 1 << 20);
-    // Read as a whole: no more is unpacked than is allowed.
+    // Read as a whole: decompression stops at the limit.
     let options = ReadOptions { most_unpacked_bytes: 16 << 20, ..ReadOptions::default() };
     let error = read_with(&packed[..], options).error.unwrap();
     assert!(
@@ -315,7 +315,7 @@ fn a_bomb_is_stopped_at_the_bounds() {
         "{error}"
     );
     assert!(read(&packed[..]).is_ok(), "24 MB are allowed by default");
-    // As one string, in a stream: no more is held than is allowed.
+    // As one string, in a stream: buffering stops at the limit.
     let options = ReadOptions { most_item_bytes: 4 << 20, ..ReadOptions::default() };
     for text in [&b"\"resource\":\""[..], b"{\"scopeSpans\":[{\"spans\":[{\"name\":\""] {
         let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
@@ -329,7 +329,7 @@ fn a_bomb_is_stopped_at_the_bounds() {
         let FormatError::TooLarge { limit, position, .. } = error else { panic!("{error:?}") };
         assert_eq!((limit, position.line), (4 << 20, 1));
     }
-    // So it is in Jaeger's form, read as a whole or in a stream.
+    // The same for Jaeger JSON, read as a whole or in a stream.
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     encoder.write_all(b"{\"data\":[{\"traceID\":\"").unwrap();
     for _ in 0..24 {
@@ -344,9 +344,9 @@ fn a_bomb_is_stopped_at_the_bounds() {
 }
 
 /// An input that cannot be read beyond its bytes.
-struct Broken<'a>(&'a [u8]);
+struct FailingReader<'a>(&'a [u8]);
 
-impl Read for Broken<'_> {
+impl Read for FailingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         match self.0.read(buffer)? {
             0 => Err(io::Error::from_raw_os_error(5)),
@@ -356,15 +356,15 @@ impl Read for Broken<'_> {
 }
 
 #[test]
-fn what_the_system_says_is_passed_on() {
+fn io_errors_are_propagated() {
     let set = large(6, 5);
-    for format in IN_PIECES {
+    for format in STREAMED {
         let bytes = written(&set, format);
-        let report = read_partial(BufReader::new(Broken(&bytes)));
+        let report = read_partial(BufReader::new(FailingReader(&bytes)));
         assert!(matches!(report.error, Some(FormatError::Io(_))), "{format}: {:?}", report.error);
         assert_eq!(report.traces.spans.len(), set.spans.len(), "{format}");
     }
-    let report = read_partial(BufReader::new(Broken(b"")));
+    let report = read_partial(BufReader::new(FailingReader(b"")));
     assert!(matches!(report.error, Some(FormatError::Io(_))));
 }
 
@@ -374,7 +374,7 @@ fn damage_never_panics_in_a_stream() {
     let options = ReadOptions { batch_spans: 2, ..ReadOptions::default() };
     for seed in 0..40 {
         let set = Maker::new(seed).set();
-        for format in IN_PIECES {
+        for format in STREAMED {
             let mut bytes = written(&set, format);
             for _ in 0..20 {
                 let at = random.random_range(0..bytes.len());

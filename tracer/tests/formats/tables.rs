@@ -1,4 +1,4 @@
-//! Tables with a span in each row, as databases and spreadsheets save them.
+//! Tables with one span per row, as databases and spreadsheets export them.
 
 use raftlens_tracer::format::{FormatError, Notice, ReadOptions, read, read_with_notices, stream};
 use raftlens_tracer::model::Value;
@@ -30,8 +30,8 @@ fn check(name: &str, text: &[u8]) {
 }
 
 #[test]
-fn a_row_is_a_span_however_the_table_is_saved() {
-    // What has no comma needs no quotes.
+fn any_separator_and_encoding_gives_the_same_spans() {
+    // A cell without a comma needs no quotes.
     let plain = TABLE.replace("\"{'http.route':'/cart','items':3}\"", "{'items':3}");
     // The comma in the second name stays.
     let separated = |separator: &str| {
@@ -51,7 +51,7 @@ fn a_row_is_a_span_however_the_table_is_saved() {
 }
 
 #[test]
-fn tables_that_a_console_draws_are_read() {
+fn box_drawn_tables_are_read() {
     let text = "\
 +----------+---------+-----------+------+-------------------------+-------------+
 | trace_id | span_id | parent_id | name | start_time              | duration_us |
@@ -67,7 +67,7 @@ fn tables_that_a_console_draws_are_read() {
 }
 
 #[test]
-fn the_first_span_may_be_called_by_root() {
+fn parent_id_root_marks_a_root_span() {
     let text = "TraceID,SpanID,ParentID,PodName,OperationName,StartTimeUnixNano,EndTimeUnixNano,Duration\n\
                 0a,01,root,cart-7d,GET /cart,1790000000000000000,1790000000005000000,5000\n\
                 0a,02,01,cart-7d,query,1790000000001000000,1790000000003000000,2000\n";
@@ -79,7 +79,7 @@ fn the_first_span_may_be_called_by_root() {
 }
 
 #[test]
-fn a_table_whose_times_are_not_understood_says_so() {
+fn unparsable_times_are_an_error() {
     let text = "trace_id,span_id,name,start_time,duration_ms\n0a,0b,read,yesterday 14:13,5\n";
     let error = read(text.as_bytes()).unwrap_err();
     let FormatError::Invalid { position, .. } = &error else { panic!("{error:?}") };
@@ -92,7 +92,7 @@ fn a_table_whose_times_are_not_understood_says_so() {
 }
 
 #[test]
-fn types_below_the_names_and_broken_rows_cost_no_span() {
+fn type_rows_and_invalid_rows_lose_no_span() {
     let text = "TraceId\tSpanId\tSpanName\tTimestamp\tduration_ms\n\
         String\tString\tLowCardinality(String)\tDateTime64(9)\tUInt64\n\
         \t\t\t\t\n0a\t\t\t2026-09-21 14:13:20\t5\n\
@@ -109,7 +109,7 @@ fn types_below_the_names_and_broken_rows_cost_no_span() {
 }
 
 #[test]
-fn thousands_of_log_records_may_stand_before_the_first_span() {
+fn many_log_records_may_precede_the_first_span() {
     let records = "0a,,,2026-09-21 14:13:20,,the cart was shown\n".repeat(5_000);
     let text = format!(
         "trace_id,span_id,name,start,duration_ms,message\n{records}0a,01,read,2026-09-21 14:13:20,5,\n"
@@ -119,17 +119,17 @@ fn thousands_of_log_records_may_stand_before_the_first_span() {
 }
 
 #[test]
-fn a_column_has_one_unit_and_the_name_of_a_table_is_that_of_no_span() {
+fn a_column_has_one_unit_and_a_measurement_is_not_a_span_name() {
     let text = "name,time,duration,operation_name,spanID,timestamp,traceID\n\
         spans,1790000000000001,49981,publish,01,,0a\n\
         spans,1790000000001000,1583,store,02,2026-09-21 14:13:20.001 UTC,0a\n";
     let spans = read(text.as_bytes()).unwrap().traces.spans;
-    let found: Vec<_> = spans.iter().map(|it| (&*it.name, it.duration_ns())).collect();
+    let found: Vec<_> = spans.iter().map(|span| (&*span.name, span.duration_ns())).collect();
     assert_eq!(found, [("publish", 49_981_000), ("store", 1_583_000)]);
 }
 
 #[test]
-fn lines_of_a_console_and_lists_of_json_are_tables() {
+fn console_output_and_json_arrays_are_tables() {
     let drawn = "\
    \u{250c}\u{2500}trace_id\u{2500}\u{252c}\u{2500}span_id\u{2500}\u{252c}\u{2500}name\u{2500}\u{252c}\u{2500}start_time\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{2500}\u{252c}\u{2500}duration_us\u{2500}\u{2510}
 1. \u{2502} 0a       \u{2502} 01      \u{2502} read \u{2502} 2026-09-21 14:13:20 \u{2502}        5000 \u{2502}
@@ -149,7 +149,7 @@ fn lines_of_a_console_and_lists_of_json_are_tables() {
 }
 
 #[test]
-fn numbers_of_dashboards_have_their_thousands_apart() {
+fn thousands_separators_are_parsed() {
     let text = "trace.id,span.id,span.name,@timestamp,span.duration.us\n\
         0a,01,read,\"Sep 21, 2026 @ 14:13:20.000\",\"250,000\"\n";
     let spans = read(text.as_bytes()).unwrap().traces.spans;
@@ -157,7 +157,7 @@ fn numbers_of_dashboards_have_their_thousands_apart() {
 }
 
 #[test]
-fn a_table_without_names_is_told_what_it_lacks() {
+fn a_missing_header_is_reported() {
     let text = "4bf92f3577b34da6a3ce929d0e0e4736,00f067aa0ba902b7,GET,2026-09-21T14:13:20Z,5\n";
     let error = read(text.as_bytes()).unwrap_err().to_string();
     assert!(error.contains("add a header row"), "{error}");

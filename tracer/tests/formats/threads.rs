@@ -1,4 +1,4 @@
-//! Any number of threads reads and explains what one does, also where an input is damaged or misleads.
+//! Results do not depend on the thread count, also for corrupt or misleading inputs.
 
 #[path = "../../benches/ingest/spans.rs"]
 #[allow(unreachable_pub)]
@@ -26,10 +26,10 @@ fn files(requests: usize) -> [String; 2] {
         all.append(request);
     }
     format::write(&all, &mut jaeger, Format::JaegerJson).unwrap();
-    [lines, jaeger].map(|it| String::from_utf8(it).unwrap())
+    [lines, jaeger].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
-/// The file as it is, and with something odd far behind its beginning.
+/// The file, and variants with an anomaly far from its start.
 fn variants(file: &str) -> [String; 6] {
     let (first, last) = file.split_at(file.len() / 3 * 2);
     let with = |old: &str, new: &str| format!("{first}{}", last.replace(old, new));
@@ -37,7 +37,7 @@ fn variants(file: &str) -> [String; 6] {
         file.to_owned(),
         first.to_owned(),
         with("\"key\"", "key"),
-        // What only looks like the end of a line, or of a trace.
+        // False line and trace boundaries.
         with("\"key\"", "\n\"key\""),
         with("\"key\"", "\"more\":[1,{\"spans\":[]}],\"key\""),
         // Spans without an id, which are counted.
@@ -48,19 +48,22 @@ fn variants(file: &str) -> [String; 6] {
 type Batch = Result<TraceSet, String>;
 
 fn batches(stream: impl Iterator<Item = Result<TraceSet, FormatError>>) -> Vec<Batch> {
-    stream.map(|it| it.map_err(|error| error.to_string())).collect()
+    stream.map(|batch| batch.map_err(|error| error.to_string())).collect()
 }
 
 fn content(batches: &[Batch]) -> Vec<(&Resource, Span)> {
-    let spans = batches.iter().flatten().flat_map(|set| set.spans.iter().map(move |it| (set, it)));
+    let spans =
+        batches.iter().flatten().flat_map(|set| set.spans.iter().map(move |span| (set, span)));
     spans
-        .map(|(set, it)| (&set.resources[it.resource as usize], Span { resource: 0, ..it.clone() }))
+        .map(|(set, span)| {
+            (&set.resources[span.resource as usize], Span { resource: 0, ..span.clone() })
+        })
         .collect()
 }
 
 #[test]
-fn streams_give_the_same_spans_faults_and_notices() {
-    for (case, file) in files(40).iter().flat_map(|it| variants(it)).enumerate() {
+fn streams_do_not_depend_on_the_thread_count() {
+    for (case, file) in files(40).iter().flat_map(|file| variants(file)).enumerate() {
         let open = || format::stream(BufReader::new(file.as_bytes())).unwrap();
         let (mut plain, mut sectioned) = (open(), open().with_threads(threads(1)));
         let (expected, alone) = (batches(&mut plain), batches(&mut sectioned));
@@ -90,12 +93,12 @@ fn lists() -> [String; 2] {
 }
 
 #[test]
-fn lists_that_are_parsed_ahead_give_the_same() {
+fn parsing_ahead_gives_the_same_spans() {
     for (case, file) in lists().iter().enumerate() {
         let at = (file.len() / 3 * 2..).find(|at| file[*at..].starts_with("\"")).unwrap();
         let (first, last) = file.split_at(at);
         let with = |old: &str, new: &str| format!("{first}{}", last.replace(old, new));
-        // What only begins as an item does.
+        // A false item boundary.
         let alike = r#""more":[{"ph":"X","ts":1},{"traceId":"7","id":"7"}],"name":"#;
         let misleading =
             with("\"name\":", alike).replace("\"kind\":", &format!("{alike}\"\",\"kind\":"));
@@ -110,20 +113,22 @@ fn lists_that_are_parsed_ahead_give_the_same() {
 }
 
 #[test]
-fn what_is_read_as_a_whole_is_the_same() {
-    for (case, file) in files(40).iter().flat_map(|it| variants(it)).enumerate() {
+fn whole_reads_do_not_depend_on_the_thread_count() {
+    for (case, file) in files(40).iter().flat_map(|file| variants(file)).enumerate() {
         let (bytes, options) = (file.as_bytes(), ReadOptions::default());
         let [plain, beside] = [
             format::read_with_notices(bytes, options),
             format::read_with_threads(bytes, options, threads(3)),
         ]
-        .map(|(it, notices)| (it.traces, it.warnings, it.error.map(|it| it.to_string()), notices));
+        .map(|(report, notices)| {
+            (report.traces, report.warnings, report.error.map(|report| report.to_string()), notices)
+        });
         assert!(plain == beside, "{case}");
     }
 }
 
 #[test]
-fn many_windows_are_explained_alike() {
+fn analysis_does_not_depend_on_the_thread_count() {
     let [file, _] = files(400);
     let explain = |count: usize| {
         let settings = Settings { window_bytes: 4 << 20, ..Settings::default() };

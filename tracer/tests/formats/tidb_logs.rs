@@ -1,8 +1,7 @@
-//! What is said of slow statements from the logs of TiDB, TiKV and TiFlash, in the forms in which people
-//! have them.
+//! Verdicts on slow statements from the logs of TiDB, TiKV and TiFlash, in the forms that users export.
 //!
-//! The inputs in `tests/tidb_logs/` were made for this, after the formats of versions 2.1 to 8.5: no real
-//! cluster logged them.
+//! The inputs in `tests/tidb_logs/` were written for this test after the formats of versions 2.1 to 8.5; no
+//! real cluster logged them.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,8 +11,8 @@ use raftlens_tracer::format;
 use raftlens_tracer::logs::name_file;
 use raftlens_tracer::model::{Span, TraceSet};
 
-/// For each input, which may be a folder, the cause and what the verdict has to name.
-const TOLD: &[(&str, &str, &[&str])] = &[
+/// Each input (a file or a directory), its cause, and the text that the verdict must contain.
+const CASES: &[(&str, &str, &[&str])] = &[
     ("queue-3.0.log", "store_queue", &["10.7.1.6:20160", "Wait_time: 4.01"]),
     ("slow-2.1.log", "store_queue", &["Wait_time: 1m12.212s", "slow-2.1.log:1"]),
     ("requests.log", "lock_wait", &["txnLockFast × 2", "region 7301", "1.25 s of 1.41 s"]),
@@ -72,13 +71,13 @@ const TOLD: &[(&str, &str, &[&str])] = &[
     ("learner", "leader_change", &["region 7301", "store-4.log:1", "no ReadIndex response"]),
 ];
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tidb_logs")
 }
 
 /// The files of an input, with their names.
 fn files(input: &str) -> Vec<(String, String)> {
-    let path = folder().join(input);
+    let path = directory().join(input);
     let read = |path: PathBuf| {
         let name = path.file_name().unwrap().to_str().unwrap().to_owned();
         (name, fs::read_to_string(path).unwrap())
@@ -104,22 +103,22 @@ fn explain(files: &[(String, String)]) -> Explained {
     explainer.finish()
 }
 
-/// All that is said of the slowest request of the first group.
-fn said(told: &JudgedRead) -> String {
-    let verdict = &told.verdict;
-    format!("{}\n{}\n{}", verdict.sentence, verdict.evidence.join("\n"), told.next_step())
+/// Returns the full verdict on the slowest request of the first group.
+fn report_text(read: &JudgedRead) -> String {
+    let verdict = &read.verdict;
+    format!("{}\n{}\n{}", verdict.sentence, verdict.evidence.join("\n"), read.next_step())
 }
 
 #[test]
-fn the_wait_is_named_with_what_shows_it() {
-    for (input, cause, parts) in TOLD {
+fn verdicts_name_the_wait_and_its_evidence() {
+    for (input, cause, parts) in CASES {
         let explained = explain(&files(input));
         let groups = explained.reads.groups();
         let (found, group) = groups.first().unwrap_or_else(|| panic!("{input}: nothing is slow"));
-        let said = said(&group.slowest[0]);
-        assert_eq!(found, cause, "{input}:\n{said}");
+        let report_text = report_text(&group.slowest[0]);
+        assert_eq!(found, cause, "{input}:\n{report_text}");
         for part in *parts {
-            assert!(said.contains(part), "{input} lacks {part:?}:\n{said}");
+            assert!(report_text.contains(part), "{input} lacks {part:?}:\n{report_text}");
         }
     }
 }
@@ -132,17 +131,17 @@ fn evidence_names_the_line_of_the_field() {
     assert!(evidence[0].starts_with("snapshot.log:11: 1.77 s of 1.80 s"), "{evidence:?}");
 }
 
-/// All statements, one behind the other, as a log has them.
+/// Returns all statements as one log.
 fn whole_log() -> String {
-    let inputs = TOLD.iter().map(|(input, ..)| *input);
-    let logs = inputs.filter(|it| {
-        it.ends_with(".log") && !it.starts_with("tikv") && !it.starts_with("expensive")
+    let inputs = CASES.iter().map(|(input, ..)| *input);
+    let logs = inputs.filter(|input| {
+        input.ends_with(".log") && !input.starts_with("tikv") && !input.starts_with("expensive")
     });
     logs.map(|input| files(input).remove(0).1).collect()
 }
 
 #[test]
-fn statements_are_the_same_however_they_are_cut_into_pieces() {
+fn statements_do_not_depend_on_chunk_boundaries() {
     let log = whole_log();
     let read = |text: &str, piece: usize| -> Vec<Span> {
         let input = std::io::BufReader::with_capacity(piece, text.as_bytes());
@@ -160,7 +159,7 @@ fn statements_are_the_same_however_they_are_cut_into_pieces() {
 }
 
 #[test]
-fn a_part_that_was_copied_is_read() {
+fn log_excerpts_are_read() {
     // Without its first line, the time is that of the transaction.
     let (_, text) = files("snapshot.log").remove(0);
     let (_, rest) = text.split_once('\n').unwrap();
@@ -182,7 +181,7 @@ fn read(input: &str) -> TraceSet {
 
 /// TiDB logs the requests of a statement beside it.
 #[test]
-fn requests_to_stores_count_only_where_no_statement_is_told() {
+fn store_requests_count_only_without_statements() {
     let (statement, requests) = (files("snapshot.log"), files("requests.log"));
     assert_eq!(explain(&requests).reads.count(), 1);
     let both = [statement.clone(), requests].concat();
@@ -200,11 +199,12 @@ fn a_trace_is_the_same_in_each_form() {
     for input in ["trace.json", "trace-vertical.txt", "trace-rows.txt"] {
         let traces = read(input);
         let name = |span: &Span| {
-            let caller = traces.spans.iter().find(|it| Some(it.span_id) == span.parent_span_id);
-            (span.name.to_string(), caller.map(|it| it.name.to_string()))
+            let parent =
+                traces.spans.iter().find(|other| Some(other.span_id) == span.parent_span_id);
+            (span.name.to_string(), parent.map(|other| other.name.to_string()))
         };
         let found: Vec<_> = traces.spans.iter().map(name).collect();
-        let expected = expected.map(|(name, caller)| (name.to_owned(), caller.map(str::to_owned)));
+        let expected = expected.map(|(name, parent)| (name.to_owned(), parent.map(str::to_owned)));
         assert_eq!(found, expected, "{input}");
         let request = &traces.spans[3];
         assert_eq!(request.duration_ns(), 2_560_000_000, "{input}");
@@ -213,7 +213,7 @@ fn a_trace_is_the_same_in_each_form() {
 }
 
 #[test]
-fn a_log_without_requests_says_what_happened() {
+fn a_log_without_requests_reports_its_events() {
     let file = files("raft-thread").remove(1);
     let explained = explain(&[file]);
     assert_eq!(explained.reads.count(), 0);

@@ -1,4 +1,4 @@
-//! Zipkin's version 2 spans: where each part of them goes, and the two halves of a call.
+//! Zipkin spans: the field mapping, shared span ids, and version 1.
 
 use std::fs;
 
@@ -17,7 +17,7 @@ fn service<'a>(report: &'a ReadReport, span: &Span) -> Option<&'a str> {
 }
 
 #[test]
-fn each_part_goes_where_opentelemetry_has_it() {
+fn fields_map_to_the_opentelemetry_model() {
     let report = read(format!("[{WHOLE}]").as_bytes()).unwrap();
     assert_eq!(report.format, Some(Format::ZipkinJson));
     let span = &report.traces.spans[0];
@@ -44,10 +44,10 @@ fn each_part_goes_where_opentelemetry_has_it() {
 }
 
 #[test]
-fn lists_lines_and_answers_of_the_api_are_read() {
+fn arrays_lines_and_api_responses_are_read() {
     let line = WHOLE.replace('\n', " ");
     let whole = read(format!("[{WHOLE}]").as_bytes()).unwrap().traces.spans;
-    // Spans of other ids, since one that comes again counts once.
+    // Different ids, since duplicates count once.
     let with_id = |id: &str| line.replace("a2fb4a1d1a96d312", id);
     let (second, third) = (with_id("a2fb4a1d1a96d313"), with_id("a2fb4a1d1a96d314"));
     for (text, count) in [
@@ -73,7 +73,7 @@ fn lists_lines_and_answers_of_the_api_are_read() {
     assert_eq!(report.traces.spans.len(), 1, "a span without an id costs no other");
 }
 
-/// A call from `a` to `b` under one id, and what either does meanwhile.
+/// A call from `a` to `b` under one id, with a child on each side.
 const SHARED: &str = r#"[
     {"traceId":"1","id":"1","kind":"SERVER","name":"root","timestamp":10,"duration":90,"localEndpoint":{"serviceName":"a"}},
     {"traceId":"1","id":"3","parentId":"2","name":"in b","timestamp":30,"duration":10,"localEndpoint":{"serviceName":"b"}},
@@ -83,7 +83,7 @@ const SHARED: &str = r#"[
     {"traceId":"1","id":"5","parentId":"2","kind":"SERVER","name":"beyond","timestamp":31,"duration":1,"shared":true,"localEndpoint":{"serviceName":"c"}}]"#;
 
 #[test]
-fn the_halves_of_a_call_are_parted() {
+fn shared_client_and_server_spans_are_split() {
     let report = read(SHARED.as_bytes()).unwrap();
     assert_eq!(report.warnings, [Warning::SharedIds(1)]);
     let span = |name: &str, of: &str| {
@@ -101,7 +101,7 @@ fn the_halves_of_a_call_are_parted() {
 }
 
 #[test]
-fn missing_times_are_taken_from_what_is_known() {
+fn missing_times_are_derived() {
     let text = r#"[
         {"traceId":"1","id":"1","name":"root","timestamp":100,"duration":50},
         {"traceId":"1","id":"2","parentId":"1","name":"nothing"},

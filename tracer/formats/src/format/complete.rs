@@ -25,7 +25,7 @@ pub(super) fn complete(traces: &mut TraceSet, zero_is_none: bool) -> usize {
     let (mut lacks_start, mut has_real_time) = (false, zero_is_none);
     for span in &mut *spans {
         if span.parent_span_id.is_none() && !span.links.is_empty() {
-            take_parent_of_links(span);
+            promote_parent_link(span);
         }
         lacks_start |= span.start_ns == 0;
         has_real_time |= span.start_ns >= SINCE_1970_NS;
@@ -45,7 +45,7 @@ pub(super) fn complete(traces: &mut TraceSet, zero_is_none: bool) -> usize {
 fn join_fragments(spans: &mut Vec<Span>) {
     let key = |span: &Span| (span.trace_id, span.span_id, span.resource);
     let mut timed: HashMap<_, usize, RandomState> = HashMap::default();
-    for (at, span) in spans.iter().enumerate().filter(|(_, it)| it.start_ns != 0) {
+    for (at, span) in spans.iter().enumerate().filter(|(_, other)| other.start_ns != 0) {
         timed.entry(key(span)).or_insert(at);
     }
     let whole_of = |span: &Span| {
@@ -72,7 +72,7 @@ fn join_fragments(spans: &mut Vec<Span>) {
 }
 
 /// Turns a link that is marked as a parent reference into the parent.
-fn take_parent_of_links(span: &mut Span) {
+fn promote_parent_link(span: &mut Span) {
     let is_parent = |link: &Link| {
         let is_flag = |entry: &Attribute| {
             entry.value.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case(CHILD_OF))
@@ -88,7 +88,7 @@ fn take_parent_of_links(span: &mut Span) {
 
 /// The time range of a span's children.
 #[derive(Clone, Copy)]
-struct Inside {
+struct ChildRange {
     start_ns: u64,
     end_ns: u64,
 }
@@ -101,11 +101,11 @@ fn find_starts(spans: &mut [Span]) -> usize {
     let lacking: Vec<usize> = (0..spans.len()).filter(|at| spans[*at].start_ns == 0).collect();
     for _ in 0..MAX_STEPS {
         let mut starts: HashMap<(TraceId, SpanId), u64> = HashMap::new();
-        let mut inside: HashMap<(TraceId, SpanId), Inside> = HashMap::new();
+        let mut inside: HashMap<(TraceId, SpanId), ChildRange> = HashMap::new();
         for span in spans.iter().filter(|span| span.start_ns != 0) {
             starts.entry((span.trace_id, span.span_id)).or_insert(span.start_ns);
             let Some(parent) = span.parent_span_id else { continue };
-            let this = Inside { start_ns: span.start_ns, end_ns: span.end_ns };
+            let this = ChildRange { start_ns: span.start_ns, end_ns: span.end_ns };
             let all = inside.entry((span.trace_id, parent)).or_insert(this);
             all.start_ns = all.start_ns.min(span.start_ns);
             all.end_ns = all.end_ns.max(span.end_ns);
@@ -141,7 +141,7 @@ fn find_starts(spans: &mut [Span]) -> usize {
 }
 
 /// Sets a span's start time; returns whether one was found.
-fn begin(span: &mut Span, of_parent: Option<u64>, called: Option<Inside>) -> bool {
+fn begin(span: &mut Span, of_parent: Option<u64>, called: Option<ChildRange>) -> bool {
     // A span with a duration but no start stores the duration as its end.
     let has_end = span.end_ns >= SINCE_1970_NS;
     let (duration_ns, end_ns) = if has_end { (0, Some(span.end_ns)) } else { (span.end_ns, None) };

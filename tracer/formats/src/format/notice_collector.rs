@@ -2,7 +2,7 @@
 
 use super::notice::Notice;
 use super::time::Unit;
-use crate::logs::Unread;
+use crate::logs::SkipCounts;
 
 /// The inferred meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ struct ReportedField {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Notices {
     pub(crate) without_id: usize,
-    pub(crate) sent_again: usize,
+    pub(crate) duplicates: usize,
     pub(crate) other_signals: usize,
     pub(crate) no_spans: usize,
     pub(crate) without_times: usize,
@@ -79,7 +79,7 @@ pub(crate) struct Notices {
     pub(crate) without_trace: usize,
     pub(crate) not_utf8: usize,
     pub(crate) sequential: usize,
-    pub(crate) times_left_out: usize,
+    pub(crate) skipped_timed_objects: usize,
     pub(crate) without_parents: usize,
     pub(crate) without_name: usize,
     pub(crate) mixed_zones: usize,
@@ -138,7 +138,7 @@ impl Notices {
     }
 
     /// Counts the records that a reader of logs could not use.
-    pub(crate) fn add_unread(&mut self, unread: Unread) {
+    pub(crate) fn add_skipped(&mut self, unread: SkipCounts) {
         self.incomplete_lines += unread.truncated;
         self.skipped_records += unread.skipped;
         self.wrapped_records += unread.rejoined;
@@ -219,7 +219,7 @@ impl Notices {
     pub(crate) fn list(&self) -> Vec<Notice> {
         let all = [
             (self.without_id, Notice::WithoutId as fn(usize) -> Notice),
-            (self.sent_again, Notice::SentAgain),
+            (self.duplicates, Notice::SentAgain),
             (self.other_signals, Notice::OtherSignals),
             (self.no_spans, Notice::NoSpans),
             (self.without_times, Notice::WithoutTimes),
@@ -227,7 +227,7 @@ impl Notices {
             (self.without_trace, Notice::WithoutTrace),
             (self.not_utf8, Notice::NotUtf8),
             (self.sequential, Notice::StartsInTurn),
-            (self.times_left_out, Notice::TimesLeftOut),
+            (self.skipped_timed_objects, Notice::TimesLeftOut),
             (self.without_parents, Notice::WithoutCallers),
             (self.without_name, Notice::WithoutName),
             (self.mixed_zones, Notice::MixedZones),

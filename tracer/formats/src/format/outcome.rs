@@ -11,7 +11,7 @@ use raftlens_model::{Attribute, Value};
 pub(super) enum Outcome {
     /// Neither success nor failure.
     Unset,
-    Good,
+    Success,
     Failed,
 }
 
@@ -165,7 +165,7 @@ pub(super) fn parse_status(value: &Value) -> Option<Outcome> {
 fn parse_status_code(number: f64) -> Option<Outcome> {
     match number as i64 {
         0 => Some(Outcome::Unset),
-        1 => Some(Outcome::Good),
+        1 => Some(Outcome::Success),
         2..=16 | 500..=599 => Some(Outcome::Failed),
         _ => None,
     }
@@ -184,7 +184,7 @@ pub(super) fn parse_status_word(text: &str) -> Option<Outcome> {
     let word = word.strip_prefix("statuscode").unwrap_or(word);
     match word {
         "unset" | "unknown" | "cancelled" | "canceled" => Some(Outcome::Unset),
-        word if GOOD.contains(&word) => Some(Outcome::Good),
+        word if GOOD.contains(&word) => Some(Outcome::Success),
         word if BAD.contains(&word) || word.starts_with("http5") => Some(Outcome::Failed),
         _ => None,
     }
@@ -198,7 +198,7 @@ fn words(text: &str) -> Vec<String> {
 }
 
 /// Returns whether a multi-word status indicates failure: `ERROR: no route`, `tool_failed`.
-pub(super) fn has_word_for_failure(text: &str) -> bool {
+pub(super) fn contains_failure_word(text: &str) -> bool {
     let begins = |first: &String| first != "internal" && BAD.contains(&&**first);
     parse_status_word(text) == Some(Outcome::Failed)
         || words(text).first().is_some_and(begins)
@@ -261,7 +261,7 @@ pub(super) fn is_fault(value: &Value) -> bool {
         Value::Bool(truth) => *truth,
         Value::Int(number) => *number != 0,
         Value::Double(number) => *number != 0.0,
-        Value::Str(text) => !is_no(text),
+        Value::Str(text) => !is_negative(text),
         Value::Array(values) => !values.is_empty(),
         Value::Map(entries) => entries.iter().any(|entry| is_fault(&entry.value)),
         Value::Bytes(_) => false,
@@ -269,22 +269,22 @@ pub(super) fn is_fault(value: &Value) -> bool {
 }
 
 /// Returns whether a [`SUCCESS`] field indicates failure.
-pub(super) fn is_no_success(value: &Value) -> bool {
+pub(super) fn is_false_flag(value: &Value) -> bool {
     match value {
         Value::Bool(truth) => !truth,
         Value::Int(number) => *number == 0,
-        Value::Str(text) => !text.trim().is_empty() && is_no(text),
+        Value::Str(text) => !text.trim().is_empty() && is_negative(text),
         _ => false,
     }
 }
 
 /// Returns whether a [`WORDS`] field holds a failure word rather than a free-form message.
-pub(super) fn is_word_for_failure(value: &Value) -> bool {
+pub(super) fn is_failure_word(value: &Value) -> bool {
     value.as_str().and_then(parse_status_word) == Some(Outcome::Failed)
 }
 
 /// Returns whether `text` is a negative or empty value.
-pub(super) fn is_no(text: &str) -> bool {
+pub(super) fn is_negative(text: &str) -> bool {
     const NO: &[&str] = &[
         "",
         "false",
@@ -314,8 +314,8 @@ pub(super) fn is_no(text: &str) -> bool {
 
 /// Derives the status from the attributes, for a span without an explicit status.
 pub(super) fn from_attributes(attributes: &[Attribute]) -> Option<Outcome> {
-    const OF_OPENTELEMETRY: [&str; 2] = ["otel.status_code", "status.code"];
-    const OF_OTHERS: [&str; 6] = [
+    const OTEL_KEYS: [&str; 2] = ["otel.status_code", "status.code"];
+    const FOREIGN_KEYS: [&str; 6] = [
         "error",
         "error.type",
         "error.class",
@@ -323,10 +323,10 @@ pub(super) fn from_attributes(attributes: &[Attribute]) -> Option<Outcome> {
         "exception",
         "clickhouse.exception",
     ];
-    let status = attributes.iter().find(|attribute| OF_OPENTELEMETRY.contains(&&*attribute.key));
+    let status = attributes.iter().find(|attribute| OTEL_KEYS.contains(&&*attribute.key));
     let status = status.and_then(|attribute| parse_status(&attribute.value));
     let is_bad = |entry: &Attribute| {
-        OF_OTHERS.iter().any(|key| entry.key.trim().eq_ignore_ascii_case(key))
+        FOREIGN_KEYS.iter().any(|key| entry.key.trim().eq_ignore_ascii_case(key))
             && is_fault(&entry.value)
     };
     match attributes.iter().any(is_bad) {
@@ -362,7 +362,7 @@ mod tests {
             ("503", Some(Outcome::Failed)),
             ("404", None),
             ("2", Some(Outcome::Failed)),
-            ("Ok", Some(Outcome::Good)),
+            ("Ok", Some(Outcome::Success)),
             ("STATUS_CODE_UNSET", Some(Outcome::Unset)),
             ("cancelled", Some(Outcome::Unset)),
             ("DEFAULT", None),
@@ -391,6 +391,6 @@ mod tests {
         ] {
             assert!(!is_fault(&value), "{value:?}");
         }
-        assert!(is_no_success(&Value::Str("False".into())) && !is_no_success(&Value::Int(1)));
+        assert!(is_false_flag(&Value::Str("False".into())) && !is_false_flag(&Value::Int(1)));
     }
 }

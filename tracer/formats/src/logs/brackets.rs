@@ -36,7 +36,7 @@ fn plain(text: &str) -> Cow<'_, str> {
 }
 
 /// Returns whether a bracket holds a source location: `store.rs:645`, `<unknown>`.
-fn is_place(text: &str) -> bool {
+fn is_source_location(text: &str) -> bool {
     let of_file = text.rsplit_once(':').is_some_and(|(file, line)| {
         // A timestamp with a zone also has a dot and a colon.
         let ending = file.rsplit_once('.').map_or("", |(_, ending)| ending);
@@ -47,7 +47,7 @@ fn is_place(text: &str) -> bool {
 }
 
 /// Returns whether a line ends inside a bracket.
-pub(super) fn is_cut(text: &str) -> bool {
+pub(super) fn is_truncated(text: &str) -> bool {
     text.rfind(['[', ']']).is_some_and(|last| text.as_bytes()[last] == b'[')
 }
 
@@ -58,7 +58,7 @@ pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
     loop {
         let (inner, behind) = bracket(rest)?;
         rest = behind.get(memchr::memchr(b'[', behind.as_bytes())?..)?;
-        if is_place(inner) {
+        if is_source_location(inner) {
             break;
         }
     }

@@ -12,13 +12,13 @@ use super::node::{Entry, NodeEvent};
 use super::schema::{EventKind, Field, MessageKind};
 use super::template::Values;
 use super::tidb::Statements;
-use super::time::{Moment, YEAR_DAYS};
+use super::time::{LogTime, YEAR_DAYS};
 use super::warnings::Warnings;
 use super::{kube_audit, pairs, spans};
 use raftlens_model::{Happening, TraceSet};
 
 /// Number of leading bytes searched for the timestamp of a bracketed line.
-const MOMENT_BYTES_MAX: usize = 200;
+const TIMESTAMP_BYTES_MAX: usize = 200;
 
 /// The consumers of the messages of one input.
 pub(super) struct Dispatcher {
@@ -40,7 +40,7 @@ pub(super) struct Dispatcher {
 /// A line that matched a message.
 struct Matched<'a> {
     pattern: &'a Pattern,
-    moment: Option<Moment>,
+    log_time: Option<LogTime>,
     /// The message as logged.
     quote: &'a str,
 }
@@ -80,7 +80,7 @@ impl Dispatcher {
         let mut values = Values::default();
         let text = line.message().unwrap_or_default();
         let matched = self.match_message(matcher, line, bracketed.as_deref(), &mut values);
-        let Some(Matched { pattern, moment, quote }) = matched else {
+        let Some(Matched { pattern, log_time, quote }) = matched else {
             // The line was cut inside the first field of a request.
             return matcher.starts_request(text).then_some(false);
         };
@@ -92,7 +92,7 @@ impl Dispatcher {
         match pattern.kind {
             MessageKind::Statement => {
                 let fields = bracketed.unwrap_or_else(|| pairs::fields(text));
-                let at_ns = moment.map_or(0, |moment| moment.ns);
+                let at_ns = log_time.map_or(0, |log_time| log_time.ns);
                 self.statements.add_fields(&fields, at_ns, number, traces);
                 self.has_requests = true;
                 return Some(true);
@@ -105,11 +105,11 @@ impl Dispatcher {
         let node =
             self.nodes.identify(store, source, values.get(Field::Member), values.get(Field::Name));
         // A line without a timestamp inherits the previous one.
-        let (at_ns, resolution_ns) = moment.map_or(
+        let (at_ns, resolution_ns) = log_time.map_or(
             (if node.last_ns() > 0 { node.last_ns() } else { self.day_ns }, u64::MAX),
-            |moment| (moment.in_utc(self.utc_offset_ns).ns, moment.resolution_ns),
+            |log_time| (log_time.in_utc(self.utc_offset_ns).ns, log_time.resolution_ns),
         );
-        node.saw(at_ns, number);
+        node.observe_line(at_ns, number);
         if let Some(version) = values.get(Field::Version) {
             node.identity.set_version(version);
         }
@@ -131,21 +131,21 @@ impl Dispatcher {
         bracketed: Option<&'a [Pair<'a>]>,
         values: &mut Values<'a>,
     ) -> Option<Matched<'a>> {
-        let (fields, moment) = match (&line.body, bracketed) {
-            (Body::Fields(fields), _) => (&fields[..], line.moment),
+        let (fields, log_time) = match (&line.body, bracketed) {
+            (Body::Fields(fields), _) => (&fields[..], line.log_time),
             (Body::Text(text), Some(fields)) => {
                 // The limit may fall inside a character.
-                let mut ends = (0..=text.len().min(MOMENT_BYTES_MAX)).rev();
+                let mut ends = (0..=text.len().min(TIMESTAMP_BYTES_MAX)).rev();
                 let head = ends.find_map(|end| text.get(..end)).unwrap_or_default();
                 // Fields may hold timestamps of their own.
                 let head = head.split_once("] [\"").map_or(head, |(head, _)| head);
-                (fields, line::last_moment(head, self.year).or(line.moment))
+                (fields, line::last_timestamp(head, self.year).or(line.log_time))
             }
             (Body::Text(text) | Body::Nested(text), _) => {
                 let (pattern, start) = matcher.message(text, line, values)?;
                 let (before, quote) = text.split_at_checked(start)?;
-                let moment = line::last_moment(before, self.year).or(line.moment);
-                return Some(Matched { pattern, moment, quote });
+                let log_time = line::last_timestamp(before, self.year).or(line.log_time);
+                return Some(Matched { pattern, log_time, quote });
             }
         };
         values.take_fields(matcher.store, fields);
@@ -160,7 +160,7 @@ impl Dispatcher {
         let mut texts = [message].into_iter().chain(others.map(|(_, value)| value));
         texts.find_map(|text| {
             let (pattern, _) = matcher.message(text, line, values)?;
-            Some(Matched { pattern, moment, quote: text })
+            Some(Matched { pattern, log_time, quote: text })
         })
     }
 
@@ -175,7 +175,7 @@ impl Dispatcher {
         };
         // A header is written when the request has ended, which reveals the local time zone.
         let before = text.split("Trace[").next().unwrap_or_default();
-        if let Some(logged) = line::last_moment(before, self.year) {
+        if let Some(logged) = line::last_timestamp(before, self.year) {
             self.utc_offset_ns = logged.utc_offset_ns(ended_ns).unwrap_or(self.utc_offset_ns);
         }
         true
@@ -226,9 +226,9 @@ impl Dispatcher {
     }
 
     /// Resets the resource indices after a batch was emitted.
-    pub(super) fn forget_resources(&mut self) {
-        self.nodes.forget_resources();
-        self.traces.forget_resources();
-        self.statements.batch_is_taken();
+    pub(super) fn reset_resources(&mut self) {
+        self.nodes.reset_resources();
+        self.traces.reset_resources();
+        self.statements.reset_batch();
     }
 }

@@ -9,13 +9,13 @@ pub(super) struct JsonFields<'a> {
     at: usize,
     is_closed: bool,
     /// Whether the text ended inside the last value that was returned.
-    is_last_value_cut: bool,
+    is_last_value_truncated: bool,
 }
 
 impl<'a> JsonFields<'a> {
     /// Creates the iterator; `text` must start with a brace.
     pub(super) fn new(text: &'a str) -> Self {
-        JsonFields { text, at: 1, is_closed: false, is_last_value_cut: false }
+        JsonFields { text, at: 1, is_closed: false, is_last_value_truncated: false }
     }
 
     /// Collects the fields, and returns whether the text ends inside the object. A number, time or id
@@ -25,7 +25,7 @@ impl<'a> JsonFields<'a> {
         const MARK_BYTES: usize = 3;
         let mut fields: Vec<_> = self.by_ref().collect();
         let is_token = |value: &str| !value.starts_with(['[', '{']) && !value.contains(' ');
-        if self.is_last_value_cut {
+        if self.is_last_value_truncated {
             fields.pop_if(|(_, value)| is_token(value.trim_end()));
         }
         (fields, !self.is_closed && self.text.trim_end().len() <= self.at + MARK_BYTES)
@@ -100,7 +100,7 @@ impl<'a> Iterator for JsonFields<'a> {
         let key = self.string()?;
         self.pass(b" \t\r\n:");
         let value = self.value()?;
-        self.is_last_value_cut = self.at >= self.text.len() && !self.text.ends_with('"');
+        self.is_last_value_truncated = self.at >= self.text.len() && !self.text.ends_with('"');
         Some((key, value))
     }
 }

@@ -83,7 +83,7 @@ impl Identity {
     }
 
     /// Resets the resource index for the next batch.
-    pub(super) fn forget_resource(&mut self) {
+    pub(super) fn reset_resource(&mut self) {
         self.resource = None;
     }
 
@@ -183,7 +183,7 @@ impl Nodes {
     }
 
     /// Resets the resource indices for the next batch.
-    pub(super) fn forget_resources(&mut self) {
-        self.nodes.iter_mut().for_each(|node| node.identity.forget_resource());
+    pub(super) fn reset_resources(&mut self) {
+        self.nodes.iter_mut().for_each(|node| node.identity.reset_resource());
     }
 }

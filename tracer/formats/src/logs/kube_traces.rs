@@ -14,7 +14,7 @@ use super::details;
 use super::line::Line;
 use super::matcher::KUBERNETES;
 use super::spans::id_of;
-use super::time::{parse_duration, parse_moment, year_of};
+use super::time::{parse_duration, parse_timestamp, year_of};
 use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitState};
 
 /// End times within this many nanoseconds count as simultaneous.
@@ -84,7 +84,7 @@ impl OpenTrace {
     fn step(&mut self, text: &str, name: &str) {
         if text.starts_with("[\"") {
             self.leave();
-            let (took_ns, start_ns) = (took(text), began(text));
+            let (took_ns, start_ns) = (took(text), parse_step_start(text));
             self.webhook = self.webhook.take().max(webhook_in(text).map(|name| (took_ns, name)));
             // The enclosing step was logged earlier, and keeps only the remainder.
             if let Some((at, end_ns)) = self.ended
@@ -105,8 +105,8 @@ impl OpenTrace {
                 None => name.to_owned(),
             };
             self.steps.push((name, took_ns));
-            self.keys = self.keys.or(counted(text, "count:"));
-            self.bytes = self.bytes.max(counted(text, "size:"));
+            self.keys = self.keys.or(number_after(text, "count:"));
+            self.bytes = self.bytes.max(number_after(text, "size:"));
         }
         if text.ends_with(")]") {
             self.leave();
@@ -123,14 +123,14 @@ impl OpenTrace {
 }
 
 /// Parses `[5.73s] [2.1s] Listing from storage done`: a step's end offset, duration and name.
-fn old_step(text: &str) -> Option<(u64, &str)> {
+fn parse_legacy_step(text: &str) -> Option<(u64, &str)> {
     let (_, behind) = text.strip_prefix('[')?.split_once("] [")?;
     let (took, name) = behind.split_once("] ")?;
     Some((parse_duration(took)?, name))
 }
 
 /// Returns whether `line` is the first line of a request and lacks the total time at its end.
-pub(super) fn is_cut_header(line: &str) -> bool {
+pub(super) fn is_truncated_header(line: &str) -> bool {
     let total = || line.split_once("(total time: ").is_some_and(|(_, rest)| rest.contains(')'));
     is_header(line) && !total()
 }
@@ -155,12 +155,15 @@ fn took(step: &str) -> u64 {
 }
 
 /// Parses the start of an enclosing step, as a time of day: `(09:41:35.165)`.
-fn began(step: &str) -> u64 {
+fn parse_step_start(step: &str) -> u64 {
     let time = step.rsplit_once(" (").map_or("", |(_, time)| time);
     let parts = time.trim_end_matches([')', ']']).split([':', '.']);
     let numbers = parts.filter_map(|part| part.parse::<u64>().ok());
     // Hours, minutes, seconds and milliseconds.
-    numbers.zip([3_600_000, 60_000, 1_000, 1]).map(|(it, ms)| it.saturating_mul(ms)).sum::<u64>()
+    numbers
+        .zip([3_600_000, 60_000, 1_000, 1])
+        .map(|(number, ms)| number.saturating_mul(ms))
+        .sum::<u64>()
         * 1_000_000
 }
 
@@ -170,7 +173,7 @@ fn webhook_in(step: &str) -> Option<String> {
 }
 
 /// Returns the number after `name`.
-fn counted(step: &str, name: &str) -> Option<u64> {
+fn number_after(step: &str, name: &str) -> Option<u64> {
     let behind = step.split_once(name)?.1;
     behind.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
 }
@@ -182,16 +185,16 @@ fn between<'a>(text: &'a str, from: &str, to: &str) -> Option<&'a str> {
 
 /// `12-Mar-2021 09:13:57.883`, or `started: 2018-02-09 15:09:29.078 +0000 UTC`.
 fn start_of(text: &str, year: u64) -> Option<u64> {
-    if let Some(moment) = between(text, "(started: ", ")") {
-        return parse_moment(moment.as_bytes(), year).map(|moment| moment.ns);
+    if let Some(log_time) = between(text, "(started: ", ")") {
+        return parse_timestamp(log_time.as_bytes(), year).map(|log_time| log_time.ns);
     }
     let (_, behind) =
         text.rsplit_once(") (total time: ").map(|(before, _)| before.rsplit_once('('))??;
     let (date, time) = behind.split_once(' ')?;
     let mut parts = date.split('-');
     let (day, month, year_of) = (parts.next()?, parts.next()?, parts.next()?);
-    parse_moment(format!("{month} {day} {time}").as_bytes(), year_of.parse().ok()?)
-        .map(|moment| moment.ns)
+    parse_timestamp(format!("{month} {day} {time}").as_bytes(), year_of.parse().ok()?)
+        .map(|log_time| log_time.ns)
 }
 
 impl Traces {
@@ -204,7 +207,8 @@ impl Traces {
         traces: &mut TraceSet,
     ) {
         let (number_of, year) = at;
-        let Some((id, rest)) = body.split_once("Trace[").and_then(|(_, it)| it.split_once("]:"))
+        let Some((id, rest)) =
+            body.split_once("Trace[").and_then(|(_, rest)| rest.split_once("]:"))
         else {
             return;
         };
@@ -236,7 +240,7 @@ impl Traces {
             let Some(open) = self.open.remove(id) else { return };
             self.emit(open, traces);
         } else if let Some(open) = self.open.get_mut(id)
-            && let Some((took_ns, name)) = old_step(rest)
+            && let Some((took_ns, name)) = parse_legacy_step(rest)
         {
             open.steps.push((name.to_owned(), took_ns));
         } else if let Some(open) = self.open.get_mut(id) {
@@ -324,7 +328,7 @@ impl Traces {
     }
 
     /// Resets the resource indices for the next batch.
-    pub(super) fn forget_resources(&mut self) {
+    pub(super) fn reset_resources(&mut self) {
         self.resources.clear();
     }
 }

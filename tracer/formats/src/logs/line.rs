@@ -5,26 +5,26 @@
 use std::borrow::Cow;
 
 use super::fields::JsonFields;
-use super::packed::{Found, Packed, is_source, is_time, source_rank};
+use super::nested::{Found, NestedLines, is_source, is_time, source_rank};
 use super::rows::{self, Columns};
-use super::time::{Moment, parse_moment};
+use super::time::{LogTime, parse_timestamp};
 
 /// Maximum nesting depth of envelopes.
 const DEPTH_MAX: usize = 4;
 /// Keys under which JSON envelopes store the line.
-const PACKED_AS: [&str; 7] = ["log", "MESSAGE", "message", "line", "_raw", "body", "textPayload"];
+const NESTED_KEYS: [&str; 7] = ["log", "MESSAGE", "message", "line", "_raw", "body", "textPayload"];
 
 /// A log line without its envelope.
 #[derive(Debug, Default)]
 pub(super) struct Line<'a> {
     /// The timestamp closest to the message.
-    pub(super) moment: Option<Moment>,
+    pub(super) log_time: Option<LogTime>,
     /// The pod, container or host named in the envelope.
     pub(super) source: Option<Cow<'a, str>>,
     /// The logged content.
     pub(super) body: Body<'a>,
     /// Whether it ends inside a JSON object.
-    pub(super) is_cut: bool,
+    pub(super) is_truncated: bool,
 }
 
 /// The content of a log line.
@@ -80,7 +80,12 @@ impl Line<'_> {
             Body::Text(text) => Body::Text(owned(text)),
             Body::Nested(text) => Body::Nested(owned(text)),
         };
-        Line { moment: self.moment, source: self.source.map(owned), body, is_cut: self.is_cut }
+        Line {
+            log_time: self.log_time,
+            source: self.source.map(owned),
+            body,
+            is_truncated: self.is_truncated,
+        }
     }
 }
 
@@ -94,7 +99,7 @@ pub(super) fn is_message(name: &str) -> bool {
 pub(super) fn lines<'a>(
     text: Cow<'a, str>,
     columns: Option<&Columns>,
-    packed: &Packed<'_>,
+    packed: &NestedLines<'_>,
 ) -> Vec<Line<'a>> {
     let cells = columns.map(|columns| columns.cells(&text)).or_else(|| rows::unnamed(&text));
     let has_known_message = |(_, cell): &(String, String)| (packed.has_known_message)(cell);
@@ -103,26 +108,26 @@ pub(super) fn lines<'a>(
     };
     let mut cells = cells.unwrap_or_default();
     let (_, cell) = cells.swap_remove(at);
-    let moment = cells.iter().find_map(|(_, cell)| parse_moment(cell.as_bytes(), packed.year));
+    let log_time = cells.iter().find_map(|(_, cell)| parse_timestamp(cell.as_bytes(), packed.year));
     let named = cells.into_iter().filter(|(_, cell)| is_source(cell));
     let ranked = named.filter_map(|(name, cell)| Some((source_rank("", &name)?, cell)));
     let source = ranked.min_by_key(|(rank, _)| *rank).map(|(_, cell)| cell);
     let mut found = within(unwrap(Cow::Owned(cell), packed), packed);
     for line in &mut found {
-        line.moment = line.moment.or(moment);
+        line.log_time = line.log_time.or(log_time);
         line.source = line.source.take().or_else(|| source.clone().map(Cow::Owned));
     }
     found
 }
 
 /// Returns the line itself, or the lines nested in it.
-fn within<'a>(line: Line<'a>, packed: &Packed<'_>) -> Vec<Line<'a>> {
+fn within<'a>(line: Line<'a>, packed: &NestedLines<'_>) -> Vec<Line<'a>> {
     let Body::Nested(text) = &line.body else { return vec![line] };
     let mut found: Vec<Found> = Vec::new();
     packed.lines(text, &mut found);
     let inner = found.into_iter().map(|(_, mut inner)| {
-        inner.moment = inner.moment.or(line.moment);
-        inner.is_cut |= line.is_cut;
+        inner.log_time = inner.log_time.or(line.log_time);
+        inner.is_truncated |= line.is_truncated;
         inner.source = inner.source.take().or_else(|| line.source.clone().map(owned));
         inner
     });
@@ -130,34 +135,34 @@ fn within<'a>(line: Line<'a>, packed: &Packed<'_>) -> Vec<Line<'a>> {
 }
 
 /// Strips the envelope from a line.
-pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
+pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &NestedLines<'_>) -> Line<'a> {
     let year = packed.year;
     let mut line = Line::default();
-    let mut text = match plain_quotes(&text) {
+    let mut text = match restore_ascii_quotes(&text) {
         Some(plain) => Cow::Owned(plain),
         None => text,
     };
     for _ in 0..DEPTH_MAX {
         let Some(at) = text.find("{\"") else { break };
         let before = text.get(..at).unwrap_or_default();
-        line.moment = last_moment(before, year).or(line.moment);
+        line.log_time = last_timestamp(before, year).or(line.log_time);
         let source = source_of(before).map(|source| Cow::Owned(source.to_owned()));
         line.source = line.source.or(source);
         let console = console_message(before).map(str::to_owned);
-        let (mut inner, is_cut) = match &text {
+        let (mut inner, is_truncated) = match &text {
             Cow::Borrowed(text) => {
                 JsonFields::new(text.get(at..).unwrap_or_default()).collect_intact()
             }
             Cow::Owned(text) => {
                 let object = JsonFields::new(text.get(at..).unwrap_or_default());
-                let (fields, is_cut) = object.collect_intact();
+                let (fields, is_truncated) = object.collect_intact();
                 (
                     fields.into_iter().map(|(key, value)| (owned(key), owned(value))).collect(),
-                    is_cut,
+                    is_truncated,
                 )
             }
         };
-        line.is_cut |= is_cut;
+        line.is_truncated |= is_truncated;
         if let Some(message) = console {
             inner.push((Cow::Borrowed("msg"), Cow::Owned(message)));
             line.body = Body::Fields(inner);
@@ -166,7 +171,7 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         let mut best = usize::MAX;
         for (key, value) in &inner {
             if is_time(key) {
-                line.moment = parse_moment(value.as_bytes(), year).or(line.moment);
+                line.log_time = parse_timestamp(value.as_bytes(), year).or(line.log_time);
             }
             if let Some(rank) = source_rank("", key).filter(|_| is_source(value))
                 && rank < best
@@ -177,7 +182,7 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         }
         let is_record = inner.iter().any(|(key, _)| matches!(&**key, "msg" | "caller"));
         let is_packed = |(key, value): &(Cow<'_, str>, Cow<'_, str>)| {
-            PACKED_AS.contains(&&**key) && (packed.has_known_message)(value)
+            NESTED_KEYS.contains(&&**key) && (packed.has_known_message)(value)
         };
         let place = inner.iter().position(is_packed);
         let mut others = inner.iter().enumerate().filter(|(at, _)| Some(*at) != place);
@@ -222,7 +227,7 @@ fn owned<'b>(text: Cow<'_, str>) -> Cow<'b, str> {
 }
 
 /// Restores the quotes that a web page replaced in `text`, if there are any.
-fn plain_quotes(text: &str) -> Option<String> {
+fn restore_ascii_quotes(text: &str) -> Option<String> {
     const WRITTEN: [(&str, &str); 7] = [
         ("&quot;", "\""),
         ("&#34;", "\""),
@@ -241,7 +246,7 @@ fn plain_quotes(text: &str) -> Option<String> {
 
 /// Returns the last timestamp in `text`. It comes from the innermost logger and is closest to the
 /// message.
-pub(super) fn last_moment(text: &str, year: u64) -> Option<Moment> {
+pub(super) fn last_timestamp(text: &str, year: u64) -> Option<LogTime> {
     let bytes = text.as_bytes();
     let is_start = |at: &usize| {
         let before = at.checked_sub(1).and_then(|before| bytes.get(before));
@@ -250,29 +255,29 @@ pub(super) fn last_moment(text: &str, year: u64) -> Option<Moment> {
                 !byte.is_ascii_digit() && !matches!(byte, b'-' | b'/' | b':' | b'.')
             })
     };
-    let moment = |at: usize| parse_moment(bytes.get(at..)?, year);
+    let log_time = |at: usize| parse_timestamp(bytes.get(at..)?, year);
     // Seconds since 1970 look like any number, such as a thread id.
     let is_number = |at: &usize| {
         let digits = bytes.iter().skip(*at).take_while(|byte| byte.is_ascii_digit());
         digits.count() > 4
     };
     let starts = || (0..bytes.len()).rev().filter(is_start);
-    let mut dates = starts().filter(|at| !is_number(at)).filter_map(moment);
-    dates.next().or_else(|| starts().filter(is_number).find_map(moment))
+    let mut dates = starts().filter(|at| !is_number(at)).filter_map(log_time);
+    dates.next().or_else(|| starts().filter(is_number).find_map(log_time))
 }
 
 /// Number of leading bytes searched for a line's timestamp.
 const TIME_BYTES_MAX: usize = 200;
 
 /// Returns whether a line starts with a timestamp.
-pub(super) fn has_moment(line: &[u8], year: u64) -> bool {
+pub(super) fn starts_with_timestamp(line: &[u8], year: u64) -> bool {
     let begin = line.get(..line.len().min(TIME_BYTES_MAX)).unwrap_or_default();
-    last_moment(&String::from_utf8_lossy(begin), year).is_some()
+    last_timestamp(&String::from_utf8_lossy(begin), year).is_some()
 }
 
 /// Returns the timestamp of the previous line, which some consoles print above the message.
-pub(super) fn moment_above(before: &[u8], year: u64) -> Option<Moment> {
-    last_moment(&String::from_utf8_lossy(start_of_last(before)), year)
+pub(super) fn previous_line_timestamp(before: &[u8], year: u64) -> Option<LogTime> {
+    last_timestamp(&String::from_utf8_lossy(start_of_last(before)), year)
 }
 
 /// Returns the part of the last line of `lines` that may hold its timestamp.
@@ -328,7 +333,9 @@ pub(super) fn has_source(line: &str) -> bool {
         |source: &str| line.starts_with(source) || line.get(..8).is_some_and(is_clock);
     // Two words before a number are also common inside of a message, so a time must follow.
     source_of(line).is_some_and(is_whole_prefix)
-        && (line.contains(" | ") || line.contains(" {\"") || has_moment(line.as_bytes(), 2000))
+        && (line.contains(" | ")
+            || line.contains(" {\"")
+            || starts_with_timestamp(line.as_bytes(), 2000))
 }
 
 /// Returns whether `word` is a time of day, such as `10:53:19`.
@@ -345,7 +352,7 @@ mod tests {
 
     fn look(text: &str) -> (Option<u64>, Option<String>, String) {
         let packed =
-            Packed { has_known_message: &|text| text.contains("slow fdatasync"), year: 2023 };
+            NestedLines { has_known_message: &|text| text.contains("slow fdatasync"), year: 2023 };
         let [line] = &lines(Cow::Borrowed(text), None, &packed)[..] else { panic!("{text}") };
         let message = match &line.body {
             Body::Fields(fields) => {
@@ -354,7 +361,11 @@ mod tests {
             }
             Body::Text(text) | Body::Nested(text) => text.to_string(),
         };
-        (line.moment.map(|moment| moment.ns), line.source.as_deref().map(str::to_owned), message)
+        (
+            line.log_time.map(|log_time| log_time.ns),
+            line.source.as_deref().map(str::to_owned),
+            message,
+        )
     }
 
     #[test]
@@ -405,12 +416,12 @@ mod tests {
     fn text_keeps_its_own_timestamp() {
         let own = "2023-11-24 19:06:42.888140 W | wal: sync duration of 1.2s";
         assert_eq!(look(own), (None, None, own.to_owned()));
-        assert_eq!(last_moment(&own[..30], 2023).map(|moment| moment.ns), Some(AT_NS));
+        assert_eq!(last_timestamp(&own[..30], 2023).map(|log_time| log_time.ns), Some(AT_NS));
         let journal = format!("Nov 24 19:06:43 node01 docker[22970]: {own}");
         assert_eq!(look(&journal).1.as_deref(), Some("node01"));
-        assert_eq!(last_moment(&journal[..70], 2023).map(|moment| moment.ns), Some(AT_NS));
+        assert_eq!(last_timestamp(&journal[..70], 2023).map(|log_time| log_time.ns), Some(AT_NS));
         // A thread id is not a timestamp.
         let cockroach = "W231124 19:06:42.888140 6899601491 kv/liveness.go:7";
-        assert_eq!(last_moment(cockroach, 2023).map(|moment| moment.ns), Some(AT_NS));
+        assert_eq!(last_timestamp(cockroach, 2023).map(|log_time| log_time.ns), Some(AT_NS));
     }
 }

@@ -35,9 +35,9 @@ mod kube_traces;
 mod line;
 mod matcher;
 mod metrics;
+mod nested;
 mod node;
 mod overlap;
-mod packed;
 mod pairs;
 mod reader;
 mod request;
@@ -62,7 +62,7 @@ pub use matcher::event_kinds;
 #[doc(hidden)]
 pub use metrics::{Metric, known_metrics};
 pub use overlap::{Deduplicator, Overlap};
-pub(crate) use reader::{LogReader, Unread, is_log};
+pub(crate) use reader::{LogReader, SkipCounts, is_log};
 #[doc(hidden)]
 pub use schema::EventKind;
 pub(crate) use truncated::{count_truncated, truncation_width};
@@ -74,5 +74,5 @@ pub const STORE_REQUEST: &str = "request to a store";
 /// Parses a log timestamp (a date and time, or seconds since 1970) to nanoseconds since the Unix
 /// epoch. A timestamp without a zone is read as UTC.
 pub fn moment_ns(text: &str) -> Option<u64> {
-    time::parse_moment(text.as_bytes(), 1970).map(|moment| moment.ns)
+    time::parse_timestamp(text.as_bytes(), 1970).map(|log_time| log_time.ns)
 }

@@ -85,7 +85,7 @@ impl NodeEvent {
     }
 
     /// Returns whether `other` repeats this event.
-    fn is_like(&self, other: &NodeEvent) -> bool {
+    fn is_repeated_by(&self, other: &NodeEvent) -> bool {
         self.kind == other.kind && self.region == other.region && self.peer == other.peer
     }
 
@@ -138,7 +138,7 @@ pub(super) struct Node {
 
 impl Node {
     /// Notes the time and the number of a line.
-    pub(super) fn saw(&mut self, at_ns: u64, line: u64) {
+    pub(super) fn observe_line(&mut self, at_ns: u64, line: u64) {
         let first = self.first.get_or_insert((at_ns, line));
         if at_ns < first.0 {
             *first = (at_ns, line);
@@ -216,7 +216,7 @@ impl Node {
                 None => return has_duration,
             },
         }
-        self.settle(entry.at_ns.saturating_sub(SETTLED_NS), traces);
+        self.emit_until(entry.at_ns.saturating_sub(SETTLED_NS), traces);
         has_duration
     }
 
@@ -289,7 +289,7 @@ impl Node {
             tag: entry.tag,
         };
         let mut earlier = self.pending.iter_mut();
-        let Some(earlier) = earlier.find(|event| event.is_like(&new)) else {
+        let Some(earlier) = earlier.find(|event| event.is_repeated_by(&new)) else {
             if self.pending.len() >= PENDING_EVENTS_MAX {
                 spans::event(&mut self.identity, &self.pending.remove(0), traces);
             }
@@ -312,7 +312,7 @@ impl Node {
     }
 
     /// Emits the requests that ended by `until_ns`.
-    fn settle(&mut self, until_ns: u64, traces: &mut TraceSet) {
+    fn emit_until(&mut self, until_ns: u64, traces: &mut TraceSet) {
         while let Some(first) = self.requests.front()
             && (first.end_ns <= until_ns || self.requests.len() > KEPT_MAX)
         {
@@ -339,7 +339,7 @@ impl Node {
 
     /// Emits all remaining requests and events.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
-        self.settle(u64::MAX, traces);
+        self.emit_until(u64::MAX, traces);
         let Some((start_ns, line)) = self.first.take() else { return };
         let log = NodeEvent::new(Happening::Log, (start_ns.min(self.last_ns), self.last_ns), line);
         for event in [log].into_iter().chain(mem::take(&mut self.startups)) {

@@ -6,7 +6,7 @@ use super::dispatch::Dispatcher;
 use super::line::{self, Body, Line};
 use super::matcher::{Matcher, StoreMatcher, store_by_signature};
 use super::metrics::{self, Metrics};
-use super::packed::Packed;
+use super::nested::NestedLines;
 use super::rows::Columns;
 use super::schema::{MessageKind, Store};
 use super::warnings::Warnings;
@@ -42,7 +42,7 @@ fn is_record_start(line: &[u8]) -> bool {
 
 /// Counts of the records that a reader could not use as they are.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Unread {
+pub(crate) struct SkipCounts {
     /// Lines whose syntax shows that their end is missing.
     pub(crate) truncated: usize,
     /// Records without a time or a duration, and lines that are too long.
@@ -73,7 +73,7 @@ pub(crate) struct LogReader {
     unwrapped: Vec<u8>,
     /// The start of the last line of the previous piece, which may date the next line.
     previous_line: Vec<u8>,
-    unread: Unread,
+    unread: SkipCounts,
     /// The number of lines that were understood.
     used_lines: usize,
     /// The metrics reader, if the input is a metrics dump instead of a log.
@@ -89,7 +89,7 @@ impl LogReader {
             let mut trial = LogReader::without_wrapping(sample, now);
             trial.wrapping = Some(wrapping);
             trial.finish(sample, &mut TraceSet::default());
-            trial.used_lines.saturating_sub(trial.dispatcher.statements.take_unread().skipped)
+            trial.used_lines.saturating_sub(trial.dispatcher.statements.take_skipped().skipped)
         };
         if reader.columns.is_none() && reader.metrics.is_none() && !reader.is_document {
             reader.wrapping = Wrapping::detect(prefix, score);
@@ -109,12 +109,12 @@ impl LogReader {
             first_line: line::start_of_last(first_line.as_bytes()).to_vec(),
             lines: 0,
             is_in_long_line: false,
-            columns: Columns::near_beginning(prefix),
+            columns: Columns::find_header(prefix),
             is_document: is_document(&first_line, prefix),
             wrapping: None,
             unwrapped: Vec::new(),
             previous_line: Vec::new(),
-            unread: Unread::default(),
+            unread: SkipCounts::default(),
             used_lines: 0,
             metrics: metrics::is_dump(prefix).then(Metrics::default),
         }
@@ -135,10 +135,10 @@ impl LogReader {
     }
 
     /// Returns the counts of unusable records since the last call.
-    pub(crate) fn take_unread(&mut self) -> Unread {
+    pub(crate) fn take_skipped(&mut self) -> SkipCounts {
         let (own, statements) =
-            (std::mem::take(&mut self.unread), self.dispatcher.statements.take_unread());
-        Unread { skipped: own.skipped + statements.skipped, ..own }
+            (std::mem::take(&mut self.unread), self.dispatcher.statements.take_skipped());
+        SkipCounts { skipped: own.skipped + statements.skipped, ..own }
     }
 
     /// Rejoins and reads the complete records of `bytes`; returns how many bytes they took.
@@ -247,14 +247,16 @@ impl LogReader {
             self.skip(rest);
         }
         let last_line = if rest.trim_ascii().is_empty() { &self.previous_line } else { rest };
-        let time = |line| line::moment_above(line, self.dispatcher.year).map(|moment| moment.ns);
+        let time = |line| {
+            line::previous_line_timestamp(line, self.dispatcher.year).map(|log_time| log_time.ns)
+        };
         let range_ns = (time(&self.first_line), time(last_line));
         self.dispatcher.finish(self.service.take(), range_ns, &mut self.warnings, traces);
     }
 
     /// Resets the resource indices after a batch was emitted.
-    pub(crate) fn batch_is_taken(&mut self) {
-        self.dispatcher.forget_resources();
+    pub(crate) fn reset_batch(&mut self) {
+        self.dispatcher.reset_resources();
     }
 
     /// Consumes lines without a known message.
@@ -275,16 +277,18 @@ impl LogReader {
         before: &[u8],
         traces: &mut TraceSet,
     ) {
-        let packed = Packed { has_known_message: &has_known_message, year: self.dispatcher.year };
+        let packed =
+            NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let text = String::from_utf8_lossy(bytes);
         if text.contains("\"auditID\"") && known.has_kind(MessageKind::Audit) {
             return self.dispatcher.take_audit_event(&text, self.lines + 1, traces);
         }
         let mut is_known = false;
         for mut line in line::lines(text, self.columns.as_ref(), &packed) {
-            if line.moment.is_none() && !line::has_moment(bytes, self.dispatcher.year) {
+            if line.log_time.is_none() && !line::starts_with_timestamp(bytes, self.dispatcher.year)
+            {
                 let before = if before.is_empty() { &self.previous_line } else { before };
-                line.moment = line::moment_above(before, self.dispatcher.year);
+                line.log_time = line::previous_line_timestamp(before, self.dispatcher.year);
             }
             let has_duration = self.dispatcher.take(known, &line, self.lines + 1, traces);
             is_known |= has_duration.is_some();
@@ -305,21 +309,24 @@ impl LogReader {
     fn read_document(&mut self, bytes: &[u8], traces: &mut TraceSet) {
         self.is_document = false;
         let text = String::from_utf8_lossy(bytes);
-        let packed = Packed { has_known_message: &has_known_message, year: self.dispatcher.year };
+        let packed =
+            NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let mut found = Vec::new();
         let end = packed.lines(&text, &mut found);
         found.sort_by_key(|(at, _)| *at);
-        let (mut counted, mut number) = (0, self.lines);
+        let (mut number_after, mut number) = (0, self.lines);
         let mut lines = Vec::with_capacity(found.len());
         for (at, line) in found {
-            number +=
-                memchr::memchr_iter(b'\n', text.as_bytes().get(counted..at).unwrap_or_default())
-                    .count() as u64;
-            counted = at;
+            number += memchr::memchr_iter(
+                b'\n',
+                text.as_bytes().get(number_after..at).unwrap_or_default(),
+            )
+            .count() as u64;
+            number_after = at;
             lines.push((number + 1, line));
         }
         // Search results list the newest line first.
-        lines.sort_by_key(|(_, line)| line.moment.map_or(0, |moment| moment.ns));
+        lines.sort_by_key(|(_, line)| line.log_time.map_or(0, |log_time| log_time.ns));
         for (number, line) in &lines {
             let Some(text) = line.message() else { continue };
             if let Some((_, known)) = self.matcher.and_then(|matcher| matcher.find(text.as_bytes()))
@@ -339,9 +346,9 @@ impl LogReader {
 
 /// Returns whether the syntax of a line shows that its end is missing.
 fn is_truncated(store: &Store, line: &Line<'_>) -> bool {
-    line.is_cut
+    line.is_truncated
         || matches!(&line.body, Body::Text(text)
-            if store.is_bracketed && brackets::is_cut(text) || kube_traces::is_cut_header(text))
+            if store.is_bracketed && brackets::is_truncated(text) || kube_traces::is_truncated_header(text))
 }
 
 /// Returns whether `text` contains a known message.

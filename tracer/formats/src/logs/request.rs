@@ -234,7 +234,7 @@ impl Request {
             (Kind::Write, Kind::Apply) => self.has_applied(other, about),
             (Kind::Apply, Kind::Write) => other.has_applied(self, about),
             (one, two) if one == two => {
-                let took = |it: &Request| it.end_ns.saturating_sub(it.start_ns);
+                let took = |request: &Request| request.end_ns.saturating_sub(request.start_ns);
                 let apart_ns = self.end_ns.abs_diff(other.end_ns);
                 let has_rpc_stats =
                     (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;

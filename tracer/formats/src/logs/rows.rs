@@ -28,7 +28,7 @@ pub(super) struct Columns {
 
 impl Columns {
     /// Finds the header in the first lines of an input; a title may precede it.
-    pub(super) fn near_beginning(prefix: &[u8]) -> Option<Columns> {
+    pub(super) fn find_header(prefix: &[u8]) -> Option<Columns> {
         const MAX_LINES_ABOVE: usize = 6;
         let lines = prefix.trim_ascii_start().split(|byte| *byte == b'\n');
         lines

@@ -150,7 +150,7 @@ fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Opti
     for (step, ns) in request.steps.iter().flatten() {
         let to_ns = now.saturating_add(*ns).min(request.end_ns);
         if step.state == WaitState::Agreement && request.kind == Kind::Read {
-            own = own.or(agreed(&mut waits, step, (now, to_ns), rounds));
+            own = own.or(split_consensus_wait(&mut waits, step, (now, to_ns), rounds));
         } else {
             waits.push(Wait {
                 step: &step.name,
@@ -186,7 +186,7 @@ fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Opti
 
 /// Splits a read's consensus wait by the ReadIndex rounds logged during it: its own round, and the
 /// previous one that it had to wait for.
-fn agreed<'a>(
+fn split_consensus_wait<'a>(
     waits: &mut Vec<Wait>,
     step: &'static Step,
     (from_ns, to_ns): (u64, u64),

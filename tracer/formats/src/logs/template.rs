@@ -13,7 +13,7 @@ pub(super) struct Template {
     /// The literal before the first placeholder.
     begin: &'static str,
     /// Each placeholder, with the literal that follows it.
-    holes: Vec<(Option<Field>, &'static str)>,
+    placeholders: Vec<(Option<Field>, &'static str)>,
 }
 
 /// The field values of a message.
@@ -79,18 +79,18 @@ impl Template {
     /// Compiles `text`, whose placeholders are names in braces.
     pub(super) fn new(text: &'static str) -> Template {
         let (begin, mut rest) = text.split_once('{').unwrap_or((text, ""));
-        let mut holes = Vec::new();
+        let mut placeholders = Vec::new();
         while let Some((name, behind)) = rest.split_once('}') {
             let (literal, next) = behind.split_once('{').unwrap_or((behind, ""));
-            holes.push((field_of(name), literal));
+            placeholders.push((field_of(name), literal));
             rest = next;
         }
-        Template { begin, holes }
+        Template { begin, placeholders }
     }
 
     /// Returns the longest literal, which every matching message contains.
     pub(super) fn marker(&self) -> &'static str {
-        let literals = self.holes.iter().map(|(_, literal)| *literal).chain([self.begin]);
+        let literals = self.placeholders.iter().map(|(_, literal)| *literal).chain([self.begin]);
         literals.max_by_key(|literal| literal.len()).unwrap_or_default()
     }
 
@@ -105,7 +105,7 @@ impl Template {
         let mut begins = if self.begin.is_empty() { 0 } else { text.find(self.begin)? };
         let mut rest = text.get(begins + self.begin.len()..)?;
         let mut found = Values::default();
-        for (at, (field, literal)) in self.holes.iter().enumerate() {
+        for (at, (field, literal)) in self.placeholders.iter().enumerate() {
             let (value, behind) = match quoted(rest) {
                 Some((value, length)) => (value, rest.get(length..).unwrap_or_default()),
                 None => {

@@ -16,7 +16,7 @@ const MONTHS: [&[u8; 3]; 12] = [
 
 /// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Moment {
+pub(super) struct LogTime {
     /// Nanoseconds since the Unix epoch.
     pub(super) ns: u64,
     /// Resolution in nanoseconds.
@@ -25,11 +25,11 @@ pub(super) struct Moment {
     pub(super) is_local: bool,
 }
 
-impl Moment {
+impl LogTime {
     /// Converts a local timestamp to UTC, given the machine's UTC offset.
-    pub(super) fn in_utc(self, utc_offset_ns: i64) -> Moment {
+    pub(super) fn in_utc(self, utc_offset_ns: i64) -> LogTime {
         let utc_offset_ns = if self.is_local { utc_offset_ns } else { 0 };
-        Moment { ns: self.ns.saturating_add_signed(-utc_offset_ns), ..self }
+        LogTime { ns: self.ns.saturating_add_signed(-utc_offset_ns), ..self }
     }
 
     /// Infers the UTC offset, in whole quarter hours, of a machine that wrote this local timestamp
@@ -121,15 +121,15 @@ fn days(year: u64, month: u64, day: u64) -> Option<u64> {
     u64::try_from(days).ok()
 }
 
-fn moment(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> Option<Moment> {
+fn log_time(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> Option<LogTime> {
     let ns = days.checked_mul(86_400 * SECOND_NS)?.checked_add(of_day)?;
     let utc_offset_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
     let ns = ns.checked_add_signed(-utc_offset_ns)?;
-    Some(Moment { ns, resolution_ns, is_local: east.is_none() })
+    Some(LogTime { ns, resolution_ns, is_local: east.is_none() })
 }
 
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.
-pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
+pub(super) fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
     let mut reader = Reader { bytes };
     // `W0612 09:14:03.190482`, as Kubernetes writes.
     if let [b'I' | b'W' | b'E' | b'F', date @ ..] = bytes
@@ -144,7 +144,7 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
         }
         reader.sign(b" ")?;
         let of_day = reader.time_of_day()?;
-        return moment(days(year, month, day)?, of_day, None);
+        return log_time(days(year, month, day)?, of_day, None);
     }
     if bytes.first()?.is_ascii_alphabetic() {
         let name = bytes.get(..3)?.to_ascii_lowercase();
@@ -155,7 +155,7 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
         let day = reader.number(1..=2)?;
         reader.sign(b" ")?;
         let of_day = reader.time_of_day()?;
-        return moment(days(year, month as u64 + 1, day)?, of_day, None);
+        return log_time(days(year, month as u64 + 1, day)?, of_day, None);
     }
     let first = reader.number(4..=19)?;
     let digits = bytes.len() - reader.bytes.len();
@@ -168,12 +168,12 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
     let day = reader.number(2..=2)?;
     reader.sign(b"T t")?;
     let of_day = reader.time_of_day()?;
-    moment(days(first, month, day)?, of_day, reader.zone())
+    log_time(days(first, month, day)?, of_day, reader.zone())
 }
 
 /// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
 /// determines the unit.
-fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<Moment> {
+fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<LogTime> {
     let unit = match digits {
         9..=10 => SECOND_NS,
         13 => 1_000_000,
@@ -183,12 +183,12 @@ fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<Mom
     };
     let whole = number.checked_mul(unit)?;
     if unit < SECOND_NS || reader.sign(b".").is_none() {
-        return Some(Moment { ns: whole, resolution_ns: unit, is_local: false });
+        return Some(LogTime { ns: whole, resolution_ns: unit, is_local: false });
     }
     let before = reader.bytes.len();
     let part = reader.number(1..=9)?;
     let unit = 10_u64.pow(9 - u32::try_from(before - reader.bytes.len()).ok()?);
-    Some(Moment { ns: whole.checked_add(part * unit)?, resolution_ns: unit, is_local: false })
+    Some(LogTime { ns: whole.checked_add(part * unit)?, resolution_ns: unit, is_local: false })
 }
 
 /// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     fn ns(text: &str) -> Option<u64> {
-        parse_moment(text.as_bytes(), 2023).map(|moment| moment.ns)
+        parse_timestamp(text.as_bytes(), 2023).map(|log_time| log_time.ns)
     }
 
     #[test]

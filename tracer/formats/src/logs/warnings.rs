@@ -11,8 +11,8 @@ use aho_corasick::AhoCorasick;
 
 use super::brackets;
 use super::line::{self, Body, Line};
+use super::nested::NestedLines;
 use super::node::NodeEvent;
-use super::packed::Packed;
 use super::schema::EventKind;
 
 /// The level of a warning or error in the formats of TiDB, zap, capnslog and older versions.
@@ -57,7 +57,7 @@ impl Warnings {
             let start = memchr::memrchr(b'\n', &rest[..found.start()]).map_or(0, |end| end + 1);
             number += memchr::memchr_iter(b'\n', &rest[..start]).count() as u64;
             let end = memchr::memchr(b'\n', &rest[start..]).map_or(rest.len(), |end| start + end);
-            let packed = Packed { has_known_message: &|text| levels.is_match(text), year };
+            let packed = NestedLines { has_known_message: &|text| levels.is_match(text), year };
             self.add(
                 &line::unwrap(String::from_utf8_lossy(&rest[start..end]), &packed),
                 number,
@@ -68,14 +68,17 @@ impl Warnings {
     }
 
     fn add(&mut self, line: &Line<'_>, number: u64, year: u64) {
-        let (template, moment) = match &line.body {
-            Body::Fields(_) => (template(line.message().unwrap_or_default()), line.moment),
+        let (template, log_time) = match &line.body {
+            Body::Fields(_) => (template(line.message().unwrap_or_default()), line.log_time),
             Body::Text(text) => {
                 let Some(level) = levels().and_then(|levels| levels.find(&**text)) else { return };
                 let fields = brackets::fields(text);
                 let message = fields.as_ref().and_then(|fields| fields.first());
                 let message = message.map_or(&text[level.end()..], |(_, message)| message);
-                (template(message), line::last_moment(&text[..level.start()], year).or(line.moment))
+                (
+                    template(message),
+                    line::last_timestamp(&text[..level.start()], year).or(line.log_time),
+                )
             }
             Body::Nested(_) => return,
         };
@@ -83,7 +86,7 @@ impl Warnings {
         if key.1.is_empty() || self.0.len() >= TEMPLATES_MAX && !self.0.contains_key(&key) {
             key = (None, OTHERS.to_owned());
         }
-        let at_ns = moment.map_or(0, |moment| moment.ns);
+        let at_ns = log_time.map_or(0, |log_time| log_time.ns);
         let group = self.0.entry(key).or_insert_with_key(|(_, template)| NodeEvent {
             count: 0,
             message: Some(template.clone()),

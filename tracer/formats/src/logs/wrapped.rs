@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 
 use super::line::has_source;
-use super::time::parse_moment;
+use super::time::parse_timestamp;
 
 /// Sample size in bytes: the prefix that format detection always has.
 const SAMPLE_BYTES: usize = 64 << 10;
@@ -255,7 +255,7 @@ fn starts_with_time(line: &str) -> bool {
     let line = line.trim_start().trim_start_matches('[');
     // Seconds since 1970 look like any id.
     let is_number = line.bytes().take_while(u8::is_ascii_digit).count() > 4;
-    !is_number && parse_moment(line.as_bytes(), 2000).is_some()
+    !is_number && parse_timestamp(line.as_bytes(), 2000).is_some()
 }
 
 /// Returns the complete lines at the start of a file.

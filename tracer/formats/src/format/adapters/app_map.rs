@@ -9,7 +9,7 @@ use crate::format::builder::span_parts::new_span;
 use crate::format::fields::values::inside;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::Unit;
@@ -33,7 +33,7 @@ impl Reader for AppMap {
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        let Some(file) = Loose::new(rest.bytes, 0, &mut builder.interner).value()? else {
+        let Some(file) = LenientParser::new(rest.bytes, 0, &mut builder.interner).value()? else {
             return Ok(());
         };
         let service = inside(Some(&file), &["metadata", "app"]).cloned();
@@ -60,7 +60,7 @@ impl Reader for AppMap {
                     ..call(event, builder)
                 };
                 open.push((id, builder.traces.spans.len()));
-                builder.sequential_starts.take(builder.traces.spans.len());
+                builder.sequential_starts.add(builder.traces.spans.len());
                 builder.traces.spans.push(span);
                 continue;
             }

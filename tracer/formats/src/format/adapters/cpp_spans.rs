@@ -18,7 +18,7 @@
 use super::printed_spans::{each_line, plain};
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
-use crate::format::generic::take_span;
+use crate::format::generic::add_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::interner::Interner;
 use crate::format::probe::prefix::InputPrefix;
@@ -118,9 +118,7 @@ impl CppSpans {
             let Some(object) = self.open.pop() else { return };
             match self.open.last_mut() {
                 Some(enclosing) => enclosing.objects.push(object.fields.into()),
-                None => {
-                    builder.notices.no_spans += usize::from(!take_span(&object.fields, builder))
-                }
+                None => builder.notices.no_spans += usize::from(!add_span(&object.fields, builder)),
             }
             return;
         }

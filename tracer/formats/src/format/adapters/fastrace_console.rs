@@ -126,7 +126,8 @@ fn span(tokens: &[Token<'_>], builder: &mut Builder) -> Option<Span> {
                 dropped_attributes: 0,
             }),
             Token::Word(word) => {
-                let Some(number) = str::from_utf8(word).ok().and_then(|it| it.parse::<u128>().ok())
+                let Some(number) =
+                    str::from_utf8(word).ok().and_then(|digits| digits.parse::<u128>().ok())
                 else {
                     continue;
                 };

@@ -4,7 +4,7 @@
 use super::printed_spans::{each_line, plain};
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
-use crate::format::generic::take_span;
+use crate::format::generic::add_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
@@ -67,7 +67,7 @@ impl Reader for FieldLines {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
-        let is_missed = !self.fields.is_empty() && !take_span(&self.fields, builder);
+        let is_missed = !self.fields.is_empty() && !add_span(&self.fields, builder);
         builder.notices.no_spans += usize::from(is_missed);
         self.fields.clear();
     }

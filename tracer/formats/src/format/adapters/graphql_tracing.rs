@@ -8,7 +8,7 @@ use crate::format::builder::span_parts::new_span;
 use crate::format::generic::next_object;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::timestamp;
@@ -36,7 +36,7 @@ impl Reader for GraphQlTracing {
         let mut at = 0;
         while builder.traces.spans.len() < max_spans {
             at = next_object(chunk.bytes, at);
-            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
             let value = match text.value() {
                 Ok(value) => value,
                 Err(fault) => return (at, Err(fault)),

@@ -7,7 +7,7 @@ use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::Unit;
@@ -54,7 +54,7 @@ impl Reader for HarFile {
     }
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
-        let file = Loose::new(rest.bytes, 0, &mut builder.interner).value()?;
+        let file = LenientParser::new(rest.bytes, 0, &mut builder.interner).value()?;
         let Some(Value::Map(file)) = file else { return Ok(()) };
         let log = map(find(&file, "log"));
         let client =
@@ -87,12 +87,12 @@ impl Reader for HarFile {
             // A WebSocket's time is the lifetime of the connection, which no page waits for.
             let status = number(find(map(find(entry, "response")), "status"));
             let is_socket = status == Some(SWITCHING_PROTOCOLS);
-            let idle_ns = |it: &Page| span.start_ns.saturating_sub(it.span.end_ns);
-            let is_loading = |it: &&mut Page| idle_ns(it) < it.patience_ns;
+            let idle_ns = |candidate: &Page| span.start_ns.saturating_sub(candidate.span.end_ns);
+            let is_loading = |candidate: &&mut Page| idle_ns(candidate) < candidate.max_idle_ns;
             let page = pages.iter_mut().find(|page| page.id == id && !is_socket);
             if let Some(page) = page.filter(is_loading) {
                 if page.has_loaded && idle_ns(page) > SCRIPT_NS {
-                    page.patience_ns -= idle_ns(page);
+                    page.max_idle_ns -= idle_ns(page);
                 }
                 page.span.end_ns = page.span.end_ns.max(span.end_ns);
                 page.span.start_ns = page.span.start_ns.min(span.start_ns);
@@ -120,7 +120,7 @@ struct Page {
     /// Whether the span lasts at least until the load event.
     has_loaded: bool,
     /// The allowed idle time before its next request, in nanoseconds.
-    patience_ns: u64,
+    max_idle_ns: u64,
     has_requests: bool,
 }
 
@@ -137,8 +137,8 @@ fn page(page: &[Attribute], builder: &mut Builder) -> Option<Page> {
     span.trace_id = TraceId(fnv1a_128(&format!("{id} {}", span.start_ns)));
     span.span_id = foreign_span_id(&format!("{id} {}", span.start_ns));
     let has_loaded = loaded_ms > 0.0;
-    let patience_ns = if has_loaded { IDLE_NS } else { QUIET_NS };
-    Some(Page { id, span, has_loaded, patience_ns, has_requests: false })
+    let max_idle_ns = if has_loaded { IDLE_NS } else { QUIET_NS };
+    Some(Page { id, span, has_loaded, max_idle_ns, has_requests: false })
 }
 
 /// Adds a span for each timing phase of a request.

@@ -20,7 +20,7 @@ use std::borrow::Cow;
 
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
-use crate::format::generic::take_span;
+use crate::format::generic::add_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
@@ -60,11 +60,11 @@ pub(crate) fn each_line(
 pub(crate) fn plain(line: &[u8]) -> String {
     // Text copied from a web page may have non-breaking spaces.
     let line = String::from_utf8_lossy(line).replace('\u{a0}', " ");
-    behind_name(&without_colours(&line)).to_owned()
+    after_prefix(&strip_ansi(&line)).to_owned()
 }
 
 /// Strips ANSI colour codes: `\x1b[32mSpan #0\x1b[0m`.
-fn without_colours(line: &str) -> Cow<'_, str> {
+fn strip_ansi(line: &str) -> Cow<'_, str> {
     let Some((first, rest)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
     let mut plain = first.to_owned();
     for part in rest.split("\x1b[") {
@@ -75,7 +75,7 @@ fn without_colours(line: &str) -> Cow<'_, str> {
 }
 
 /// Strips the container name that `docker compose logs` adds: `shop-1  | Span #0`.
-fn behind_name(line: &str) -> &str {
+fn after_prefix(line: &str) -> &str {
     match line.split_once('|') {
         Some((name, rest)) if name.ends_with(' ') && !name.trim_end().contains([' ', '\t']) => {
             rest.strip_prefix(' ').unwrap_or(rest)
@@ -205,7 +205,7 @@ impl PrintedSpans {
         for (key, list) in [("attributes", attributes), ("resource", self.resource.clone())] {
             fields.push(Attribute { key: builder.interner.text(key), value: list.into() });
         }
-        builder.notices.no_spans += usize::from(!take_span(&fields, builder));
+        builder.notices.no_spans += usize::from(!add_span(&fields, builder));
     }
 }
 

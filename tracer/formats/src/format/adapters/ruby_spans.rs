@@ -13,9 +13,9 @@ use memchr::memmem;
 
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
-use crate::format::generic::take_span;
+use crate::format::generic::add_span;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use raftlens_model::{Attribute, Value};
@@ -47,7 +47,7 @@ impl Reader for RubySpans {
                 return (rest, Err(Fault::cut(chunk.bytes.len())));
             };
             at += next;
-            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
             match text.value() {
                 Ok(value) => {
                     let end = text.at;
@@ -56,7 +56,7 @@ impl Reader for RubySpans {
                     let Some(Value::Map(entries)) = value else { continue };
                     let mut entries = entries.to_vec();
                     entries.iter_mut().for_each(normalize_entry);
-                    builder.notices.no_spans += usize::from(!take_span(&entries, builder));
+                    builder.notices.no_spans += usize::from(!add_span(&entries, builder));
                 }
                 Err(fault) => return (at, Err(fault)),
             }

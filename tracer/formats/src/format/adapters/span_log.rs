@@ -12,7 +12,7 @@ use crate::format::builder::span_parts::new_span;
 use crate::format::generic::next_object;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::{duration_ns, timestamp};
@@ -43,7 +43,7 @@ impl Reader for SpanLog {
         let mut at = 0;
         loop {
             at = next_object(chunk.bytes, at);
-            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
             match text.value() {
                 Ok(value) => {
                     at = text.at;
@@ -98,7 +98,7 @@ impl SpanLog {
         };
         // Some versions list a span among its own ancestors.
         enclosing.pop_if(|last| matches!(last, Value::Map(last) if last == itself));
-        let path: String = enclosing.iter().map(|it| format!("{it:?}\n")).collect();
+        let path: String = enclosing.iter().map(|outer| format!("{outer:?}\n")).collect();
         let inside = format!("{path}{:?}\n", Value::Map(itself.clone()));
 
         let index = builder.traces.spans.len();

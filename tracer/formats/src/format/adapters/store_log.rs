@@ -28,7 +28,7 @@ impl Reader for StoreLog {
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
         let progress = self.0.advance(chunk.bytes, &mut builder.traces, max_spans);
-        builder.notices.add_unread(self.0.take_unread());
+        builder.notices.add_skipped(self.0.take_skipped());
         match progress {
             (taken, true) => (taken, Err(Fault::cut(taken))),
             (taken, false) => (taken, Ok(())),
@@ -38,12 +38,12 @@ impl Reader for StoreLog {
     /// Reads the last line, which has no line terminator.
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
         self.0.finish(rest.bytes, &mut builder.traces);
-        builder.notices.add_unread(self.0.take_unread());
+        builder.notices.add_skipped(self.0.take_skipped());
         Ok(())
     }
 
     fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
-        self.0.batch_is_taken();
+        self.0.reset_batch();
         builder.take_batch()
     }
 }

@@ -9,7 +9,7 @@ use crate::format::builder::Builder;
 use crate::format::builder::span_parts::{new_event, new_span};
 use crate::format::generic::next_object;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::timestamp;
@@ -38,7 +38,7 @@ impl Reader for TidbTrace {
         let mut at = 0;
         while builder.traces.spans.len() < max_spans {
             at = next_object(chunk.bytes, at);
-            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
             match text.value() {
                 Ok(value) => {
                     at = text.at;
@@ -61,7 +61,7 @@ fn take(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
     if let Some(Value::Array(below)) = find(tree, "Sub") {
         // A parent precedes its children.
         let place = builder.traces.spans.len();
-        take_span(tree, builder);
+        add_span(tree, builder);
         for inner in below.iter() {
             if let Value::Map(inner) = inner {
                 take(inner, builder);
@@ -75,10 +75,10 @@ fn take(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
         }
         return Some(());
     }
-    take_span(tree, builder)
+    add_span(tree, builder)
 }
 
-fn take_span(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
+fn add_span(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
     let Value::Map(ids) = find(tree, "ID")? else { return None };
     let id = |key| u64::from_str_radix(find(ids, key)?.as_str()?, 16).ok();
     let Value::Array(annotations) = find(tree, "Annotations")? else { return None };

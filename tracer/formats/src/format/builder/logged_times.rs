@@ -12,7 +12,7 @@ use raftlens_model::Span;
 use raftlens_model::sorting::Order as _;
 
 /// Maximum number of spans buffered while waiting for more evidence.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// The spans whose timestamp may be their end time.
 #[derive(Default)]
@@ -40,14 +40,14 @@ impl Votes {
     }
 
     /// Returns whether the votes favour end times. A few matches among many pairs are noise.
-    fn are_for_ends(&self, least: usize) -> bool {
+    fn favor_ends(&self, least: usize) -> bool {
         self.for_ends >= least.max(4 * self.for_starts).max(self.pairs / 4)
     }
 }
 
 impl LoggedTimes {
     /// Records that the start time of the span at index `span` may be its end time.
-    pub(crate) fn take(&mut self, span: usize, field: impl FnOnce() -> Option<String>) {
+    pub(crate) fn add(&mut self, span: usize, field: impl FnOnce() -> Option<String>) {
         if self.are_ends != Some(false) {
             self.held.push(span);
             self.field = self.field.take().or_else(field);
@@ -55,13 +55,13 @@ impl LoggedTimes {
     }
 
     /// Returns whether more spans may decide the question.
-    pub(crate) fn wants_more(&self, spans: usize) -> bool {
-        self.are_ends.is_none() && !self.held.is_empty() && spans < MAX_HELD
+    pub(crate) fn needs_more_spans(&self, spans: usize) -> bool {
+        self.are_ends.is_none() && !self.held.is_empty() && spans < MAX_BUFFERED
     }
 
     /// Shifts the spans whose timestamp is their end, and resolves their duration units. Parents
     /// show the meaning of the timestamp regardless of the unit, and the unit then follows.
-    pub(crate) fn settle(
+    pub(crate) fn resolve_pending(
         &mut self,
         spans: &mut [Span],
         durations: &mut UnitlessDurations,
@@ -69,14 +69,14 @@ impl LoggedTimes {
     ) {
         let mut held = std::mem::take(&mut self.held);
         held.retain(|at| *at < spans.len());
-        self.are_ends = self.are_ends.or_else(|| by_parents(&held, spans));
+        self.are_ends = self.are_ends.or_else(|| parents_indicate_ends(&held, spans));
         if self.are_ends == Some(true) {
             durations.anchor_at_ends(&held);
             end_at_starts(&held, spans);
         }
-        durations.settle(spans);
+        durations.resolve_pending(spans);
         if self.are_ends.is_none() && !held.is_empty() {
-            self.are_ends = Some(follow_as_ends(&held, spans));
+            self.are_ends = Some(gaps_indicate_ends(&held, spans));
             if self.are_ends == Some(true) {
                 end_at_starts(&held, spans);
             }
@@ -98,7 +98,7 @@ fn end_at_starts(held: &[usize], spans: &mut [Span]) {
 /// Returns whether parent-child pairs indicate end times: no child starts before its parent, and
 /// most end before it. Because of clock skew, only pairs within one service count as evidence for
 /// end times.
-fn by_parents(held: &[usize], spans: &[Span]) -> Option<bool> {
+fn parents_indicate_ends(held: &[usize], spans: &[Span]) -> Option<bool> {
     let held = || held.iter().map(|at| &spans[*at]);
     let known: HashMap<Ids, &Span> =
         held().map(|span| ((span.trace_id, span.span_id), span)).collect();
@@ -110,12 +110,12 @@ fn by_parents(held: &[usize], spans: &[Span]) -> Option<bool> {
             votes.add(!is_earlier, is_earlier && span.resource == parent.resource);
         }
     }
-    (votes.pairs > 0).then(|| votes.are_for_ends(1))
+    (votes.pairs > 0).then(|| votes.favor_ends(1))
 }
 
 /// Returns whether sequential steps indicate end times: the gap between two timestamps equals the
 /// duration of the later step, not of the earlier one.
-fn follow_as_ends(held: &[usize], spans: &[Span]) -> bool {
+fn gaps_indicate_ends(held: &[usize], spans: &[Span]) -> bool {
     /// Assumed timestamp resolution in nanoseconds; smaller differences are no evidence.
     const RESOLUTION_NS: u64 = 1_000_000;
     let mut steps: Vec<_> = held.iter().map(|at| &spans[*at]).collect();
@@ -129,5 +129,5 @@ fn follow_as_ends(held: &[usize], spans: &[Span]) -> bool {
             votes.add(fills(earlier), fills(later));
         }
     }
-    votes.are_for_ends(2)
+    votes.favor_ends(2)
 }

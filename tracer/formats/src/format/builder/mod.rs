@@ -29,8 +29,8 @@ use raftlens_model::{Attribute, Resource, Span, TraceSet};
 use relative_clocks::RelativeClocks;
 use relative_starts::RelativeStarts;
 use report::Warning;
-use sequential_starts::StartsInTurn;
-use unitless_durations::{Settled, UnitlessDurations};
+use sequential_starts::SequentialStarts;
+use unitless_durations::{InferredUnit, UnitlessDurations};
 
 /// A trace set under construction.
 #[derive(Default)]
@@ -49,7 +49,7 @@ pub struct Builder {
     /// Number of spans emitted in earlier batches.
     pub(super) emitted: usize,
     /// Warnings raised by the reader.
-    pub(crate) noticed: Vec<Warning>,
+    pub(crate) reader_warnings: Vec<Warning>,
     /// Skipped data and assumptions.
     pub(crate) notices: Notices,
     /// Durations without a unit.
@@ -64,7 +64,7 @@ pub struct Builder {
     /// count from zero.
     pub(crate) placeholder_root: Option<(String, String)>,
     /// Spans without a start.
-    pub(crate) sequential_starts: StartsInTurn,
+    pub(crate) sequential_starts: SequentialStarts,
     /// Fields that may reference parents.
     pub(crate) parent_references: ParentReferences,
     /// Spans without an end.
@@ -108,7 +108,7 @@ impl Builder {
 
     /// Adds the warnings that occurred.
     pub(crate) fn notice(&mut self, warnings: impl IntoIterator<Item = Warning>) {
-        self.noticed.extend(warnings.into_iter().filter(|warning| warning.count() > 0));
+        self.reader_warnings.extend(warnings.into_iter().filter(|warning| warning.count() > 0));
     }
 
     /// Returns the index of the resource with these attributes, adding it if necessary.
@@ -137,61 +137,60 @@ impl Builder {
 
     /// Returns the notices about skipped data and assumptions.
     pub(crate) fn all_notices(&self) -> Vec<Notice> {
-        self.notices.list().into_iter().chain(self.settled_units()).collect()
+        self.notices.list().into_iter().chain(self.inferred_units()).collect()
     }
 
     /// Adds the warnings and the guessed units of a builder that has read a member of an archive.
     pub(super) fn add_reports_of(&mut self, member: &Builder) {
-        self.noticed.extend(report::noticed(member));
-        member.settled_units().for_each(|notice| self.notices.add(notice));
+        self.reader_warnings.extend(report::reader_warnings(member));
+        member.inferred_units().for_each(|notice| self.notices.add(notice));
     }
 
     /// Returns a notice for each unit that was guessed.
-    fn settled_units(&self) -> impl Iterator<Item = Notice> {
-        let own = self
-            .relative_clocks
-            .settled()
-            .map(|Settled { unit, count }| Notice::UnitSettled { spans: count, unit: unit.name() });
+    fn inferred_units(&self) -> impl Iterator<Item = Notice> {
+        let own = self.relative_clocks.inferred().map(|InferredUnit { unit, count }| {
+            Notice::UnitSettled { spans: count, unit: unit.name() }
+        });
         // If both inferred a unit, the one inferred from the clock wins.
         let has_own = own.is_some();
-        let durations = self.unitless_durations.settled().filter(move |_| !has_own);
-        let settled = durations.map(|Settled { unit, count }| match unit {
+        let durations = self.unitless_durations.inferred().filter(move |_| !has_own);
+        let inferred = durations.map(|InferredUnit { unit, count }| match unit {
             Unit::Nanos => Notice::WithoutUnit(count),
             unit => Notice::UnitSettled { spans: count, unit: unit.name() },
         });
-        settled.chain(own)
+        inferred.chain(own)
     }
 
     /// Returns whether more spans may supply data that the buffered ones lack.
-    pub(super) fn wants_more(&self) -> bool {
+    pub(super) fn needs_more_spans(&self) -> bool {
         self.unitless_durations.is_open()
-            || self.logged_times.wants_more(self.traces.spans.len())
+            || self.logged_times.needs_more_spans(self.traces.spans.len())
             || self.relative_clocks.is_open()
             || self.relative_starts.is_open()
-            || self.sequential_starts.wants_more(self.traces.spans.len())
-            || self.parent_references.wants_more(self.traces.spans.len())
-            || self.open_spans.wants_more(self.traces.spans.len())
+            || self.sequential_starts.needs_more_spans(self.traces.spans.len())
+            || self.parent_references.needs_more_spans(self.traces.spans.len())
+            || self.open_spans.needs_more_spans(self.traces.spans.len())
     }
 
     /// Resolves the times that depend on other spans.
-    pub(super) fn settle(&mut self) {
-        self.relative_starts.settle(&mut self.traces.spans);
-        self.parent_references.settle(&mut self.traces.spans, &mut self.notices);
-        self.logged_times.settle(
+    pub(super) fn resolve_pending(&mut self) {
+        self.relative_starts.resolve_pending(&mut self.traces.spans);
+        self.parent_references.resolve_pending(&mut self.traces.spans, &mut self.notices);
+        self.logged_times.resolve_pending(
             &mut self.traces.spans,
             &mut self.unitless_durations,
             &mut self.notices,
         );
-        self.relative_clocks.settle(&mut self.traces.spans);
+        self.relative_clocks.resolve_pending(&mut self.traces.spans);
         self.notices.sequential +=
-            self.sequential_starts.settle(&mut self.traces.spans, &mut self.open_spans);
-        self.open_spans.settle(&mut self.traces.spans);
-        self.parent_references.count_unnamed(&self.traces.spans, &mut self.notices);
+            self.sequential_starts.resolve_pending(&mut self.traces.spans, &mut self.open_spans);
+        self.open_spans.resolve_pending(&mut self.traces.spans);
+        self.parent_references.count_unlinked(&self.traces.spans, &mut self.notices);
     }
 
     /// Returns the current batch and starts a new one, keeping the interned strings.
     pub(crate) fn take_batch(&mut self) -> TraceSet {
-        self.settle();
+        self.resolve_pending();
         self.emitted += self.traces.spans.len();
         self.resources.clear();
         // The next batch is likely to be as large.

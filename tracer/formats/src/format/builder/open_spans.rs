@@ -9,7 +9,7 @@ use raftlens_model::{Span, SpanId, TraceId};
 pub(crate) type Ids = (TraceId, SpanId);
 
 /// Maximum number of spans buffered while waiting for their ends.
-const MAX_HELD: usize = 20_000;
+const MAX_BUFFERED: usize = 20_000;
 
 /// The spans of an input that have not ended.
 #[derive(Default)]
@@ -24,7 +24,7 @@ pub(crate) struct OpenSpans {
 
 impl OpenSpans {
     /// Records that the span at index `span` has no end.
-    pub(crate) fn take(&mut self, span: usize, ids: Ids) {
+    pub(crate) fn add(&mut self, span: usize, ids: Ids) {
         if let Some(earlier) = self.open.insert(ids, span) {
             self.replaced.push(earlier);
         }
@@ -46,18 +46,18 @@ impl OpenSpans {
     }
 
     /// Marks the span at index `span` as a duplicate.
-    pub(crate) fn leave_out(&mut self, span: usize) {
+    pub(crate) fn mark_duplicate(&mut self, span: usize) {
         self.replaced.push(span);
     }
 
     /// Returns whether more input may end an open span.
-    pub(crate) fn wants_more(&self, spans: usize) -> bool {
-        !self.open.is_empty() && spans < MAX_HELD
+    pub(crate) fn needs_more_spans(&self, spans: usize) -> bool {
+        !self.open.is_empty() && spans < MAX_BUFFERED
     }
 
     /// Extends unfinished spans to the end of their children and removes duplicates. This
     /// invalidates span indices.
-    pub(crate) fn settle(&mut self, spans: &mut Vec<Span>) {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut Vec<Span>) {
         self.never_ended += self.open.len();
         // Parents may be unfinished too.
         for _ in 0..self.open.len().min(16) {

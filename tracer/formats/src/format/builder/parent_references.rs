@@ -11,13 +11,13 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, Value};
 
 /// Maximum number of spans buffered while waiting for the referenced ones.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// The possible relation between a field and its span.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Naming {
+pub(crate) enum Relation {
     /// Read as the parent id, but may be an alias of the parent.
-    Taken,
+    UsedAsParent,
     /// May reference the parent.
     Parent,
     /// References a child.
@@ -27,25 +27,25 @@ pub(crate) enum Naming {
 }
 
 /// A field that may reference another span.
-pub(crate) struct Named {
+pub(crate) struct Reference {
     /// Index of the span that has the field.
     pub(crate) span: usize,
     pub(crate) field: String,
     pub(crate) text: String,
-    pub(crate) naming: Naming,
+    pub(crate) relation: Relation,
 }
 
 /// The candidate span references of an input.
 #[derive(Default)]
 pub(crate) struct ParentReferences {
-    fields: Vec<Named>,
+    fields: Vec<Reference>,
     /// Whether the input's format has no known parent field, and no parent has been found so far.
     lacks_parents: Option<bool>,
 }
 
 impl ParentReferences {
     /// Records a candidate reference.
-    pub(crate) fn take(&mut self, named: Named) {
+    pub(crate) fn add(&mut self, named: Reference) {
         self.fields.push(named);
     }
 
@@ -55,7 +55,7 @@ impl ParentReferences {
     }
 
     /// Counts the spans that look like children, as long as no span has a parent.
-    pub(crate) fn count_unnamed(&mut self, spans: &[Span], notices: &mut Notices) {
+    pub(crate) fn count_unlinked(&mut self, spans: &[Span], notices: &mut Notices) {
         if self.lacks_parents != Some(true) {
             return;
         }
@@ -78,41 +78,46 @@ impl ParentReferences {
     }
 
     /// Returns whether referenced spans may still arrive.
-    pub(crate) fn wants_more(&self, spans: usize) -> bool {
-        !self.fields.is_empty() && spans < MAX_HELD
+    pub(crate) fn needs_more_spans(&self, spans: usize) -> bool {
+        !self.fields.is_empty() && spans < MAX_BUFFERED
     }
 
     /// Assigns the parents that were found, and reports the fields used.
-    pub(crate) fn settle(&mut self, spans: &mut [Span], notices: &mut Notices) {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut [Span], notices: &mut Notices) {
         if self.fields.is_empty() {
             return;
         }
-        let known: HashMap<Ids, usize> =
-            spans.iter().enumerate().map(|(at, it)| ((it.trace_id, it.span_id), at)).collect();
+        let known: HashMap<Ids, usize> = spans
+            .iter()
+            .enumerate()
+            .map(|(at, span)| ((span.trace_id, span.span_id), at))
+            .collect();
         let mut by_name = None;
         let (mut in_vain, mut mentions) = (Vec::new(), Vec::new());
-        for Named { span: at, field, text, naming } in self.fields.drain(..) {
+        for Reference { span: at, field, text, relation } in self.fields.drain(..) {
             let Some(span) = spans.get(at) else { continue };
             let ids = (span.trace_id, id_of(&text));
-            if naming == Naming::Mention {
+            if relation == Relation::Mention {
                 mentions.extend(known.get(&ids).map(|other| (at, *other, field)));
                 continue;
             }
             let found = match known.get(&ids) {
-                Some(_) if naming == Naming::Taken => continue,
+                Some(_) if relation == Relation::UsedAsParent => continue,
                 Some(other) => Some(*other),
-                None if naming == Naming::Child => continue,
+                None if relation == Relation::Child => continue,
                 None => {
-                    let alike = by_name.get_or_insert_with(|| by_other_names(spans)).get(&ids);
-                    alike.and_then(|alike| begun_last(alike, at, spans))
+                    let alike = by_name.get_or_insert_with(|| index_by_alias(spans)).get(&ids);
+                    alike.and_then(|alike| latest_started(alike, at, spans))
                 }
             };
             let Some(other) = found.filter(|other| *other != at) else {
-                in_vain.extend((naming == Naming::Parent).then_some(field));
+                in_vain.extend((relation == Relation::Parent).then_some(field));
                 continue;
             };
-            let (parent, child) = if naming == Naming::Child { (at, other) } else { (other, at) };
-            let is_free = naming == Naming::Taken || spans[child].parent_span_id.is_none();
+            let (parent, child) =
+                if relation == Relation::Child { (at, other) } else { (other, at) };
+            let is_free =
+                relation == Relation::UsedAsParent || spans[child].parent_span_id.is_none();
             if is_free && spans[parent].parent_span_id != Some(spans[child].span_id) {
                 spans[child].parent_span_id = Some(spans[parent].span_id);
                 notices.guessed_field(&field, Meaning::Parent);
@@ -140,7 +145,7 @@ fn id_of(text: &str) -> SpanId {
 }
 
 /// Indexes spans by name and by secondary ids. Spans with the same name are sorted by start time.
-fn by_other_names(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
+fn index_by_alias(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
     let mut all: HashMap<Ids, Vec<usize>> = HashMap::new();
     for (at, span) in spans.iter().enumerate() {
         let others = span.attributes.iter().filter(|attribute| is_other_id(&attribute.key));
@@ -157,7 +162,7 @@ fn by_other_names(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
 }
 
 /// Returns the last of the same-named spans that started before the span at `child`.
-fn begun_last(alike: &[usize], child: usize, spans: &[Span]) -> Option<usize> {
+fn latest_started(alike: &[usize], child: usize, spans: &[Span]) -> Option<usize> {
     let before = alike.partition_point(|at| spans[*at].start_ns <= spans[child].start_ns);
     alike[..before].iter().rev().chain(alike).copied().find(|at| *at != child)
 }

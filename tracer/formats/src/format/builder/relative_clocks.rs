@@ -1,12 +1,12 @@
 //! Infers the unit of timestamps that are relative to an arbitrary origin, such as process start.
 //! All spans of an input contribute to the decision.
 
-use super::unitless_durations::Settled;
+use super::unitless_durations::InferredUnit;
 use crate::format::time::Unit;
 use raftlens_model::Span;
 
 /// Maximum number of spans buffered until the unit is inferred.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// The raw times of a span.
 #[derive(Clone, Copy, Debug)]
@@ -32,33 +32,33 @@ struct Held {
 pub(crate) struct RelativeClocks {
     held: Vec<Held>,
     /// The inferred unit; `Some(None)` for epoch timestamps.
-    settled: Option<Option<Unit>>,
+    inferred: Option<Option<Unit>>,
     /// Number of spans to which the unit was applied.
     count: usize,
 }
 
 impl RelativeClocks {
     /// Records the raw times of the span at index `span`.
-    pub(crate) fn take(&mut self, span: usize, times: RelativeTimes) {
+    pub(crate) fn add(&mut self, span: usize, times: RelativeTimes) {
         self.held.push(Held { span, times });
     }
 
     /// Returns whether more spans may decide the unit.
     pub(crate) fn is_open(&self) -> bool {
-        self.settled.is_none() && !self.held.is_empty() && self.held.len() < MAX_HELD
+        self.inferred.is_none() && !self.held.is_empty() && self.held.len() < MAX_BUFFERED
     }
 
     /// Sets the times of the buffered spans.
-    pub(crate) fn settle(&mut self, spans: &mut [Span]) {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut [Span]) {
         if self.held.is_empty() {
             return;
         }
         let (recent, own): (Vec<Held>, Vec<Held>) =
             self.held.drain(..).partition(|held| held.times.is_recent);
-        if own.is_empty() && self.settled.is_none() {
+        if own.is_empty() && self.inferred.is_none() {
             return;
         }
-        let unit = *self.settled.get_or_insert_with(|| unit(&own));
+        let unit = *self.inferred.get_or_insert_with(|| unit(&own));
         let recent = recent.into_iter().filter(|_| unit == Some(Unit::Nanos));
         for Held { span, times } in own.into_iter().chain(recent) {
             if let Some((unit, span)) = unit.zip(spans.get_mut(span)) {
@@ -71,9 +71,9 @@ impl RelativeClocks {
     }
 
     /// Returns the inferred unit.
-    pub(crate) fn settled(&self) -> Option<Settled> {
-        let unit = self.settled.flatten()?;
-        Some(Settled { unit, count: self.count }).filter(|settled| settled.count > 0)
+    pub(crate) fn inferred(&self) -> Option<InferredUnit> {
+        let unit = self.inferred.flatten()?;
+        Some(InferredUnit { unit, count: self.count }).filter(|inferred| inferred.count > 0)
     }
 }
 
@@ -93,7 +93,8 @@ fn unit(held: &[Held]) -> Option<Unit> {
     let longest = duration().fold(0.0, f64::max);
     let shortest = duration().fold(f64::MAX, f64::min);
     let latest = held.iter().map(|held| held.times.start + held.times.duration).fold(0.0, f64::max);
-    let are_dates = |it: &Held| it.times.as_date.is_some_and(|unit| unit.to_ns(longest) <= LONG_NS);
+    let are_dates =
+        |buffered: &Held| buffered.times.as_date.is_some_and(|unit| unit.to_ns(longest) <= LONG_NS);
     if held.iter().all(are_dates) {
         return None;
     }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use raftlens_model::{Span, SpanId, TraceId};
 
 /// Maximum number of spans buffered while waiting for their reference spans.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// A relative start. Until it is resolved, the span's start holds the offset.
 struct Relative {
@@ -20,18 +20,18 @@ pub(crate) struct RelativeStarts(Vec<Relative>);
 
 impl RelativeStarts {
     /// Records that the start of the span at index `span` is relative to the start of `since`.
-    pub(crate) fn take(&mut self, span: usize, since: SpanId) {
+    pub(crate) fn add(&mut self, span: usize, since: SpanId) {
         self.0.push(Relative { span, since });
     }
 
     /// Returns whether more spans may resolve the buffered ones.
     pub(crate) fn is_open(&self) -> bool {
-        !self.0.is_empty() && self.0.len() < MAX_HELD
+        !self.0.is_empty() && self.0.len() < MAX_BUFFERED
     }
 
     /// Makes the starts absolute. If the reference span is missing, the first span of the trace is
     /// used, or else the first of the input.
-    pub(crate) fn settle(&mut self, spans: &mut [Span]) {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut [Span]) {
         if self.0.is_empty() {
             return;
         }

@@ -159,15 +159,15 @@ pub(crate) fn finish(
     format: Format,
     error: Option<FormatError>,
 ) -> (ReadReport, Vec<Notice>) {
-    builder.settle();
+    builder.resolve_pending();
     builder.notices.without_start += complete(&mut builder.traces, format == Format::ZipkinJson);
     let mut warnings = anomalies(&builder.traces);
     if warnings.iter().any(|warning| matches!(warning, Warning::Duplicates(_))) {
-        builder.notices.sent_again += take_once(&mut builder.traces);
+        builder.notices.duplicates += remove_exact_duplicates(&mut builder.traces);
         builder.shared_ids += split_shared_ids(&mut builder.traces);
         warnings = anomalies(&builder.traces);
     }
-    warnings.extend(noticed(&builder));
+    warnings.extend(reader_warnings(&builder));
     let error = error.map(|error| error.with_whole_spans(builder.traces.spans.len()));
     let notices = builder.all_notices();
     (ReadReport { traces: builder.traces, format: Some(format), warnings, error }, notices)
@@ -207,7 +207,7 @@ pub fn remove_duplicates(traces: &mut TraceSet) -> usize {
 }
 
 /// Removes exact duplicates of earlier spans and returns their number.
-fn take_once(traces: &mut TraceSet) -> usize {
+fn remove_exact_duplicates(traces: &mut TraceSet) -> usize {
     let mut alike: HashMap<_, Vec<usize>, RandomState> = HashMap::default();
     let mut is_again = vec![false; traces.spans.len()];
     for (index, span) in traces.spans.iter().enumerate() {
@@ -225,14 +225,14 @@ fn take_once(traces: &mut TraceSet) -> usize {
 }
 
 /// Returns the reader's warnings that cannot be derived from the spans.
-pub(crate) fn noticed(builder: &Builder) -> Vec<Warning> {
+pub(crate) fn reader_warnings(builder: &Builder) -> Vec<Warning> {
     let counted = [
         Warning::LostScopeAttributes(builder.lost_scope_attributes),
         Warning::SharedIds(builder.shared_ids),
         Warning::NeverEnded(builder.open_spans.never_ended),
     ];
     let counted = counted.into_iter().filter(|warning| warning.count() > 0);
-    counted.chain(builder.noticed.iter().copied()).collect()
+    counted.chain(builder.reader_warnings.iter().copied()).collect()
 }
 
 /// Returns the anomalies in a set, at most one entry per kind, as

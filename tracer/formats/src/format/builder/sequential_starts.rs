@@ -6,31 +6,31 @@ use super::open_spans::{Ids, OpenSpans};
 use raftlens_model::{Span, Status, TraceId};
 
 /// Maximum number of spans buffered while waiting for their parents.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// The spans of an input that have no start.
 #[derive(Default)]
-pub(crate) struct StartsInTurn {
+pub(crate) struct SequentialStarts {
     /// Span indices, ascending.
     held: Vec<usize>,
     /// Start time for the next trace that has no timestamp.
     next_ns: u64,
 }
 
-impl StartsInTurn {
+impl SequentialStarts {
     /// Records that the span at index `span` has no start, or only that of its trace.
-    pub(crate) fn take(&mut self, span: usize) {
+    pub(crate) fn add(&mut self, span: usize) {
         self.held.push(span);
     }
 
     /// Returns whether parents of the buffered spans may still arrive.
-    pub(crate) fn wants_more(&self, spans: usize) -> bool {
-        !self.held.is_empty() && spans < MAX_HELD
+    pub(crate) fn needs_more_spans(&self, spans: usize) -> bool {
+        !self.held.is_empty() && spans < MAX_BUFFERED
     }
 
     /// Lays the spans out sequentially and returns their number. Siblings that would not fit into
     /// their parent are taken as concurrent and start with it.
-    pub(crate) fn settle(&mut self, spans: &mut [Span], open: &mut OpenSpans) -> usize {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut [Span], open: &mut OpenSpans) -> usize {
         let mut held = std::mem::take(&mut self.held);
         held.retain(|at| *at < spans.len());
         if held.is_empty() {
@@ -51,7 +51,7 @@ impl StartsInTurn {
                     spans[whole].status = spans[*at].status.clone();
                 }
             }
-            open.leave_out(*at);
+            open.mark_duplicate(*at);
             false
         });
         let count = held.len();

@@ -11,10 +11,10 @@ use crate::format::time::Unit;
 use raftlens_model::{Span, SpanId, TraceId};
 
 /// Maximum number of spans buffered until the unit is inferred.
-const MAX_HELD: usize = 4_096;
+const MAX_BUFFERED: usize = 4_096;
 
 /// A duration whose unit is not yet known.
-pub(crate) struct Plain {
+pub(crate) struct Unitless {
     /// The index of its span.
     pub(crate) span: usize,
     pub(crate) number: f64,
@@ -49,8 +49,8 @@ impl Anchor {
 struct Group {
     /// Unit of the start times; `None` for date strings.
     start_unit: Option<Unit>,
-    held: Vec<Plain>,
-    settled: Option<Unit>,
+    held: Vec<Unitless>,
+    inferred: Option<Unit>,
     /// Total number of durations.
     count: usize,
 }
@@ -61,22 +61,22 @@ pub(crate) struct UnitlessDurations(Vec<Group>);
 
 /// An inferred unit, with the number of durations that use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Settled {
+pub(crate) struct InferredUnit {
     pub(crate) unit: Unit,
     pub(crate) count: usize,
 }
 
 impl UnitlessDurations {
     /// Records the duration of the next span, and returns the best current guess of its unit.
-    pub(crate) fn take(&mut self, plain: Plain, start_unit: Option<Unit>) -> Unit {
+    pub(crate) fn add(&mut self, plain: Unitless, start_unit: Option<Unit>) -> Unit {
         let known = self.0.iter().position(|group| group.start_unit == start_unit);
         let at = known.unwrap_or_else(|| {
-            self.0.push(Group { start_unit, held: Vec::new(), settled: None, count: 0 });
+            self.0.push(Group { start_unit, held: Vec::new(), inferred: None, count: 0 });
             self.0.len() - 1
         });
         let group = &mut self.0[at];
         group.count += 1;
-        match group.settled {
+        match group.inferred {
             Some(unit) => unit,
             None => {
                 group.held.push(plain);
@@ -94,21 +94,21 @@ impl UnitlessDurations {
 
     /// Returns whether more spans may decide the unit.
     pub(crate) fn is_open(&self) -> bool {
-        self.0.iter().any(|group| !group.held.is_empty() && group.held.len() < MAX_HELD)
+        self.0.iter().any(|group| !group.held.is_empty() && group.held.len() < MAX_BUFFERED)
     }
 
     /// Sets the end times of the buffered spans.
-    pub(crate) fn settle(&mut self, spans: &mut [Span]) {
+    pub(crate) fn resolve_pending(&mut self, spans: &mut [Span]) {
         // A date string implies no unit, so durations with numeric starts in the same input are
         // better evidence.
         let beside_numbers = self.0.iter().find(|group| group.start_unit.is_some());
         let has_dates =
-            self.0.iter().any(|group| group.start_unit.is_none() && group.settled.is_none());
+            self.0.iter().any(|group| group.start_unit.is_none() && group.inferred.is_none());
         let of_others = beside_numbers.filter(|_| has_dates).map(|group| group.unit(spans, None));
         for group in self.0.iter_mut().filter(|group| !group.held.is_empty()) {
             let unit = group.unit(spans, of_others.filter(|_| group.start_unit.is_none()));
-            group.settled = Some(unit);
-            for Plain { span, number, time_ns, anchor, .. } in group.held.drain(..) {
+            group.inferred = Some(unit);
+            for Unitless { span, number, time_ns, anchor, .. } in group.held.drain(..) {
                 if let Some(span) = spans.get_mut(span) {
                     // The start may have been shifted in the meantime.
                     if !matches!(anchor, Anchor::Start) {
@@ -121,8 +121,10 @@ impl UnitlessDurations {
     }
 
     /// Returns the inferred units.
-    pub(crate) fn settled(&self) -> impl Iterator<Item = Settled> + '_ {
-        self.0.iter().filter_map(|group| Some(Settled { unit: group.settled?, count: group.count }))
+    pub(crate) fn inferred(&self) -> impl Iterator<Item = InferredUnit> + '_ {
+        self.0
+            .iter()
+            .filter_map(|group| Some(InferredUnit { unit: group.inferred?, count: group.count }))
     }
 }
 
@@ -138,7 +140,7 @@ struct Call {
 impl Group {
     /// Infers the unit. `of_others` is the fallback if parent-child pairs give no evidence.
     fn unit(&self, spans: &[Span], of_others: Option<Unit>) -> Unit {
-        if let Some(unit) = self.settled {
+        if let Some(unit) = self.inferred {
             return unit;
         }
         let resolution_ns = self.resolution_ns();
@@ -162,7 +164,7 @@ impl Group {
         let Some(fitting) = fitting.filter(|_| !calls.is_empty()) else {
             return self.within_known_parents(spans, of_others.unwrap_or(probable));
         };
-        if !self.is_sure() {
+        if !self.is_unambiguous() {
             return fitting;
         }
         // Async work may outlive its parent, so a few pairs do not override the unit of a numeric
@@ -183,10 +185,12 @@ impl Group {
         const TIMES: u64 = 10;
         // Buffered spans have no end times yet.
         let held: HashSet<usize> = self.held.iter().map(|held| held.span).collect();
-        let others =
-            spans.iter().enumerate().filter(|(at, it)| it.duration_ns() > 0 && !held.contains(at));
+        let others = spans
+            .iter()
+            .enumerate()
+            .filter(|(at, span)| span.duration_ns() > 0 && !held.contains(at));
         let known: HashMap<_, _> =
-            others.map(|(_, it)| ((it.trace_id, it.span_id), it.duration_ns())).collect();
+            others.map(|(_, span)| ((span.trace_id, span.span_id), span.duration_ns())).collect();
         let mut calls: HashMap<_, f64> = HashMap::new();
         for plain in &self.held {
             let Some(span) = spans.get(plain.span) else { continue };
@@ -223,7 +227,7 @@ impl Group {
     }
 
     /// Returns whether starts and durations are numbers of the same form.
-    fn is_sure(&self) -> bool {
+    fn is_unambiguous(&self) -> bool {
         self.start_unit == Some(self.probable_unit()) && !self.has_fractions()
     }
 
@@ -260,13 +264,13 @@ impl Group {
     }
 
     fn calls(&self, spans: &[Span]) -> Vec<Call> {
-        let span_of = |plain: &Plain| spans.get(plain.span);
-        let known: HashMap<(TraceId, SpanId), &Plain> = self
+        let span_of = |plain: &Unitless| spans.get(plain.span);
+        let known: HashMap<(TraceId, SpanId), &Unitless> = self
             .held
             .iter()
             .filter_map(|held| span_of(held).map(|span| ((span.trace_id, span.span_id), held)))
             .collect();
-        let call = |plain: &Plain| {
+        let call = |plain: &Unitless| {
             let span = span_of(plain)?;
             let parent = known.get(&(span.trace_id, span.parent_span_id?))?;
             let offset_ns = match (parent.anchor, plain.anchor) {
@@ -291,7 +295,7 @@ mod tests {
 
     /// Infers the unit for a parent of 250 and a child of 200 that starts 10 ms later, both in this
     /// unit.
-    fn settled(in_a_unit: f64, start_unit: Option<Unit>) -> Unit {
+    fn inferred(in_a_unit: f64, start_unit: Option<Unit>) -> Unit {
         let mut durations = UnitlessDurations::default();
         let mut spans = Vec::new();
         for (at, number) in [250.0, 200.0].into_iter().enumerate() {
@@ -300,25 +304,25 @@ mod tests {
             span.parent_span_id = (at > 0).then_some(SpanId(1));
             span.start_ns = 1_790_000_000_000_000_000 + at as u64 * 10_000_000;
             let (number, time_ns) = (number * in_a_unit, span.start_ns);
-            durations.take(
-                Plain { span: at, number, time_ns, anchor: Anchor::Start, is_llm_call: false },
+            durations.add(
+                Unitless { span: at, number, time_ns, anchor: Anchor::Start, is_llm_call: false },
                 start_unit,
             );
             spans.push(span);
         }
-        durations.settle(&mut spans);
-        let unit = durations.0[0].settled.expect("it was settled");
+        durations.resolve_pending(&mut spans);
+        let unit = durations.0[0].inferred.expect("it was settled");
         assert_eq!(spans[0].duration_ns(), unit.to_ns(250.0 * in_a_unit));
         unit
     }
 
     #[test]
     fn inferred_unit_fits_children_into_parents() {
-        assert_eq!(settled(1e6, None), Unit::Nanos);
-        assert_eq!(settled(1e3, None), Unit::Micros);
-        assert_eq!(settled(1.0, None), Unit::Millis);
-        assert_eq!(settled(1e-3, None), Unit::Seconds);
-        assert_eq!(settled(1e-3, Some(Unit::Millis)), Unit::Seconds);
-        assert_eq!(settled(1.0, Some(Unit::Millis)), Unit::Millis);
+        assert_eq!(inferred(1e6, None), Unit::Nanos);
+        assert_eq!(inferred(1e3, None), Unit::Micros);
+        assert_eq!(inferred(1.0, None), Unit::Millis);
+        assert_eq!(inferred(1e-3, None), Unit::Seconds);
+        assert_eq!(inferred(1e-3, Some(Unit::Millis)), Unit::Seconds);
+        assert_eq!(inferred(1.0, Some(Unit::Millis)), Unit::Millis);
     }
 }

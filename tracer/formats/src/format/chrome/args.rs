@@ -125,7 +125,7 @@ pub(super) struct EventArgs<'a> {
     pub(super) number: usize,
     pub(super) event: &'a SpanEvent,
     /// The timestamp as written to the file, in nanoseconds.
-    pub(super) seen_ns: u64,
+    pub(super) displayed_ns: u64,
 }
 
 impl Serialize for EventArgs<'_> {
@@ -134,7 +134,7 @@ impl Serialize for EventArgs<'_> {
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry(SPAN, &self.span)?;
         map.serialize_entry(EVENT, &self.number)?;
-        if !times.is_exact(event.time_ns) || times.relative(event.time_ns) != self.seen_ns {
+        if !times.is_exact(event.time_ns) || times.relative(event.time_ns) != self.displayed_ns {
             map.serialize_entry(TIME_NS, &event.time_ns.to_string())?;
         }
         attributes(&mut map, &event.attributes)?;
@@ -144,9 +144,9 @@ impl Serialize for EventArgs<'_> {
 }
 
 /// The `args` of a flow endpoint: only the index of its span.
-pub(super) struct ArrowArgs(pub(super) usize);
+pub(super) struct FlowEndArgs(pub(super) usize);
 
-impl Serialize for ArrowArgs {
+impl Serialize for FlowEndArgs {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(2))?;
         map.serialize_entry(SPAN, &self.0)?;
@@ -156,9 +156,9 @@ impl Serialize for ArrowArgs {
 }
 
 /// An object with a single numeric field.
-pub(super) struct Only(pub(super) &'static str, pub(super) usize);
+pub(super) struct SingleField(pub(super) &'static str, pub(super) usize);
 
-impl Serialize for Only {
+impl Serialize for SingleField {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(1))?;
         map.serialize_entry(self.0, &self.1)?;

@@ -6,13 +6,13 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 
 use super::event::Event;
+use super::event_queue::EventQueue;
 use super::ids::Ids;
-use super::packed::Packed;
-use super::slices::Found;
+use super::slices::SliceSet;
 use super::spans::Spans;
 use super::tracks::ByTrack;
 use super::value::{label, value};
-use super::{ANCHOR, RESOURCE, not_work};
+use super::{ANCHOR, RESOURCE, ignored};
 use crate::fault::{Fault, FaultKind, Parsed};
 use crate::format::builder::Builder;
 use crate::format::builder::report::Warning;
@@ -30,7 +30,7 @@ const LAST_PART: usize = 4;
 /// Number of events between checks for available memory.
 pub(super) const EVENTS_PER_MEMORY_CHECK: usize = 1 << 16;
 /// Number of third-party events above which they are stored in the compact encoding.
-const UNPACKED_MAX: usize = 1 << 16;
+const MAX_UNENCODED_EVENTS: usize = 1 << 16;
 
 /// Process metadata.
 #[derive(Default)]
@@ -45,7 +45,7 @@ pub(super) struct Process {
 pub(super) struct Document {
     pub(super) events: usize,
     /// Whether the document ended properly.
-    pub(super) is_whole: bool,
+    pub(super) is_terminated: bool,
     /// Whether the time origin preceded the events, as in our own files.
     pub(super) is_own: bool,
     /// The time origin, in nanoseconds since the Unix epoch.
@@ -59,21 +59,21 @@ pub(super) struct Document {
     threads: ByTrack,
     operations: ByTrack,
     /// The compactly encoded events, used instead once there are many.
-    pub(super) packed: Option<Packed>,
+    pub(super) packed: Option<EventQueue>,
     /// Number of events that were incomplete at the last flush.
     left: usize,
     /// Whether threads have complete slices, and whether they have end events.
     has_complete: bool,
     has_ends: bool,
-    not_carried: usize,
+    unconverted: usize,
     without_time: usize,
     pub(super) out_of_range: usize,
     /// Count for each of [`Found::WARNINGS`].
-    odd: [usize; Found::WARNINGS.len()],
+    warning_counts: [usize; SliceSet::WARNINGS.len()],
 }
 
 /// Converts a document to spans.
-pub(super) struct Reading<'a> {
+pub(super) struct Converter<'a> {
     pub(super) builder: &'a mut Builder,
     pub(super) document: &'a mut Document,
 }
@@ -113,12 +113,13 @@ impl Document {
         event.order = self.events;
         self.events += 1;
         self.take(event);
-        if may_pack && !self.is_own && self.held_events() > UNPACKED_MAX {
+        if may_pack && !self.is_own && self.held_events() > MAX_UNENCODED_EVENTS {
             self.pack();
         }
         if self.events.is_multiple_of(EVENTS_PER_MEMORY_CHECK) {
             // Encoded events need less memory, but incoming ones still need some.
-            let events = if self.packed.is_some() { 2 * UNPACKED_MAX } else { self.held_events() };
+            let events =
+                if self.packed.is_some() { 2 * MAX_UNENCODED_EVENTS } else { self.held_events() };
             // Drop the buffered events, since converting them would need the same memory.
             check_memory(events, at).inspect_err(|_| *self = Document::default())?;
         }
@@ -130,7 +131,7 @@ impl Document {
         let all = [&mut self.threads, &mut self.operations].map(std::mem::take);
         let mut events: Vec<Box<Event>> = all.into_iter().flat_map(ByTrack::into_events).collect();
         events.order_by_key(|event| event.order);
-        let packed = self.packed.insert(Packed::default());
+        let packed = self.packed.insert(EventQueue::default());
         events.into_iter().for_each(|event| packed.push(event));
     }
 
@@ -157,7 +158,7 @@ impl Document {
             'B' | 'E' | 'X' | 'i' | 'I' | 's' | 't' | 'f' => &mut self.threads,
             'b' | 'n' | 'e' => &mut self.operations,
             _ => {
-                self.not_carried += 1;
+                self.unconverted += 1;
                 return;
             }
         };
@@ -222,11 +223,16 @@ impl Document {
     pub(super) fn finish(mut self, builder: &mut Builder) {
         let mut operations = std::mem::take(&mut self.operations);
         let mut threads = std::mem::take(&mut self.threads);
-        let is_whole = self.is_whole;
-        self.make_spans(&mut operations, &mut threads, is_whole, builder);
-        builder.notice(Found::WARNINGS.iter().zip(self.odd).map(|(warning, count)| warning(count)));
+        let is_terminated = self.is_terminated;
+        self.make_spans(&mut operations, &mut threads, is_terminated, builder);
+        builder.notice(
+            SliceSet::WARNINGS
+                .iter()
+                .zip(self.warning_counts)
+                .map(|(warning, count)| warning(count)),
+        );
         builder.notice([
-            Warning::NotCarriedOver(self.not_carried),
+            Warning::NotCarriedOver(self.unconverted),
             Warning::WithoutTime(self.without_time),
             Warning::OutOfRange(self.out_of_range),
         ]);
@@ -237,10 +243,10 @@ impl Document {
         &mut self,
         operations: &mut ByTrack,
         threads: &mut ByTrack,
-        is_whole: bool,
+        is_terminated: bool,
         builder: &mut Builder,
     ) {
-        let mut found = Found::new(self.last_ns, is_whole);
+        let mut found = SliceSet::new(self.last_ns, is_terminated);
         found.lacks_ends = self.has_complete && !self.has_ends;
         operations.take_all(|track, events| {
             found.async_track(track, events, &mut builder.interner);
@@ -251,7 +257,7 @@ impl Document {
         let own_events = std::mem::take(&mut found.own_events);
         let mut spans = Spans::default();
         let mut ids = Ids::default();
-        let mut reading = Reading { builder, document: self };
+        let mut reading = Converter { builder, document: self };
         // The enclosing slice of each skipped slice. Parents precede their children.
         let mut enclosing: HashMap<usize, Option<usize>> = HashMap::new();
         for index in 0.. {
@@ -260,16 +266,20 @@ impl Document {
             if let Some(outer) = slice.parent.and_then(|parent| enclosing.get(&parent)) {
                 slice.parent = *outer;
             }
-            if slice.begin.own.is_none() && not_work::is_ignored(&slice.begin) {
+            if slice.begin.own.is_none() && ignored::is_ignored(&slice.begin) {
                 enclosing.insert(index, slice.parent);
                 slice.end_ns = None;
             }
             reading.add(slice, &found.tracks, &mut ids, &mut spans);
         }
         found.loose_events += reading.place(own_events, &mut spans);
-        let Reading { builder, document } = reading;
-        document.not_carried += enclosing.len();
-        document.odd.iter_mut().zip(found.odd()).for_each(|(sum, count)| *sum += count);
+        let Converter { builder, document } = reading;
+        document.unconverted += enclosing.len();
+        document
+            .warning_counts
+            .iter_mut()
+            .zip(found.warning_counts())
+            .for_each(|(sum, count)| *sum += count);
         found.flows.link(&mut spans.spans, &spans.span_of);
         let spans = spans.in_order();
         match builder.traces.spans.is_empty() {

@@ -97,18 +97,21 @@ impl Event {
                 b"ph" => event.phase = phase(cursor)?,
                 b"name" => event.name = text(cursor, values)?.unwrap_or_default(),
                 b"cat" => {
-                    event.category = again(cursor, values, &mut last.category)?.unwrap_or_default()
+                    event.category =
+                        repeated_text(cursor, values, &mut last.category)?.unwrap_or_default()
                 }
                 b"pid" => {
-                    event.process = again(cursor, values, &mut last.process)?.unwrap_or_default()
+                    event.process =
+                        repeated_text(cursor, values, &mut last.process)?.unwrap_or_default()
                 }
                 b"tid" => {
-                    event.thread = again(cursor, values, &mut last.thread)?.unwrap_or_default()
+                    event.thread =
+                        repeated_text(cursor, values, &mut last.thread)?.unwrap_or_default()
                 }
                 b"scope" => event.scope = text(cursor, values)?.unwrap_or_default(),
                 b"ts" => event.time_ns = time(cursor, values)?,
                 b"dur" => event.duration_ns = time(cursor, values)?,
-                b"id" => event.id = again(cursor, values, &mut last.id)?,
+                b"id" => event.id = repeated_text(cursor, values, &mut last.id)?,
                 b"id2" => take_id2(&mut event, &value(cursor, values, 0)?),
                 b"bp" => event.binds_enclosing = value(cursor, values, 0)?.as_str() == Some("e"),
                 b"bind_id" => event.flow = text(cursor, values)?,
@@ -148,7 +151,7 @@ fn text(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<ArcSt
 /// Like `text`, for a value that usually equals that of the previous event. A comparison is cheaper
 /// than a lookup.
 #[inline]
-fn again(
+fn repeated_text(
     cursor: &mut Cursor<'_>,
     values: &mut Values<'_>,
     last: &mut ArcStr,

@@ -22,12 +22,12 @@ pub(super) enum Bind {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum FlowId {
     /// `s`, `t` and `f` events.
-    OfEvents { process: Option<ArcStr>, category: ArcStr, name: ArcStr, id: ArcStr },
+    Events { process: Option<ArcStr>, category: ArcStr, name: ArcStr, id: ArcStr },
     /// `bind_id` of slices.
-    OfSlices { process: Option<ArcStr>, id: ArcStr },
+    Slices { process: Option<ArcStr>, id: ArcStr },
 }
 
-struct Bound {
+struct Binding {
     time_ns: i128,
     order: usize,
     kind: Bind,
@@ -38,7 +38,7 @@ struct Bound {
 #[derive(Default)]
 pub(super) struct Flows {
     indexes: HashMap<FlowId, usize, RandomState>,
-    flows: Vec<Vec<Bound>>,
+    flows: Vec<Vec<Binding>>,
     outside: usize,
 }
 
@@ -49,7 +49,7 @@ impl Flows {
             self.outside += 1;
             return;
         };
-        let id = FlowId::OfEvents {
+        let id = FlowId::Events {
             process: event.is_local.then(|| event.process.clone()),
             category: event.category.clone(),
             name: event.name.clone(),
@@ -68,7 +68,7 @@ impl Flows {
         };
         let Some(id) = &event.flow else { return };
         let process = event.is_local.then(|| event.process.clone());
-        self.push(FlowId::OfSlices { process, id: id.clone() }, event, kind, slice);
+        self.push(FlowId::Slices { process, id: id.clone() }, event, kind, slice);
     }
 
     fn push(&mut self, id: FlowId, event: &Event, kind: Bind, slice: usize) {
@@ -78,7 +78,7 @@ impl Flows {
             self.flows.push(Vec::new());
         }
         let time_ns = event.time_ns.unwrap_or_default();
-        self.flows[index].push(Bound { time_ns, order: event.order, kind, slice });
+        self.flows[index].push(Binding { time_ns, order: event.order, kind, slice });
     }
 
     /// Returns the number of unbound flow endpoints.

@@ -16,18 +16,19 @@ use raftlens_model::{SpanId, TraceId};
 #[derive(Default)]
 pub(super) struct Ids {
     /// Number of times that each id was generated.
-    made: HashMap<u64, u64, RandomState>,
+    counts: HashMap<u64, u64, RandomState>,
     /// The last slice's track and its hash, cached because the next slice is usually on the same
     /// track.
-    of_track: Option<(usize, u128)>,
+    track_hash: Option<(usize, u128)>,
     text: String,
 }
 
 impl Ids {
     pub(super) fn span(&mut self, slice: &Slice, track: &Track) -> SpanId {
-        let known = self.of_track.filter(|(known, _)| *known == slice.track);
-        let (_, of_track) =
-            *self.of_track.insert(known.unwrap_or_else(|| (slice.track, fnv1a_128(&place(track)))));
+        let known = self.track_hash.filter(|(known, _)| *known == slice.track);
+        let (_, track_hash) = *self
+            .track_hash
+            .insert(known.unwrap_or_else(|| (slice.track, fnv1a_128(&place(track)))));
         self.text.clear();
         // Writing to a `String` cannot fail.
         let _ = write!(self.text, "\0{}\0{}", slice.start_ns, slice.begin.name);
@@ -35,15 +36,15 @@ impl Ids {
         if let Some(duration_ns) = slice.begin.duration_ns.filter(|_| slice.parent.is_none()) {
             let _ = write!(self.text, "\0{duration_ns}");
         }
-        let place = fnv1a_128_after(of_track, &self.text);
-        let mut id = folded(place);
+        let place = fnv1a_128_after(track_hash, &self.text);
+        let mut id = fold_hash(place);
         loop {
-            let times = self.made.entry(id).or_insert(0);
+            let times = self.counts.entry(id).or_insert(0);
             *times += 1;
             if *times == 1 {
                 return SpanId(id);
             }
-            id = folded(fnv1a_128_after(place, &format!("\0{times}")));
+            id = fold_hash(fnv1a_128_after(place, &format!("\0{times}")));
         }
     }
 }
@@ -67,6 +68,6 @@ fn place(track: &Track) -> String {
 }
 
 /// Folds both halves of the hash into an id, avoiding zero, which means "no span".
-fn folded(hash: u128) -> u64 {
+fn fold_hash(hash: u128) -> u64 {
     ((hash >> 64) as u64 ^ hash as u64).max(1)
 }

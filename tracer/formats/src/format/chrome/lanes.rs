@@ -65,7 +65,7 @@ impl Parents {
         self.visits[span].0 != usize::MAX
     }
 
-    fn has_called(&self, parent: usize, span: usize) -> bool {
+    fn is_ancestor(&self, parent: usize, span: usize) -> bool {
         let ((enter, leave), (inner_enter, inner_leave)) = (self.visits[parent], self.visits[span]);
         enter != usize::MAX && enter < inner_enter && inner_leave < leave
     }
@@ -73,7 +73,7 @@ impl Parents {
 
 /// A span with the times that a viewer will display.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seen {
+pub(super) struct DisplayedSpan {
     /// Its position in the set.
     pub(super) span: usize,
     pub(super) start_ns: u64,
@@ -91,13 +91,13 @@ pub(super) enum Step {
 #[derive(Default)]
 struct Lane {
     steps: Vec<Step>,
-    open: Vec<Seen>,
+    open: Vec<DisplayedSpan>,
 }
 
 impl Lane {
     /// Closes the spans that have ended when `next` starts. A zero-length span may lie at another
     /// span's end.
-    fn close_before(&mut self, next: &Seen) {
+    fn close_before(&mut self, next: &DisplayedSpan) {
         let is_point = next.start_ns == next.end_ns;
         while let Some(top) = self.open.last() {
             let has_ended = top.end_ns < next.start_ns
@@ -110,14 +110,14 @@ impl Lane {
         }
     }
 
-    fn push(&mut self, seen: Seen) {
+    fn push(&mut self, seen: DisplayedSpan) {
         self.steps.push(Step::Begin(seen.span));
         self.open.push(seen);
     }
 }
 
 /// Assigns `spans` to tracks and returns the steps of each in time order.
-pub(super) fn lanes(mut spans: Vec<Seen>, parents: &Parents) -> Vec<Vec<Step>> {
+pub(super) fn lanes(mut spans: Vec<DisplayedSpan>, parents: &Parents) -> Vec<Vec<Step>> {
     spans.sort_by_key(|seen| {
         (seen.start_ns, Reverse(seen.end_ns), parents.visits[seen.span].0, seen.span)
     });
@@ -130,7 +130,7 @@ pub(super) fn lanes(mut spans: Vec<Seen>, parents: &Parents) -> Vec<Vec<Step>> {
             let lane = &mut lanes[*lane];
             lane.close_before(&seen);
             lane.open.last().is_some_and(|top| {
-                top.end_ns >= seen.end_ns && parents.has_called(top.span, seen.span)
+                top.end_ns >= seen.end_ns && parents.is_ancestor(top.span, seen.span)
             })
         });
         let lane = beside_parent.unwrap_or_else(|| {
@@ -162,7 +162,11 @@ pub(super) fn lanes(mut spans: Vec<Seen>, parents: &Parents) -> Vec<Vec<Step>> {
 }
 
 /// Returns the track of the nearest ancestor that has one on this node.
-fn parent_lane(seen: &Seen, parents: &Parents, lane_of: &HashMap<usize, usize>) -> Option<usize> {
+fn parent_lane(
+    seen: &DisplayedSpan,
+    parents: &Parents,
+    lane_of: &HashMap<usize, usize>,
+) -> Option<usize> {
     /// Limit on the ancestors visited. Few are on other nodes, and a file with more is not worth a
     /// long search.
     const MAX_STEPS: usize = 32;
@@ -199,10 +203,10 @@ mod tests {
             .map(|(at, span)| ((span.trace_id, span.span_id), at))
             .collect();
         let parents = Parents::new(&spans, &positions);
-        let seen = spans.iter().enumerate().map(|(span, it)| Seen {
+        let seen = spans.iter().enumerate().map(|(span, recorded)| DisplayedSpan {
             span,
-            start_ns: it.start_ns,
-            end_ns: it.end_ns,
+            start_ns: recorded.start_ns,
+            end_ns: recorded.end_ns,
         });
         lanes(seen.collect(), &parents)
     }

@@ -1,16 +1,16 @@
 //! Converts a large third-party document to spans incrementally, after it has been read.
 //!
 //! Events may come in any order, so no slice is known to be complete before the end of the
-//! document. Events are buffered in a [compact encoding](super::packed) and then replayed in order.
+//! document. Events are buffered in a [compact encoding](super::event_queue) and then replayed in order.
 //! Each is held only until the last event of its [group](super::belonging) arrives. The spans are
 //! the same as if the document were converted at once.
 
 use std::mem;
 
-use super::belonging::EventGroups;
 use super::document::{Document, EVENTS_PER_MEMORY_CHECK, PART_EVENTS, check_memory};
 use super::event::Event;
-use super::packed::Packed;
+use super::event_queue::EventQueue;
+use super::groups::EventGroups;
 use super::tracks::ByTrack;
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
@@ -18,8 +18,8 @@ use crate::format::builder::Builder;
 /// A fully read document whose spans are still to be built.
 pub(super) struct LongDocument {
     document: Document,
-    packed: Packed,
-    belonged: EventGroups,
+    packed: EventQueue,
+    event_groups: EventGroups,
     /// Decoded events that have not been processed.
     unpacked: std::vec::IntoIter<Box<Event>>,
     /// Buffered events, each with the sequence number of the last event that it depends on.
@@ -27,19 +27,25 @@ pub(super) struct LongDocument {
 }
 
 impl LongDocument {
-    pub(super) fn new(document: Document, mut packed: Packed) -> Self {
-        let belonged = mem::take(&mut packed.belonging).finish();
-        LongDocument { document, packed, belonged, unpacked: Default::default(), held: Vec::new() }
+    pub(super) fn new(document: Document, mut packed: EventQueue) -> Self {
+        let event_groups = mem::take(&mut packed.groups).finish();
+        LongDocument {
+            document,
+            packed,
+            event_groups,
+            unpacked: Default::default(),
+            held: Vec::new(),
+        }
     }
 
     /// Builds the next spans and returns the remainder, if any.
-    pub(super) fn make_some(mut self, builder: &mut Builder) -> Parsed<Option<Self>> {
+    pub(super) fn build_next(mut self, builder: &mut Builder) -> Parsed<Option<Self>> {
         // Rescan incomplete events only after as many new ones have arrived, to amortize the cost.
         let enough = self.held.len() + PART_EVENTS.max(self.held.len());
         let mut reached = usize::MAX;
         while let Some(event) = self.next_event() {
             let order = event.order;
-            self.held.push((self.belonged.last_needed(&event), event));
+            self.held.push((self.event_groups.last_needed(&event), event));
             if self.held.len().is_multiple_of(EVENTS_PER_MEMORY_CHECK) {
                 check_memory(self.held.len(), 0)?;
             }
@@ -52,8 +58,8 @@ impl LongDocument {
         for (_, event) in self.held.extract_if(.., |(last, _)| *last <= reached) {
             if event.is_async() { operations.push(event) } else { threads.push(event) }
         }
-        let is_whole = self.document.is_whole;
-        self.document.make_spans(&mut operations, &mut threads, is_whole, builder);
+        let is_terminated = self.document.is_terminated;
+        self.document.make_spans(&mut operations, &mut threads, is_terminated, builder);
         if reached != usize::MAX {
             return Ok(Some(self));
         }
@@ -63,7 +69,7 @@ impl LongDocument {
 
     fn next_event(&mut self) -> Option<Box<Event>> {
         if self.unpacked.as_slice().is_empty() {
-            self.unpacked = self.packed.pop_some()?.into_iter();
+            self.unpacked = self.packed.pop_block()?.into_iter();
         }
         self.unpacked.next()
     }

@@ -14,17 +14,17 @@
 #![allow(clippy::vec_box, clippy::boxed_local)]
 
 mod args;
-mod belonging;
 mod document;
 mod event;
+mod event_queue;
 mod flows;
+mod groups;
 mod ids;
+mod ignored;
 mod lanes;
 mod long_document;
 mod nodes;
-mod not_work;
 mod own;
-mod packed;
 mod pairs;
 mod read;
 mod slices;

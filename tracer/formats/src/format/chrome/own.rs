@@ -12,7 +12,7 @@ use raftlens_model::{
 };
 
 /// A span restored from its `args`, still without name and times.
-pub(super) struct Own {
+pub(super) struct RestoredSpan {
     pub(super) span: Span,
     /// Its position in the set from which it was written.
     pub(super) position: Option<i64>,
@@ -34,15 +34,15 @@ pub(super) struct OwnEvent {
 
 /// The meaning of an `n` event.
 pub(super) enum Point {
-    Ours(OwnEvent),
+    Restored(OwnEvent),
     /// A flow endpoint; the link itself is stored in the span.
-    Arrow,
+    FlowEnd,
     Foreign(Box<Event>),
 }
 
 /// Restores the span in the `args` of `begin`, if they have span ids. Unknown arguments remain
 /// attributes.
-pub(super) fn span(begin: &mut Event) -> Option<Own> {
+pub(super) fn span(begin: &mut Event) -> Option<RestoredSpan> {
     let mut span = new_span();
     let mut position = None;
     if let Some(own) = begin.own.take() {
@@ -54,7 +54,7 @@ pub(super) fn span(begin: &mut Event) -> Option<Own> {
         span.trace_id = TraceId(hexadecimal(text(TRACE_ID)?, 32)?);
         span.span_id = SpanId(hexadecimal(text(SPAN_ID)?, 16)? as u64);
     }
-    let mut own = Own { span, position, start_ns: None, end_ns: None };
+    let mut own = RestoredSpan { span, position, start_ns: None, end_ns: None };
     let mut rest = Vec::new();
     let mut failed = false;
     let mut message = ArcStr::default();
@@ -118,7 +118,7 @@ pub(super) fn event(event: Box<Event>, interner: &mut Interner) -> Point {
     let Some(span) = number(SPAN) else { return Point::Foreign(event) };
     let Some(number) = number(EVENT) else {
         let is_arrow = raftlens_model::find(&event.args, FLOW) == Some(&Value::Bool(true));
-        return if is_arrow { Point::Arrow } else { Point::Foreign(event) };
+        return if is_arrow { Point::FlowEnd } else { Point::Foreign(event) };
     };
     let empty: ArcStr = interner.text("");
     let mut own = OwnEvent {
@@ -142,7 +142,7 @@ pub(super) fn event(event: Box<Event>, interner: &mut Interner) -> Point {
         }
     }
     own.event.attributes.extend(rest);
-    Point::Ours(own)
+    Point::Restored(own)
 }
 
 fn kind(name: &str) -> SpanKind {

@@ -67,7 +67,7 @@ impl ChromeJson {
         };
         self.depth = Some(depth - 1);
         if self.document.events > 0 {
-            self.end_whole_document(builder);
+            self.end_complete_document(builder);
         }
         Place::Object { is_first: false }
     }
@@ -110,17 +110,17 @@ impl Reader for ChromeJson {
 
     fn end(&mut self, rest: Chunk<'_>, _: &mut Builder) -> Parsed<()> {
         let text = rest.bytes.trim_ascii();
-        let is_whole = match self.place {
+        let is_terminated = match self.place {
             Place::Between => text.is_empty(),
             Place::Lines => matches!(text, b"" | b"," | b"]"),
             // A killed process cannot write the closing bracket, or the event after a comma.
             Place::Events { is_in_object: false, .. } => matches!(text, b"" | b","),
             Place::Events { .. } | Place::Object { .. } => false,
         };
-        if !is_whole {
+        if !is_terminated {
             return Err(Fault::cut(rest.bytes.len()));
         }
-        self.document.is_whole = true;
+        self.document.is_terminated = true;
         Ok(())
     }
 
@@ -139,7 +139,7 @@ impl Reader for ChromeJson {
     fn build_deferred(&mut self, builder: &mut Builder) -> Parsed<()> {
         let Some(long) = &mut self.long else { return Ok(()) };
         if let Some(first) = long.pop_front()
-            && let Some(rest) = first.make_some(builder)?
+            && let Some(rest) = first.build_next(builder)?
         {
             long.push_front(rest);
         }
@@ -166,7 +166,7 @@ impl ChromeJson {
                     return Err(cursor.unexpected("a list of trace events, or an object with them"));
                 }
                 // Each document has its own time origin.
-                self.end_whole_document(builder);
+                self.end_complete_document(builder);
                 self.keys = Keys::None;
                 cursor.at += 1;
                 Ok(match first {
@@ -247,8 +247,8 @@ impl ChromeJson {
     }
 
     /// Like `end_document`, for a document that ended properly.
-    fn end_whole_document(&mut self, builder: &mut Builder) {
-        self.document.is_whole = true;
+    fn end_complete_document(&mut self, builder: &mut Builder) {
+        self.document.is_terminated = true;
         self.end_document(builder);
     }
 }

@@ -25,7 +25,7 @@ pub(super) struct Slice {
 }
 
 /// The slices and events of a document, before conversion to spans.
-pub(super) struct Found {
+pub(super) struct SliceSet {
     pub(super) tracks: Vec<Track>,
     pub(super) slices: Vec<Slice>,
     /// Reusable buffer for matching begin and end events.
@@ -36,7 +36,7 @@ pub(super) struct Found {
     /// The last time in the file.
     pub(super) last_ns: i128,
     /// Whether the file is complete. If not, unfinished slices are skipped.
-    pub(super) is_whole: bool,
+    pub(super) is_terminated: bool,
     /// Whether threads have only complete slices and no end events. Chrome then writes a begin
     /// event for whatever was running when it flushed part of the recording, and never ends it.
     pub(super) lacks_ends: bool,
@@ -47,16 +47,16 @@ pub(super) struct Found {
     pub(super) loose_events: usize,
 }
 
-impl Found {
-    pub(super) fn new(last_ns: i128, is_whole: bool) -> Self {
-        Found {
+impl SliceSet {
+    pub(super) fn new(last_ns: i128, is_terminated: bool) -> Self {
+        SliceSet {
             tracks: Vec::new(),
             slices: Vec::new(),
             pairs: Pairs::default(),
             flows: Flows::default(),
             own_events: Vec::new(),
             last_ns,
-            is_whole,
+            is_terminated,
             lacks_ends: false,
             unclosed: 0,
             unopened: 0,
@@ -77,8 +77,8 @@ impl Found {
     ];
 
     /// Returns the count for each warning.
-    pub(super) fn odd(&self) -> [usize; Self::WARNINGS.len()] {
-        let Found { unclosed, unopened, out_of_order, overlapping, loose_events, .. } = *self;
+    pub(super) fn warning_counts(&self) -> [usize; Self::WARNINGS.len()] {
+        let SliceSet { unclosed, unopened, out_of_order, overlapping, loose_events, .. } = *self;
         [unclosed, unopened, out_of_order, overlapping, loose_events, self.flows.loose()]
     }
 
@@ -95,8 +95,8 @@ impl Found {
 
     /// The end of a slice whose end was not seen.
     pub(super) fn missing_end(&mut self) -> Option<i128> {
-        self.unclosed += usize::from(self.is_whole);
-        self.is_whole.then_some(self.last_ns)
+        self.unclosed += usize::from(self.is_terminated);
+        self.is_terminated.then_some(self.last_ns)
     }
 
     /// Adds a slice, and its part in a flow.
@@ -108,7 +108,7 @@ impl Found {
     }
 
     /// Adds an event to the slice around it.
-    pub(super) fn happens(&mut self, event: Box<Event>, enclosing: Option<usize>) {
+    pub(super) fn add_instant(&mut self, event: Box<Event>, enclosing: Option<usize>) {
         let Some(index) = enclosing else {
             self.loose_events += 1;
             return;
@@ -151,9 +151,9 @@ impl Found {
                     });
                 }
                 'n' => match own::event(event, interner) {
-                    own::Point::Ours(event) => self.own_events.push(event),
-                    own::Point::Arrow => {}
-                    own::Point::Foreign(event) => self.happens(event, pairs.innermost()),
+                    own::Point::Restored(event) => self.own_events.push(event),
+                    own::Point::FlowEnd => {}
+                    own::Point::Foreign(event) => self.add_instant(event, pairs.innermost()),
                 },
                 _ => match pairs.end(&event.name, order) {
                     Some(index) => {

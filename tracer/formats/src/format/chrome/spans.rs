@@ -4,10 +4,10 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
-use super::document::{Process, Reading};
+use super::document::{Converter, Process};
 use super::ids::{Ids, trace};
 use super::own;
-use super::own::{Own, OwnEvent};
+use super::own::{OwnEvent, RestoredSpan};
 use super::slices::Slice;
 use super::tracks::Track;
 use crate::format::builder::span_parts::new_span;
@@ -47,7 +47,7 @@ impl Spans {
     }
 }
 
-impl Reading<'_> {
+impl Converter<'_> {
     /// Converts a slice to a span, or skips it if it has no end.
     pub(super) fn add(
         &mut self,
@@ -61,7 +61,7 @@ impl Reading<'_> {
         let mut order = i64::try_from(slice.begin.order).unwrap_or(i64::MAX);
         let mut exact = (None, None);
         let mut span = match own {
-            Some(Own { span, position, start_ns, end_ns }) => {
+            Some(RestoredSpan { span, position, start_ns, end_ns }) => {
                 exact = (start_ns, end_ns);
                 if let Some(position) = position {
                     order = position;

@@ -5,12 +5,12 @@ use std::cmp::Reverse;
 use std::mem;
 
 use super::event::Event;
-use super::slices::{Found, Slice, add_args, bind_kind};
+use super::slices::{Slice, SliceSet, add_args, bind_kind};
 use super::tracks::Track;
 use raftlens_model::ArcStr;
 
 /// A slice whose parent is not yet known.
-struct Loose {
+struct UnparentedSlice {
     begin: Box<Event>,
     end_ns: Option<i128>,
     /// For a `B` slice, the index of the enclosing `B`.
@@ -19,12 +19,12 @@ struct Loose {
 }
 
 /// An item in the time-ordered sweep over a thread.
-enum Met {
+enum SweepItem {
     Slice(usize),
     Other(Box<Event>),
 }
 
-impl Found {
+impl SliceSet {
     /// Builds the slices of one thread, with their flows and instants.
     pub(super) fn thread_track(&mut self, track: Track, events: &mut Vec<Box<Event>>) {
         let (mut pairs, mut rest) = (Vec::new(), Vec::new());
@@ -42,14 +42,19 @@ impl Found {
             if event.phase == 'X' {
                 let start_ns = event.time_ns.unwrap_or_default();
                 let end_ns = Some(start_ns + event.duration_ns.unwrap_or_default().max(0));
-                loose.push(Some(Loose { begin: event, end_ns, parent: None, is_complete: true }));
+                loose.push(Some(UnparentedSlice {
+                    begin: event,
+                    end_ns,
+                    parent: None,
+                    is_complete: true,
+                }));
             } else {
-                met.push(Met::Other(event));
+                met.push(SweepItem::Other(event));
             }
         }
-        met.extend((0..loose.len()).map(Met::Slice));
+        met.extend((0..loose.len()).map(SweepItem::Slice));
         met.sort_by_cached_key(|met| match met {
-            Met::Slice(index) => {
+            SweepItem::Slice(index) => {
                 let slice = loose[*index].as_ref();
                 let begin = slice.map(|slice| (slice.begin.time_ns, slice.begin.order));
                 let (time_ns, order) = begin.unwrap_or_default();
@@ -57,16 +62,16 @@ impl Found {
                 (time_ns, 0, Reverse(end_ns), order)
             }
             // Sort after slices with the same start, so that it falls inside them.
-            Met::Other(event) => (event.time_ns, 1, Reverse(0), event.order),
+            SweepItem::Other(event) => (event.time_ns, 1, Reverse(0), event.order),
         });
         let track_index = self.tracks.len();
         self.tracks.push(track);
-        let mut walk = Walk { found: self, open: Vec::new(), waiting: Vec::new() };
+        let mut walk = Sweep { found: self, open: Vec::new(), waiting: Vec::new() };
         let mut indexes = vec![None; loose.len()];
         for met in met {
             match met {
-                Met::Other(event) => walk.meet(event),
-                Met::Slice(position) => {
+                SweepItem::Other(event) => walk.attach(event),
+                SweepItem::Slice(position) => {
                     if let Some(slice) = loose[position].take() {
                         let enclosing = slice.parent.and_then(|parent| indexes[parent]);
                         indexes[position] = Some(walk.enter(slice, enclosing, track_index));
@@ -79,13 +84,18 @@ impl Found {
 
     /// Matches begin and end events. If end events are missing, a slice ends at the next of
     /// `begins` at the latest; otherwise it would contain all later work of the thread.
-    fn pair(&mut self, events: Vec<Box<Event>>, begins: &[i128]) -> Vec<Option<Loose>> {
-        let mut slices: Vec<Loose> = Vec::new();
+    fn pair(&mut self, events: Vec<Box<Event>>, begins: &[i128]) -> Vec<Option<UnparentedSlice>> {
+        let mut slices: Vec<UnparentedSlice> = Vec::new();
         let mut pairs = mem::take(&mut self.pairs);
         for (order, event) in events.into_iter().enumerate() {
             if event.phase == 'B' {
                 pairs.begin(event.name.clone(), slices.len());
-                slices.push(Loose { begin: event, end_ns: None, parent: None, is_complete: false });
+                slices.push(UnparentedSlice {
+                    begin: event,
+                    end_ns: None,
+                    parent: None,
+                    is_complete: false,
+                });
                 continue;
             }
             // Some producers give the end event another name, or none.
@@ -124,26 +134,26 @@ fn begins<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<i128> {
 }
 
 /// State of the time-ordered sweep over one thread.
-struct Walk<'a> {
-    found: &'a mut Found,
+struct Sweep<'a> {
+    found: &'a mut SliceSet,
     /// The slices that are open at the current time.
     open: Vec<usize>,
     /// Flow ends that bind to the next slice.
     waiting: Vec<Box<Event>>,
 }
 
-impl Walk<'_> {
+impl Sweep<'_> {
     /// Adds a slice; `enclosing` is the enclosing `B`.
-    fn enter(&mut self, slice: Loose, enclosing: Option<usize>, track: usize) -> usize {
+    fn enter(&mut self, slice: UnparentedSlice, enclosing: Option<usize>, track: usize) -> usize {
         let start_ns = slice.begin.time_ns.unwrap_or_default();
         let end_ns = slice.end_ns.unwrap_or(i128::MAX);
-        let is_over = |found: &Found, index: usize| {
+        let is_over = |found: &SliceSet, index: usize| {
             found.slices[index].end_ns.is_some_and(|end_ns| end_ns <= start_ns)
         };
         while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
         if slice.is_complete {
             // A thread runs one thing at a time, so an overlap without nesting is an anomaly.
-            let is_truncated = |found: &Found, index: usize| {
+            let is_truncated = |found: &SliceSet, index: usize| {
                 found.slices[index].end_ns.is_some_and(|outer_ns| outer_ns < end_ns)
             };
             while self.open.pop_if(|top| is_truncated(self.found, *top)).is_some() {
@@ -172,15 +182,15 @@ impl Walk<'_> {
     }
 
     /// Attaches an instant or a flow to the enclosing slice.
-    fn meet(&mut self, event: Box<Event>) {
+    fn attach(&mut self, event: Box<Event>) {
         let time_ns = event.time_ns.unwrap_or_default();
-        let is_over = |found: &Found, index: usize| {
+        let is_over = |found: &SliceSet, index: usize| {
             found.slices[index].end_ns.is_some_and(|end_ns| end_ns < time_ns)
         };
         while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
         let enclosing = self.open.last().copied();
         let Some(kind) = bind_kind(&event) else {
-            self.found.happens(event, enclosing);
+            self.found.add_instant(event, enclosing);
             return;
         };
         let begins_now =

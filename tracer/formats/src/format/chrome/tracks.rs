@@ -101,14 +101,14 @@ impl ByTrack {
         let mut events = std::mem::take(&mut self.events);
         events.sort_by_key(|(track, _)| *track);
         events.reverse();
-        let mut of_track = Vec::new();
+        let mut track_hash = Vec::new();
         for (index, open) in (0..).zip(self.tracks.drain(..)) {
             while let Some((_, event)) = events.pop_if(|(track, _)| *track == index) {
-                of_track.push(event);
+                track_hash.push(event);
             }
             shrink_drained(&mut events);
-            take(open.track, &mut of_track);
-            of_track.clear();
+            take(open.track, &mut track_hash);
+            track_hash.clear();
         }
     }
 

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 
-use super::args::{ArrowArgs, EventArgs, EventJson, Only, ProcessJson, SpanArgs};
-use super::lanes::{Parents, Seen, Step, lanes};
+use super::args::{EventArgs, EventJson, FlowEndArgs, ProcessJson, SingleField, SpanArgs};
+use super::lanes::{DisplayedSpan, Parents, Step, lanes};
 use super::nodes::{Node, nodes};
 use super::{ANCHOR, SPAN};
 use crate::export::grouping::groups;
@@ -25,9 +25,9 @@ pub(crate) fn document(traces: &TraceSet, output: impl Write) -> io::Result<()> 
     // Zero means unset. As the origin, it would cost all other times their nanosecond precision.
     let started = spans.iter().map(|span| span.start_ns).filter(|start_ns| *start_ns != 0);
     let times = Times { anchor_ns: started.min().unwrap_or(0) };
-    let arrows = arrows(spans, &positions, times);
+    let flow_ends = flow_ends(spans, &positions, times);
     let mut file =
-        File { traces, nodes: &nodes, node_of: &node_of, arrows, times, marks: 0, output };
+        File { traces, nodes: &nodes, node_of: &node_of, flow_ends, times, marks: 0, output };
     file.begin()?;
     for of_trace in groups(0..spans.len(), |span| spans[*span].trace_id) {
         for of_node in groups(of_trace, |span| node_of[*span]) {
@@ -59,9 +59,9 @@ impl Times {
         time_ns >= self.anchor_ns && self.relative(time_ns) <= Self::MAX_EXACT_NS
     }
 
-    pub(super) fn seen(self, span: usize, of: &Span) -> Seen {
+    pub(super) fn seen(self, span: usize, of: &Span) -> DisplayedSpan {
         let start_ns = self.relative(of.start_ns);
-        Seen { span, start_ns, end_ns: self.relative(of.end_ns).max(start_ns) }
+        DisplayedSpan { span, start_ns, end_ns: self.relative(of.end_ns).max(start_ns) }
     }
 
     /// Clamps `time_ns` to the interval that a viewer shows for the span.
@@ -72,7 +72,7 @@ impl Times {
 }
 
 /// One end of a link, drawn inside a span.
-struct Arrow<'a> {
+struct FlowEnd<'a> {
     id: usize,
     time_ns: u64,
     is_source: bool,
@@ -80,12 +80,12 @@ struct Arrow<'a> {
 }
 
 /// Returns the flow endpoints, by span, of all links whose target is in the set.
-fn arrows<'a>(
+fn flow_ends<'a>(
     spans: &'a [Span],
     positions: &HashMap<(TraceId, SpanId), usize>,
     times: Times,
-) -> HashMap<usize, Vec<Arrow<'a>>> {
-    let mut arrows: HashMap<usize, Vec<Arrow<'_>>> = HashMap::new();
+) -> HashMap<usize, Vec<FlowEnd<'a>>> {
+    let mut flow_ends: HashMap<usize, Vec<FlowEnd<'_>>> = HashMap::new();
     let mut id = 0;
     for (position, span) in spans.iter().enumerate() {
         let time_ns = times.relative(span.start_ns);
@@ -93,21 +93,21 @@ fn arrows<'a>(
             let Some(source) = positions.get(&(link.trace_id, link.span_id)) else { continue };
             id += 1;
             let leaves_ns = times.inside(span.start_ns, &spans[*source]);
-            let mut arrow = |of: usize, time_ns: u64, is_source: bool| {
-                arrows.entry(of).or_default().push(Arrow { id, time_ns, is_source, link });
+            let mut flow_end = |of: usize, time_ns: u64, is_source: bool| {
+                flow_ends.entry(of).or_default().push(FlowEnd { id, time_ns, is_source, link });
             };
-            arrow(*source, leaves_ns, true);
-            arrow(position, time_ns, false);
+            flow_end(*source, leaves_ns, true);
+            flow_end(position, time_ns, false);
         }
     }
-    arrows
+    flow_ends
 }
 
 struct File<'a, W> {
     traces: &'a TraceSet,
     nodes: &'a [Node],
     node_of: &'a [usize],
-    arrows: HashMap<usize, Vec<Arrow<'a>>>,
+    flow_ends: HashMap<usize, Vec<FlowEnd<'a>>>,
     times: Times,
     /// Number of marks so far.
     marks: usize,
@@ -119,12 +119,12 @@ type Marks<'a> = BTreeMap<(u64, usize), (usize, Mark<'a>)>;
 
 enum Mark<'a> {
     Event(usize, &'a SpanEvent),
-    Arrow(Arrow<'a>),
+    FlowEnd(FlowEnd<'a>),
 }
 
 /// An event's position: its phase, track number, span and file time.
 #[derive(Clone, Copy)]
-struct At {
+struct EventPosition {
     phase: char,
     lane: usize,
     span: usize,
@@ -158,14 +158,14 @@ impl<'a, W: Write> File<'a, W> {
             let seen = self.times.seen(position, span);
             if *step == Step::Begin(position) {
                 self.marks_before(seen.start_ns, lane, &mut marks)?;
-                let at = At { phase: 'b', lane, span: position, time_ns: seen.start_ns };
+                let at = EventPosition { phase: 'b', lane, span: position, time_ns: seen.start_ns };
                 let args = SpanArgs { times: self.times, position, span };
                 self.write(at, &span.name, None, &args)?;
                 self.collect_marks(position, &mut marks);
             } else {
                 self.marks_before(seen.end_ns.saturating_add(1), lane, &mut marks)?;
-                let at = At { phase: 'e', lane, span: position, time_ns: seen.end_ns };
-                self.write(at, &span.name, None, &Only(SPAN, position))?;
+                let at = EventPosition { phase: 'e', lane, span: position, time_ns: seen.end_ns };
+                self.write(at, &span.name, None, &SingleField(SPAN, position))?;
             }
         }
         Ok(())
@@ -173,9 +173,9 @@ impl<'a, W: Write> File<'a, W> {
 
     fn collect_marks(&mut self, position: usize, marks: &mut Marks<'a>) {
         let span = &self.traces.spans[position];
-        for arrow in self.arrows.remove(&position).unwrap_or_default() {
+        for flow_end in self.flow_ends.remove(&position).unwrap_or_default() {
             self.marks += 1;
-            marks.insert((arrow.time_ns, self.marks), (position, Mark::Arrow(arrow)));
+            marks.insert((flow_end.time_ns, self.marks), (position, Mark::FlowEnd(flow_end)));
         }
         for (number, event) in span.events.iter().enumerate() {
             self.marks += 1;
@@ -192,17 +192,17 @@ impl<'a, W: Write> File<'a, W> {
     ) -> io::Result<()> {
         while let Some(first) = marks.first_entry().filter(|first| first.key().0 < until_ns) {
             let ((time_ns, _), (span, mark)) = first.remove_entry();
-            let at = At { phase: 'n', lane, span, time_ns };
+            let at = EventPosition { phase: 'n', lane, span, time_ns };
             match mark {
                 Mark::Event(number, event) => {
-                    let seen_ns = time_ns;
-                    let args = EventArgs { times: self.times, span, number, event, seen_ns };
+                    let displayed_ns = time_ns;
+                    let args = EventArgs { times: self.times, span, number, event, displayed_ns };
                     self.write(at, &event.name, None, &args)?;
                 }
-                Mark::Arrow(arrow) => {
-                    let kind = find(&arrow.link.attributes, LINK_KIND).and_then(Value::as_str);
+                Mark::FlowEnd(flow_end) => {
+                    let kind = find(&flow_end.link.attributes, LINK_KIND).and_then(Value::as_str);
                     let name = kind.unwrap_or("link");
-                    self.write(at, name, Some(&arrow), &ArrowArgs(span))?;
+                    self.write(at, name, Some(&flow_end), &FlowEndArgs(span))?;
                 }
             }
         }
@@ -211,9 +211,9 @@ impl<'a, W: Write> File<'a, W> {
 
     fn write(
         &mut self,
-        at: At,
+        at: EventPosition,
         name: &str,
-        arrow: Option<&Arrow<'_>>,
+        flow_end: Option<&FlowEnd<'_>>,
         args: &impl Serialize,
     ) -> io::Result<()> {
         let node = self.node_of[at.span];
@@ -230,9 +230,9 @@ impl<'a, W: Write> File<'a, W> {
             tid: node + 1,
             ts: at.time_ns as f64 / 1000.0,
             name,
-            bind_id: arrow.map(|arrow| format!("{:#x}", arrow.id)),
-            flow_out: arrow.filter(|arrow| arrow.is_source).map(|_| true),
-            flow_in: arrow.filter(|arrow| !arrow.is_source).map(|_| true),
+            bind_id: flow_end.map(|flow_end| format!("{:#x}", flow_end.id)),
+            flow_out: flow_end.filter(|flow_end| flow_end.is_source).map(|_| true),
+            flow_in: flow_end.filter(|flow_end| !flow_end.is_source).map(|_| true),
             args,
         };
         self.output.write_all(b",\n")?;

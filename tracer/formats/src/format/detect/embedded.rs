@@ -8,7 +8,7 @@ use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::Cursor;
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use raftlens_model::TraceSet;
@@ -105,7 +105,7 @@ impl Reader for EmbeddedJson {
                 true => Err(fault),
                 false => {
                     // Not JSON: an object printed by Node.js, or a brace in prose.
-                    let mut text = Loose::new(chunk.bytes, start, &mut builder.interner);
+                    let mut text = LenientParser::new(chunk.bytes, start, &mut builder.interner);
                     text.value()?;
                     cursor.at = text.at;
                     Ok(())

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use super::embedded::{EMBEDDED, EmbeddedJson, STORE_LOG, first_document};
-use super::look_alikes::{only_looks_like_jaeger, only_looks_like_otlp, only_looks_like_zipkin};
+use super::look_alikes::{is_jaeger_lookalike, is_otlp_lookalike, is_zipkin_lookalike};
 use super::yaml;
 use super::yaml::Yaml;
 use crate::format::adapters::app_map::AppMap;
@@ -152,14 +152,14 @@ pub(crate) static KINDS: &[Kind] = &[
         id: "jaeger",
         name: "Jaeger JSON",
         format: Format::JaegerJson,
-        recognizes: |input| is_jaeger(input) && !only_looks_like_jaeger(input),
+        recognizes: |input| is_jaeger(input) && !is_jaeger_lookalike(input),
         reader: |_| Box::new(JaegerJson::default()),
     },
     Kind {
         id: "zipkin",
         name: "Zipkin JSON",
         format: Format::ZipkinJson,
-        recognizes: |input| is_zipkin(input) && !only_looks_like_zipkin(input),
+        recognizes: |input| is_zipkin(input) && !is_zipkin_lookalike(input),
         reader: |_| Box::new(ZipkinJson::default()),
     },
     Kind {
@@ -393,7 +393,7 @@ fn is_otlp(input: &InputPrefix<'_>) -> bool {
                 || input.has_any(&SCOPES)
                 || input.has_inside("result", &GROUPS)
                 || input.has_inside("trace", &GROUPS))
-            && !only_looks_like_otlp(input)
+            && !is_otlp_lookalike(input)
 }
 
 /// Returns whether the input is JSON lines: the first request ends at the end of its line.
@@ -448,7 +448,7 @@ fn is_jaeger(input: &InputPrefix<'_>) -> bool {
 
 fn is_zipkin(input: &InputPrefix<'_>) -> bool {
     // The OpenTelemetry JavaScript SDK and Langfuse use the same two keys, plus these.
-    const OF_OTHERS: [&str; 8] = [
+    const FOREIGN_KEYS: [&str; 8] = [
         "startTime",
         "resource",
         "instrumentationScope",
@@ -461,7 +461,7 @@ fn is_zipkin(input: &InputPrefix<'_>) -> bool {
     // Thrift uses the field names of version 1.
     let has_places = || input.has_inside("annotations", &["host"]);
     let is_thrift = input.has("trace_id") && (input.has("binary_annotations") || has_places());
-    (input.has("traceId") || is_thrift) && input.has("id") && !input.has_any(&OF_OTHERS)
+    (input.has("traceId") || is_thrift) && input.has("id") && !input.has_any(&FOREIGN_KEYS)
 }
 
 /// Returns whether other lines are interleaved with the first documents, as in program output.

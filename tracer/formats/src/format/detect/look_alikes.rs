@@ -24,7 +24,7 @@ const FOREIGN: [&str; 14] = [
 
 /// Returns whether an input has OTLP's keys but attributes as objects, as reshaped by tools for
 /// people and LLMs.
-pub(super) fn only_looks_like_otlp(input: &InputPrefix<'_>) -> bool {
+pub(super) fn is_otlp_lookalike(input: &InputPrefix<'_>) -> bool {
     const KEY: &[u8] = b"\"attributes\"";
     /// Number of attribute lists checked: those of the resource, the scope and the first spans.
     const FIRST: usize = 4;
@@ -38,7 +38,7 @@ pub(super) fn only_looks_like_otlp(input: &InputPrefix<'_>) -> bool {
 }
 
 /// Returns whether an array has Zipkin's keys but is another format.
-pub(super) fn only_looks_like_zipkin(input: &InputPrefix<'_>) -> bool {
+pub(super) fn is_zipkin_lookalike(input: &InputPrefix<'_>) -> bool {
     if input.has_any(&["localEndpoint", "binaryAnnotations", "binary_annotations"]) {
         return false;
     }
@@ -48,7 +48,7 @@ pub(super) fn only_looks_like_zipkin(input: &InputPrefix<'_>) -> bool {
 }
 
 /// Returns whether an input has Jaeger's keys but is another format.
-pub(super) fn only_looks_like_jaeger(input: &InputPrefix<'_>) -> bool {
+pub(super) fn is_jaeger_lookalike(input: &InputPrefix<'_>) -> bool {
     let spans = input.value("spans").or_else(|| value_in(input.value("data")?, "spans"));
     let Some(spans) = spans.filter(|spans| has_one(spans, &["spanID", "spanId", "span_id"])) else {
         return false;
@@ -71,7 +71,7 @@ pub(super) fn only_looks_like_jaeger(input: &InputPrefix<'_>) -> bool {
 /// rather than microseconds.
 fn is_other_time(value: &[u8]) -> bool {
     let digits = value.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let is_of_today = matches!(value, [b'1', b'3'..=b'9', ..] | [b'2', b'0', ..]);
+    let is_recent = matches!(value, [b'1', b'3'..=b'9', ..] | [b'2', b'0', ..]);
     let is_date = value.starts_with(b"\"20") && value.get(5) == Some(&b'-');
-    is_date || is_of_today && matches!(digits, 10 | 13 | 19)
+    is_date || is_recent && matches!(digits, 10 | 13 | 19)
 }

@@ -5,7 +5,7 @@ use crate::format::generic::can_be_spans;
 use crate::format::input::decompress::detect_compression;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::probe::protobuf::other_message;
-use crate::format::table::lacks_names;
+use crate::format::table::lacks_header;
 
 /// A recognized but unsupported format.
 struct Unsupported {
@@ -113,7 +113,7 @@ const UNSUPPORTED: &[Unsupported] = &[
         advice: "export the spans with a trace exporter",
         recognizes: |input| {
             const IDS: [&str; 5] = ["trace_id", "traceId", "TraceId", "TraceID", "trace.id"];
-            const OF_LOGS: [&str; 8] = [
+            const LOG_KEYS: [&str; 8] = [
                 "level",
                 "severity",
                 "severity_text",
@@ -130,7 +130,7 @@ const UNSUPPORTED: &[Unsupported] = &[
             let names = |id: &&str| {
                 is_text && has_text(input, &format!("{id}=")) || is_shipped && has_text(input, id)
             };
-            input.has_any(&IDS) && input.has_any(&OF_LOGS) || IDS.iter().any(names)
+            input.has_any(&IDS) && input.has_any(&LOG_KEYS) || IDS.iter().any(names)
         },
     },
     Unsupported {
@@ -146,7 +146,7 @@ const UNSUPPORTED: &[Unsupported] = &[
         dialect: "a table without a header row",
         advice: "add a header row, such as \
              trace_id,span_id,parent_id,name,service,start_time,duration_ms",
-        recognizes: lacks_names,
+        recognizes: lacks_header,
     },
     Unsupported {
         dialect: "a query plan",

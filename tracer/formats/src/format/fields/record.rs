@@ -38,9 +38,10 @@ impl<'a> Record<'a> {
         let mut fields = Vec::new();
         // A key with a leading underscore is database metadata, and ranks after a field of the same
         // name.
-        let is_of_database = |entry: &Attribute| entry.key.starts_with('_');
+        let is_metadata = |entry: &Attribute| entry.key.starts_with('_');
         for is_last in [false, true] {
-            let next = entries.iter().enumerate().filter(|(_, it)| is_of_database(it) == is_last);
+            let next =
+                entries.iter().enumerate().filter(|(_, entry)| is_metadata(entry) == is_last);
             for (entry, attribute) in next {
                 add(&mut fields, normalize_key(&attribute.key), attribute, (entry, 1));
             }
@@ -151,7 +152,7 @@ impl<'a> Record<'a> {
             .iter()
             .zip(&self.is_used)
             .filter(|(_, is_used)| !is_used.get())
-            .map(|(it, _)| it)
+            .map(|(entry, _)| entry)
     }
 }
 

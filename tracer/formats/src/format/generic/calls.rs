@@ -1,11 +1,11 @@
 //! Generates ids for call trees that express parentage by nesting alone, as written by Prompt flow
 //! and many self-instrumented programs.
 
-use super::children::{holds_bare_steps, holds_children, holds_further_down};
+use super::children::{holds_bare_steps, holds_children, holds_nested_spans};
 use super::durations::{has_explicit_unit, names_duration};
 use super::request_names::{is_logged, step_name};
 use super::span::Enclosing;
-use super::span_times::{begins, plain_offset_times};
+use super::span_times::{begins, unitless_offset_times};
 use super::undated::undated_times;
 use crate::format::builder::Builder;
 use crate::format::fields::names::{
@@ -57,7 +57,7 @@ pub(super) fn call_without_id(
     });
     let holds_others = entries.iter().any(|entry| {
         matches!(&entry.value, Value::Array(spans) if holds_children(entry) && has_id(spans.first()))
-            || holds_further_down(entry)
+            || holds_nested_spans(entry)
     }) && !holds_bare_steps(entries)
         && !is_root_of_tree(record);
     let is_request = || record.has("method") && URL_KEYS.iter().any(|path| record.has(path));
@@ -72,8 +72,8 @@ pub(super) fn call_without_id(
         || is_request();
     // So does a standalone record with a timestamp, a name, and a duration with a unit.
     let is_timed = || {
-        let is_of_trace = TRACE_ID.iter().any(|path| record.has(path));
-        (is_of_trace || enclosing.is_top && record.has_path(|path| names_time(path, START)))
+        let has_span_references = TRACE_ID.iter().any(|path| record.has(path));
+        (has_span_references || enclosing.is_top && record.has_path(|path| names_time(path, START)))
             && has_explicit_unit(record)
             && !is_logged(record)
     };
@@ -90,7 +90,7 @@ pub(super) fn call_without_id(
     let is_counted = || {
         (enclosing.is_part || enclosing.first_start.is_some())
             && record.has_path(|path| unit_of_time(path, START).is_some())
-            || plain_offset_times(record, enclosing).is_some()
+            || unitless_offset_times(record, enclosing).is_some()
             || start.is_none()
                 && has_explicit_unit(record)
                 && undated_times(record, entries, enclosing).is_some()

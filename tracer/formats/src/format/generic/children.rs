@@ -9,19 +9,19 @@ use crate::format::parse::keys::key_matches;
 use raftlens_model::{Attribute, Value, find};
 
 /// Returns whether a span's field holds its children.
-pub(super) fn is_of_spans(key: &str) -> bool {
+pub(super) fn is_child_list_key(key: &str) -> bool {
     ["subsegments", "children", "spans", "childspans", "subspans"]
         .iter()
         .any(|name| key_matches(key, name))
 }
 
-/// Like `is_of_spans`, but also accepts keys named after a program's units of work.
+/// Like `is_child_list_key`, but also accepts keys named after a program's units of work.
 pub(super) fn holds_children(entry: &Attribute) -> bool {
-    is_of_spans(&entry.key) || holds_steps(entry) || holds_further_down(entry)
+    is_child_list_key(&entry.key) || holds_steps(entry) || holds_nested_spans(entry)
 }
 
 /// Returns whether a field holds a root span, or deeply nested spans.
-pub(super) fn holds_further_down(entry: &Attribute) -> bool {
+pub(super) fn holds_nested_spans(entry: &Attribute) -> bool {
     /// Span fields that may quote other spans.
     const QUOTING: [&str; 12] = [
         "attributes",
@@ -101,18 +101,18 @@ pub(super) fn holds_dated(entries: &[Attribute]) -> bool {
 /// a job, the runs of an agent. Span events, by contrast, have one timestamp each or belong to the
 /// span.
 pub(super) fn holds_steps(entry: &Attribute) -> bool {
-    const OF_SPAN: [&str; 7] =
+    const SPAN_KEYS: [&str; 7] =
         ["events", "logs", "links", "references", "annotations", "tags", "attributes"];
     let Value::Array(parts) = &entry.value else { return false };
     let is_other =
-        OF_SPAN.iter().any(|name| key_matches(&entry.key, name)) || is_of_spans(&entry.key);
+        SPAN_KEYS.iter().any(|name| key_matches(&entry.key, name)) || is_child_list_key(&entry.key);
     // Without start times, only the key distinguishes such a list from a list of totals.
-    const OF_STEPS: [&str; 7] =
+    const STEP_KEYS: [&str; 7] =
         ["steps", "stages", "phases", "calls", "agents", "nodes", "operations"];
     let has_duration =
         |part: &Value| matches!(part, Value::Map(part) if has_explicit_unit(&Record::new(part)));
     let are_steps = || {
-        OF_STEPS.iter().any(|name| key_matches(&entry.key, name))
+        STEP_KEYS.iter().any(|name| key_matches(&entry.key, name))
             && parts.iter().take(4).any(has_duration)
     };
     let is_begun = |part: &Value| matches!(part, Value::Map(part) if begins(&Record::new(part)));

@@ -8,9 +8,9 @@ use raftlens_model::{ArcStr, Attribute};
 ///
 /// pandas may join them with a separator other than a dot; the attribute name must then contain a
 /// dot.
-pub(super) const OF_SPAN: &[&str] =
+pub(super) const SPAN_KEYS: &[&str] =
     &["span.attributes.", "span_attributes.", "attributes.", "attributes_", "labels_", "tags_"];
-pub(super) const OF_RESOURCE: &[&str] =
+pub(super) const RESOURCE_KEYS: &[&str] =
     &["resource.attributes.", "resource_attributes.", "resource_attributes_"];
 
 /// Returns the fields with one of the prefixes in `before`, under their original attribute names.
@@ -31,7 +31,7 @@ pub(super) fn flattened(
 
 /// Returns whether a field is a flattened attribute.
 pub(super) fn is_flattened(key: &str) -> bool {
-    [OF_SPAN, OF_RESOURCE].iter().any(|before| bare(key, before).is_some())
+    [SPAN_KEYS, RESOURCE_KEYS].iter().any(|before| bare(key, before).is_some())
 }
 
 fn bare<'a>(key: &'a str, before: &[&str]) -> Option<&'a str> {

@@ -100,7 +100,7 @@ pub(super) fn duration(
         let beside = || record.first(&["durationunit", "timeunit", "unit"], unit_in);
         Some(match beside().or_else(|| vendors.duration_unit(record, (start_ns, start_unit))) {
             Some(unit) => Extent::Known(unit.to_ns(number)),
-            None => Extent::Plain { number, start_unit, anchor: Anchor::Start },
+            None => Extent::Unitless { number, start_unit, anchor: Anchor::Start },
         })
     };
     let fallback_end = || {
@@ -110,7 +110,7 @@ pub(super) fn duration(
     let of_others = || {
         // `time_ms` is the start if there is no other.
         let is_time = |path: &str| unit_suffix(path, &["time"]).filter(|_| start_ns >= FIRST_NS);
-        let is_short = |it: &u64| *it < MAX_SPAN_NS;
+        let is_short = |duration_ns: &u64| *duration_ns < MAX_SPAN_NS;
         let of_time =
             || record.find_by_path(is_time, |value, unit| counted(value, unit).filter(is_short));
         let known =
@@ -137,7 +137,7 @@ fn unit_in(value: &Value) -> Option<Unit> {
 /// nanoseconds as in Node.js, Rust and protobuf.
 pub(crate) fn stated(value: &Value) -> Option<u64> {
     let sum = |seconds: Option<&Value>, nanos: Option<&Value>| {
-        let part = |it: Option<&Value>, unit| it.map_or(Some(0), |value| counted(value, unit));
+        let part = |part: Option<&Value>, unit| part.map_or(Some(0), |value| counted(value, unit));
         seconds.or(nanos)?;
         part(seconds, Unit::Seconds)?.checked_add(part(nanos, Unit::Nanos)?)
     };

@@ -11,7 +11,7 @@ use raftlens_model::Attribute;
 
 /// Makes the object the parent of the spans from `first` on, if it adds information, and returns
 /// whether it did. `inside` is the context of those spans.
-pub(super) fn take_as_root(
+pub(super) fn promote_to_root(
     entries: &[Attribute],
     inside: &Enclosing,
     builder: &mut Builder,
@@ -41,12 +41,13 @@ fn has_more_detail(entries: &[Attribute], builder: &Builder, first: usize) -> bo
     let duration_ns = own.and_then(|own| match own.duration {
         Extent::Known(duration_ns) => Some(duration_ns),
         Extent::Until(end_ns) => end_ns.checked_sub(own.start_ns),
-        Extent::Open | Extent::Plain { .. } => None,
+        Extent::Open | Extent::Unitless { .. } => None,
     });
     let spans = &builder.traces.spans[first..];
     let (Some(duration_ns), Some(one)) = (duration_ns, spans.first()) else { return false };
-    let (start_ns, end_ns) =
-        spans.iter().fold((u64::MAX, 0), |all, it| (all.0.min(it.start_ns), all.1.max(it.end_ns)));
+    let (start_ns, end_ns) = spans
+        .iter()
+        .fold((u64::MAX, 0), |all, span| (all.0.min(span.start_ns), all.1.max(span.end_ns)));
     // Their durations are unknown until the unit is inferred.
     !builder.unitless_durations.is_open()
         && start_ns >= FIRST_NS

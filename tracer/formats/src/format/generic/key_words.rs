@@ -8,7 +8,7 @@ use crate::format::time::Unit;
 pub(crate) struct Words(Vec<String>);
 
 /// Words for an operation, most reliable first.
-const DONE: &[&str] = &[
+const OPERATIONS: &[&str] = &[
     "span",
     "operation",
     "op",
@@ -84,7 +84,7 @@ const STATISTICS: &[&str] = &[
     "avg", "average", "mean", "median", "min", "max", "std", "stddev", "p50", "p90", "p95", "p99",
 ];
 /// Words that only apply to work; songs and meetings have durations too.
-const OF_WORK: &[&str] = &["latency", "elapsed", "elapse", "took", "realtime", "walltime"];
+const LATENCY_WORDS: &[&str] = &["latency", "elapsed", "elapse", "took", "realtime", "walltime"];
 const BEFORE_TIME: &[&str] =
     &["execution", "exec", "processing", "response", "wall", "run", "total"];
 /// Words for an entity whose id all spans of a trace share, most reliable first.
@@ -156,12 +156,13 @@ impl Words {
         if self.has(OTHERS) {
             return None;
         }
-        let of_kind = self.rank(KINDS).map(|rank| DONE.len() + 2 + rank);
+        let of_kind = self.rank(KINDS).map(|rank| OPERATIONS.len() + 2 + rank);
         if self.ends_with(&["name"]) {
-            let unknown = if self.0.len() == 1 { 0 } else { DONE.len() + 1 };
-            return Some(self.rank(DONE).map(|rank| rank + 1).or(of_kind).unwrap_or(unknown));
+            let unknown = if self.0.len() == 1 { 0 } else { OPERATIONS.len() + 1 };
+            return Some(self.rank(OPERATIONS).map(|rank| rank + 1).or(of_kind).unwrap_or(unknown));
         }
-        let of_done = self.rank(DONE).filter(|_| self.ends_with(DONE)).map(|rank| rank + 1);
+        let of_done =
+            self.rank(OPERATIONS).filter(|_| self.ends_with(OPERATIONS)).map(|rank| rank + 1);
         of_done.or(of_kind.filter(|_| self.ends_with(KINDS)))
     }
 
@@ -205,11 +206,12 @@ impl Words {
     }
 
     pub(crate) fn is_duration_of_work(&self) -> bool {
-        self.has(OF_WORK) || self.has(BEFORE_TIME) && self.has(&["time"])
+        self.has(LATENCY_WORDS) || self.has(BEFORE_TIME) && self.has(&["time"])
     }
 
     /// Returns whether the key is an aggregate over many calls.
     pub(crate) fn is_statistic(&self) -> bool {
-        self.has(STATISTICS) && (self.unit().is_some() || self.has(OF_WORK) || self.0.len() == 1)
+        self.has(STATISTICS)
+            && (self.unit().is_some() || self.has(LATENCY_WORDS) || self.0.len() == 1)
     }
 }

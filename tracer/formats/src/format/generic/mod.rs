@@ -4,6 +4,7 @@
 //! and the service. [`Record`] looks up fields by normalized name, and [`span_times`] infers units.
 //! Rules for particular producers belong in [`vendors`], not here.
 
+mod attributes;
 mod calls;
 mod children;
 mod column_formats;
@@ -15,7 +16,6 @@ mod ends;
 pub(super) mod key_words;
 mod pairs;
 mod parents;
-mod parts;
 pub(super) mod request_names;
 mod services;
 mod span;
@@ -23,7 +23,7 @@ mod span_times;
 mod status;
 mod translate;
 mod undated;
-mod unread;
+mod unrecognized;
 mod wrapped;
 mod zones;
 
@@ -36,24 +36,24 @@ use super::outcome::was_not_started;
 use super::parse::chunk::Chunk;
 use super::parse::ids::bare_id;
 use super::parse::ids::foreign_trace_id;
-use super::parse::loose::Loose;
+use super::parse::loose::LenientParser;
 use super::reader::Reader;
 use super::vendors;
 use crate::fault::{Fault, Parsed};
 use crate::format::parse::keys::key_matches;
-use children::{has_times, holds_children, holds_timed_events, is_of_spans};
+use attributes::entries_of_pairs;
+use children::{has_times, holds_children, holds_timed_events, is_child_list_key};
 pub(super) use column_formats::{ColumnFormats, Lookahead};
 pub(super) use columns::{
     can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, without_prefix,
 };
-use enclosing_root::take_as_root;
+use enclosing_root::promote_to_root;
 use ends::end_open_span;
 use pairs::Pairs;
-use parts::entries_of_pairs;
 use raftlens_model::{Attribute, Value};
 use span::{Enclosing, span};
-use translate::{Part, part_of_span};
-use unread::is_named_time;
+use translate::{Boundary, span_boundary};
+use unrecognized::looks_like_span;
 use wrapped::unwrapped;
 
 /// Maximum depth searched for spans, which equals the nesting limit of values.
@@ -100,7 +100,7 @@ impl GenericSpans {
         let mut at = 0;
         while builder.traces.spans.len() < max_spans {
             at = next_object(chunk.bytes, at);
-            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut text = LenientParser::new(chunk.bytes, at, &mut builder.interner);
             let mut value = match text.value() {
                 Ok(value) => value,
                 Err(fault) => return (at, Err(fault)),
@@ -111,11 +111,12 @@ impl GenericSpans {
             {
                 let limit = if is_end { 0 } else { builder.lookahead_bytes };
                 let observe = |formats: &mut ColumnFormats, bytes: &[u8]| {
-                    let mut next = Loose::new(bytes, next_object(bytes, 0), &mut builder.interner);
+                    let mut next =
+                        LenientParser::new(bytes, next_object(bytes, 0), &mut builder.interner);
                     next.value().ok()?.inspect(|value| _ = formats.observe_json(value));
                     Some(next.at)
                 };
-                if !self.lookahead.settle(&mut self.formats, chunk, end, limit, observe) {
+                if !self.lookahead.resolve_pending(&mut self.formats, chunk, end, limit, observe) {
                     return (at, Err(Fault::cut(chunk.bytes.len())));
                 }
                 self.formats.normalize_json(value, &mut builder.notices);
@@ -132,13 +133,13 @@ impl GenericSpans {
                     ..Enclosing::new(builder)
                 };
                 let before = builder.traces.spans.len();
-                let left_out = builder.notices.times_left_out;
+                let left_out = builder.notices.skipped_timed_objects;
                 let found = take(&value, &enclosing, (builder, 0));
                 if found == 0 {
                     // It is counted as a whole.
-                    builder.notices.times_left_out = left_out;
+                    builder.notices.skipped_timed_objects = left_out;
                 }
-                let found = found.max(take_pair(found, &value, &mut self.pairs, builder));
+                let found = found.max(add_paired_span(found, &value, &mut self.pairs, builder));
                 vendors::link_parents(&mut builder.traces.spans[before..]);
                 let is_object = matches!(value, Value::Map(_) | Value::Array(_));
                 let is_missed =
@@ -152,10 +153,10 @@ impl GenericSpans {
 
 /// Adds the span that this object ends and an earlier one started, if no span was `found` in it.
 /// Returns the number of spans.
-fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Builder) -> usize {
+fn add_paired_span(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Builder) -> usize {
     let (0, Value::Map(entries)) = (found, value) else { return 0 };
     let Some((all, field)) = pairs.take(entries) else { return 0 };
-    if !take_request(&all, builder) {
+    if !add_request(&all, builder) {
         return 0;
     }
     builder.notices.guessed_field(&field, Meaning::End);
@@ -195,7 +196,7 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
     let (mut at, mut pairs, mut formats) = (0, Pairs::default(), ColumnFormats::default());
     for _ in 0..MAX_OTHERS {
         at = next_object(text, at);
-        let mut next = Loose::new(text, at, &mut builder.interner);
+        let mut next = LenientParser::new(text, at, &mut builder.interner);
         let Ok(value) = next.value() else { return false };
         at = next.at;
         let Some(mut value) = value else { continue };
@@ -204,7 +205,7 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
         }
         let enclosing = Enclosing { is_top: true, ..Enclosing::new(&builder) };
         let found = take(&value, &enclosing, (&mut builder, 0));
-        if found + take_pair(found, &value, &mut pairs, &mut builder) > 0 {
+        if found + add_paired_span(found, &value, &mut pairs, &mut builder) > 0 {
             return true;
         }
     }
@@ -212,13 +213,13 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
 }
 
 /// Adds the span that an object describes; returns whether there was one.
-pub(super) fn take_span(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_with(entries, &Enclosing::new(builder), builder)
+pub(super) fn add_span(entries: &[Attribute], builder: &mut Builder) -> bool {
+    add_in_context(entries, &Enclosing::new(builder), builder)
 }
 
-/// Like [`take_span`], for an object whose ids and name come from a mapping.
-pub(super) fn take_mapped(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_with(
+/// Like [`add_span`], for an object whose ids and name come from a mapping.
+pub(super) fn add_mapped_span(entries: &[Attribute], builder: &mut Builder) -> bool {
+    add_in_context(
         entries,
         &Enclosing { is_mapped: true, is_unwrapped: true, ..Enclosing::default() },
         builder,
@@ -227,15 +228,15 @@ pub(super) fn take_mapped(entries: &[Attribute], builder: &mut Builder) -> bool 
 
 /// Adds a log line's span, or its start or end; returns whether the line had any of these.
 pub(super) fn take_line(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_object(entries, &Enclosing::new(builder), builder, 0) > 0
+    add_object(entries, &Enclosing::new(builder), builder, 0) > 0
 }
 
 /// Adds a request that has no id; returns whether there was one.
-pub(super) fn take_request(entries: &[Attribute], builder: &mut Builder) -> bool {
-    take_with(entries, &Enclosing { is_part: true, ..Enclosing::new(builder) }, builder)
+pub(super) fn add_request(entries: &[Attribute], builder: &mut Builder) -> bool {
+    add_in_context(entries, &Enclosing { is_part: true, ..Enclosing::new(builder) }, builder)
 }
 
-fn take_with(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> bool {
+fn add_in_context(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> bool {
     let found = span(entries, enclosing, builder);
     let is_span = found.is_some();
     builder.traces.spans.extend(found.map(|(span, _)| span));
@@ -244,7 +245,7 @@ fn take_with(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder
 
 /// Parses the JSON embedded in an object's strings, as databases return object columns. Returns
 /// `None` if there is none.
-fn open_texts(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attribute>> {
+fn parse_embedded_json(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attribute>> {
     let is_packed = |entry: &Attribute| {
         matches!(&entry.value, Value::Str(text) if text.starts_with(['{', '[']))
             && holds_parts(&entry.key)
@@ -252,7 +253,8 @@ fn open_texts(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attrib
     entries.iter().any(is_packed).then(|| {
         let mut open = |entry: &Attribute| {
             let text = entry.value.as_str().filter(|_| is_packed(entry))?;
-            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value().ok()??;
+            let inner =
+                LenientParser::new(text.as_bytes(), 0, &mut builder.interner).value().ok()??;
             Some(Attribute { key: entry.key.clone(), value: inner })
         };
         entries.iter().map(|entry| open(entry).unwrap_or_else(|| entry.clone())).collect()
@@ -268,7 +270,7 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
         Value::Array(values) => {
             let entries = entries_of_pairs(values).or_else(|| vendors::merge_span_array(values));
             if let Some(entries) = entries {
-                return take_object(&entries, enclosing, builder, depth + 1);
+                return add_object(&entries, enclosing, builder, depth + 1);
             }
             let (mut found, mut missed) = (0, 0);
             let mut timed = 0;
@@ -276,17 +278,17 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
                 let more = take(value, enclosing, (builder, depth + 1));
                 found += more;
                 let (0, Value::Map(entries)) = (more, value) else { continue };
-                missed += usize::from(has_span_id(entries) || was_done(value));
-                timed += usize::from(enclosing.parent_id.is_none() && is_named_time(entries));
+                missed += usize::from(has_span_id(entries) || has_run(value));
+                timed += usize::from(enclosing.parent_id.is_none() && looks_like_span(entries));
             }
             // An array without spans holds something else, such as links.
             match found {
-                0 => builder.notices.times_left_out += timed,
+                0 => builder.notices.skipped_timed_objects += timed,
                 _ => builder.notices.no_spans += missed,
             }
             found
         }
-        Value::Map(entries) => take_object(entries, enclosing, builder, depth),
+        Value::Map(entries) => add_object(entries, enclosing, builder, depth),
         // APIs and container logs embed documents in strings.
         Value::Str(text) if text.trim_start().starts_with('{') => {
             let text = text.trim();
@@ -295,7 +297,7 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
                 let _ = otlp::json_read::document(text.as_bytes(), builder);
                 return builder.traces.spans.len() - before;
             }
-            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value();
+            let inner = LenientParser::new(text.as_bytes(), 0, &mut builder.interner).value();
             match inner {
                 Ok(Some(inner @ Value::Map(_))) => take(&inner, enclosing, (builder, depth + 1)),
                 _ => 0,
@@ -305,18 +307,18 @@ fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, u
     }
 }
 
-fn take_object(
+fn add_object(
     entries: &[Attribute],
     enclosing: &Enclosing,
     builder: &mut Builder,
     depth: usize,
 ) -> usize {
-    let opened = open_texts(entries, builder).or_else(|| vendors::restructure(entries));
+    let opened = parse_embedded_json(entries, builder).or_else(|| vendors::restructure(entries));
     let entries = opened.as_deref().unwrap_or(entries);
-    if part_of_span(entries) == Some(Part::End) && end_open_span(entries, enclosing, builder) {
+    if span_boundary(entries) == Some(Boundary::End) && end_open_span(entries, enclosing, builder) {
         return 1;
     }
-    if let Some(found) = take_with_children(entries, enclosing, builder, depth) {
+    if let Some(found) = add_with_children(entries, enclosing, builder, depth) {
         return found;
     }
     if end_open_span(entries, enclosing, builder) {
@@ -324,7 +326,7 @@ fn take_object(
     }
     let take_unwrapped = |builder: &mut Builder| {
         let entries = unwrapped(entries, enclosing.key.as_ref())?;
-        take_with_children(
+        add_with_children(
             &entries,
             &Enclosing { is_unwrapped: true, ..enclosing.clone() },
             builder,
@@ -338,7 +340,7 @@ fn take_object(
     }
     let inside = enclosing.inside(entries);
     if let Some(rows) = columns::rows(entries) {
-        return rows.iter().map(|row| take_object(row, &inside, builder, depth + 1)).sum();
+        return rows.iter().map(|row| add_object(row, &inside, builder, depth + 1)).sum();
     }
     let (mut found, first) = (0, builder.traces.spans.len());
     for entry in entries.iter().filter(|entry| !inside.vendors.skips(&entry.key, entries)) {
@@ -351,12 +353,12 @@ fn take_object(
         nested.vendors.enter(entry);
         found += take(&entry.value, &nested, (builder, depth + 1));
     }
-    if found > 0 && take_as_root(entries, &inside, builder, first) {
+    if found > 0 && promote_to_root(entries, &inside, builder, first) {
         return found + 1;
     }
     // An object with the id of their trace is only a summary.
-    let is_call = || inside.trace_id == enclosing.trace_id && is_named_time(entries);
-    builder.notices.times_left_out += usize::from(found > 0 && is_call());
+    let is_call = || inside.trace_id == enclosing.trace_id && looks_like_span(entries);
+    builder.notices.skipped_timed_objects += usize::from(found > 0 && is_call());
     if found == 0 && !has_id { take_unwrapped(builder).unwrap_or(0) } else { found }
 }
 
@@ -374,7 +376,7 @@ fn trace_in_key(entry: &Attribute) -> Option<String> {
 }
 
 /// Returns whether an object describes work that ran, not merely scheduled work.
-fn was_done(value: &Value) -> bool {
+fn has_run(value: &Value) -> bool {
     has_times(value)
         && matches!(value, Value::Map(entries) if !entries.iter().any(|entry| was_not_started(&entry.value)))
 }
@@ -385,7 +387,7 @@ fn has_span_id(entries: &[Attribute]) -> bool {
 
 /// Adds an object's span and the spans nested in it. Returns their number, or `None` if it is not a
 /// span.
-fn take_with_children(
+fn add_with_children(
     entries: &[Attribute],
     enclosing: &Enclosing,
     builder: &mut Builder,
@@ -409,7 +411,7 @@ fn take_with_children(
         let more = take(&part.value, &inside, (builder, depth + 1));
         if let (0, Value::Array(missed)) = (more, &part.value) {
             let is_missed = |value: &&Value| {
-                matches!(value, Value::Map(_)) && is_of_spans(&part.key) || was_done(value)
+                matches!(value, Value::Map(_)) && is_child_list_key(&part.key) || has_run(value)
             };
             builder.notices.no_spans += missed.iter().filter(is_missed).count();
         }

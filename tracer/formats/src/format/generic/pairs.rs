@@ -2,7 +2,7 @@
 //! matches the latest start of the same kind with the same run and name.
 
 use super::request_names::step_name;
-use super::translate::{Part, TIMES, event_of};
+use super::translate::{Boundary, TIMES, event_of};
 use crate::format::fields::names::{NAME, RUN_ID, TRACE_ID};
 use crate::format::fields::record::Record;
 use crate::format::parse::keys::key_matches;
@@ -11,7 +11,7 @@ use raftlens_model::{ArcStr, Attribute, Value};
 /// Maximum number of open starts. Beyond it, the oldest are assumed never to end.
 const MAX_OPEN: usize = 256;
 
-struct Begun {
+struct OpenEvent {
     kind: String,
     /// Its run and its name, where present.
     names: [Option<String>; 2],
@@ -20,7 +20,7 @@ struct Begun {
 
 /// The starts that have no end yet.
 #[derive(Default)]
-pub(super) struct Pairs(Vec<Begun>);
+pub(super) struct Pairs(Vec<OpenEvent>);
 
 impl Pairs {
     /// Processes a line. If it ends a span, returns the merged fields and the key that marks the
@@ -37,15 +37,15 @@ impl Pairs {
             record.text(TRACE_ID).or_else(|| record.text(RUN_ID)),
             record.text(NAME).or_else(|| step_name(&record)),
         ];
-        if part == Part::Begin {
+        if part == Boundary::Begin {
             if self.0.len() == MAX_OPEN {
                 self.0.remove(0);
             }
             others.push(Attribute { key: "start_time".into(), value: time });
-            self.0.push(Begun { kind: kind.to_owned(), names, entries: others });
+            self.0.push(OpenEvent { kind: kind.to_owned(), names, entries: others });
             return None;
         }
-        let is_match = |begun: &Begun| {
+        let is_match = |begun: &OpenEvent| {
             let mut both = begun.names.iter().zip(&names);
             begun.kind == kind
                 && both.all(|(one, other)| one.is_none() || other.is_none() || one == other)

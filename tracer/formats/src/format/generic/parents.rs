@@ -2,7 +2,7 @@
 
 use super::span::Enclosing;
 use super::wrapped::is_wrapper;
-use crate::format::builder::parent_references::{Named, Naming, ParentReferences};
+use crate::format::builder::parent_references::{ParentReferences, Reference, Relation};
 use crate::format::fields::names::{PARENT_ID, SPAN_ID};
 use crate::format::fields::record::Record;
 use crate::format::parse::keys::normalize_key;
@@ -62,23 +62,23 @@ fn in_unlisted_field(record: &Record<'_>) -> Option<String> {
 
 /// Records the fields that may reference a span's parent or children, to be resolved once all spans
 /// are read. `has_generated_id` means that the span's id was generated.
-pub(super) fn note_parents(
+pub(super) fn collect_parent_references(
     record: &Record<'_>,
     (span, place): (&Span, usize),
     has_generated_id: bool,
     all: &mut ParentReferences,
 ) {
-    let mut note = |field: &str, value: &Value, naming: Naming| {
+    let mut note = |field: &str, value: &Value, relation: Relation| {
         let is_match = |text: &String| {
-            is_id(text) && (naming != Naming::Parent || may_name_parent(field, text))
+            is_id(text) && (relation != Relation::Parent || may_name_parent(field, text))
         };
         if let Some(text) = text_of(value).filter(is_match) {
-            all.take(Named { span: place, field: field.to_owned(), text, naming });
+            all.add(Reference { span: place, field: field.to_owned(), text, relation });
         }
     };
     for path in ["children", "childids", "childrenids", "childspanids", "childspans"] {
         if let Some(Value::Array(children)) = record.peek(path) {
-            children.iter().for_each(|child| note("children", child, Naming::Child));
+            children.iter().for_each(|child| note("children", child, Relation::Child));
         }
     }
     if span.parent_span_id.is_some() {
@@ -89,17 +89,17 @@ pub(super) fn note_parents(
         let field = (has_generated_id || record.has("parent") || record.has("parentspan"))
             .then(|| record.fields().iter().find(|field| may_be_name(&field.path)));
         if let Some(field) = field.flatten() {
-            note(&record.spelling(field), field.value, Naming::Taken);
+            note(&record.spelling(field), field.value, Relation::UsedAsParent);
         }
         return;
     }
     for Attribute { key, value } in &span.attributes {
         match value {
             Value::Map(inner) if is_wrapper(key) => {
-                inner.iter().for_each(|entry| note(&entry.key, &entry.value, Naming::Parent));
+                inner.iter().for_each(|entry| note(&entry.key, &entry.value, Relation::Parent));
             }
             Value::Str(_) | Value::Int(_) if may_be_parent_key(key) => {
-                note(key, value, Naming::Parent)
+                note(key, value, Relation::Parent)
             }
             _ => {}
         }
@@ -119,13 +119,13 @@ fn may_name_parent(key: &str, text: &str) -> bool {
     let key = normalize_key(key);
     let has_any = |words: &[&str]| words.iter().any(|word| key.contains(word));
     let is_small = text.len() < LONG && text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_of_span = ["id", "key", "ref", "of", "by", "span", "step", "caller"]
+    let refers_to_span = ["id", "key", "ref", "of", "by", "span", "step", "caller"]
         .iter()
         .any(|suffix| key.ends_with(suffix));
     match &*key {
         "pid" => !is_small,
         "psid" | "pspanid" => true,
         _ if has_any(&["trace", "process", "thread", "pid"]) && !key.ends_with("stepid") => false,
-        _ => has_any(&["parent", "caller", "calledby", "childof"]) && (is_of_span || !is_small),
+        _ => has_any(&["parent", "caller", "calledby", "childof"]) && (refers_to_span || !is_small),
     }
 }

@@ -1,7 +1,7 @@
 //! Extracts a span's service name and other resource attributes.
 
+use super::attributes::attributes;
 use super::dotted::restore_dots;
-use super::parts::attributes;
 use super::span::Enclosing;
 use crate::format::builder::Builder;
 use crate::format::fields::names::{RESOURCE, SERVICE};

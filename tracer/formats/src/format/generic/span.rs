@@ -1,23 +1,23 @@
 //! Converts an object to a span, if it has ids and times.
 
+use super::attributes::{add_links, apply_tags, attributes, event};
 use super::calls::call_without_id;
 use super::children::{holds_bare_steps, holds_children, holds_dated, holds_spans, holds_steps};
-use super::dotted::{OF_RESOURCE, OF_SPAN, flattened, is_flattened, restore_dots};
+use super::dotted::{RESOURCE_KEYS, SPAN_KEYS, flattened, is_flattened, restore_dots};
 use super::durations::is_llm_call;
-use super::parents::{is_id, note_parents, parent_id};
-use super::parts::{attributes, event, take_links, take_tags};
+use super::parents::{collect_parent_references, is_id, parent_id};
 use super::request_names::{Origin, fallback_name, is_nameless_span, name_by_words, step_name};
 use super::services::{resource, service};
 use super::span_times::{Extent, Times, field_of_time, may_be_end, relative_times, times};
 use super::status::status;
 use super::translate::translate;
 use super::undated::{Undated, undated_times};
-use super::unread::note_unread;
+use super::unrecognized::report_unrecognized;
 use super::wrapped::unwrapped;
 use super::zones::report_zones;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
-use crate::format::builder::unitless_durations::Plain;
+use crate::format::builder::unitless_durations::Unitless;
 use crate::format::fields::names::{
     ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
 };
@@ -183,27 +183,31 @@ pub(super) fn span(
         None => return None,
     };
     let times = times(&record, enclosing);
-    let own =
-        relative_times(&record, times.as_ref()).filter(|_| times.is_some() || is_of_trace(&record));
+    let own = relative_times(&record, times.as_ref())
+        .filter(|_| times.is_some() || has_span_references(&record));
     let of_own_clock =
         || own.map(|_| Times { start_ns: 0, duration: Extent::Known(0), since: None });
     let (times, undated) = match times.or_else(of_own_clock) {
         Some(times) => (times, None),
-        None if has_generated_id || is_step || is_of_trace(&record) || holds_spans(entries) => {
+        None if has_generated_id
+            || is_step
+            || has_span_references(&record)
+            || holds_spans(entries) =>
+        {
             undated_times(&record, entries, enclosing).map(|(times, how)| (times, Some(how)))?
         }
         None => return None,
     };
     if matches!(times.duration, Extent::Open)
         && own.is_none()
-        && let Some(ended) = ended_further_down(entries, enclosing, builder)
+        && let Some(ended) = span_with_nested_end(entries, enclosing, builder)
     {
         return Some(ended);
     }
     let took_no_time = match times.duration {
         Extent::Known(duration_ns) => duration_ns == 0,
         Extent::Until(end_ns) => end_ns <= times.start_ns,
-        Extent::Open | Extent::Plain { .. } => false,
+        Extent::Open | Extent::Unitless { .. } => false,
     };
     if took_no_time && record.sees(&["status", "state", "conclusion"], outcome::was_not_started) {
         return None;
@@ -228,14 +232,14 @@ pub(super) fn span(
     let ids = (span.trace_id, span.span_id);
     span.end_ns = match times.duration {
         Extent::Open => {
-            builder.open_spans.take(place, ids);
+            builder.open_spans.add(place, ids);
             span.start_ns
         }
         Extent::Until(end_ns) => end_ns,
         Extent::Known(duration_ns) => span.start_ns.saturating_add(duration_ns),
-        Extent::Plain { number, start_unit, anchor } => {
-            let unit = builder.unitless_durations.take(
-                Plain {
+        Extent::Unitless { number, start_unit, anchor } => {
+            let unit = builder.unitless_durations.add(
+                Unitless {
                     span: place,
                     number,
                     time_ns: times.start_ns,
@@ -251,7 +255,7 @@ pub(super) fn span(
     report_zones(&record, &span, &mut builder.notices);
     let is_sequential = matches!(undated, Some(Undated::Sequential));
     match &undated {
-        Some(Undated::Sequential) => builder.sequential_starts.take(place),
+        Some(Undated::Sequential) => builder.sequential_starts.add(place),
         Some(Undated::Counted(field, unit)) => {
             builder.notices.guessed_field(field, Meaning::Start(*unit))
         }
@@ -261,12 +265,12 @@ pub(super) fn span(
         builder.open_spans.replace(ids);
     }
     if let Some(since) = times.since {
-        builder.relative_starts.take(place, since);
+        builder.relative_starts.add(place, since);
     }
     if let Some(own) = own {
-        builder.relative_clocks.take(place, own);
+        builder.relative_clocks.add(place, own);
     } else if undated.is_none() && may_be_end(&record, &times, enclosing) {
-        builder.logged_times.take(place, || field_of_time(&record));
+        builder.logged_times.add(place, || field_of_time(&record));
     }
     builder.notices.without_trace += usize::from(!is_stated && trace_id == ONLY_TRACE);
     let is_timeless = own.is_none() && undated.is_none() && (span.start_ns, span.end_ns) == (0, 0);
@@ -285,17 +289,17 @@ pub(super) fn span(
         .map_or_else(Vec::new, |events| {
             events.iter().filter_map(|value| event(value, &mut builder.interner)).collect()
         });
-    take_links(&record, &mut span);
+    add_links(&record, &mut span);
     for container in ATTRIBUTES {
         let found = record.first(&[container], attributes);
         span.attributes.extend(found.unwrap_or_default());
     }
-    span.attributes.extend(flattened(entries, OF_SPAN, &mut builder.interner));
+    span.attributes.extend(flattened(entries, SPAN_KEYS, &mut builder.interner));
     restore_dots(&mut span.attributes, &mut builder.interner);
-    take_tags(&mut span, vendors.attribute(Field::Kind, &record).unwrap_or("span.kind"));
+    apply_tags(&mut span, vendors.attribute(Field::Kind, &record).unwrap_or("span.kind"));
     span.status = status(&record, &span, vendors, (&mut builder.interner, &mut builder.notices));
     vendors::decode_attributes(&record, &mut span.attributes);
-    let of_resource = flattened(entries, OF_RESOURCE, &mut builder.interner);
+    let of_resource = flattened(entries, RESOURCE_KEYS, &mut builder.interner);
     span.resource = resource(&record, of_resource, (&span.attributes, enclosing), builder);
     // Other fields are kept as attributes under their original names.
     let is_left = |entry: &&Attribute| {
@@ -303,14 +307,19 @@ pub(super) fn span(
     };
     let rest = record.rest().filter(is_left);
     span.attributes.extend(rest.cloned());
-    note_parents(&record, (&span, place), has_generated_id, &mut builder.parent_references);
-    note_unread(entries, (&span, place), &span_id, builder);
+    collect_parent_references(
+        &record,
+        (&span, place),
+        has_generated_id,
+        &mut builder.parent_references,
+    );
+    report_unrecognized(entries, (&span, place), &span_id, builder);
     keep_foreign_ids(&mut span, [&bare_id(&trace_id), &bare_id(&span_id)], &mut builder.interner);
     Some((span, span_id))
 }
 
 /// Converts an object whose start is at the top level and whose end or duration is one level down.
-fn ended_further_down(
+fn span_with_nested_end(
     entries: &[Attribute],
     enclosing: &Enclosing,
     builder: &mut Builder,
@@ -324,7 +333,7 @@ fn ended_further_down(
 
 /// Returns whether an object is marked as part of a trace, unlike parts of a text or a video, which
 /// also have starts and ends.
-fn is_of_trace(record: &Record<'_>) -> bool {
+fn has_span_references(record: &Record<'_>) -> bool {
     SPAN_ID_ALONE.iter().chain(PARENT_ID).any(|path| record.has(path))
 }
 

@@ -35,7 +35,7 @@ pub(super) enum Extent {
     /// It had not ended when it was written.
     Open,
     /// A unitless number, with the unit of the start; a date string has none.
-    Plain { number: f64, start_unit: Option<Unit>, anchor: Anchor },
+    Unitless { number: f64, start_unit: Option<Unit>, anchor: Anchor },
 }
 
 /// A timestamp in nanoseconds, and the unit in which it was written.
@@ -98,7 +98,7 @@ pub(super) fn start(record: &Record<'_>) -> Option<Timestamp> {
 
 /// Returns the start in microseconds next to one in milliseconds.
 fn finer_start(record: &Record<'_>, unit: Option<Unit>) -> Option<Timestamp> {
-    let is_finer = |it: &Timestamp| unit == Some(Unit::Millis) && it.1 == Some(Unit::Micros);
+    let is_finer = |other: &Timestamp| unit == Some(Unit::Millis) && other.1 == Some(Unit::Micros);
     let has_both = record.has("starttime") && record.has("timestamp");
     record.first(&["timestamp"], timestamp).filter(|timestamp| has_both && is_finer(timestamp))
 }
@@ -161,7 +161,7 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
     if let Some(times) = times_of_relative_clock(record, enclosing) {
         return Some(times);
     }
-    if let Some(times) = plain_offset_times(record, enclosing) {
+    if let Some(times) = unitless_offset_times(record, enclosing) {
         return Some(times);
     }
     let hinted = |field, rank| vendors.hint((field, rank), record, parse_timestamp);
@@ -202,9 +202,9 @@ fn finer_duration(
 ) -> Option<u64> {
     let is_grain = |grain: &u64| start_ns.is_multiple_of(*grain) && end_ns.is_multiple_of(*grain);
     let resolution_ns = [SECOND_NS, 1_000_000].into_iter().find(is_grain)?;
-    let agrees = |it: &u64| {
-        it.abs_diff(end_ns.saturating_sub(start_ns)) < resolution_ns
-            && !it.is_multiple_of(resolution_ns)
+    let agrees = |duration_ns: &u64| {
+        duration_ns.abs_diff(end_ns.saturating_sub(start_ns)) < resolution_ns
+            && !duration_ns.is_multiple_of(resolution_ns)
     };
     let hinted = |value: &Value, unit| parse_duration(value, unit).filter(agrees);
     vendors.hint((Field::Duration, Rank::Preferred), record, hinted).or_else(|| {
@@ -225,7 +225,7 @@ pub(super) fn begins(record: &Record<'_>) -> bool {
 /// Returns whether a span's timestamp may be the time of logging: it is not named as a start, and
 /// there is no end.
 pub(super) fn may_be_end(record: &Record<'_>, times: &Times, enclosing: &Enclosing) -> bool {
-    matches!(times.duration, Extent::Known(_) | Extent::Plain { anchor: Anchor::Start, .. })
+    matches!(times.duration, Extent::Known(_) | Extent::Unitless { anchor: Anchor::Start, .. })
         && times.since.is_none()
         && times.start_ns >= FIRST_NS
         && !enclosing.vendors.states_start(record)
@@ -267,7 +267,7 @@ fn offset_times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times> {
 
 /// Returns the times of a span with a unitless offset inside a dated span. The offset has the unit
 /// of the duration.
-pub(super) fn plain_offset_times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times> {
+pub(super) fn unitless_offset_times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times> {
     let (start_ns, start_unit) = enclosing.first_start.filter(|start| start.0 >= FIRST_NS)?;
     if start(record).is_some_and(|start| start.0 >= FIRST_NS) {
         return None;
@@ -275,7 +275,7 @@ pub(super) fn plain_offset_times(record: &Record<'_>, enclosing: &Enclosing) -> 
     let offset =
         record.first(&["start", "starttime", "offset"], number).filter(|start| *start >= 0.0)?;
     let number = record.first(UNITLESS, number).filter(|duration| *duration >= 0.0)?;
-    let duration = Extent::Plain { number, start_unit, anchor: Anchor::Earlier(offset) };
+    let duration = Extent::Unitless { number, start_unit, anchor: Anchor::Earlier(offset) };
     Some(Times { start_ns, duration, since: None })
 }
 
@@ -284,8 +284,8 @@ fn times_before(record: &Record<'_>, enclosing: &Enclosing, end: Timestamp) -> O
     let duration = duration(record, enclosing, end)?;
     let (start_ns, duration) = match duration {
         Extent::Known(duration_ns) => (end.0.saturating_sub(duration_ns), duration),
-        Extent::Plain { number, .. } => {
-            (end.0, Extent::Plain { number, start_unit: end.1, anchor: Anchor::End })
+        Extent::Unitless { number, .. } => {
+            (end.0, Extent::Unitless { number, start_unit: end.1, anchor: Anchor::End })
         }
         _ => (end.0, duration),
     };

@@ -1,6 +1,6 @@
 //! Extracts a span's status from known fields, falling back to any field that looks like a status.
 
-use super::unread::unread_failure;
+use super::unrecognized::unrecognized_failure;
 use super::wrapped::WRAPPERS;
 use crate::format::fields::names::STATUS_MESSAGE;
 use crate::format::fields::record::Record;
@@ -20,7 +20,7 @@ pub(super) fn status(
     vendors: &Vendors,
     (interner, notices): (&mut Interner, &mut Notices),
 ) -> Status {
-    note_bare_number(record, notices);
+    report_numeric_status(record, notices);
     let hinted =
         |rank| vendors.hint((Field::Status, rank), record, |value, _| outcome::parse_status(value));
     let attribute = || find(&span.attributes, vendors.attribute(Field::Status, record)?);
@@ -36,22 +36,22 @@ pub(super) fn status(
     let has_failed = explicit == Some(Outcome::Failed)
         || record.first(outcome::FAULT, is_flagged).is_some()
         || record.sees(outcome::FAULT, outcome::is_fault)
-        || record.sees(outcome::SUCCESS, outcome::is_no_success)
-        || record.sees(outcome::WORDS, outcome::is_word_for_failure);
+        || record.sees(outcome::SUCCESS, outcome::is_false_flag)
+        || record.sees(outcome::WORDS, outcome::is_failure_word);
     let from_http_status =
         || outcome::from_http_status(&span.attributes).filter(|_| explicit.is_none());
     let from_attributes = outcome::from_attributes(&span.attributes).or_else(from_http_status);
     let has_failed = has_failed || from_attributes == Some(Outcome::Failed);
     let other = match explicit.or(from_attributes) {
         _ if has_failed => None,
-        Some(Outcome::Good) => return Status::Ok,
+        Some(Outcome::Success) => return Status::Ok,
         Some(_) => return Status::Unset,
         None => match failure_in_unlisted_field(record, span, notices) {
             None => return Status::Unset,
             Some(value) => value.as_str().map(str::to_owned),
         },
     };
-    let as_message = |value: &Value| text_of(value).filter(|text| !outcome::is_no(text));
+    let as_message = |value: &Value| text_of(value).filter(|text| !outcome::is_negative(text));
     let message = record.first(STATUS_MESSAGE, as_message);
     let from_attributes =
         ["error.message", "exception.message", "error.msg", "clickhouse.exception"]
@@ -63,7 +63,7 @@ pub(super) fn status(
 
 /// Reports that a bare small number was read as an OpenTelemetry status code, since producers
 /// number their states differently.
-fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
+fn report_numeric_status(record: &Record<'_>, notices: &mut Notices) {
     match record.peek("status").and_then(integer) {
         Some(number @ 2..=16) => {
             notices.guessed_field(&format!("status: {number}"), Meaning::Failure)
@@ -102,7 +102,7 @@ fn failure_in_unlisted_field<'a>(
         notices.guessed_field(&record.spelling(field), Meaning::Failure);
         return Some(field.value);
     }
-    let is_exception = |event: &Value| matches!(event, Value::Map(it) if find(it, "name").and_then(Value::as_str) == Some("exception"));
+    let is_exception = |event: &Value| matches!(event, Value::Map(fields) if find(fields, "name").and_then(Value::as_str) == Some("exception"));
     if let Some(events @ Value::Array(all)) = record.peek("events")
         && all.iter().any(is_exception)
     {
@@ -113,7 +113,7 @@ fn failure_in_unlisted_field<'a>(
         ["status", "status.code", "statuscode"].iter().find_map(|name| record.peek(name)?.as_str());
     if let Some(word) = word.filter(|word| !outcome::is_harmless(word)) {
         notices.ignored_field(&format!("status: {word}"), Meaning::Failure);
-    } else if let Some(field) = unread_failure(record.entries(), span) {
+    } else if let Some(field) = unrecognized_failure(record.entries(), span) {
         notices.ignored_field(&field, Meaning::Failure);
     }
     None
@@ -121,8 +121,8 @@ fn failure_in_unlisted_field<'a>(
 
 /// Returns whether this key and value indicate a failure.
 pub(super) fn indicates_failure(name: &str, value: &Value) -> bool {
-    let is_word = || value.as_str().is_some_and(outcome::has_word_for_failure);
-    let is_of_server = || integer(value).is_some_and(|code| (500..=599).contains(&code));
+    let is_word = || value.as_str().is_some_and(outcome::contains_failure_word);
+    let is_server_error = || integer(value).is_some_and(|code| (500..=599).contains(&code));
     match name {
         "error" | "err" | "errors" | "errormsg" | "errmsg" | "errormessage" | "errortext"
         | "errorreason" | "errordetail" | "errordetails" | "errorkind" | "errortype"
@@ -136,10 +136,10 @@ pub(super) fn indicates_failure(name: &str, value: &Value) -> bool {
             outcome::is_fault(value)
                 && integer(value).is_none_or(|code| !(200..400).contains(&code))
         }
-        "ok" | "isok" | "success" | "succeeded" => outcome::is_no_success(value),
-        "status" => matches!(value, Value::Bool(false)) || is_word() || is_of_server(),
+        "ok" | "isok" | "success" | "succeeded" => outcome::is_false_flag(value),
+        "status" => matches!(value, Value::Bool(false)) || is_word() || is_server_error(),
         "statuscode" | "code" | "http.status" | "http.statuscode" | "httpstatuscode"
-        | "httpcode" | "resultcode" => is_word() || is_of_server(),
+        | "httpcode" | "resultcode" => is_word() || is_server_error(),
         "state" | "severity" | "severitytext" | "loglevel" | "type" | "event" | "eventtype" => {
             value.as_str().is_some_and(outcome::ends_with_failure)
         }
@@ -147,7 +147,9 @@ pub(super) fn indicates_failure(name: &str, value: &Value) -> bool {
             matches!(value, Value::Array(tags) if tags.iter().any(|tag| tag.as_str() == Some("error")))
         }
         _ if name.contains('.') => false,
-        _ if name.ends_with("status") || name.ends_with("outcome") => is_word() || is_of_server(),
+        _ if name.ends_with("status") || name.ends_with("outcome") => {
+            is_word() || is_server_error()
+        }
         // A number is a measurement, and `on_error` is a setting.
         _ => {
             name.ends_with("error")

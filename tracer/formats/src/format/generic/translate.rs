@@ -13,20 +13,21 @@ pub(super) fn translate(
     enclosing: &Enclosing,
     builder: &mut Builder,
 ) -> Option<Vec<Attribute>> {
-    let log_line = || Some(with_named_time(entries, part_of_span(entries)?, &mut builder.interner));
+    let log_line =
+        || Some(with_named_time(entries, span_boundary(entries)?, &mut builder.interner));
     enclosing.vendors.translate(entries).or_else(log_line)
 }
 
 /// Whether a log line marks the start or the end of a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub(super) enum Boundary {
     Begin,
     End,
 }
 
 /// Classifies a line with a span id, one timestamp and an event such as `span_start`. Loggers write
 /// the duration at the end, so an end that has one needs no id.
-pub(super) fn part_of_span(entries: &[Attribute]) -> Option<Part> {
+pub(super) fn span_boundary(entries: &[Attribute]) -> Option<Boundary> {
     const LEVELS: &[&str] = &["level", "severity", "severitytext", "loglevel"];
     let has = |names: &[&str]| {
         entries.iter().any(|entry| names.iter().any(|name| key_matches(&entry.key, name)))
@@ -36,9 +37,9 @@ pub(super) fn part_of_span(entries: &[Attribute]) -> Option<Part> {
         ["duration", "elapsed", "latency", "took"].iter().any(|name| key.starts_with(name))
     };
     let is_logged = || has(LEVELS) && has(&["msg", "message"]) && entries.iter().any(is_duration);
-    let part = entries.iter().find_map(part_of_event);
-    let is_whole = part == Some(Part::End) && entries.iter().any(is_duration);
-    let part = part.or_else(|| is_logged().then_some(Part::End))?;
+    let part = entries.iter().find_map(event_boundary);
+    let is_whole = part == Some(Boundary::End) && entries.iter().any(is_duration);
+    let part = part.or_else(|| is_logged().then_some(Boundary::End))?;
     let names_time = |entry: &Attribute| {
         let key = entry.key.to_ascii_lowercase();
         ["start", "end", "finish", "begin"].iter().any(|prefix| key.starts_with(prefix))
@@ -47,24 +48,24 @@ pub(super) fn part_of_span(entries: &[Attribute]) -> Option<Part> {
         .then_some(part)
 }
 
-fn part_of_event(entry: &Attribute) -> Option<Part> {
+fn event_boundary(entry: &Attribute) -> Option<Boundary> {
     event_of(entry).map(|event| event.0)
 }
 
 /// Splits an event name into start or end, and its subject: `tool_start`, `end_search`.
-pub(super) fn event_of(entry: &Attribute) -> Option<(Part, &str)> {
+pub(super) fn event_of(entry: &Attribute) -> Option<(Boundary, &str)> {
     const BETWEEN: [char; 6] = ['_', '-', '.', ':', '/', ' '];
     const EVENTS: [&str; 4] = ["event", "eventtype", "type", "phase"];
     let is_event = EVENTS.iter().any(|name| key_matches(&entry.key, name));
     let words = entry.value.as_str().filter(|_| is_event)?;
     let (what, last) = words.rsplit_once(BETWEEN).unwrap_or(("", words));
     match &*last.to_ascii_lowercase() {
-        "start" | "started" | "begin" | "begun" | "enter" => Some((Part::Begin, what)),
+        "start" | "started" | "begin" | "begun" | "enter" => Some((Boundary::Begin, what)),
         "end" | "ended" | "finish" | "finished" | "complete" | "completed" | "exit" | "close"
-        | "stop" | "succeeded" | "failed" => Some((Part::End, what)),
+        | "stop" | "succeeded" | "failed" => Some((Boundary::End, what)),
         _ => match words.split_once(BETWEEN)? {
-            ("start" | "begin", what) => Some((Part::Begin, what)),
-            ("end", what) => Some((Part::End, what)),
+            ("start" | "begin", what) => Some((Boundary::Begin, what)),
+            ("end", what) => Some((Boundary::End, what)),
             _ => None,
         },
     }
@@ -73,8 +74,12 @@ pub(super) fn event_of(entry: &Attribute) -> Option<(Part, &str)> {
 /// Names of the timestamp of such a line.
 pub(super) const TIMES: &[&str] = &["timestamp", "time", "ts", "datetime"];
 
-fn with_named_time(entries: &[Attribute], part: Part, interner: &mut Interner) -> Vec<Attribute> {
-    let name = interner.text(if part == Part::Begin { "start_time" } else { "end_time" });
+fn with_named_time(
+    entries: &[Attribute],
+    part: Boundary,
+    interner: &mut Interner,
+) -> Vec<Attribute> {
+    let name = interner.text(if part == Boundary::Begin { "start_time" } else { "end_time" });
     let named = |entry: &Attribute| {
         let is_time = TIMES.iter().any(|time| key_matches(&entry.key, time));
         Attribute {
@@ -84,7 +89,7 @@ fn with_named_time(entries: &[Attribute], part: Part, interner: &mut Interner) -
     };
     // A bare `stop` is not a name; use the message, or else the service.
     let is_bare = |entry: &Attribute| {
-        part_of_event(entry).is_some()
+        event_boundary(entry).is_some()
             && entry.value.as_str().is_some_and(|word| word.chars().all(char::is_alphabetic))
     };
     let mut common: Vec<Attribute> = entries.iter().map(named).collect();

@@ -6,10 +6,10 @@
 /// Returns the available memory in megabytes, if it is known and too low to continue with `spans`
 /// buffered spans.
 pub(crate) fn low_memory_mb(spans: usize) -> Option<u64> {
-    too_little(spans, free_by(&|path| std::fs::read_to_string(path).ok()))
+    is_insufficient(spans, free_bytes(&|path| std::fs::read_to_string(path).ok()))
 }
 
-fn too_little(spans: usize, free_bytes: Option<u64>) -> Option<u64> {
+fn is_insufficient(spans: usize, free_bytes: Option<u64>) -> Option<u64> {
     /// Extra bytes that a span needs while it is built, moved or compared.
     const BYTES_OF_SPAN: u64 = 500;
     free_bytes.filter(|free| spans as u64 * BYTES_OF_SPAN > *free).map(|free| free >> 20)
@@ -17,7 +17,7 @@ fn too_little(spans: usize, free_bytes: Option<u64>) -> Option<u64> {
 
 /// Returns the bytes available to this process, or `None` if unknown. `read` returns a file's
 /// content.
-fn free_by(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
+fn free_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
     [free_system_bytes(read), free_address_space_bytes(read), free_cgroup_bytes(read)]
         .into_iter()
         .flatten()
@@ -84,16 +84,16 @@ mod tests {
     use super::*;
 
     fn free(files: &[(&str, &str)]) -> Option<u64> {
-        free_by(&|path| {
+        free_bytes(&|path| {
             files.iter().find(|(name, _)| *name == path).map(|(_, text)| (*text).to_owned())
         })
     }
 
     #[test]
     fn low_memory_is_reported_early() {
-        assert_eq!(too_little(1_000_000, None), None, "nobody knows");
-        assert_eq!(too_little(1_000_000, Some(1 << 30)), None);
-        assert_eq!(too_little(1_000_000, Some(100 << 20)), Some(100));
+        assert_eq!(is_insufficient(1_000_000, None), None, "nobody knows");
+        assert_eq!(is_insufficient(1_000_000, Some(1 << 30)), None);
+        assert_eq!(is_insufficient(1_000_000, Some(100 << 20)), Some(100));
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub(crate) struct Window<R> {
     error: Option<io::Error>,
     /// Maximum window size and minimum fill size, in bytes.
     max_bytes: usize,
-    least_bytes: usize,
+    min_bytes: usize,
     /// Bytes and line breaks of the input before the buffer, and where the last line begins.
     bytes_before: usize,
     lines_before: usize,
@@ -73,7 +73,7 @@ impl<R: Input> Window<R> {
             has_ended: false,
             error: None,
             max_bytes: max_bytes.max(CHUNK_BYTES),
-            least_bytes: 1,
+            min_bytes: 1,
             bytes_before: 0,
             lines_before: 0,
             line_start: 0,
@@ -84,7 +84,7 @@ impl<R: Input> Window<R> {
 
     /// Sets the fill size to `bytes`, within the size limit.
     pub(crate) fn fill_with(&mut self, bytes: usize) {
-        self.least_bytes = bytes.clamp(1, self.max_bytes);
+        self.min_bytes = bytes.clamp(1, self.max_bytes);
     }
 
     /// Marks the input as binary, which disables line counting.
@@ -115,7 +115,7 @@ impl<R: Input> Window<R> {
 
     /// Returns the number of bytes left in an input that is parsed in place. For other inputs it is
     /// unknown.
-    pub(crate) fn bytes_to_come(&mut self) -> usize {
+    pub(crate) fn remaining_input_bytes(&mut self) -> usize {
         let start = self.start;
         match self.is_in_place {
             true => self.input.held().map_or(0, |held| held.len().saturating_sub(start)),
@@ -146,8 +146,8 @@ impl<R: Input> Window<R> {
             return Filled::Full;
         }
         self.move_to_front();
-        let wanted = (2 * self.end).clamp(self.least_bytes, self.max_bytes);
-        if self.is_in_place && self.see_more(wanted) {
+        let wanted = (2 * self.end).clamp(self.min_bytes, self.max_bytes);
+        if self.is_in_place && self.extend_in_place(wanted) {
             return Filled::More;
         }
         let room = (2 * self.buffer.len()).clamp(FIRST_BYTES, CHUNK_BYTES).max(wanted);
@@ -175,7 +175,7 @@ impl<R: Input> Window<R> {
 
     /// Extends the in-place window to `wanted` bytes. Returns `false` if the input's memory is
     /// exhausted; the remainder is then in the buffer.
-    fn see_more(&mut self, wanted: usize) -> bool {
+    fn extend_in_place(&mut self, wanted: usize) -> bool {
         match self.input.held() {
             Ok(held) if held.len() > self.end => {
                 self.end = held.len().min(wanted.max(CHUNK_BYTES));

@@ -54,7 +54,7 @@ impl Level {
 #[derive(Clone, Copy)]
 enum ProcessOf {
     /// An index into this trace's process names.
-    Named(u32),
+    Reference(u32),
     Inline(u32),
 }
 
@@ -204,7 +204,7 @@ impl JaegerJson {
         self.mark_non_empty();
         let process = match raw.process.take() {
             Some(process) => ProcessOf::Inline(resource(builder, process)),
-            None => ProcessOf::Named(self.name(&raw.process_id.0)),
+            None => ProcessOf::Reference(self.name(&raw.process_id.0)),
         };
         match into_span(raw, builder) {
             Some(span) => {
@@ -248,7 +248,7 @@ impl JaegerJson {
         for (index, process) in self.users.drain(..) {
             builder.traces.spans[index].resource = match process {
                 ProcessOf::Inline(resource) => resource,
-                ProcessOf::Named(place) => named[place as usize],
+                ProcessOf::Reference(place) => named[place as usize],
             };
         }
         self.processes.clear();

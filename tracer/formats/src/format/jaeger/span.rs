@@ -184,7 +184,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, builder: &mut Builder) -> Option<Span>
         span.parent_span_id.get_or_insert(raw.parent_span_id.span_id());
     }
     let interner = &mut builder.interner;
-    take_tags(&mut span, raw.tags, interner);
+    apply_tags(&mut span, raw.tags, interner);
     for log in raw.logs {
         span.events.push(event(log, interner));
     }
@@ -216,7 +216,7 @@ fn take_references(span: &mut Span, references: Vec<Reference<'_>>, builder: &mu
     }
 }
 
-fn take_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) {
+fn apply_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) {
     let mut status = StatusTags::default();
     let mut exact = (None, None);
     // The remaining tags become attributes.

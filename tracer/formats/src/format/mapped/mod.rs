@@ -20,7 +20,7 @@ use super::mapping::rule::{Field, Origin, RECORD_KEY};
 use super::parse::chunk::Chunk;
 use super::parse::ids::fnv1a_128;
 use super::parse::interner::Interner;
-use super::parse::loose::Loose;
+use super::parse::loose::LenientParser;
 use super::probe::prefix::InputPrefix;
 use super::reader::Reader;
 use super::table::objects::AnyTable;
@@ -53,7 +53,7 @@ pub(super) fn finds_more(input: &InputPrefix<'_>) -> bool {
         &mut by_names,
         usize::MAX,
     );
-    by_names.settle();
+    by_names.resolve_pending();
     let known = &by_names.traces.spans;
     if by_names.generated_ids < known.len() as u64 || has_parents(known) {
         return false;
@@ -175,7 +175,7 @@ impl MappedSpans {
 fn objects(text: &[u8], values: &mut Vec<Value>, interner: &mut Interner) -> (usize, Parsed<()>) {
     let mut at = next_object(text, 0);
     while at < text.len() {
-        let mut next = Loose::new(text, at, interner);
+        let mut next = LenientParser::new(text, at, interner);
         match next.value() {
             Ok(value) => values.extend(value),
             Err(fault) => return (at, Err(fault)),

@@ -6,9 +6,9 @@ use super::links::{Node, Trace};
 use super::rows::is_in_path;
 use crate::format::builder::Builder;
 use crate::format::fields::names::{END, PARENT_ID, START, names_time};
+use crate::format::generic::add_mapped_span;
 use crate::format::generic::durations::names_duration;
 use crate::format::generic::key_words::Words;
-use crate::format::generic::take_mapped;
 use crate::format::mapping::resolve::entry;
 use crate::format::mapping::rule::{Field, Rule};
 use crate::format::parse::ids::fnv1a_128;
@@ -30,7 +30,7 @@ impl Forest<'_> {
     /// Adds the span of `row`; returns `false` if it has none, or its times cannot be parsed.
     pub(super) fn add_span(&self, row: usize, builder: &mut Builder) -> bool {
         let Some(node) = &self.nodes[row] else { return false };
-        if !take_mapped(&self.translate(row, node), builder) {
+        if !add_mapped_span(&self.translate(row, node), builder) {
             return false;
         }
         let Some(span) = builder.traces.spans.last_mut() else { return false };

@@ -153,11 +153,14 @@ impl<'a> Roles<'a> {
             ranked(list, |column| column.words.rank_as_name().filter(|_| column.mostly(is_name)));
         let parent = parent(list);
         // The column that parent references point to is the span id, whatever its name.
-        let is_of_spans =
+        let is_child_list_key =
             |column: &Column<'a>| parent.is_some_and(|(_, ids)| std::ptr::eq(column, ids));
         let is_text = |value: &Value| text_of(value).is_some();
         let traces = ranked(list, |column| {
-            column.words.rank_as_trace().filter(|_| column.mostly(is_text) && !is_of_spans(column))
+            column
+                .words
+                .rank_as_trace()
+                .filter(|_| column.mostly(is_text) && !is_child_list_key(column))
         });
         let parent_index = parent.is_none().then(|| parent_index(list)).flatten();
         let (trace, depth) = (traces.first().copied(), depth(list));
@@ -204,8 +207,8 @@ fn parent<'a>(list: &'a Table<'a>) -> Option<(&'a Column<'a>, &'a Column<'a>)> {
                 let missing = named.difference(&own).count();
                 // A trace id may equal its root's id, but occurs in several rows.
                 let repeated = column.cells.len() - own.len();
-                let is_of_trace = column.words.has(&["trace"]) && repeated > 0;
-                (missing < named.len() && !is_of_trace)
+                let has_span_references = column.words.has(&["trace"]) && repeated > 0;
+                (missing < named.len() && !has_span_references)
                     .then_some(missing.saturating_mul(list.rows.len()) + repeated)
             });
             Some((parents, *ids.first()?))

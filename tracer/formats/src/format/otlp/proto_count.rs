@@ -5,8 +5,8 @@ use crate::fault::Parsed;
 use crate::protobuf::{BYTES, Tag, Wire};
 
 /// Tags of a request's resources, their scopes, and their spans.
-const RESOURCE: Tag = Tag { field: 1, layout: BYTES };
-const INNER: Tag = Tag { field: 2, layout: BYTES };
+const RESOURCE: Tag = Tag { field: 1, wire_type: BYTES };
+const INNER: Tag = Tag { field: 2, wire_type: BYTES };
 
 /// Returns the number of spans in an OTLP protobuf request.
 ///

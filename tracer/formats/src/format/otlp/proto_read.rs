@@ -26,7 +26,7 @@ enum Level {
 }
 
 /// A span in its `ScopeSpans`.
-const SPAN: Tag = Tag { field: 2, layout: BYTES };
+const SPAN: Tag = Tag { field: 2, wire_type: BYTES };
 
 /// Incremental reader for OTLP protobuf.
 pub(crate) struct OtlpProtobuf {
@@ -103,7 +103,7 @@ impl OtlpProtobuf {
     fn span_ahead<'a>(&self, wire: &Wire<'a>, before: u64) -> Option<(&'a [u8], &'a [u8])> {
         let (Level::Scope, end) = *self.open.last()? else { return None };
         let (span, rest) = wire.field_ahead(SPAN)?;
-        let is_inside = before + wire.at_rest(rest) as u64 <= end;
+        let is_inside = before + wire.offset_of_rest(rest) as u64 <= end;
         let is_skipped = before + (wire.at() as u64) < self.skipped_to;
         (is_inside && !is_skipped).then_some((span, rest))
     }
@@ -141,7 +141,7 @@ impl OtlpProtobuf {
             Err(fault) if fault.is_truncated() || !is_other_signal(message) => return Err(fault),
             Err(_) => builder.notices.other_signals += 1,
         }
-        wire.go_on_at(rest);
+        wire.advance_to(rest);
         Ok(())
     }
 
@@ -163,7 +163,7 @@ impl OtlpProtobuf {
             return Ok(());
         }
         let tag = wire.tag()?;
-        if tag.layout != BYTES {
+        if tag.wire_type != BYTES {
             wire.skip(tag)?;
             return within(wire, before, end);
         }

@@ -39,13 +39,13 @@ pub(super) fn last_span<'a>(
 
 /// Fast path: decodes the next field if it is this one, without dispatching on the tag.
 #[inline(always)]
-fn usual<const FIELD: u32, const LAYOUT: u32>(
+fn usual<const FIELD: u32, const WIRE_TYPE: u32>(
     wire: &mut Wire<'_>,
     span: &mut Span,
     values: &mut Values<'_>,
 ) -> Parsed<()> {
-    let tag = Tag { field: FIELD, layout: LAYOUT };
-    match wire.takes(tag) {
+    let tag = Tag { field: FIELD, wire_type: WIRE_TYPE };
+    match wire.consume_tag(tag) {
         true => field(wire, tag, span, values),
         false => Ok(()),
     }
@@ -54,7 +54,7 @@ fn usual<const FIELD: u32, const LAYOUT: u32>(
 /// Reads the value of a span's field.
 #[inline(always)]
 fn field(wire: &mut Wire<'_>, tag: Tag, span: &mut Span, values: &mut Values<'_>) -> Parsed<()> {
-    match (tag.field, tag.layout) {
+    match (tag.field, tag.wire_type) {
         (1, BYTES) => span.trace_id = trace_id(wire)?,
         (2, BYTES) => span.span_id = span_id(wire)?,
         (3, BYTES) => span.trace_state = text(wire, values.interner)?,
@@ -85,7 +85,7 @@ fn other(wire: &mut Wire<'_>, tag: Tag, of: &str, last_known: u32) -> Parsed<()>
     if tag.field <= last_known {
         return Err(Fault::invalid(
             wire.at(),
-            format!("field {} of {of} has the unexpected wire type {}", tag.field, tag.layout),
+            format!("field {} of {of} has the unexpected wire type {}", tag.field, tag.wire_type),
         ));
     }
     wire.skip(tag)
@@ -138,7 +138,7 @@ fn wrong_id(wire: &Wire<'_>, of: &str, expected: usize, found: &[u8]) -> Box<Fau
 fn status(wire: &mut Wire<'_>, interner: &mut Interner) -> Parsed<Status> {
     let (mut code, mut message) = (0, ArcStr::default());
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (2, BYTES) => message = text(wire, interner)?,
             (3, VARINT) => code = wire.varint()? as i64,
             // Field 1 was a code before 2022.
@@ -153,7 +153,7 @@ fn event(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<SpanEvent> {
     let (mut time_ns, mut title, mut dropped_attributes) = (0, None, 0);
     let first = values.scratch.len();
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (1, FIXED64) => time_ns = wire.fixed64()?,
             (2, BYTES) => title = Some(name(wire, values.interner)?),
             (3, BYTES) => attributes(wire, values, tag)?,
@@ -170,7 +170,7 @@ fn link(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Link> {
     let mut link = new_link();
     let first = values.scratch.len();
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (1, BYTES) => link.trace_id = trace_id(wire)?,
             (2, BYTES) => link.span_id = span_id(wire)?,
             (3, BYTES) => link.trace_state = text(wire, values.interner)?,
@@ -188,15 +188,15 @@ fn link(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Link> {
 /// Appends an attribute to the scratch list, and all directly following ones with the same `tag`.
 fn attributes(wire: &mut Wire<'_>, values: &mut Values<'_>, tag: Tag) -> Parsed<()> {
     loop {
-        let plain = wire.few_bytes_ahead().and_then(|(message, rest)| {
+        let plain = wire.short_bytes_ahead().and_then(|(message, rest)| {
             plain_attribute(message, values)?;
             Some(rest)
         });
         match plain {
-            Some(rest) => wire.go_on_at(rest),
+            Some(rest) => wire.advance_to(rest),
             None => any_attribute(wire, values)?,
         }
-        if !wire.takes(tag) {
+        if !wire.consume_tag(tag) {
             return Ok(());
         }
     }
@@ -231,7 +231,7 @@ fn plain_attribute(message: &[u8], values: &mut Values<'_>) -> Option<()> {
 fn any_attribute(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<()> {
     let (mut key, mut content) = (None, None);
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (1, BYTES) => key = Some(name(wire, values.interner)?),
             (2, BYTES) => content = Some(value(wire, values)?),
             _ => other(wire, tag, "an attribute", 2)?,
@@ -247,7 +247,7 @@ fn any_attribute(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<()> {
 fn value(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Value> {
     let mut found = None;
     wire.message(|wire, tag| {
-        found = Some(match (tag.field, tag.layout) {
+        found = Some(match (tag.field, tag.wire_type) {
             (1, BYTES) => Value::Str(text(wire, values.interner)?),
             (2, VARINT) => Value::Bool(wire.varint()? != 0),
             (3, VARINT) => Value::Int(wire.varint()? as i64),
@@ -265,7 +265,7 @@ fn value(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Value> {
 fn array(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Vec<Value>> {
     let mut list = Vec::new();
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (1, BYTES) => list.push(value(wire, values)?),
             _ => other(wire, tag, "a list", 1)?,
         }
@@ -277,7 +277,7 @@ fn array(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Vec<Value>> {
 /// Reads the attributes of a message in which they are field 1: nested ones, or a resource's.
 pub(crate) fn map(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Vec<Attribute>> {
     let first = values.scratch.len();
-    wire.message(|wire, tag| match (tag.field, tag.layout) {
+    wire.message(|wire, tag| match (tag.field, tag.wire_type) {
         (1, BYTES) => attributes(wire, values, tag),
         _ => other(wire, tag, "a message with attributes", 1),
     })?;
@@ -289,7 +289,7 @@ pub(crate) fn scope(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Scop
     let mut scope = Scope::default();
     let first = values.scratch.len();
     wire.message(|wire, tag| {
-        match (tag.field, tag.layout) {
+        match (tag.field, tag.wire_type) {
             (1, BYTES) => scope.name = name(wire, values.interner)?,
             (2, BYTES) => scope.version = name(wire, values.interner)?,
             (3, BYTES) => attributes(wire, values, tag)?,

@@ -159,10 +159,10 @@ fn fits(chunk: Chunk<'_>, shape: &Shape, fields: &mut usize) -> bool {
             Ok(tag) => tag,
             Err(fault) => return may_end(fault),
         };
-        let known = shape.0.iter().find(|known| (known.0, known.1) == (tag.field, tag.layout));
+        let known = shape.0.iter().find(|known| (known.0, known.1) == (tag.field, tag.wire_type));
         let Some((_, _, content)) = known else { return false };
         *fields += 1;
-        if tag.layout != BYTES {
+        if tag.wire_type != BYTES {
             match wire.skip(tag) {
                 Ok(()) => continue,
                 Err(fault) => return may_end(fault),
@@ -207,7 +207,7 @@ fn content_fits(chunk: Chunk<'_>, length: u64, content: Content, fields: &mut us
 pub(crate) fn other_message(prefix: &[u8]) -> Option<&'static str> {
     let mut wire = Wire::new(prefix);
     let tag = wire.tag().ok()?;
-    if (tag.field, tag.layout) != (1, BYTES) {
+    if (tag.field, tag.wire_type) != (1, BYTES) {
         return None;
     }
     let length = usize::try_from(wire.varint().ok()?).ok()?;

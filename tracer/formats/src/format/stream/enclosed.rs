@@ -29,22 +29,22 @@ const SPANS: &str = "recorded.spans";
 /// Attribute with the compressed spans.
 const PACKED: &str = "recorded.otlp_gzip";
 /// Maximum number of spans per event.
-const SPANS_MAX: usize = 1_000;
+const MAX_SPANS: usize = 1_000;
 /// Maximum decompressed size of one event in bytes: a thousand spans of 64 KB.
-const UNPACKED_BYTES_MAX: u64 = 64 << 20;
+const MAX_DECOMPRESSED_BYTES: u64 = 64 << 20;
 /// Maximum decompressed size of all events of a set, in bytes.
-const ALL_UNPACKED_BYTES_MAX: u64 = 1 << 30;
+const MAX_TOTAL_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
 /// Compresses `spans`, which belong to `traces`, into events at `time_ns`. Returns no events if
 /// there are no spans.
 #[doc(hidden)]
 pub fn enclose(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> Vec<SpanEvent> {
-    let chunks = spans.chunks(SPANS_MAX);
+    let chunks = spans.chunks(MAX_SPANS);
     chunks.map(|chunk| event(traces, chunk, time_ns)).collect()
 }
 
 fn event(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> SpanEvent {
-    let packed = pack(traces, spans);
+    let packed = compress(traces, spans);
     let attribute = |key: &'static str, value| Attribute { key: key.into(), value };
     let count = i64::try_from(spans.len()).unwrap_or(i64::MAX);
     SpanEvent {
@@ -58,7 +58,7 @@ fn event(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> SpanEvent {
     }
 }
 
-fn pack(traces: &TraceSet, spans: &[&Span]) -> String {
+fn compress(traces: &TraceSet, spans: &[&Span]) -> String {
     // Include only the referenced resources, so that each event is self-contained.
     let mut set = TraceSet::default();
     let mut known: Vec<u32> = Vec::new();
@@ -87,13 +87,13 @@ pub fn open(traces: TraceSet) -> TraceSet {
         return traces;
     }
     let TraceSet { resources, spans } = traces;
-    let mut opened = Opened::default();
+    let mut opened = MergedSet::default();
     let mut explanations = Vec::new();
-    let mut bytes_left = ALL_UNPACKED_BYTES_MAX;
+    let mut bytes_left = MAX_TOTAL_DECOMPRESSED_BYTES;
     for span in spans {
         let packed = span.events.iter().filter_map(packed);
         let recorded: Option<Vec<TraceSet>> = match *span.scope_name == *SCOPE {
-            true => packed.map(|text| unpack(text, &mut bytes_left)).collect(),
+            true => packed.map(|text| decompress(text, &mut bytes_left)).collect(),
             false => None,
         };
         match recorded {
@@ -112,11 +112,11 @@ pub fn open(traces: TraceSet) -> TraceSet {
 
 /// A set merged from other sets, with only the resources that its spans refer to.
 #[derive(Default)]
-struct Opened {
+struct MergedSet {
     traces: TraceSet,
 }
 
-impl Opened {
+impl MergedSet {
     fn push(&mut self, resources: &[Resource], span: Span) {
         let resource = resources.get(span.resource as usize).cloned().unwrap_or_default();
         let resource = self.place_of(resource);
@@ -146,9 +146,9 @@ fn packed(event: &SpanEvent) -> Option<&str> {
     (*event.name == *EVENT).then(|| find(&event.attributes, PACKED).and_then(Value::as_str))?
 }
 
-fn unpack(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {
+fn decompress(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {
     let packed = STANDARD.decode(text).ok()?;
-    let limit = UNPACKED_BYTES_MAX.min(*bytes_left);
+    let limit = MAX_DECOMPRESSED_BYTES.min(*bytes_left);
     let mut bytes = Vec::new();
     GzDecoder::new(&packed[..]).take(limit.saturating_add(1)).read_to_end(&mut bytes).ok()?;
     let length = bytes.len() as u64;

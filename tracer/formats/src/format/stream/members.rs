@@ -106,7 +106,7 @@ impl Members {
         while let Some(Current { stream, error, .. }) = &mut self.current {
             mem::swap(&mut outer.notices, &mut stream.builder.notices);
             *error = stream.fill_whole().err();
-            stream.builder.settle();
+            stream.builder.resolve_pending();
             let mut traces = mem::take(&mut stream.builder.traces);
             mem::swap(&mut outer.notices, &mut stream.builder.notices);
             let is_zipkin = stream.format == Format::ZipkinJson;

@@ -127,7 +127,7 @@ pub struct SpanStream<R> {
     pending_spans: PendingSpans,
     /// The parallel reader, while the input allows it, and the batches that it has produced.
     sections: Option<Sections>,
-    of_sections: vec::IntoIter<TraceSet>,
+    section_batches: vec::IntoIter<TraceSet>,
     /// Thread budget for parsing ahead.
     threads: Threads,
     /// Maximum number of bytes to read.
@@ -188,7 +188,7 @@ impl<R: BufRead> SpanStream<R> {
             options,
             pending_spans: PendingSpans::default(),
             sections: None,
-            of_sections: vec::IntoIter::default(),
+            section_batches: vec::IntoIter::default(),
             threads: Threads::default(),
             max_bytes: u64::MAX,
             spans_at_last_check: 0,
@@ -291,13 +291,13 @@ impl<R: BufRead> SpanStream<R> {
     /// Returns the reader's warnings so far. For those that can be derived from the spans, see
     /// [`anomalies`](super::anomalies).
     pub fn warnings(&self) -> Vec<Warning> {
-        report::noticed(&self.builder)
+        report::reader_warnings(&self.builder)
     }
 
     /// Reads until the batch has `max_spans` spans or reaches its approximate byte limit. Returns
     /// whether the input has ended.
     fn fill_batch(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
-        let outcome = self.read_on(max_spans, max_bytes);
+        let outcome = self.read_more(max_spans, max_bytes);
         if !matches!(outcome, Ok(false)) {
             self.reader.finish(&mut self.builder);
         }
@@ -312,7 +312,7 @@ impl<R: BufRead> SpanStream<R> {
         }
     }
 
-    fn read_on(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
+    fn read_more(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
         let first_byte = self.window.taken();
         loop {
             let before = self.window.taken();
@@ -390,10 +390,10 @@ impl<R: BufRead> SpanStream<R> {
 
     /// Returns the reader's next batch, which may be empty.
     fn read_batch(&mut self, batch_spans: usize) -> TraceSet {
-        if self.of_sections.as_slice().is_empty() {
-            self.of_sections = self.read_sections(batch_spans).unwrap_or_default().into_iter();
+        if self.section_batches.as_slice().is_empty() {
+            self.section_batches = self.read_sections(batch_spans).unwrap_or_default().into_iter();
         }
-        if let Some(batch) = self.of_sections.next() {
+        if let Some(batch) = self.section_batches.next() {
             self.builder.emitted += batch.spans.len();
             return batch;
         }
@@ -406,7 +406,7 @@ impl<R: BufRead> SpanStream<R> {
             let filled = self.fill_batch(max_spans, BATCH_BYTES);
             self.has_ended = !matches!(filled, Ok(false));
             self.error = filled.err();
-            if self.has_ended || !self.builder.wants_more() {
+            if self.has_ended || !self.builder.needs_more_spans() {
                 return self.reader.take_batch(&mut self.builder);
             }
             max_spans = self.builder.traces.spans.len() + batch_spans;

@@ -71,7 +71,7 @@ impl<R: BufRead> SpanStream<R> {
     /// Reserves capacity for the extrapolated number of spans, if the remaining input size is
     /// known. This avoids copying the list each time that it grows.
     pub(super) fn reserve_expected(&mut self) {
-        let to_come = self.window.bytes_to_come();
+        let to_come = self.window.remaining_input_bytes();
         let spans = &mut self.builder.traces.spans;
         let a_byte = spans.len() as f64 / self.window.taken().max(1) as f64;
         let expected = |bytes: usize| (bytes as f64 * a_byte * 1.1) as usize;

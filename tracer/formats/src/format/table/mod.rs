@@ -9,13 +9,13 @@ mod type_row;
 
 use super::builder::Builder;
 use super::generic::{
-    ColumnFormats, Lookahead, can_be_requests, can_be_spans, can_hold_spans, must_be_exact,
-    names_id, take_line, take_request, take_span, without_prefix,
+    ColumnFormats, Lookahead, add_request, add_span, can_be_requests, can_be_spans, can_hold_spans,
+    must_be_exact, names_id, take_line, without_prefix,
 };
 use super::notice_collector::Meaning;
 use super::parse::chunk::Chunk;
 use super::parse::interner::Interner;
-use super::parse::loose::Loose;
+use super::parse::loose::LenientParser;
 use super::probe::prefix::InputPrefix;
 use super::reader::Reader;
 use crate::delimited::row;
@@ -28,7 +28,7 @@ pub(super) const SEPARATORS: [u8; 4] = *b",;\t|";
 /// Maximum number of lines above the header.
 const MAX_LINES_ABOVE: usize = 10;
 /// Maximum bytes of non-span rows before the first span; exports may also contain log records.
-const MAX_BROKEN_BYTES: usize = 16 << 20;
+const MAX_INVALID_BYTES: usize = 16 << 20;
 /// Maximum number of characters of a row in an error message.
 const MAX_SHOWN: usize = 200;
 
@@ -38,7 +38,7 @@ pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
 }
 
 /// Returns whether the input has span rows but no header.
-pub(super) fn lacks_names(input: &InputPrefix<'_>) -> bool {
+pub(super) fn lacks_header(input: &InputPrefix<'_>) -> bool {
     /// Minimum number of columns for a span: ids, a name and two times.
     const COLUMNS: usize = 5;
     let is_trace_id = |cell: &String| {
@@ -62,7 +62,7 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
         let columns: Vec<String> = cells.into_iter().map(name).collect::<Option<_>>()?;
         let is_match = can_be_spans(columns.iter().map(|column| &**column));
         return is_match.then_some((
-            Table { form: Form::Lists, columns, take: take_span, prefix: None },
+            Table { form: Form::Lists, columns, take: add_span, prefix: None },
             length,
         ));
     }
@@ -73,11 +73,11 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
     for _ in 0..MAX_LINES_ABOVE {
         for separator in SEPARATORS {
             let Some((columns, length)) = row(&text[at..], separator) else { continue };
-            let can_be = |columns: &[String]| how_to_take(columns).is_some();
+            let can_be = |columns: &[String]| row_handler(columns).is_some();
             let renamed = (!can_be(&columns)).then(|| without_prefix(&columns, can_be)).flatten();
             let (prefix, columns) =
                 renamed.map_or((None, columns), |renamed| (Some(renamed.0), renamed.1));
-            if let Some(take) = how_to_take(&columns) {
+            if let Some(take) = row_handler(&columns) {
                 let form = Form::Cells { separator };
                 let begin = at + length;
                 let below = row(&text[begin..], separator);
@@ -93,17 +93,17 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
 }
 
 /// Adds the spans of a row; returns whether it has any.
-type Take = fn(&[Attribute], &mut Builder) -> bool;
+type RowHandler = fn(&[Attribute], &mut Builder) -> bool;
 
 /// Chooses the row handler for these columns: spans, containers of spans, or requests without ids.
-fn how_to_take(columns: &[String]) -> Option<Take> {
+fn row_handler(columns: &[String]) -> Option<RowHandler> {
     let names = || columns.iter().map(|column| &**column);
     if can_be_spans(names()) {
-        Some(take_span)
+        Some(add_span)
     } else if can_hold_spans(names()) {
-        Some(|row, builder| take_line(row, builder) || take_request(row, builder))
+        Some(|row, builder| take_line(row, builder) || add_request(row, builder))
     } else {
-        can_be_requests(names()).then_some(take_request)
+        can_be_requests(names()).then_some(add_request)
     }
 }
 
@@ -120,7 +120,7 @@ enum Form {
 struct Table {
     form: Form,
     columns: Vec<String>,
-    take: Take,
+    take: RowHandler,
     /// The prefix that was stripped from the column names.
     prefix: Option<String>,
 }
@@ -153,7 +153,7 @@ impl TableOfSpans {
                     Some(length)
                 };
                 self.lookahead
-                    .settle(&mut self.formats, chunk, at + length, limit, observe)
+                    .resolve_pending(&mut self.formats, chunk, at + length, limit, observe)
                     .then_some(())?;
                 self.formats.normalize_json(&mut object, &mut builder.notices);
             }
@@ -168,7 +168,7 @@ impl TableOfSpans {
                 Some(length)
             };
             self.lookahead
-                .settle(&mut self.formats, chunk, at + length, limit, observe)
+                .resolve_pending(&mut self.formats, chunk, at + length, limit, observe)
                 .then_some(())?;
             self.formats.normalize_row(&mut cells, &mut builder.notices);
         }
@@ -202,7 +202,7 @@ impl Reader for TableOfSpans {
         let rows = Chunk { bytes: chunk.bytes.strip_suffix(b"\r").unwrap_or(chunk.bytes), ..chunk };
         // Remember bad rows before the first span: if no span follows, the first of them is the
         // error.
-        let (mut broken, mut count) = (None::<Broken>, 0);
+        let (mut broken, mut count) = (None::<InvalidRow>, 0);
         while builder.traces.spans.len() < max_spans {
             let Some((entries, length)) = self.row(rows, at, builder.lookahead_bytes, builder)
             else {
@@ -218,12 +218,12 @@ impl Reader for TableOfSpans {
                 Ok(false) => {}
                 Err(_) if builder.whole_spans() > 0 => builder.notices.no_spans += 1,
                 Err(reason) => {
-                    broken.get_or_insert(Broken { at, reason });
+                    broken.get_or_insert(InvalidRow { at, reason });
                     count += 1;
                 }
             }
-            if let Some(Broken { at, reason }) =
-                broken.take_if(|broken| at - broken.at > MAX_BROKEN_BYTES)
+            if let Some(InvalidRow { at, reason }) =
+                broken.take_if(|broken| at - broken.at > MAX_INVALID_BYTES)
             {
                 return (at, Err(Fault::invalid(at, reason)));
             }
@@ -246,13 +246,13 @@ impl Reader for TableOfSpans {
             };
             builder.notices.check_utf8(&text[at..at + length]);
             if let Err(reason) = entries.and_then(|entries| self.take(&entries, builder)) {
-                broken.push(Broken { at, reason });
+                broken.push(InvalidRow { at, reason });
             }
             at += length;
         }
         match (builder.whole_spans(), broken.is_empty()) {
             (0, false) => {
-                let Broken { at, reason } = broken.swap_remove(0);
+                let InvalidRow { at, reason } = broken.swap_remove(0);
                 Err(Fault::invalid(at, reason))
             }
             _ => {
@@ -264,7 +264,7 @@ impl Reader for TableOfSpans {
 }
 
 /// A row that is not a valid span.
-struct Broken {
+struct InvalidRow {
     at: usize,
     reason: String,
 }
@@ -348,7 +348,7 @@ fn list(text: &[u8], interner: &mut Interner) -> Option<(Vec<Option<Value>>, usi
     if line.is_empty() {
         return Some((Vec::new(), end + 1));
     }
-    let inner = line.strip_prefix(b"[").map(|_| Loose::new(line, 0, interner).value());
+    let inner = line.strip_prefix(b"[").map(|_| LenientParser::new(line, 0, interner).value());
     let cells = match inner {
         Some(Ok(Some(Value::Array(values)))) => {
             // Missing values are empty strings in this format.
@@ -385,7 +385,7 @@ fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
         })
     };
     if cell.starts_with('{') || is_list() {
-        let mut text = Loose::new(cell.as_bytes(), 0, interner);
+        let mut text = LenientParser::new(cell.as_bytes(), 0, interner);
         if let Ok(value) = text.value()
             && text.at == cell.len()
         {

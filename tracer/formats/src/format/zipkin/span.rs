@@ -53,7 +53,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, interner: &mut Interner) -> Option<OfS
         });
     }
     set_times(&mut span, raw.timestamp.filter(|time| *time != 0), raw.duration);
-    take_tags(&mut span, raw.tags, interner);
+    apply_tags(&mut span, raw.tags, interner);
     // The service is the resource; addresses differ between spans of one service and stay with them.
     let local = raw.local_endpoint.unwrap_or_default();
     add_address(&mut span, &local, [LOCAL_ADDRESS, LOCAL_PORT], interner);
@@ -89,7 +89,7 @@ fn kind(text: &str) -> SpanKind {
 
 /// Converts tags to attributes, and restores the span fields that OpenTelemetry's exporter wrote as
 /// tags.
-fn take_tags(span: &mut Span, tags: Vec<(Text<'_>, Plain<'_>)>, interner: &mut Interner) {
+fn apply_tags(span: &mut Span, tags: Vec<(Text<'_>, Plain<'_>)>, interner: &mut Interner) {
     let mut error = None;
     let mut code = None;
     span.attributes.reserve_exact(tags.len());

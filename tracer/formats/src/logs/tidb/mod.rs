@@ -17,17 +17,17 @@ mod store_request;
 
 use memchr::memchr_iter;
 
-use super::Unread;
+use super::SkipCounts;
 use super::brackets::Pair;
 use super::identity::Identity;
 use super::node::NodeEvent;
-use super::time::parse_moment;
+use super::time::parse_timestamp;
 use fields::Field;
 pub(crate) use plan::{PlanReader, is_plan};
 use raftlens_model::{Happening, TraceSet};
-use record::{Record, goes_on, next_statement, take_fields};
+use record::{Record, continues, next_statement, take_fields};
 pub(crate) use rows::{RowsReader, are_rows};
-use spans::{Known, Slowest, Stores};
+use spans::{ReaderState, Slowest, Stores};
 
 /// Service name of TiDB.
 const SERVICE: &str = "TiDB";
@@ -62,7 +62,7 @@ pub(crate) struct Statements {
     servers: Vec<Server>,
     stores: Stores,
     slowest: Slowest,
-    unread: Unread,
+    unread: SkipCounts,
 }
 
 impl Statements {
@@ -74,23 +74,24 @@ impl Statements {
             || record.text(Field::Time).contains(':');
         let is_added = self.try_add(record, sql, traces).is_some();
         self.unread.skipped += usize::from(is_statement && !is_added);
-        self.unread.truncated += usize::from(is_added && record.has_cut_plan());
+        self.unread.truncated += usize::from(is_added && record.has_truncated_plan());
     }
 
     /// Returns the counts of unusable statements since the last call.
-    pub(super) fn take_unread(&mut self) -> Unread {
+    pub(super) fn take_skipped(&mut self) -> SkipCounts {
         std::mem::take(&mut self.unread)
     }
 
     fn try_add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) -> Option<()> {
         let took_ns = record.ns(Field::Took);
         let logged =
-            parse_moment(record.text(Field::Time).as_bytes(), 1970).map(|moment| moment.ns);
+            parse_timestamp(record.text(Field::Time).as_bytes(), 1970).map(|log_time| log_time.ns);
         let logged = record.ended_ns.or(logged);
         // An excerpt of the log may lack the record's first line.
-        let began = || (record.number(Field::StartTs) >> TIMESTAMP_SHIFT).checked_mul(1_000_000);
-        let end_ns =
-            logged.or_else(|| began().filter(|time_ns| *time_ns > 0)?.checked_add(took_ns))?;
+        let parse_step_start =
+            || (record.number(Field::StartTs) >> TIMESTAMP_SHIFT).checked_mul(1_000_000);
+        let end_ns = logged
+            .or_else(|| parse_step_start().filter(|time_ns| *time_ns > 0)?.checked_add(took_ns))?;
         if took_ns == 0 || took_ns > end_ns {
             return None;
         }
@@ -112,7 +113,7 @@ impl Statements {
         });
         let server = self.servers.get_mut(at)?;
         server.last_ns = server.last_ns.max(end_ns);
-        let known = Known {
+        let known = ReaderState {
             identity: &mut server.identity,
             stores: &mut self.stores,
             slowest: &mut self.slowest,
@@ -156,8 +157,8 @@ impl Statements {
     }
 
     /// Resets the resource indices after a batch was emitted.
-    pub(super) fn batch_is_taken(&mut self) {
-        self.servers.iter_mut().for_each(|server| server.identity.forget_resource());
+    pub(super) fn reset_batch(&mut self) {
+        self.servers.iter_mut().for_each(|server| server.identity.reset_resource());
         self.stores.forget();
     }
 }
@@ -172,10 +173,10 @@ pub(crate) trait ReadStatements: Send {
     fn finish(&mut self, rest: &[u8], traces: &mut TraceSet);
 
     /// Resets the resource indices after a batch was emitted.
-    fn batch_is_taken(&mut self);
+    fn reset_batch(&mut self);
 
     /// Returns the counts of unusable statements since the last call.
-    fn take_unread(&mut self) -> Unread;
+    fn take_skipped(&mut self) -> SkipCounts;
 }
 
 /// Incremental reader for the slow log.
@@ -214,12 +215,12 @@ impl ReadStatements for SlowLogReader {
         self.statements.finish(traces);
     }
 
-    fn batch_is_taken(&mut self) {
-        self.statements.batch_is_taken();
+    fn reset_batch(&mut self) {
+        self.statements.reset_batch();
     }
 
-    fn take_unread(&mut self) -> Unread {
-        self.statements.take_unread()
+    fn take_skipped(&mut self) -> SkipCounts {
+        self.statements.take_skipped()
     }
 }
 
@@ -237,16 +238,16 @@ impl SlowLogReader {
         let mut behind = bytes.get(fields_bytes..).unwrap_or_default();
         let mut next = next_statement(behind);
         let mut is_rejoined = false;
-        let unbroken;
+        let rejoin;
         if fields_lines > 0
             && let Some(at) = next
-            && goes_on(behind.get(at..).unwrap_or_default())
+            && continues(behind.get(at..).unwrap_or_default())
         {
             is_rejoined = true;
-            unbroken = record::unbroken(bytes, fields_bytes);
+            rejoin = record::rejoin(bytes, fields_bytes);
             record = Record::new(self.lines + 1);
-            take_fields(&unbroken.text, &mut record);
-            (fields_bytes, fields_lines) = unbroken.taken;
+            take_fields(&rejoin.text, &mut record);
+            (fields_bytes, fields_lines) = rejoin.taken;
             behind = bytes.get(fields_bytes..).unwrap_or_default();
             next = next_statement(behind);
         }

@@ -77,7 +77,7 @@ impl<'a> Record<'a> {
     }
 
     /// Returns whether a plan lacks the end of the call that TiDB writes around it.
-    pub(super) fn has_cut_plan(&self) -> bool {
+    pub(super) fn has_truncated_plan(&self) -> bool {
         let plans = [Field::Plan, Field::BinaryPlan].map(|field| self.text(field).trim_end());
         plans.iter().any(|plan| plan.starts_with("tidb_decode") && !plan.ends_with(')'))
     }
@@ -176,7 +176,7 @@ pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usiz
 }
 
 /// The rejoined fields of a statement whose long lines were wrapped when it was copied.
-pub(super) struct Unbroken {
+pub(super) struct RejoinedFields {
     /// The fields, with their original line breaks.
     pub(super) text: Vec<u8>,
     /// Their size in the log, in bytes and lines.
@@ -185,17 +185,17 @@ pub(super) struct Unbroken {
 
 /// Returns whether fields that seem to start a statement continue the previous one, because no
 /// statement starts with them.
-pub(super) fn goes_on(fields: &[u8]) -> bool {
+pub(super) fn continues(fields: &[u8]) -> bool {
     let begins = |field| matches!(field, Field::Time | Field::StartTs | Field::User);
     first_field(fields).is_some_and(|field| !begins(field))
 }
 
 /// Rejoins wrapped lines. `behind_bytes` is the offset at which the fields seemed to end.
-pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
+pub(super) fn rejoin(bytes: &[u8], behind_bytes: usize) -> RejoinedFields {
     let mut end = behind_bytes;
     while let Some(behind) = bytes.get(end..)
         && let Some(next) = next_statement(behind).filter(|next| *next > 0)
-        && goes_on(behind.get(next..).unwrap_or_default())
+        && continues(behind.get(next..).unwrap_or_default())
     {
         end += next;
         while let Some(line) = bytes.get(end..).filter(|line| line.starts_with(LINE.as_bytes())) {
@@ -214,7 +214,7 @@ pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
         text.extend_from_slice(line);
         lines += 1;
     }
-    Unbroken { text, taken: (end, lines) }
+    RejoinedFields { text, taken: (end, lines) }
 }
 
 /// Returns whether word wrapping dropped a space between `before` and `line`: after the name of a

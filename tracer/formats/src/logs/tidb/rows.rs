@@ -7,7 +7,7 @@ use super::fields::Field;
 use super::record::Record;
 use super::{ReadStatements, Statements};
 use crate::delimited::row;
-use crate::logs::Unread;
+use crate::logs::SkipCounts;
 use raftlens_model::TraceSet;
 
 /// Supported cell separators.
@@ -95,12 +95,12 @@ impl ReadStatements for RowsReader {
         self.statements.finish(traces);
     }
 
-    fn batch_is_taken(&mut self) {
-        self.statements.batch_is_taken();
+    fn reset_batch(&mut self) {
+        self.statements.reset_batch();
     }
 
-    fn take_unread(&mut self) -> Unread {
-        self.statements.take_unread()
+    fn take_skipped(&mut self) -> SkipCounts {
+        self.statements.take_skipped()
     }
 }
 

@@ -4,7 +4,7 @@
 use super::fields::Field;
 use super::plan::Plan;
 use super::record::Record;
-use super::statement::{Evidence, PARTS_MAX, Part, parts};
+use super::statement::{Evidence, PHASES_MAX, Phase, phases};
 use crate::logs::attributes::{number, resource, shared, text};
 use crate::logs::identity::Identity;
 use crate::logs::request::shortened;
@@ -15,7 +15,7 @@ use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, Trace
 /// Service name of the stores that a statement refers to.
 const STORE: &str = "TiKV";
 /// Number of bytes of a statement that are searched for its table name.
-const LOOKED_AT_BYTES: usize = 2_000;
+const INSPECTED_BYTES: usize = 2_000;
 
 /// The stores seen so far, with their resource indices in the current batch.
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ impl Slowest {
 
 /// The latency breakdown of a statement.
 struct Breakdown<'a> {
-    parts: Vec<Part<'a>>,
+    phases: Vec<Phase<'a>>,
     /// Its plan, if that was decoded.
     plan: Option<&'a Plan>,
     /// Additional evidence from the plan.
@@ -72,55 +72,56 @@ fn break_down<'a>(
     plan: &'a mut Option<Plan>,
     slowest: &mut Slowest,
 ) -> Breakdown<'a> {
-    let mut parts = parts(record, took_ns);
-    let named_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
+    let mut phases = phases(record, took_ns);
+    let named_ns: u64 =
+        phases.iter().filter(|phase| !phase.is_subphase).map(|phase| phase.ns).sum();
     let open_ns = took_ns.saturating_sub(named_ns);
-    let longest = longest(&parts).filter(|part| part.ns > open_ns);
-    let step = longest.map_or(StoreStep::Operator, |part| part.step);
+    let longest = longest(&phases).filter(|phase| phase.ns > open_ns);
+    let step = longest.map_or(StoreStep::Operator, |phase| phase.step);
     // These steps are remainders or totals, which the plan may divide.
     let is_coarse = matches!(step, StoreStep::OnTheWay | StoreStep::LockKeys);
     if !slowest.is_new_maximum(step, took_ns) && step != StoreStep::Operator && !is_coarse {
-        return Breakdown { parts, plan: None, words: None };
+        return Breakdown { phases, plan: None, words: None };
     }
     // The second field is equivalent, and is present when the first was too long.
     let found = [Field::Plan, Field::BinaryPlan]
         .into_iter()
         .find_map(|field| Some((field, Plan::from_field(record.text(field))?)));
-    let Some((field, found)) = found else { return Breakdown { parts, plan: None, words: None } };
+    let Some((field, found)) = found else { return Breakdown { phases, plan: None, words: None } };
     let plan = plan.insert(found);
-    let least_ns = took_ns / PARTS_MAX;
+    let min_ns = took_ns / PHASES_MAX;
     let waited = record.ns(Field::WaitMax) > record.ns(Field::ProcessMax);
     let store = if waited { Field::WaitAddress } else { Field::ProcessAddress };
     let mut words = plan.longest(record.text(store));
     let is_finer = is_coarse && plan.has_further_waits() && plan.took_ns() > took_ns / 2;
     if is_finer || step == StoreStep::Operator && plan.took_ns() > open_ns / 2 {
-        parts = plan.parts(plan.took_ns().min(took_ns), least_ns.max(1));
+        phases = plan.phases(plan.took_ns().min(took_ns), min_ns.max(1));
         let first_line = record.line(field);
-        parts.iter_mut().for_each(|part| part.line += first_line);
+        phases.iter_mut().for_each(|phase| phase.line += first_line);
         // The breakdown already shows this.
         words = None;
-    } else if step == StoreStep::Operator && plan.only_gets() {
+    } else if step == StoreStep::Operator && plan.is_point_get_only() {
         // Up to 4.0, point gets have no statistics.
-        parts.push(Part::from_requests(open_ns, record.first_line));
+        phases.push(Phase::from_requests(open_ns, record.first_line));
     }
     let words: Vec<String> = [words, plan.misestimate()].into_iter().flatten().collect();
     Breakdown {
-        parts,
+        phases,
         plan: Some(plan),
         words: Some(words.join("; ")).filter(|text| !text.is_empty()),
     }
 }
 
 /// Returns the longest leaf phase.
-fn longest<'a, 'b>(parts: &'b [Part<'a>]) -> Option<&'b Part<'a>> {
-    parts
+fn longest<'a, 'b>(phases: &'b [Phase<'a>]) -> Option<&'b Phase<'a>> {
+    phases
         .iter()
-        .filter(|part| part.is_inside || !has_inside(parts, part))
-        .max_by_key(|part| part.ns)
+        .filter(|phase| phase.is_subphase || !has_subphases(phases, phase))
+        .max_by_key(|phase| phase.ns)
 }
 
 /// State carried over from earlier statements.
-pub(super) struct Known<'a> {
+pub(super) struct ReaderState<'a> {
     pub(super) identity: &'a mut Identity,
     pub(super) stores: &'a mut Stores,
     pub(super) slowest: &'a mut Slowest,
@@ -131,7 +132,7 @@ pub(super) fn statement(
     record: &Record<'_>,
     sql: &str,
     (start_ns, end_ns): (u64, u64),
-    Known { identity, stores, slowest }: Known<'_>,
+    ReaderState { identity, stores, slowest }: ReaderState<'_>,
     traces: &mut TraceSet,
 ) {
     let mut span = root(identity, (start_ns, end_ns), (record.first_line, ""), traces);
@@ -146,7 +147,7 @@ pub(super) fn statement(
         span.status = Status::Error(words.into());
     }
     let mut plan = None;
-    let Breakdown { parts, plan, words } =
+    let Breakdown { phases, plan, words } =
         break_down(record, end_ns - start_ns, &mut plan, slowest);
     span.attributes.extend(attributes(record, sql, plan));
     span.attributes.extend(words.map(|words| text("log.plan", words)));
@@ -155,44 +156,44 @@ pub(super) fn statement(
     // TiDB logs the snapshot wait separately from 6.3 on.
     let has_snapshot_time = !record.text(Field::Snapshot).is_empty()
         || plan.is_some_and(|plan| plan.mentions("get_snapshot_time"));
-    if !has_snapshot_time && parts.iter().any(|part| part.step == StoreStep::CoprocessorQueue) {
+    if !has_snapshot_time && phases.iter().any(|phase| phase.step == StoreStep::CoprocessorQueue) {
         span.attributes.push(text(details::TAG, shared(details::UNDIVIDED_WAIT)));
     }
     // Quote the log only for the phase that took most of the time.
-    let longest_ns = longest(&parts).map_or(0, |part| part.ns);
+    let longest_ns = longest(&phases).map_or(0, |phase| phase.ns);
     let (trace_id, root_id, home) = (span.trace_id, span.span_id, span.resource);
     let scope_name = span.scope_name.clone();
     traces.spans.push(span);
-    let (mut now, mut phase, mut inside_now) = (start_ns, root_id, start_ns);
-    for (at, part) in parts.iter().enumerate() {
+    let (mut now, mut phase_id, mut inside_now) = (start_ns, root_id, start_ns);
+    for (at, phase) in phases.iter().enumerate() {
         let id = id_of(&[&trace_id.0.to_le_bytes(), &at.to_le_bytes()]);
         let span_id = SpanId((id as u64).max(1));
-        let from_ns = if part.is_inside { inside_now } else { now };
-        let to_ns = from_ns.saturating_add(part.ns).min(end_ns);
-        let parent = if part.is_inside { phase } else { root_id };
-        if part.is_inside {
+        let from_ns = if phase.is_subphase { inside_now } else { now };
+        let to_ns = from_ns.saturating_add(phase.ns).min(end_ns);
+        let parent = if phase.is_subphase { phase_id } else { root_id };
+        if phase.is_subphase {
             inside_now = to_ns;
         } else {
-            (phase, now, inside_now) = (span_id, to_ns, from_ns);
+            (phase_id, now, inside_now) = (span_id, to_ns, from_ns);
         }
-        let is_on_store = !part.store.is_empty();
-        let place = if is_on_store { stores.resource(part.store, traces) } else { home };
+        let is_on_store = !phase.store.is_empty();
+        let place = if is_on_store { stores.resource(phase.store, traces) } else { home };
         let mut attributes = Vec::with_capacity(4);
-        attributes.push(text("wait.state", shared(part.step.state().as_str())));
-        attributes.push(number("log.line", part.line));
-        if part.region > 0 {
-            attributes.push(number("raft.region_id", part.region));
+        attributes.push(text("wait.state", shared(phase.step.state().as_str())));
+        attributes.push(number("log.line", phase.line));
+        if phase.region > 0 {
+            attributes.push(number("raft.region_id", phase.region));
         }
-        if part.ns == longest_ns {
-            attributes.push(text("log.says", said(record, part)));
+        if phase.ns == longest_ns {
+            attributes.push(text("log.says", logged_text(record, phase)));
         }
         traces.spans.push(Span {
             trace_id,
             span_id,
             parent_span_id: Some(parent),
-            name: match part.reason.as_str() {
-                "" => shared(part.step.as_str()),
-                reason => format!("{}: {reason}", part.step.as_str()).into(),
+            name: match phase.reason.as_str() {
+                "" => shared(phase.step.as_str()),
+                reason => format!("{}: {reason}", phase.step.as_str()).into(),
             },
             kind: if is_on_store { SpanKind::Server } else { SpanKind::Internal },
             start_ns: from_ns,
@@ -206,9 +207,9 @@ pub(super) fn statement(
 }
 
 /// Returns whether a phase has sub-phases.
-fn has_inside(parts: &[Part<'_>], part: &Part<'_>) -> bool {
-    let next = parts.iter().skip_while(|it| !std::ptr::eq(*it, part)).nth(1);
-    next.is_some_and(|part| part.is_inside)
+fn has_subphases(phases: &[Phase<'_>], phase: &Phase<'_>) -> bool {
+    let next = phases.iter().skip_while(|other| !std::ptr::eq(*other, phase)).nth(1);
+    next.is_some_and(|phase| phase.is_subphase)
 }
 
 fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attribute> {
@@ -254,29 +255,29 @@ fn prewrite_tombstones(record: &Record<'_>) -> u64 {
 }
 
 /// Returns the log's own text for a phase.
-fn said(record: &Record<'_>, part: &Part<'_>) -> String {
-    match part.says {
+fn logged_text(record: &Record<'_>, phase: &Phase<'_>) -> String {
+    match phase.evidence {
         Evidence::Fields(fields) => {
-            let mut said = String::with_capacity(120);
+            let mut logged_text = String::with_capacity(120);
             for (name, field) in fields {
                 let value = record.text(*field);
                 if !value.is_empty() {
-                    let between = if said.is_empty() { "" } else { ", " };
+                    let between = if logged_text.is_empty() { "" } else { ", " };
                     for part in [between, name, ": ", value] {
-                        said.push_str(part);
+                        logged_text.push_str(part);
                     }
                 }
             }
-            said
+            logged_text
         }
         Evidence::Detail(field, key, value) => format!("{key}: {value} in {field}"),
-        Evidence::Operator(operator) => operator.says(),
+        Evidence::Operator(operator) => operator.evidence(),
     }
 }
 
 /// Returns a statement's span name: its verb and its first table.
 fn name(sql: &str) -> String {
-    let mut end = sql.len().min(LOOKED_AT_BYTES);
+    let mut end = sql.len().min(INSPECTED_BYTES);
     while !sql.is_char_boundary(end) {
         end -= 1;
     }

@@ -13,14 +13,14 @@ use super::record::Record;
 use raftlens_model::StoreStep;
 
 /// Phases shorter than 1/N of the statement's duration are omitted.
-pub(super) const PARTS_MAX: u64 = 200;
+pub(super) const PHASES_MAX: u64 = 200;
 
 /// The evidence for throttling by resource control.
 const THROTTLED: &[(&str, Field)] = &[("Time_queued_by_rc", Field::Limited)];
 
 /// A phase of a statement's execution.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::logs) struct Part<'a> {
+pub(in crate::logs) struct Phase<'a> {
     pub(in crate::logs) step: StoreStep,
     pub(in crate::logs) ns: u64,
     /// The reason, if the step alone does not imply it.
@@ -32,9 +32,9 @@ pub(in crate::logs) struct Part<'a> {
     /// The number of the line that logged it.
     pub(in crate::logs) line: u64,
     /// The evidence in that line.
-    pub(in crate::logs) says: Evidence<'a>,
+    pub(in crate::logs) evidence: Evidence<'a>,
     /// Whether it is a sub-phase of the preceding top-level phase.
-    pub(in crate::logs) is_inside: bool,
+    pub(in crate::logs) is_subphase: bool,
 }
 
 /// The log's evidence for a phase.
@@ -48,37 +48,37 @@ pub(in crate::logs) enum Evidence<'a> {
     Operator(&'a Operator),
 }
 
-impl Part<'_> {
+impl Phase<'_> {
     /// Creates the phase of a statement that only sent store requests, for which no details are
     /// logged.
     pub(super) fn from_requests(ns: u64, line: u64) -> Self {
-        Part {
+        Phase {
             step: StoreStep::Requests,
             ns,
             reason: String::new(),
             store: "",
             region: 0,
             line,
-            says: Evidence::Fields(&[("Query_time", Field::Took)]),
-            is_inside: false,
+            evidence: Evidence::Fields(&[("Query_time", Field::Took)]),
+            is_subphase: false,
         }
     }
 }
 
 /// Lays phases out sequentially, capped at the statement's duration.
-struct Parts<'a, 'b> {
+struct PhaseBuilder<'a, 'b> {
     record: &'b Record<'a>,
-    parts: Vec<Part<'a>>,
+    phases: Vec<Phase<'a>>,
     /// The time not yet attributed, in nanoseconds.
-    left_ns: u64,
+    remaining_ns: u64,
     /// Minimum duration of a reported phase, in nanoseconds.
-    least_ns: u64,
+    min_ns: u64,
 }
 
 /// Returns the phases of `record`, whose duration is `took_ns`.
-pub(in crate::logs) fn parts<'a>(record: &Record<'a>, took_ns: u64) -> Vec<Part<'a>> {
-    let least_ns = (took_ns / PARTS_MAX).max(1);
-    let mut all = Parts { record, parts: Vec::new(), left_ns: took_ns, least_ns };
+pub(in crate::logs) fn phases<'a>(record: &Record<'a>, took_ns: u64) -> Vec<Phase<'a>> {
+    let min_ns = (took_ns / PHASES_MAX).max(1);
+    let mut all = PhaseBuilder { record, phases: Vec::new(), remaining_ns: took_ns, min_ns };
     all.plan();
     // The write phases come last and are exact; reads get at most the remainder.
     let written_ns: u64 =
@@ -86,45 +86,45 @@ pub(in crate::logs) fn parts<'a>(record: &Record<'a>, took_ns: u64) -> Vec<Part<
             .into_iter()
             .map(|field| record.ns(field))
             .sum();
-    let kept_ns = written_ns.min(all.left_ns);
-    all.left_ns -= kept_ns;
+    let kept_ns = written_ns.min(all.remaining_ns);
+    all.remaining_ns -= kept_ns;
     all.before_reading();
     all.read();
     all.cached_table(took_ns);
-    all.left_ns += kept_ns;
+    all.remaining_ns += kept_ns;
     all.write();
-    all.parts
+    all.phases
 }
 
-impl<'a> Parts<'a, '_> {
+impl<'a> PhaseBuilder<'a, '_> {
     /// Adds a phase and returns its capped duration.
-    fn add(&mut self, step: StoreStep, ns: u64, says: &'static [(&'static str, Field)]) -> u64 {
-        let ns = ns.min(self.left_ns);
-        self.left_ns -= ns;
-        if ns < self.least_ns {
+    fn add(&mut self, step: StoreStep, ns: u64, evidence: &'static [(&'static str, Field)]) -> u64 {
+        let ns = ns.min(self.remaining_ns);
+        self.remaining_ns -= ns;
+        if ns < self.min_ns {
             return 0;
         }
         let line =
-            says.first().map_or(self.record.first_line, |(_, field)| self.record.line(*field));
-        self.parts.push(Part {
+            evidence.first().map_or(self.record.first_line, |(_, field)| self.record.line(*field));
+        self.phases.push(Phase {
             step,
             ns,
             reason: String::new(),
             store: "",
             region: 0,
             line,
-            says: Evidence::Fields(says),
-            is_inside: false,
+            evidence: Evidence::Fields(evidence),
+            is_subphase: false,
         });
         ns
     }
 
     /// Adds a sub-phase to the last top-level phase.
-    fn add_inside(&mut self, part: Part<'a>, left_ns: &mut u64) {
-        let ns = part.ns.min(*left_ns);
-        *left_ns -= ns;
-        if ns >= self.least_ns {
-            self.parts.push(Part { ns, is_inside: true, ..part });
+    fn add_subphase(&mut self, phase: Phase<'a>, remaining_ns: &mut u64) {
+        let ns = phase.ns.min(*remaining_ns);
+        *remaining_ns -= ns;
+        if ns >= self.min_ns {
+            self.phases.push(Phase { ns, is_subphase: true, ..phase });
         }
     }
 
@@ -159,23 +159,23 @@ impl<'a> Parts<'a, '_> {
 
     fn before_reading(&mut self) {
         let record = self.record;
-        let add = |all: &mut Self, step, field, says| all.add(step, record.ns(field), says);
+        let add = |all: &mut Self, step, field, evidence| all.add(step, record.ns(field), evidence);
         add(self, StoreStep::Timestamp, Field::Timestamp, &[("Wait_TS", Field::Timestamp)]);
         add(self, StoreStep::Memory, Field::MemoryWait, &[("Mem_arbitration", Field::MemoryWait)]);
         if self.concurrent_throttling_ns() == 0 {
             add(self, StoreStep::Limited, Field::Limited, THROTTLED);
         }
-        let says = &[("LockKeys_time", Field::Locks)];
-        let mut lock_ns = add(self, StoreStep::LockKeys, Field::Locks, says);
+        let evidence = &[("LockKeys_time", Field::Locks)];
+        let mut lock_ns = add(self, StoreStep::LockKeys, Field::Locks, evidence);
         // This times the whole call, including its Raft write.
         let details = record.text(Field::LockRpc);
-        self.request_inside(details, ("slowest_rpc", Field::LockRpc), &mut lock_ns);
-        if record.ns(Field::BuildTasks) >= self.least_ns {
-            let says = &[("build_task_duration", Field::BuildTasks)];
-            self.add(StoreStep::RegionCache, record.ns(Field::BuildTasks), says);
+        self.add_request_waits(details, ("slowest_rpc", Field::LockRpc), &mut lock_ns);
+        if record.ns(Field::BuildTasks) >= self.min_ns {
+            let evidence = &[("build_task_duration", Field::BuildTasks)];
+            self.add(StoreStep::RegionCache, record.ns(Field::BuildTasks), evidence);
         }
-        let says = &[("tot_learner_read", Field::LearnerRead)];
-        self.add(StoreStep::LearnerRead, record.ns(Field::LearnerRead), says);
+        let evidence = &[("tot_learner_read", Field::LearnerRead)];
+        self.add(StoreStep::LearnerRead, record.ns(Field::LearnerRead), evidence);
         add(
             self,
             StoreStep::Retry,
@@ -214,9 +214,9 @@ impl<'a> Parts<'a, '_> {
         let backoff_ns = record
             .ns(Field::BackoffTotal)
             .saturating_sub(cop_backoff_ns + record.ns(Field::CommitBackoff));
-        let says =
+        let evidence =
             &[("Backoff_total", Field::BackoffTotal), ("Backoff_types", Field::BackoffTypes)];
-        if self.add(StoreStep::Backoff, backoff_ns, says) > 0 {
+        if self.add(StoreStep::Backoff, backoff_ns, evidence) > 0 {
             self.set_reasons(Field::BackoffTypes);
         }
         self.add(StoreStep::Requests, requests_ns, &[("KV_total", Field::KvTotal)]);
@@ -230,9 +230,10 @@ impl<'a> Parts<'a, '_> {
     /// duration.
     fn cached_table(&mut self, took_ns: u64) {
         let is_match = self.record.text(Field::CachedTable).eq_ignore_ascii_case("true");
-        if is_match && self.left_ns > took_ns / 2 {
-            let says = &[("IsWriteCacheTable", Field::CachedTable), ("Query_time", Field::Took)];
-            self.add(StoreStep::CachedTable, self.left_ns, says);
+        if is_match && self.remaining_ns > took_ns / 2 {
+            let evidence =
+                &[("IsWriteCacheTable", Field::CachedTable), ("Query_time", Field::Took)];
+            self.add(StoreStep::CachedTable, self.remaining_ns, evidence);
         }
     }
 
@@ -252,12 +253,12 @@ impl<'a> Parts<'a, '_> {
         if passed_ns == 0 {
             return;
         }
-        let part = |ns: u64| {
+        let phase = |ns: u64| {
             let share = u128::from(ns) * u128::from(passed_ns) / u128::from(sum_ns.max(passed_ns));
             u64::try_from(share).unwrap_or(u64::MAX)
         };
         let blocks_ns = record.ns(Field::BlockReadTime).min(record.ns(Field::Process));
-        let mut left_ns = passed_ns;
+        let mut remaining_ns = passed_ns;
         let waited = record.text(Field::WaitAddress);
         let worked = record.text(Field::ProcessAddress);
         const QUEUE: &[(&str, Field)] = &[
@@ -306,34 +307,34 @@ impl<'a> Parts<'a, '_> {
                 PROCESS,
             ),
         ];
-        for (step, ns, store, says) in waits {
-            let line = says.first().map_or(0, |(_, field)| record.line(*field));
-            let part = Part {
+        for (step, ns, store, evidence) in waits {
+            let line = evidence.first().map_or(0, |(_, field)| record.line(*field));
+            let phase = Phase {
                 step,
-                ns: part(ns),
+                ns: phase(ns),
                 reason: String::new(),
                 store,
                 region: record.number(Field::Region),
                 line,
-                says: Evidence::Fields(says),
-                is_inside: true,
+                evidence: Evidence::Fields(evidence),
+                is_subphase: true,
             };
-            self.add_inside(part, &mut left_ns);
+            self.add_subphase(phase, &mut remaining_ns);
         }
         let worst = record.backoffs.iter().max_by_key(|backoff| backoff.ns);
-        let says = &[("Backoff_time", Field::Backoff), ("Backoff_types", Field::BackoffTypes)];
+        let evidence = &[("Backoff_time", Field::Backoff), ("Backoff_types", Field::BackoffTypes)];
         let reason = worst.map_or(record.text(Field::BackoffTypes), |backoff| backoff.kind);
-        let part = Part {
+        let phase = Phase {
             step: StoreStep::Backoff,
-            ns: part(backoff_ns),
+            ns: phase(backoff_ns),
             reason: reasons(reason),
             store: "",
             region: record.number(Field::Region),
             line: record.line(Field::Backoff),
-            says: Evidence::Fields(says),
-            is_inside: true,
+            evidence: Evidence::Fields(evidence),
+            is_subphase: true,
         };
-        self.add_inside(part, &mut left_ns);
+        self.add_subphase(phase, &mut remaining_ns);
         // The part of the response wait that the stores do not account for was spent outside them.
         const AROUND: &[(&str, Field)] = &[
             ("Cop_time", Field::CopTime),
@@ -342,8 +343,8 @@ impl<'a> Parts<'a, '_> {
             ("Num_cop_tasks", Field::CopTasks),
         ];
         if told_ns > 0 {
-            let around = self.new_part(StoreStep::OnTheWay, left_ns, AROUND);
-            self.add_inside(around, &mut left_ns);
+            let around = self.new_phase(StoreStep::OnTheWay, remaining_ns, AROUND);
+            self.add_subphase(around, &mut remaining_ns);
         }
     }
 
@@ -357,27 +358,27 @@ impl<'a> Parts<'a, '_> {
             .map_or("", |backoff| backoff.kind);
         let detail = record.text(Field::BackoffDetail);
         let found = [record.text(field), worst, detail].into_iter().find(|text| !text.is_empty());
-        if let (Some(part), Some(found)) = (self.parts.last_mut(), found) {
-            part.reason = reasons(found);
+        if let (Some(phase), Some(found)) = (self.phases.last_mut(), found) {
+            phase.reason = reasons(found);
         }
     }
 
-    fn new_part(
+    fn new_phase(
         &self,
         step: StoreStep,
         ns: u64,
-        says: &'static [(&'static str, Field)],
-    ) -> Part<'a> {
-        let line = says.first().map_or(0, |(_, field)| self.record.line(*field));
-        Part {
+        evidence: &'static [(&'static str, Field)],
+    ) -> Phase<'a> {
+        let line = evidence.first().map_or(0, |(_, field)| self.record.line(*field));
+        Phase {
             step,
             ns,
             reason: String::new(),
             store: "",
             region: 0,
             line,
-            says: Evidence::Fields(says),
-            is_inside: true,
+            evidence: Evidence::Fields(evidence),
+            is_subphase: true,
         }
     }
 }

@@ -4,7 +4,7 @@ use super::{Step, add_build};
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::Unit;
@@ -28,7 +28,7 @@ impl Reader for CargoTimings {
 
     fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
         let begin = memchr::memmem::find(rest.bytes, UNITS).map_or(0, |at| at + UNITS.len());
-        let units = Loose::new(rest.bytes, begin, &mut builder.interner).value()?;
+        let units = LenientParser::new(rest.bytes, begin, &mut builder.interner).value()?;
         let Some(Value::Array(units)) = units else { return Ok(()) };
         let steps = units.iter().filter_map(step).collect();
         add_build("cargo", 0, steps, builder);

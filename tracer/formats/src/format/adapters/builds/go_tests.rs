@@ -8,7 +8,7 @@ use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::Unit;
@@ -67,7 +67,9 @@ impl GoTests {
         if line.first() != Some(&b'{') {
             return;
         }
-        if let Ok(Some(Value::Map(event))) = Loose::new(line, 0, &mut builder.interner).value() {
+        if let Ok(Some(Value::Map(event))) =
+            LenientParser::new(line, 0, &mut builder.interner).value()
+        {
             self.event(&event, builder);
         }
     }

@@ -14,7 +14,7 @@ use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
-use crate::format::parse::loose::Loose;
+use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use raftlens_model::conventions::SERVICE_NAME;
@@ -114,7 +114,7 @@ impl PlaywrightTrace {
         if !ACTIONS.iter().any(|kind| memchr::memmem::find(begin, kind).is_some()) {
             return;
         }
-        let value = Loose::new(line, 0, &mut builder.interner).value();
+        let value = LenientParser::new(line, 0, &mut builder.interner).value();
         let Ok(Some(Value::Map(entries))) = value else { return };
         match find(&entries, "type").and_then(Value::as_str) {
             Some("context-options") => self.begin_context(&entries, builder),

@@ -260,7 +260,7 @@ impl Lookahead {
     /// Observes rows from `from` on until no format is open. `observe` takes the first row of its
     /// bytes and returns its length. Returns `false` if the reader should wait for more input, which
     /// it does for up to `limit` bytes.
-    pub(crate) fn settle(
+    pub(crate) fn resolve_pending(
         &mut self,
         formats: &mut ColumnFormats,
         chunk: Chunk<'_>,

@@ -15,22 +15,22 @@ const MAX_DEPTH: usize = 128;
 const MARKERS: [&[u8]; 6] = [b"Object", b"Array", b"Circular", b"Function", b"Getter", b"Symbol"];
 
 /// Wrappers in Rust's debug output: `String(Owned("a"))`.
-const OF_RUST: [&str; 9] =
+const RUST_WRAPPERS: [&str; 9] =
     ["Some", "String", "Static", "Owned", "RefCounted", "I64", "F64", "Bool", "TraceState"];
 
 const THREE_QUOTES: &[u8] = b"\"\"\"";
 
 /// A cursor of the lenient parser.
-pub(crate) struct Loose<'a, 'b> {
+pub(crate) struct LenientParser<'a, 'b> {
     bytes: &'a [u8],
     pub(crate) at: usize,
     interner: &'b mut Interner,
     depth: usize,
 }
 
-impl<'a, 'b> Loose<'a, 'b> {
+impl<'a, 'b> LenientParser<'a, 'b> {
     pub(crate) fn new(bytes: &'a [u8], at: usize, interner: &'b mut Interner) -> Self {
-        Loose { bytes, at, interner, depth: 0 }
+        LenientParser { bytes, at, interner, depth: 0 }
     }
 
     fn peek(&mut self) -> Parsed<u8> {
@@ -367,7 +367,7 @@ impl<'a, 'b> Loose<'a, 'b> {
             "Infinity" => Value::Double(f64::INFINITY),
             _ => {
                 if let Ok(b'(') = self.peek() {
-                    if OF_RUST.contains(&&*text) {
+                    if RUST_WRAPPERS.contains(&&*text) {
                         return self.in_parentheses();
                     }
                     // `Map(1) {`, `Array(3) [`

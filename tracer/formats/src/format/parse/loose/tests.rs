@@ -5,7 +5,7 @@ use raftlens_model::find;
 
 fn value(text: &str) -> Value {
     let mut interner = Interner::default();
-    Loose::new(text.as_bytes(), 0, &mut interner).value().expect(text).expect(text)
+    LenientParser::new(text.as_bytes(), 0, &mut interner).value().expect(text).expect(text)
 }
 
 #[test]
@@ -33,11 +33,11 @@ fn truncated_and_malformed_values_are_errors() {
     let mut interner = Interner::default();
     let text = b"{ a: [ 'b', { c: \"\\u00e4\" } ] }";
     for end in 1..text.len() {
-        let fault = Loose::new(&text[..end], 0, &mut interner).value().unwrap_err();
+        let fault = LenientParser::new(&text[..end], 0, &mut interner).value().unwrap_err();
         assert!(fault.is_truncated(), "{end}: {fault:?}");
     }
     for broken in ["{ a b }", "{ a: ) }", &"[".repeat(200)] {
-        let fault = Loose::new(broken.as_bytes(), 0, &mut interner).value().unwrap_err();
+        let fault = LenientParser::new(broken.as_bytes(), 0, &mut interner).value().unwrap_err();
         assert!(!fault.is_truncated(), "{broken}: {fault:?}");
     }
 }

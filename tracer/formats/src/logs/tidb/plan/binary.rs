@@ -43,7 +43,7 @@ fn fields(message: &[u8]) -> impl Iterator<Item = (u32, Value<'_>)> {
     let mut wire = Wire::new(message);
     std::iter::from_fn(move || {
         let tag = wire.has_more().then(|| wire.tag())?.ok()?;
-        let value = match tag.layout {
+        let value = match tag.wire_type {
             VARINT => Value::Number(wire.varint().ok()?),
             FIXED64 => Value::Number(wire.fixed64().ok()?),
             BYTES => Value::Bytes(wire.bytes().ok()?),
@@ -59,8 +59,8 @@ pub(super) fn operators(bytes: &[u8]) -> Vec<Operator> {
     let has_run = fields(bytes).any(|(field, value)| field == 3 && value.number() != 0);
     let mut found = Vec::new();
     // Common table expressions and subqueries follow the main plan.
-    for part in [1, 2, 5] {
-        for (_, value) in fields(bytes).filter(|(field, _)| *field == part) {
+    for plan_field in [1, 2, 5] {
+        for (_, value) in fields(bytes).filter(|(field, _)| *field == plan_field) {
             take(value.bytes(), 0, &mut found);
         }
     }
@@ -76,11 +76,11 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
         return;
     }
     let mut operator = Operator { depth, is_in_store: true, rows: Some(0), ..Operator::default() };
-    let mut counted: Vec<String> = Vec::new();
+    let mut number_after: Vec<String> = Vec::new();
     for (field, value) in fields(bytes) {
         match field {
             1 => operator.name = value.text(),
-            5 => operator.expected_rows = f64::from_bits(value.number()),
+            5 => operator.estimated_rows = f64::from_bits(value.number()),
             6 => operator.rows = Some(value.number()),
             7 => operator.is_in_store = value.number() != ROOT,
             9 => {
@@ -88,13 +88,13 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
                 let between = if operator.object.is_empty() { "" } else { ", " };
                 operator.object = format!("{}{between}{object}", operator.object);
             }
-            10 => operator.what = value.text(),
-            11..=13 => counted.push(value.text()),
+            10 => operator.operator_info = value.text(),
+            11..=13 => number_after.push(value.text()),
             _ => {}
         }
     }
-    counted.retain(|text| !text.is_empty());
-    operator.info = counted.join(", ");
+    number_after.retain(|text| !text.is_empty());
+    operator.info = number_after.join(", ");
     found.push(operator);
     for (_, child) in fields(bytes).filter(|(field, _)| *field == 2) {
         take(child.bytes(), depth + 1, found);
@@ -108,8 +108,8 @@ fn object(bytes: &[u8]) -> String {
         match kind {
             1 => scanned(value.bytes(), &mut words),
             2 => {
-                for (_, part) in fields(value.bytes()).filter(|(field, _)| *field == 1) {
-                    let table = fields(part.bytes()).find(|(field, _)| *field == 2);
+                for (_, partition) in fields(value.bytes()).filter(|(field, _)| *field == 1) {
+                    let table = fields(partition.bytes()).find(|(field, _)| *field == 2);
                     words.extend(table.map(|(_, table)| format!("table:{}", table.text())));
                 }
             }

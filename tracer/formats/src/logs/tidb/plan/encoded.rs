@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::{OPERATORS_MAX, Operator};
 
 /// Maximum decompressed size of a plan in bytes; larger ones are not decoded.
-const UNPACKED_BYTES_MAX: usize = 16 << 20;
+const DECOMPRESSED_BYTES_MAX: usize = 16 << 20;
 
 /// Operator names by type id, starting at 1. TiDB never changes these.
 const NAMES: [&str; 62] = [
@@ -75,9 +75,9 @@ const NAMES: [&str; 62] = [
 ];
 
 /// Decodes base64 and decompresses Snappy.
-pub(super) fn unpacked(packed: &str) -> Option<Vec<u8>> {
+pub(super) fn decompress(packed: &str) -> Option<Vec<u8>> {
     let bytes = STANDARD.decode(packed).ok()?;
-    if snap::raw::decompress_len(&bytes).ok()? > UNPACKED_BYTES_MAX {
+    if snap::raw::decompress_len(&bytes).ok()? > DECOMPRESSED_BYTES_MAX {
         return None;
     }
     snap::raw::Decoder::new().decompress_vec(&bytes).ok()
@@ -86,7 +86,7 @@ pub(super) fn unpacked(packed: &str) -> Option<Vec<u8>> {
 /// Decodes the operators of an encoded plan. Returns `None` if it is invalid or was discarded as
 /// too long.
 pub(super) fn operators(packed: &str) -> Option<Vec<Operator>> {
-    let text = String::from_utf8(unpacked(packed)?).ok()?;
+    let text = String::from_utf8(decompress(packed)?).ok()?;
     Some(text.lines().take(OPERATORS_MAX).filter_map(operator).collect())
 }
 
@@ -98,15 +98,15 @@ fn operator(line: &str) -> Option<Operator> {
     let (number, id) = cells.next()?.split_once('_')?;
     let name = NAMES.get(number.parse::<usize>().ok()?.checked_sub(1)?)?;
     let is_in_store = cells.next()? != "0";
-    let expected_rows = cells.next().and_then(|text| text.parse().ok()).unwrap_or(0.0);
-    let what = cells.next().unwrap_or_default();
+    let estimated_rows = cells.next().and_then(|text| text.parse().ok()).unwrap_or(0.0);
+    let operator_info = cells.next().unwrap_or_default();
     Some(Operator {
         depth,
         name: format!("{name}_{id}"),
         is_in_store,
-        expected_rows,
-        object: super::written::object_in(what).to_owned(),
-        what: what.to_owned(),
+        estimated_rows,
+        object: super::printed::object_in(operator_info).to_owned(),
+        operator_info: operator_info.to_owned(),
         rows: cells.next().and_then(|text| text.parse().ok()),
         info: cells.next().unwrap_or_default().to_owned(),
         line: 0,
@@ -132,7 +132,7 @@ pub(super) mod tests {
         assert_eq!(found.len(), 2);
         assert_eq!((&*found[0].name, found[0].took_ns()), ("HashJoin_36", Some(16_100_000_000)));
         assert_eq!((&*found[1].name, found[1].is_in_store), ("TableFullScan_7", true));
-        assert_eq!((found[1].expected_rows, found[1].rows), (2.5, None));
+        assert_eq!((found[1].estimated_rows, found[1].rows), (2.5, None));
         assert_eq!(found[1].object, "table:carts");
     }
 

@@ -7,8 +7,8 @@ use super::super::fields::Field;
 use super::super::record::Record;
 use super::super::{ReadStatements, Statements};
 use super::Plan;
-use super::written::Table;
-use crate::logs::Unread;
+use super::printed::Table;
+use crate::logs::SkipCounts;
 use raftlens_model::TraceSet;
 
 const DAY_SECONDS: u64 = 86_400;
@@ -87,12 +87,12 @@ impl ReadStatements for PlanReader {
         self.statements.finish(traces);
     }
 
-    fn batch_is_taken(&mut self) {
-        self.statements.batch_is_taken();
+    fn reset_batch(&mut self) {
+        self.statements.reset_batch();
     }
 
-    fn take_unread(&mut self) -> Unread {
-        self.statements.take_unread()
+    fn take_skipped(&mut self) -> SkipCounts {
+        self.statements.take_skipped()
     }
 }
 

@@ -8,13 +8,13 @@
 mod binary;
 mod encoded;
 mod input;
+mod printed;
 mod requests;
-mod written;
 
 pub(crate) use input::{PlanReader, is_plan};
 
 use super::fields::Field;
-use super::statement::{Evidence, Part};
+use super::statement::{Evidence, Phase};
 use crate::logs::time::parse_duration;
 use raftlens_model::StoreStep;
 use raftlens_model::duration::write_duration;
@@ -38,12 +38,12 @@ pub(in crate::logs) struct Operator {
     /// Whether it ran in a store rather than in TiDB.
     is_in_store: bool,
     /// Estimated and actual row counts.
-    expected_rows: f64,
+    estimated_rows: f64,
     rows: Option<u64>,
     /// The access object, such as `table:orders, index:by_day(day)`.
     object: String,
     /// The operator info.
-    what: String,
+    operator_info: String,
     /// The execution info: runtime statistics.
     info: String,
     /// Its line number.
@@ -53,7 +53,7 @@ pub(in crate::logs) struct Operator {
 impl Operator {
     /// Returns its duration including children, if TiDB measured it.
     fn took_ns(&self) -> Option<u64> {
-        if self.is_in_store && !requests::asks_stores(&self.info) {
+        if self.is_in_store && !requests::has_store_requests(&self.info) {
             return None;
         }
         let (_, behind) = self.info.split_once("time:")?;
@@ -66,16 +66,16 @@ impl Operator {
 
     /// Formats the operator as `HashJoin_23 (inner join, equal:[eq(a, b)])`.
     fn words(&self) -> String {
-        let what = if self.object.is_empty() { &self.what } else { &self.object };
-        match beginning(what) {
+        let operator_info = if self.object.is_empty() { &self.operator_info } else { &self.object };
+        match abbreviate(operator_info) {
             "" => self.name.clone(),
-            what => format!("{} ({what})", self.name),
+            operator_info => format!("{} ({operator_info})", self.name),
         }
     }
 
     /// Formats the operator with its runtime statistics.
-    pub(super) fn says(&self) -> String {
-        format!("{}: {}", self.words(), beginning(&self.info))
+    pub(super) fn evidence(&self) -> String {
+        format!("{}: {}", self.words(), abbreviate(&self.info))
     }
 }
 
@@ -92,9 +92,9 @@ impl Plan {
         let operators = if let Some(packed) = packed("tidb_decode_plan") {
             encoded::operators(packed)?
         } else if let Some(packed) = packed("tidb_decode_binary_plan") {
-            binary::operators(&encoded::unpacked(packed)?)
+            binary::operators(&encoded::decompress(packed)?)
         } else {
-            written::operators(text)
+            printed::operators(text)
         };
         Some(Plan { operators }).filter(|plan| !plan.operators.is_empty())
     }
@@ -105,12 +105,12 @@ impl Plan {
     }
 
     /// Returns whether the plan consists only of point gets.
-    pub(super) fn only_gets(&self) -> bool {
+    pub(super) fn is_point_get_only(&self) -> bool {
         self.operators.iter().all(|operator| operator.name.contains("Point_Get"))
     }
 
     /// Returns each operator's self time, scaled to a total of `took_ns`.
-    fn own_ns(&self, took_ns: u64) -> Vec<u64> {
+    fn self_times_ns(&self, took_ns: u64) -> Vec<u64> {
         let mut callers = Vec::with_capacity(self.operators.len());
         let mut below_ns = vec![0_u64; self.operators.len()];
         let mut path: Vec<usize> = Vec::new();
@@ -119,7 +119,8 @@ impl Plan {
                 path.pop();
             }
             // A common table expression follows the plan that reads it.
-            let reads_it = |it: &Operator| it.what.contains(&format!("data:{}", operator.name));
+            let reads_it =
+                |other: &Operator| other.operator_info.contains(&format!("data:{}", operator.name));
             let known = self.operators.get(..at).unwrap_or_default();
             let caller = path.last().copied().or_else(|| known.iter().position(reads_it));
             callers.push(caller);
@@ -131,7 +132,7 @@ impl Plan {
             }
         }
         let mut given_ns = vec![0_u64; self.operators.len()];
-        let mut own_ns = Vec::with_capacity(self.operators.len());
+        let mut self_times_ns = Vec::with_capacity(self.operators.len());
         for (at, operator) in self.operators.iter().enumerate() {
             let given = match callers[at] {
                 None if at == 0 => took_ns,
@@ -144,25 +145,25 @@ impl Plan {
                 }
             };
             given_ns[at] = given;
-            own_ns.push(given.saturating_sub(below_ns[at]));
+            self_times_ns.push(given.saturating_sub(below_ns[at]));
         }
-        own_ns
+        self_times_ns
     }
 
     /// Returns the phases of the plan's statement, whose duration is `took_ns`.
-    pub(super) fn parts(&self, took_ns: u64, least_ns: u64) -> Vec<Part<'_>> {
-        let mut parts = Vec::new();
-        for (at, own_ns) in self.own_ns(took_ns).into_iter().enumerate() {
-            let Some(operator) = self.operators.get(at).filter(|_| own_ns >= least_ns) else {
+    pub(super) fn phases(&self, took_ns: u64, min_ns: u64) -> Vec<Phase<'_>> {
+        let mut phases = Vec::new();
+        for (at, self_times_ns) in self.self_times_ns(took_ns).into_iter().enumerate() {
+            let Some(operator) = self.operators.get(at).filter(|_| self_times_ns >= min_ns) else {
                 continue;
             };
-            if requests::asks_stores(&operator.info) {
-                parts.extend(requests::parts(self, at, own_ns));
+            if requests::has_store_requests(&operator.info) {
+                phases.extend(requests::phases(self, at, self_times_ns));
                 continue;
             }
-            parts.push(Part::from_operator(StoreStep::Operator, own_ns, operator));
+            phases.push(Phase::from_operator(StoreStep::Operator, self_times_ns, operator));
         }
-        parts
+        phases
     }
 
     /// Returns the total of a store counter.
@@ -174,13 +175,13 @@ impl Plan {
     /// none.
     pub(super) fn longest(&self, store: &str) -> Option<String> {
         let took_ns = self.took_ns();
-        let own = self.own_ns(took_ns);
+        let own = self.self_times_ns(took_ns);
         let (at, ns) = own.iter().enumerate().max_by_key(|(_, ns)| **ns)?;
         let (own, took) = (write_duration(*ns), write_duration(took_ns));
         let operator = self.operators.get(at)?;
         let store = match operator.info.split_once("store: ") {
             Some((_, named)) => named.split([',', '}']).next().unwrap_or_default(),
-            None if requests::asks_stores(&operator.info) => store,
+            None if requests::has_store_requests(&operator.info) => store,
             None => "",
         };
         let on = if store.is_empty() { "" } else { ", slowest on " };
@@ -204,7 +205,7 @@ impl Plan {
     fn worst_estimate(&self) -> Option<(usize, u64)> {
         let misestimates = self.operators.iter().enumerate().filter_map(|(index, operator)| {
             let rows = operator.rows.filter(|rows| *rows >= ROWS_MIN)?;
-            let ratio = rows as f64 / operator.expected_rows.max(1.0);
+            let ratio = rows as f64 / operator.estimated_rows.max(1.0);
             (ratio >= ROWS_TIMES).then_some((ratio, index, rows))
         });
         misestimates
@@ -216,7 +217,7 @@ impl Plan {
     pub(super) fn misestimate(&self) -> Option<String> {
         let (index, rows) = self.worst_estimate()?;
         let operator = self.operators.get(index)?;
-        let (name, expected) = (operator.words(), operator.expected_rows.max(1.0));
+        let (name, expected) = (operator.words(), operator.estimated_rows.max(1.0));
         Some(format!("{name} gave {rows} rows where {expected:.0} had been expected"))
     }
 
@@ -228,7 +229,7 @@ impl Plan {
 }
 
 /// Truncates `text` for display.
-fn beginning(text: &str) -> &str {
+fn abbreviate(text: &str) -> &str {
     let mut end = text.len().min(INFO_BYTES_MAX);
     while !text.is_char_boundary(end) {
         end -= 1;
@@ -241,18 +242,18 @@ fn share(ns: u64, whole: u64, sum: u64) -> u64 {
     u64::try_from(u128::from(ns) * u128::from(whole) / u128::from(sum.max(1))).unwrap_or(u64::MAX)
 }
 
-impl<'a> Part<'a> {
+impl<'a> Phase<'a> {
     /// Creates a phase with an operator as its evidence.
-    fn from_operator(step: StoreStep, ns: u64, operator: &'a Operator) -> Part<'a> {
-        Part {
+    fn from_operator(step: StoreStep, ns: u64, operator: &'a Operator) -> Phase<'a> {
+        Phase {
             step,
             ns,
             reason: operator.name.clone(),
             store: "",
             region: 0,
             line: operator.line,
-            says: Evidence::Operator(operator),
-            is_inside: false,
+            evidence: Evidence::Operator(operator),
+            is_subphase: false,
         }
     }
 }

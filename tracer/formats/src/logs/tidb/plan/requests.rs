@@ -3,12 +3,12 @@
 use super::super::details;
 use super::super::fields::Field;
 use super::super::record::Record;
-use super::super::statement::{self, Evidence, Part};
+use super::super::statement::{self, Evidence, Phase};
 use super::{Operator, Plan};
 use raftlens_model::StoreStep;
 
 /// Statistics that only operators with store requests have.
-const OF_REQUESTS: [&str; 7] =
+const REQUEST_STATISTICS: [&str; 7] =
     ["cop_task:", "rpc num:", "rpc_info:", "Get:{", "Get_rpc:{", "lock_keys:", "commit_txn:"];
 /// Detail groups that map to a single slow log field.
 const WHOLE: [(&str, Field); 3] = [
@@ -18,8 +18,8 @@ const WHOLE: [(&str, Field); 3] = [
 ];
 
 /// Returns whether an operator's statistics show store requests.
-pub(super) fn asks_stores(info: &str) -> bool {
-    OF_REQUESTS.iter().any(|word| info.contains(word))
+pub(super) fn has_store_requests(info: &str) -> bool {
+    REQUEST_STATISTICS.iter().any(|word| info.contains(word))
 }
 
 /// Maps a value's name and that of its enclosing group to a slow log field.
@@ -81,7 +81,7 @@ fn take<'a>(operator: &'a Operator, record: &mut Record<'a>) {
 }
 
 /// Breaks down the self time of the operator at index `at`.
-pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
+pub(super) fn phases(plan: &Plan, at: usize, self_times_ns: u64) -> Vec<Phase<'_>> {
     let Some((operator, behind)) = plan.operators.get(at..).and_then(<[_]>::split_first) else {
         return Vec::new();
     };
@@ -99,24 +99,26 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
             uses_tiflash |= below.is_in_tiflash();
         }
     }
-    let mut parts = statement::parts(&record, own_ns);
-    for part in &mut parts {
-        if !part.is_inside && part.reason.is_empty() {
-            operator.name.clone_into(&mut part.reason);
+    let mut phases = statement::phases(&record, self_times_ns);
+    for phase in &mut phases {
+        if !phase.is_subphase && phase.reason.is_empty() {
+            operator.name.clone_into(&mut phase.reason);
         }
-        if matches!(part.says, Evidence::Fields(_)) {
-            part.says = Evidence::Operator(operator);
+        if matches!(phase.evidence, Evidence::Fields(_)) {
+            phase.evidence = Evidence::Operator(operator);
         }
     }
-    let attributed_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
-    let mut left_ns = own_ns.saturating_sub(attributed_ns);
+    let attributed_ns: u64 =
+        phases.iter().filter(|phase| !phase.is_subphase).map(|phase| phase.ns).sum();
+    let mut remaining_ns = self_times_ns.saturating_sub(attributed_ns);
     if let Some(longest) = record.backoffs.iter().max_by_key(|backoff| backoff.ns) {
         let sum_ns: u64 =
             record.backoffs.iter().map(|backoff| backoff.ns).fold(0, u64::saturating_add);
-        let mut part = Part::from_operator(StoreStep::Backoff, sum_ns.min(left_ns), operator);
-        longest.kind.clone_into(&mut part.reason);
-        left_ns -= part.ns;
-        parts.push(part);
+        let mut phase =
+            Phase::from_operator(StoreStep::Backoff, sum_ns.min(remaining_ns), operator);
+        longest.kind.clone_into(&mut phase.reason);
+        remaining_ns -= phase.ns;
+        phases.push(phase);
     }
     // The wait for responses exceeds the time that the stores report.
     let has_store_time =
@@ -126,8 +128,8 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
         (false, true) => StoreStep::OnTheWay,
         (false, false) => StoreStep::Requests,
     };
-    parts.push(Part::from_operator(step, left_ns, operator));
-    parts
+    phases.push(Phase::from_operator(step, remaining_ns, operator));
+    phases
 }
 
 /// Sums a store counter over all operators.

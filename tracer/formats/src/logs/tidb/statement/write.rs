@@ -1,13 +1,13 @@
 //! Latency breakdown of a write statement: prewrite, commit, and the waits of their slowest
 //! requests.
 
-use super::{Evidence, Parts, reasons};
+use super::{Evidence, PhaseBuilder, reasons};
 use crate::logs::tidb::details;
 use crate::logs::tidb::fields::Field;
 use crate::logs::time::parse_duration;
 use raftlens_model::StoreStep;
 
-impl<'a> Parts<'a, '_> {
+impl<'a> PhaseBuilder<'a, '_> {
     pub(super) fn write(&mut self) {
         let record = self.record;
         self.add(
@@ -25,29 +25,29 @@ impl<'a> Parts<'a, '_> {
         ];
         let ns = self.add(StoreStep::Prewrite, prewrite_ns, PREWRITE);
         let prewrite_rpc = record.text(Field::PrewriteRpc);
-        let mut left_ns = ns;
+        let mut remaining_ns = ns;
         if ns > 0 {
             let types = [Field::PrewriteBackoffTypes, Field::BackoffTypes];
             let has_failed = types.iter().any(|field| !record.text(*field).is_empty());
             // The details cover only answered requests, not failed ones.
             let failed_ns = ns.saturating_sub(total_ns(prewrite_rpc).unwrap_or(ns));
             let backoff_ns = if has_failed { backoff_ns.max(failed_ns) } else { backoff_ns };
-            self.backoff_inside(backoff_ns, types, &mut left_ns);
+            self.add_backoff(backoff_ns, types, &mut remaining_ns);
             let field = ("Slowest_prewrite_rpc_detail", Field::PrewriteRpc);
-            self.request_inside(prewrite_rpc, field, &mut left_ns);
+            self.add_request_waits(prewrite_rpc, field, &mut remaining_ns);
             let resolved_ns = record.ns(Field::ResolvedLocks);
-            let resolved = self.new_part(
+            let resolved = self.new_phase(
                 StoreStep::ResolveLocks,
                 resolved_ns,
                 &[("Resolve_lock_time", Field::ResolvedLocks)],
             );
-            self.add_inside(resolved, &mut left_ns);
-            let binlog = self.new_part(
+            self.add_subphase(resolved, &mut remaining_ns);
+            let binlog = self.new_phase(
                 StoreStep::Binlog,
                 if binlog_ns > ns / 2 { binlog_ns } else { 0 },
                 &[("Binlog_prewrite_time", Field::Binlog)],
             );
-            self.add_inside(binlog, &mut left_ns);
+            self.add_subphase(binlog, &mut remaining_ns);
         }
         self.add(
             StoreStep::CommitTimestamp,
@@ -58,16 +58,16 @@ impl<'a> Parts<'a, '_> {
             &[("Commit_time", Field::Commit), ("Write_keys", Field::WriteKeys)];
         let ns = self.add(StoreStep::Commit, record.ns(Field::Commit), COMMIT);
         if ns > 0 {
-            let mut left_ns = ns;
+            let mut remaining_ns = ns;
             let types = [Field::CommitBackoffTypes, Field::CommitBackoffTypes];
-            self.backoff_inside(backoff_ns.saturating_sub(prewrite_ns), types, &mut left_ns);
+            self.add_backoff(backoff_ns.saturating_sub(prewrite_ns), types, &mut remaining_ns);
             // Some versions repeat the prewrite details here; a real commit would have the same
             // duration only by coincidence.
             let commit_rpc = record.text(Field::CommitRpc);
             let is_as_long = |total_ns: u64| total_ns <= ns && total_ns > ns / 10 * 9;
             if commit_rpc != prewrite_rpc || total_ns(commit_rpc).is_some_and(is_as_long) {
                 let field = ("Commit_primary_rpc_detail", Field::CommitRpc);
-                self.request_inside(commit_rpc, field, &mut left_ns);
+                self.add_request_waits(commit_rpc, field, &mut remaining_ns);
             }
         }
         self.add(
@@ -77,24 +77,24 @@ impl<'a> Parts<'a, '_> {
         );
     }
 
-    fn backoff_inside(&mut self, ns: u64, types: [Field; 2], left_ns: &mut u64) {
-        let says = &[
+    fn add_backoff(&mut self, ns: u64, types: [Field; 2], remaining_ns: &mut u64) {
+        let evidence = &[
             ("Commit_backoff_time", Field::CommitBackoff),
             ("Prewrite_Backoff_types", Field::PrewriteBackoffTypes),
             ("Backoff_types", Field::BackoffTypes),
         ];
         let types = types.map(|field| self.record.text(field));
-        let mut part = self.new_part(StoreStep::Backoff, ns, says);
-        part.reason = reasons(types.into_iter().find(|text| !text.is_empty()).unwrap_or_default());
-        self.add_inside(part, left_ns);
+        let mut phase = self.new_phase(StoreStep::Backoff, ns, evidence);
+        phase.reason = reasons(types.into_iter().find(|text| !text.is_empty()).unwrap_or_default());
+        self.add_subphase(phase, remaining_ns);
     }
 
     /// Adds the store-side waits of a phase's slowest request.
-    pub(super) fn request_inside(
+    pub(super) fn add_request_waits(
         &mut self,
         details: &'a str,
         (name, field): (&'static str, Field),
-        left_ns: &mut u64,
+        remaining_ns: &mut u64,
     ) {
         let (mut store, mut region, mut total_ns, mut wall_ns) = ("", 0, 0, 0);
         let mut persist_ns = 0;
@@ -130,28 +130,29 @@ impl<'a> Parts<'a, '_> {
         let blocks_ns = blocks.map_or(0, |(_, ns, ..)| *ns);
         found.retain_mut(|(step, ns, ..)| {
             *ns = ns.saturating_sub(if *step == StoreStep::Process { blocks_ns } else { 0 });
-            *ns >= self.least_ns || !matches!(step, StoreStep::Process | StoreStep::GrpcQueue)
+            *ns >= self.min_ns || !matches!(step, StoreStep::Process | StoreStep::GrpcQueue)
         });
         // Sort by step; the order in the text is only roughly chronological.
         found.sort_by_key(|(step, ..)| *step as u8);
         // It slept behind a request of this duration, so the wait is less than the total.
-        *left_ns = (*left_ns).min(total_ns.max(wall_ns));
+        *remaining_ns = (*remaining_ns).min(total_ns.max(wall_ns));
         let on_store_ns = found.iter().map(|(_, ns, ..)| *ns).sum::<u64>();
         for (step, ns, key, value) in found {
             // The leader persists the entry while it replicates it.
             let ns = if step == StoreStep::Replicate { ns.saturating_sub(persist_ns) } else { ns };
-            let mut part = self.new_part(step, ns, &[]);
-            (part.store, part.region) = (store, region);
-            (part.line, part.says) = (self.record.line(field), Evidence::Detail(name, key, value));
-            self.add_inside(part, left_ns);
+            let mut phase = self.new_phase(step, ns, &[]);
+            (phase.store, phase.region) = (store, region);
+            (phase.line, phase.evidence) =
+                (self.record.line(field), Evidence::Detail(name, key, value));
+            self.add_subphase(phase, remaining_ns);
         }
         let outside_ns =
             if wall_ns > 0 { total_ns.saturating_sub(wall_ns.max(on_store_ns)) } else { 0 };
-        let mut part = self.new_part(StoreStep::OnTheWay, outside_ns, &[]);
-        (part.store, part.region) = (store, region);
-        (part.line, part.says) =
+        let mut phase = self.new_phase(StoreStep::OnTheWay, outside_ns, &[]);
+        (phase.store, phase.region) = (store, region);
+        (phase.line, phase.evidence) =
             (self.record.line(field), Evidence::Detail(name, "total", "more than tikv_wall_time"));
-        self.add_inside(part, left_ns);
+        self.add_subphase(phase, remaining_ns);
     }
 }
 

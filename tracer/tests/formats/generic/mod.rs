@@ -1,17 +1,16 @@
-//! Spans as other programs print and send them, and files as people save, cut and join them: each gives
-//! the spans that are in it.
+//! The generic reader: spans from consoles, backends and custom formats.
 
+mod assumptions;
+mod backends;
 mod consoles;
-mod guesses;
-mod home_made;
+mod custom_formats;
+mod encodings;
 mod inferred;
 mod logged_times;
-mod own_ways;
 mod protobuf_text;
 mod samples;
-mod saving;
-mod systems;
-mod unread;
+mod special_cases;
+mod unrecognized;
 
 use raftlens_tracer::format::{ReadOptions, read_with_notices, stream};
 use raftlens_tracer::model::{Span, TraceSet};

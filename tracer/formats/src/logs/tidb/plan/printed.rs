@@ -137,7 +137,7 @@ impl Operator {
                 self.depth = branches / 2;
                 self.name = text.trim_start_matches(is_branch).to_owned();
             }
-            Column::ExpectedRows => self.expected_rows = text.parse().unwrap_or(0.0),
+            Column::ExpectedRows => self.estimated_rows = text.parse().unwrap_or(0.0),
             Column::Rows => self.rows = text.parse().ok(),
             Column::Task => self.is_in_store = !text.is_empty() && text != "root",
             Column::Object => text.clone_into(&mut self.object),
@@ -148,7 +148,7 @@ impl Operator {
                 self.rows = self.rows.or(rows);
             }
             Column::What => {
-                text.clone_into(&mut self.what);
+                text.clone_into(&mut self.operator_info);
                 if self.object.is_empty() {
                     object_in(text).clone_into(&mut self.object);
                 }
@@ -159,25 +159,25 @@ impl Operator {
 }
 
 /// Extracts `table:orders, index:by_day(day)` from the start of the operator info.
-pub(super) fn object_in(what: &str) -> &str {
-    if !what.starts_with("table:") {
+pub(super) fn object_in(operator_info: &str) -> &str {
+    if !operator_info.starts_with("table:") {
         return "";
     }
     let mut depth = 0_usize;
-    for (at, sign) in what.bytes().enumerate() {
+    for (at, sign) in operator_info.bytes().enumerate() {
         match sign {
             b'(' => depth += 1,
             b')' => depth = depth.saturating_sub(1),
             b',' if depth == 0 => {
-                let next = what.get(at + 1..).unwrap_or_default().trim_start();
+                let next = operator_info.get(at + 1..).unwrap_or_default().trim_start();
                 if !next.starts_with("index:") && !next.starts_with("partition:") {
-                    return what.get(..at).unwrap_or(what);
+                    return operator_info.get(..at).unwrap_or(operator_info);
                 }
             }
             _ => {}
         }
     }
-    what
+    operator_info
 }
 
 /// The operators of a printed plan, whose first line has the number 0.

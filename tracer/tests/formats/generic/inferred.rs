@@ -1,26 +1,25 @@
-//! Spans in which no known name is: their fields are told by words and values, that is said, and what only has
-//! durations is still no trace.
+//! Inference of fields from key words and values, and the rejection of inputs that merely have durations.
 
 use std::collections::HashSet;
 
 use raftlens_tracer::format::{ReadOptions, read, read_with_notices, stream};
 
-use super::home_made::told;
+use super::custom_formats::outline;
 
-fn said(text: &str) -> String {
+fn notice_text(text: &str) -> String {
     let notices = read_with_notices(text.as_bytes(), ReadOptions::default()).1;
-    notices.iter().map(|it| format!("{it}\n")).collect()
+    notices.iter().map(|notice| format!("{notice}\n")).collect()
 }
 
 fn traces(text: &str) -> usize {
     let spans = read(text.as_bytes()).unwrap().traces.spans;
-    spans.iter().map(|it| it.trace_id).collect::<HashSet<_>>().len()
+    spans.iter().map(|span| span.trace_id).collect::<HashSet<_>>().len()
 }
 
 const BUY_AND_PAY: [&str; 2] = ["/buy 0+9", "/pay 2+5 <buy"];
 
 #[test]
-fn callers_are_found_by_the_column_that_has_what_they_say() {
+fn the_key_column_is_found_by_parent_values() {
     for text in [
         r#"{"units":[{"unit_key":"u1","user_id":"u2","name":"buy","start_usecs":1790000000000000,"end_usecs":1790000000009000},
             {"unit_key":"u2","user_id":"u2","parent_id":"u1","name":"pay","start_usecs":1790000000002000,"end_usecs":1790000000007000}]}"#,
@@ -28,63 +27,63 @@ fn callers_are_found_by_the_column_that_has_what_they_say() {
         r#"[{"id":"x","name":"buy","startTime":"2026-09-21T14:13:20.000Z","endTime":"2026-09-21T14:13:20.009Z","depth":0},
             {"id":"y","name":"pay","startTime":"2026-09-21T14:13:20.002Z","endTime":"2026-09-21T14:13:20.007Z","depth":1}]"#,
     ] {
-        assert_eq!(told(text), BUY_AND_PAY, "{text}");
-        assert!(said(text).contains("for the caller"), "{text}");
+        assert_eq!(outline(text), BUY_AND_PAY, "{text}");
+        assert!(notice_text(text).contains("for the caller"), "{text}");
     }
 }
 
 #[test]
-fn a_caller_may_be_named_by_its_place() {
+fn a_parent_may_be_an_index() {
     let text = r#"{"list":[{"name":"buy","parent":0,"start_time_ms":10,"end_time_ms":19},
         {"name":"pay","parent":0,"start_time_ms":12,"end_time_ms":17}]}"#;
-    assert_eq!(told(text), BUY_AND_PAY);
+    assert_eq!(outline(text), BUY_AND_PAY);
 }
 
 #[test]
-fn what_says_its_unit_is_a_duration_under_any_name() {
+fn a_value_with_a_unit_is_a_duration_under_any_key() {
     let text = "task_id\tname\tstatus\tneeded\n1\tbuy\tCOMPLETED\t9ms\n2\tpay\tFAILED\t1m 2s\n";
-    assert_eq!(told(text), ["/buy 0+9", "/pay 9+62000 !"]);
+    assert_eq!(outline(text), ["/buy 0+9", "/pay 9+62000 !"]);
 }
 
 #[test]
 fn a_tree_with_durations_alone_is_one_trace() {
     let text = r#"{"data":[{"operationName":"buy","duration":9,"children":[{"operationName":"pay","duration":5}]}]}"#;
-    assert_eq!(told(text), ["/buy 0+9", "/pay 0+5 <buy"]);
-    assert!(said(text).contains("read as milliseconds"));
+    assert_eq!(outline(text), ["/buy 0+9", "/pay 0+5 <buy"]);
+    assert!(notice_text(text).contains("read as milliseconds"));
 }
 
 #[test]
-fn steps_may_stand_under_their_names() {
+fn steps_may_be_keyed_by_name() {
     let text = r#"{"timestamp":"2026-09-21T14:13:20Z","latency_total":21.5,"answer":"yes",
         "spans":{"search":{"duration":0.5},"generate":{"duration":21.0,"error":"gone"}}}"#;
     let expected = ["/request 0+21500", "/search 0+500 <request", "/generate 500+21000 <request !"];
-    assert_eq!(told(text), expected, "no language model answers in 21 ms");
+    assert_eq!(outline(text), expected, "no language model answers in 21 ms");
 }
 
 #[test]
-fn steps_of_one_task_are_one_trace_and_every_choice_is_said() {
+fn steps_of_a_task_form_one_trace_and_guesses_are_reported() {
     let step = |task: u8, name: &str, status: &str| {
         format!(
             r#"{{"task_id":"T{task}","user_name":"ann","step_name":"{name}","status":"{status}","timeout_ms":900,"out":{{"latency_ms":4}}}}"#
         )
     };
     let text = [step(1, "plan", "ok"), step(1, "act", "error"), step(2, "plan", "ok")].join("\n");
-    assert_eq!(told(&text), ["/plan 0+4", "/act 4+4 !", "/plan 8+4"]);
+    assert_eq!(outline(&text), ["/plan 0+4", "/act 4+4 !", "/plan 8+4"]);
     assert_eq!(traces(&text), 2);
     let roles = "3 spans in an unknown format; inferred `step_name` for the name, `out.latency_ms` for the \
                  duration, `task_id` for the trace";
-    assert!(said(&text).starts_with(roles), "{}", said(&text));
+    assert!(notice_text(&text).starts_with(roles), "{}", notice_text(&text));
 }
 
 #[test]
 fn rows_of_two_kinds_have_columns_of_their_own() {
     let text = "At_Time,job_name,job_took_ms,step_name,step_took_ms\n\
                 2026-09-21T14:13:20.000Z,buy,9,,0\n2026-09-21T14:13:20.002Z,,0,pay,5\n";
-    assert_eq!(told(text), ["/buy 0+9", "/pay 2+5"]);
+    assert_eq!(outline(text), ["/buy 0+9", "/pay 2+5"]);
 }
 
 #[test]
-fn a_row_that_known_names_fit_by_chance_costs_no_other() {
+fn a_coincidental_key_match_does_not_hide_other_rows() {
     let row = |ms: u8, name: &str, more: &str| {
         format!(
             r#"{{"timestamp":"2026-09-21T14:13:20.00{ms}Z","function":"{name}","duration":5{more}}}"#
@@ -92,27 +91,27 @@ fn a_row_that_known_names_fit_by_chance_costs_no_other() {
     };
     let request = r#","metadata":{"method":"GET","url":"/cart"}"#;
     let text = [row(1, "main", ""), row(2, "fetch", request), row(3, "sum", "")].join("\n");
-    assert_eq!(told(&text), ["/main 0+5", "/fetch 1+5", "/sum 2+5"]);
+    assert_eq!(outline(&text), ["/main 0+5", "/fetch 1+5", "/sum 2+5"]);
 }
 
 #[test]
-fn an_event_may_say_first_that_something_begins() {
+fn start_and_end_may_be_event_prefixes() {
     let text = r#"{"ts":"2026-09-21T14:13:20.002Z","event":"start_pay"}
         {"ts":"2026-09-21T14:13:20.007Z","event":"end_pay"}"#;
-    assert_eq!(told(text), ["/pay 0+5"]);
+    assert_eq!(outline(text), ["/pay 0+5"]);
 }
 
 #[test]
-fn callers_in_a_circle_and_callers_that_are_missing_lose_no_span() {
-    let row = |key: u8, caller: u8| {
-        format!(r#"{{"row_key":"k{key}","caller_key":"k{caller}","op":"o{key}","took_ms":1}}"#)
+fn parent_cycles_and_orphans_lose_no_span() {
+    let row = |key: u8, parent: u8| {
+        format!(r#"{{"row_key":"k{key}","caller_key":"k{parent}","op":"o{key}","took_ms":1}}"#)
     };
     let text = [row(1, 2), row(2, 1), row(3, 9)].join("\n");
-    assert_eq!(told(&text), ["/o1 0+1 <?", "/o2 0+1 <o1", "/o3 1+1 <?"]);
+    assert_eq!(outline(&text), ["/o1 0+1 <?", "/o2 0+1 <o1", "/o3 1+1 <?"]);
 }
 
 #[test]
-fn what_has_durations_and_is_no_work_is_refused() {
+fn durations_of_other_things_are_rejected() {
     for text in [
         r#"{"name":"An album","duration_ms":400000,"tracks":[{"name":"A song","duration_ms":200000},{"name":"Another","duration_ms":200000}]}"#,
         r#"[{"label":"PERSON","start":0,"end":5},{"label":"PLACE","start":9,"end":14}]"#,
@@ -130,7 +129,7 @@ fn what_has_durations_and_is_no_work_is_refused() {
 }
 
 #[test]
-fn an_input_that_is_cut_off_is_refused_with_what_was_whole() {
+fn a_truncated_input_fails_with_its_complete_spans() {
     let text =
         "{\"op\":\"get\",\"took_ms\":1}\n{\"op\":\"put\",\"took_ms\":2}\n{\"op\":\"get\",\"to";
     let report = read_with_notices(text.as_bytes(), ReadOptions::default()).0;
@@ -138,7 +137,7 @@ fn an_input_that_is_cut_off_is_refused_with_what_was_whole() {
 }
 
 #[test]
-fn an_input_is_read_in_pieces_that_is_longer_than_one_item_may_be() {
+fn an_input_beyond_the_item_limit_is_read_in_chunks() {
     const ROWS: usize = 4_000;
     let filling = "x".repeat(6_000);
     let options = ReadOptions { most_item_bytes: 20 << 20, ..ReadOptions::default() };
@@ -155,33 +154,36 @@ fn an_input_is_read_in_pieces_that_is_longer_than_one_item_may_be() {
 }
 
 #[test]
-fn a_name_in_other_words_is_taken_and_none_is_missed_silently() {
+fn guessed_and_missing_names_are_reported() {
     let span = |id: u8, fields: &str| {
         format!(
             r#"{{"trace_id":"a","span_id":"{id}","start":1790000000000,"duration_ms":9{fields}}}"#
         )
     };
     let text = [span(1, r#","user_name":"ann","entity_name":"buy""#), span(2, "")].join("\n");
-    assert_eq!(told(&text), ["/buy 0+9", "/span 0+9"]);
-    assert!(said(&text).contains("`entity_name`") && said(&text).contains("1 span without a name"));
+    assert_eq!(outline(&text), ["/buy 0+9", "/span 0+9"]);
+    assert!(
+        notice_text(&text).contains("`entity_name`")
+            && notice_text(&text).contains("1 span without a name")
+    );
 }
 
 #[test]
-fn what_is_around_spans_is_their_root_where_they_leave_most_of_its_time_open() {
+fn a_mostly_uncovered_envelope_becomes_the_root_span() {
     let run = |pay_ms: u8| {
         format!(
             r#"{{"trace_id":"a","operation":"buy","start_time":1790000000000,"duration_ms":9,
             "spans":[{{"span_id":"1","name":"pay","start_time":1790000000001,"duration_ms":{pay_ms}}}]}}"#
         )
     };
-    assert_eq!(told(&run(2)), ["/pay 1+2 <buy", "/buy 0+9"]);
-    assert_eq!(told(&run(8)), ["/pay 0+8"]);
+    assert_eq!(outline(&run(2)), ["/pay 1+2 <buy", "/buy 0+9"]);
+    assert_eq!(outline(&run(8)), ["/pay 0+8"]);
 }
 
 #[test]
-fn frames_of_grafana_may_have_their_values_beside_each_name() {
+fn grafana_fields_may_hold_their_values() {
     let text = r#"{"data":[{"fields":[{"name":"traceID","values":["a","a"]},{"name":"spanID","values":["1","2"]},
         {"name":"parentSpanID","values":["","1"]},{"name":"operationName","values":["buy","pay"]},
         {"name":"startTime","values":[1790000000000,1790000000002]},{"name":"duration","values":[9,5]}]}]}"#;
-    assert_eq!(told(text), BUY_AND_PAY);
+    assert_eq!(outline(text), BUY_AND_PAY);
 }

@@ -1,11 +1,11 @@
-//! Spans as they were put by: in indexes that change names, in downloads, in trees without ids, and in YAML.
+//! Spans from search indexes, downloads, call trees without ids, and YAML.
 
 use raftlens_tracer::format::{Notice, ReadOptions, read, read_with_notices};
 use raftlens_tracer::model::{Span, SpanKind, Status, TraceSet, Value};
 
 const START_NS: u64 = 1_790_000_000_000_000_000;
 
-/// The spans of `text`, earliest first, if nothing odd was found in it.
+/// The spans of `text`, earliest first, and asserts that there are no warnings.
 fn spans(text: &str) -> TraceSet {
     let (traces, notices) = spans_and_notices(text);
     assert!(notices.is_empty(), "{notices:?}");
@@ -25,13 +25,13 @@ fn service<'a>(traces: &'a TraceSet, span: &Span) -> Option<&'a str> {
 }
 
 #[test]
-fn names_that_an_index_changed_are_as_before() {
+fn flattened_attribute_names_are_restored() {
     for text in [
         // Data Prepper makes fields of objects.
         r#"{"traceId":"0a","spanId":"01","parentSpanId":"","name":"GET /cart","startTime":"2026-09-21T14:13:20Z",
         "endTime":"2026-09-21T14:13:20.005Z","span.attributes.http@method":"GET","span.attributes.span.kind":"server",
         "resource.attributes.service.name":"shop","resource.attributes.host@name":"a"}"#,
-        // Jaeger writes another letter for dots.
+        // Jaeger replaces the dots.
         r#"{"index":{}}
         {"traceID":"0a","spanID":"01","operationName":"GET /cart","references":[],"startTime":1790000000000000,
         "startTimeMillis":1790000000000,"duration":5000,"tags":[],"tag":{"http@method":"GET","span@kind":"server"},
@@ -50,14 +50,14 @@ fn names_that_an_index_changed_are_as_before() {
 }
 
 #[test]
-fn a_failure_is_told_through_changed_names() {
+fn errors_are_found_in_flattened_attributes() {
     let text = r#"{"traceID":"0a","spanID":"01","operationName":"GET /cart","startTime":1790000000000000,
         "startTimeMillis":1790000000000,"duration":5000,"tag":{"otel@status_code":"ERROR"},"process":{"serviceName":"shop"}}"#;
     assert!(matches!(spans(text).spans[0].status, Status::Error(_)));
 }
 
 #[test]
-fn a_download_of_langfuse_has_each_observation_once() {
+fn langfuse_exports_have_each_observation_once() {
     let observations = r#""observations":[{"id":"01","traceId":"0a","type":"SPAN","name":"answer","parentObservationId":null,
         "startTime":"2026-09-21T14:13:20Z","endTime":"2026-09-21T14:13:20.005Z","level":"DEFAULT","latency":0.005},
         {"id":"02","traceId":"0a","type":"GENERATION","name":"ask","parentObservationId":"01",
@@ -75,7 +75,7 @@ fn a_download_of_langfuse_has_each_observation_once() {
 }
 
 #[test]
-fn the_search_of_tempo_says_failures_among_the_attributes() {
+fn tempo_search_status_comes_from_attributes() {
     let text = r#"{"traces":[{"traceID":"0a","startTimeUnixNano":"1790000000000000000","durationMs":5,"spanSets":[{"spans":[{"spanID":"01",
         "name":"GET /cart","startTimeUnixNano":"1790000000000000000","durationNanos":"5000000","attributes":[
         {"key":"status","value":{"stringValue":"error"}},{"key":"kind","value":{"stringValue":"server"}}]}]}]}]}"#;
@@ -85,7 +85,7 @@ fn the_search_of_tempo_says_failures_among_the_attributes() {
 }
 
 #[test]
-fn attributes_of_sentry_have_values_with_types() {
+fn sentry_typed_attributes_are_unwrapped() {
     let text = r#"{"trace_id":"0a","span_id":"01","name":"db","start_timestamp":1790000000.0,"end_timestamp":1790000000.005,"status":"ok",
         "attributes":{"sentry.op":{"type":"string","value":"db"},"rows":{"type":"integer","value":3}}}"#;
     let traces = spans(text);
@@ -125,7 +125,7 @@ fn calls_in_a_tree_need_no_ids() {
 
 /// A request of 5 ms that failed, and 1 ms after its start a call of 2 ms in it that did not.
 #[test]
-fn each_place_has_its_own_words_for_callers_and_failures() {
+fn parent_and_error_aliases_are_recognized() {
     for (name, text) in [
         (
             "Dynatrace",
@@ -147,7 +147,7 @@ fn each_place_has_its_own_words_for_callers_and_failures() {
             "span_attributes":{"name":"ask"},"metrics":{"start":1790000000.001,"end":1790000000.003}}]"#,
         ),
         (
-            // How severe a log is, is a number there.
+            // The log severity is a number there.
             "Logfire",
             r#"[{"trace_id":"0a","span_id":"01","span_name":"GET /cart","start_timestamp":"2026-09-21T14:13:20Z","end_timestamp":"2026-09-21T14:13:20.005Z",
             "level":17,"otel_status_code":"ERROR"},{"trace_id":"0a","span_id":"02","parent_span_id":"01","span_name":"ask",
@@ -197,7 +197,7 @@ shop,0a,02,01,2026-09-21 14:13:20.001,2026-09-21 14:13:20.003,ask,200
 }
 
 #[test]
-fn the_first_call_of_a_trace_without_id_may_name_no_caller() {
+fn a_root_span_needs_no_trace_id_or_parent() {
     let text = r#"{"spans":[{"span_id":"01","parent_id":null,"name":"GET /cart","start_time":"2026-09-21T14:13:20Z","duration_ms":5},
         {"span_id":"02","parent_id":"01","name":"ask","start_time":"2026-09-21T14:13:20.001Z","duration_ms":2}]}"#;
     let spans = read(text.as_bytes()).unwrap().traces.spans;
@@ -206,7 +206,7 @@ fn the_first_call_of_a_trace_without_id_may_name_no_caller() {
 }
 
 #[test]
-fn a_clock_of_its_own_begins_anywhere_if_its_unit_is_said() {
+fn a_relative_clock_with_a_unit_may_have_any_origin() {
     for (start, end) in [("start_ms", "end_ms"), ("start_time_ms", "end_time_ms")] {
         for beginning in [0, 1_097_104_514] {
             let span = |id: &str, parent: &str, from: u64, to: u64| {
@@ -225,15 +225,15 @@ fn a_clock_of_its_own_begins_anywhere_if_its_unit_is_said() {
 }
 
 #[test]
-fn a_clock_without_a_unit_is_settled_by_all_spans() {
+fn a_clock_unit_is_inferred_from_all_spans() {
     for (start, durations, expected_ns) in [
-        // A machine that runs for a quarter of an hour, and one for two weeks.
+        // Uptimes of 15 minutes and of two weeks.
         ("1097104514980", ["5000000", "2000000"], 5_000_000),
         ("1097104514980", ["5000000", "20"], 5_000_000_000),
         ("0", ["1200", "800"], 1_200_000_000),
         ("0.0", ["1.2", "0.8"], 1_200_000_000),
         ("877.94", ["500.01", "0.8"], 500_010_000),
-        // A date that somebody made up.
+        // A synthetic date.
         ("1234567890000", ["250", "200"], 250_000_000),
     ] {
         let span = |id: usize| {
@@ -249,8 +249,8 @@ fn a_clock_without_a_unit_is_settled_by_all_spans() {
 }
 
 #[test]
-fn a_tree_of_something_else_is_no_trace() {
-    // A syntax tree counts letters, and a folder has one time.
+fn other_trees_are_not_traces() {
+    // A syntax tree has character offsets, and a directory has one timestamp.
     for text in [
         r#"{"name":"Program","start":0,"end":46,"children":[{"name":"Call","start":3,"end":9,"children":[]}]}"#,
         r#"{"name":"src","timestamp":"2026-09-21T14:13:20Z","children":[]}"#,
@@ -283,7 +283,7 @@ resourceSpans:
 ";
 
 #[test]
-fn yaml_is_read_as_what_it_says() {
+fn yaml_is_read_like_json() {
     let traces = spans(YAML);
     let span = &traces.spans[0];
     assert_eq!(

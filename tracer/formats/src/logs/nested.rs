@@ -9,7 +9,7 @@ use std::borrow::Cow;
 
 use super::fields::{JsonFields, JsonItems};
 use super::line::{Body, Line, is_message, unwrap};
-use super::time::{Moment, parse_moment};
+use super::time::{LogTime, parse_timestamp};
 
 /// Maximum nesting depth searched for lines.
 const DEPTH_MAX: usize = 24;
@@ -54,13 +54,13 @@ pub(super) fn is_time(name: &str) -> bool {
 
 /// Context that an object supplies to the lines in it.
 #[derive(Clone, Default)]
-struct Around {
-    moment: Option<Moment>,
+struct Context {
+    log_time: Option<LogTime>,
     source: Option<(usize, String)>,
 }
 
 /// Searches JSON for nested log lines.
-pub(super) struct Packed<'a> {
+pub(super) struct NestedLines<'a> {
     /// Returns whether a string contains a known message.
     pub(super) has_known_message: &'a dyn Fn(&str) -> bool,
     /// The year for timestamps without one.
@@ -72,19 +72,19 @@ pub(super) type Found = (usize, Line<'static>);
 
 /// A value's offset in the text, and the remaining nesting depth.
 #[derive(Clone, Copy)]
-struct Spot {
+struct Position {
     at: usize,
     depth: usize,
 }
 
-impl Spot {
+impl Position {
     /// Returns the position of a nested value, `bytes` further on.
-    fn inside(self, bytes: usize) -> Spot {
-        Spot { at: self.at + bytes, depth: self.depth - 1 }
+    fn inside(self, bytes: usize) -> Position {
+        Position { at: self.at + bytes, depth: self.depth - 1 }
     }
 }
 
-impl Packed<'_> {
+impl NestedLines<'_> {
     /// Collects the lines in concatenated JSON values, and returns the offset at which the JSON
     /// ends.
     pub(super) fn lines(&self, text: &str, found: &mut Vec<Found>) -> usize {
@@ -97,11 +97,11 @@ impl Packed<'_> {
                 return items.read_bytes();
             }
             let Some((at, value)) = items.next() else { return text.len() };
-            self.value(&value, &Around::default(), Spot { at, depth: DEPTH_MAX }, found);
+            self.value(&value, &Context::default(), Position { at, depth: DEPTH_MAX }, found);
         }
     }
 
-    fn value(&self, text: &str, around: &Around, spot: Spot, found: &mut Vec<Found>) {
+    fn value(&self, text: &str, around: &Context, spot: Position, found: &mut Vec<Found>) {
         if spot.depth == 0 || !(self.has_known_message)(text) {
             return;
         }
@@ -111,13 +111,13 @@ impl Packed<'_> {
             _ => {
                 let mut line = unwrap(Cow::Borrowed(text), self).into_owned();
                 if let Body::Nested(inner) = &line.body {
-                    let around = Around {
-                        moment: line.moment.or(around.moment),
+                    let around = Context {
+                        log_time: line.log_time.or(around.log_time),
                         source: around.source.clone(),
                     };
                     return self.value(inner, &around, spot.inside(0), found);
                 }
-                line.moment = line.moment.or(around.moment);
+                line.log_time = line.log_time.or(around.log_time);
                 let source = around.source.as_ref().map(|(_, source)| Cow::Owned(source.clone()));
                 line.source = source.or(line.source);
                 found.push((spot.at, line));
@@ -125,10 +125,10 @@ impl Packed<'_> {
         }
     }
 
-    fn object(&self, text: &str, around: &Around, spot: Spot, found: &mut Vec<Found>) {
+    fn object(&self, text: &str, around: &Context, spot: Position, found: &mut Vec<Found>) {
         let fields: Vec<_> = JsonFields::new(text).collect();
         let mut around = around.clone();
-        self.look_around("", &fields, &mut around, 3);
+        self.read_context("", &fields, &mut around, 3);
         let is_record = fields.iter().any(|(key, _)| matches!(&**key, "caller" | "msg"));
         if is_record && fields.iter().any(|(key, value)| is_message(key) && !value.starts_with('{'))
         {
@@ -137,7 +137,10 @@ impl Packed<'_> {
             };
             let body = Body::Fields(fields.into_iter().map(owned).collect());
             let source = around.source.map(|(_, source)| Cow::Owned(source));
-            found.push((spot.at, Line { moment: around.moment, source, body, is_cut: false }));
+            found.push((
+                spot.at,
+                Line { log_time: around.log_time, source, body, is_truncated: false },
+            ));
             return;
         }
         // An object may hold the same line twice: raw, parsed, or with search highlights.
@@ -157,13 +160,13 @@ impl Packed<'_> {
         }
     }
 
-    fn list(&self, text: &str, around: &Around, spot: Spot, found: &mut Vec<Found>) {
+    fn list(&self, text: &str, around: &Context, spot: Position, found: &mut Vec<Found>) {
         let mut around = around.clone();
         for (inside, value) in JsonItems::new(text) {
             // Loki puts the timestamp before the line.
             let is_moment = value.len() >= 13 && value.bytes().all(|byte| byte.is_ascii_digit());
             if is_moment {
-                around.moment = parse_moment(value.as_bytes(), self.year).or(around.moment);
+                around.log_time = parse_timestamp(value.as_bytes(), self.year).or(around.log_time);
                 continue;
             }
             self.value(&value, &around, spot.inside(inside), found);
@@ -171,15 +174,16 @@ impl Packed<'_> {
     }
 
     /// Extracts the timestamp and the source from an object's fields.
-    fn look_around(
+    fn read_context(
         &self,
         name: &str,
         fields: &[(Cow<'_, str>, Cow<'_, str>)],
-        around: &mut Around,
+        around: &mut Context,
         depth: usize,
     ) {
         // `{"key":"k8s.pod.name","value":{"stringValue":"etcd-a"}}`
-        let text = |name: &str| fields.iter().find(|(key, _)| key == name).map(|(_, it)| &**it);
+        let text =
+            |name: &str| fields.iter().find(|(key, _)| key == name).map(|(_, value)| &**value);
         let pair = text("key").zip(text("value"));
         let of_pair = pair.map(|(key, value)| {
             let inner = JsonFields::new(value).next().filter(|_| value.starts_with('{'));
@@ -187,7 +191,7 @@ impl Packed<'_> {
         });
         for (key, value) in fields.iter().chain(&of_pair) {
             if name.is_empty() && is_time(key) {
-                around.moment = parse_moment(value.as_bytes(), self.year).or(around.moment);
+                around.log_time = parse_timestamp(value.as_bytes(), self.year).or(around.log_time);
             }
             let value = value
                 .strip_prefix("[\"")
@@ -195,11 +199,11 @@ impl Packed<'_> {
                 .unwrap_or(value);
             if value.starts_with('{') && depth > 0 && !(self.has_known_message)(value) {
                 let inner: Vec<_> = JsonFields::new(value).collect();
-                self.look_around(key, &inner, around, depth - 1);
+                self.read_context(key, &inner, around, depth - 1);
             } else if value.starts_with('[') && depth > 0 && !(self.has_known_message)(value) {
                 for (_, item) in JsonItems::new(value).filter(|(_, item)| item.starts_with('{')) {
                     let inner: Vec<_> = JsonFields::new(&item).collect();
-                    self.look_around(key, &inner, around, depth - 1);
+                    self.read_context(key, &inner, around, depth - 1);
                 }
             } else if let Some(rank) = source_rank(name, key).filter(|_| is_source(value))
                 && around.source.as_ref().is_none_or(|(known, _)| rank < *known)
@@ -224,7 +228,8 @@ mod tests {
 
     /// Returns the timestamp, source and content of each line.
     fn look(text: &str) -> Vec<(u64, String, String)> {
-        let packed = Packed { has_known_message: &|text| text.contains("fdatasync"), year: 2023 };
+        let packed =
+            NestedLines { has_known_message: &|text| text.contains("fdatasync"), year: 2023 };
         let mut found = Vec::new();
         packed.lines(text, &mut found);
         let told = found.into_iter().map(|(_, line)| {
@@ -235,7 +240,7 @@ mod tests {
                 Body::Text(text) | Body::Nested(text) => text.into_owned(),
             };
             let source = line.source.map(Cow::into_owned).unwrap_or_default();
-            (line.moment.map_or(0, |moment| moment.ns / 1_000_000), source, message)
+            (line.log_time.map_or(0, |log_time| log_time.ns / 1_000_000), source, message)
         });
         told.collect()
     }

@@ -86,7 +86,7 @@ fn value_of(entry: &[Attribute]) -> Option<&Value> {
 }
 
 /// Takes a missing span kind from the attribute `name`, or else from the events.
-pub(super) fn take_tags(span: &mut Span, name: &str) {
+pub(super) fn apply_tags(span: &mut Span, name: &str) {
     if span.kind == SpanKind::Unspecified
         && let Some(at) = span.attributes.iter().position(|attribute| &*attribute.key == name)
         && let Some(kind) = parse_kind(&span.attributes[at].value)
@@ -127,7 +127,7 @@ fn names_references(path: &str) -> Option<()> {
 }
 
 /// Adds links and Jaeger references, one of which is the parent.
-pub(super) fn take_links(record: &Record<'_>, span: &mut Span) {
+pub(super) fn add_links(record: &Record<'_>, span: &mut Span) {
     let links = record.first(&["links"], list).into_iter().flatten().map(|link| (link, false));
     let references = record
         .find_by_path(names_references, |value, ()| list(value).filter(|list| !list.is_empty()))

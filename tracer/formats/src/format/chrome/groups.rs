@@ -13,7 +13,7 @@ use super::event::Event;
 use raftlens_model::union_find::UnionFind;
 
 /// Intervals are merged when their buffer is full, which then has room for at least this many more.
-const INTERVALS_MIN: usize = 4_096;
+const MIN_INTERVALS: usize = 4_096;
 
 /// A point in time on a track.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +53,7 @@ struct Nesting {
 }
 
 /// An event that takes part in a flow.
-struct InFlow {
+struct FlowEvent {
     flow: u64,
     place: Place,
     /// Whether it may bind to the next slice instead of the enclosing one.
@@ -65,7 +65,7 @@ struct InFlow {
 pub(super) struct Grouping {
     intervals: Vec<Interval>,
     threads: HashMap<u64, Nesting, FixedState>,
-    flows: Vec<InFlow>,
+    flows: Vec<FlowEvent>,
 }
 
 /// The final grouping, after all events have arrived.
@@ -91,7 +91,7 @@ impl Grouping {
         let of_slices = event.flow.as_deref().map(|id| ("", id));
         for flow in of_events.into_iter().chain(of_slices) {
             let (flow, may_wait) = (hash(flow), event.phase == 'f' && !event.binds_enclosing);
-            self.flows.push(InFlow { flow, place, may_wait });
+            self.flows.push(FlowEvent { flow, place, may_wait });
         }
     }
 
@@ -116,7 +116,7 @@ impl Grouping {
         while self.intervals.pop_if(|last| stretch.merge_if_touching(last)).is_some() {}
         if self.intervals.len() == self.intervals.capacity() {
             self.merge();
-            self.intervals.reserve_exact(INTERVALS_MIN.max(self.intervals.len() / 2));
+            self.intervals.reserve_exact(MIN_INTERVALS.max(self.intervals.len() / 2));
         }
         self.intervals.push(stretch);
     }
@@ -129,29 +129,29 @@ impl Grouping {
 
     /// Computes the final grouping.
     pub(super) fn finish(mut self) -> EventGroups {
-        for (track, open) in self.threads.iter().filter(|(_, it)| it.depth > 0) {
+        for (track, open) in self.threads.iter().filter(|(_, nesting)| nesting.depth > 0) {
             let from = Place { track: *track, ns: open.since_ns };
             self.intervals.push(Interval { from, to_ns: i64::MAX, last: 0 });
         }
         self.merge();
-        let mut belonged = EventGroups { intervals: self.intervals };
-        let mut sets = UnionFind::new(belonged.intervals.len());
+        let mut event_groups = EventGroups { intervals: self.intervals };
+        let mut sets = UnionFind::new(event_groups.intervals.len());
         let mut first_of_flow: HashMap<u64, u32, FixedState> = HashMap::default();
         // An interval may have no slice, so a flow that binds to the next slice also pulls in the
         // following intervals.
-        let mut waits = vec![false; belonged.intervals.len()];
-        for InFlow { flow, place, may_wait } in self.flows {
-            let at = belonged.find(place);
+        let mut waits = vec![false; event_groups.intervals.len()];
+        for FlowEvent { flow, place, may_wait } in self.flows {
+            let at = event_groups.find(place);
             sets.join(at as u32, *first_of_flow.entry(flow).or_insert(at as u32));
             waits[at] |= may_wait;
         }
-        for (at, pair) in belonged.intervals.windows(2).enumerate() {
+        for (at, pair) in event_groups.intervals.windows(2).enumerate() {
             if waits[at] && pair[0].from.track == pair[1].from.track {
                 sets.join(at as u32, at as u32 + 1);
                 waits[at + 1] |= pair[1].from.ns == pair[1].to_ns;
             }
         }
-        let intervals = &mut belonged.intervals;
+        let intervals = &mut event_groups.intervals;
         for at in 0..intervals.len() {
             let first = sets.find(at as u32) as usize;
             intervals[first].last = intervals[first].last.max(intervals[at].last);
@@ -159,7 +159,7 @@ impl Grouping {
         for at in 0..intervals.len() {
             intervals[at].last = intervals[sets.find(at as u32) as usize].last;
         }
-        belonged
+        event_groups
     }
 }
 

@@ -1,4 +1,4 @@
-//! What SDKs and loggers print.
+//! Console output of SDKs and loggers.
 
 use raftlens_tracer::format::{Notice, ReadOptions, read, read_with_notices};
 use raftlens_tracer::model::{SpanKind, Status, Value};
@@ -7,7 +7,7 @@ use super::samples::{CPP, GO, NODE, PYTHON};
 use super::{START_NS, check};
 
 #[test]
-fn colours_and_names_of_containers_are_no_part_of_a_print() {
+fn ansi_colors_and_container_prefixes_are_stripped() {
     for (name, text) in [
         ("C++ in colour", CPP.replace("GET /cart", "\x1b[1;32mGET /cart\x1b[0m")),
         ("C++ with old line ends", CPP.replace('\n', "\r")),
@@ -19,7 +19,7 @@ fn colours_and_names_of_containers_are_no_part_of_a_print() {
 }
 
 #[test]
-fn a_span_of_swift_counts_its_seconds_from_2001() {
+fn swift_timestamps_count_from_2001() {
     let text = r#"{"span":"GET /cart","traceId":"4bf92f3577b34da6a3ce929d0e0e4736",
         "spanId":"00f067aa0ba902b7","parentSpanId":"53995c3f42cd8ad8","spanKind":"server",
         "traceFlags":{"sampled":true},"traceState":{"entries":[]},"start":811692800,
@@ -32,7 +32,7 @@ fn a_span_of_swift_counts_its_seconds_from_2001() {
 }
 
 #[test]
-fn console_output_of_sdks_is_read_with_all_that_it_says() {
+fn sdk_console_output_preserves_all_fields() {
     for (name, text) in [("Node.js", NODE), ("Python", PYTHON), ("Go", GO), ("C++", CPP)] {
         let span = check(name, text.as_bytes());
         assert_eq!(span.kind, SpanKind::Server, "{name}");
@@ -47,7 +47,7 @@ fn console_output_of_sdks_is_read_with_all_that_it_says() {
 }
 
 #[test]
-fn spans_of_go_may_lack_their_times() {
+fn go_spans_may_lack_timestamps() {
     let text = GO
         .replace("2026-09-21T16:13:20+02:00", "0001-01-01T00:00:00Z")
         .replace("2026-09-21T16:13:20.005+02:00", "0001-01-01T00:00:00Z");
@@ -57,7 +57,7 @@ fn spans_of_go_may_lack_their_times() {
 }
 
 #[test]
-fn logs_of_tracing_subscriber_say_what_was_inside_of_what() {
+fn tracing_subscriber_logs_give_the_span_tree() {
     let line = |time: &str, message: &str, span: &str, spans: &str| {
         format!(
             r#"{{"timestamp":"2026-09-21T14:13:{time}Z","level":"INFO","fields":{message},"target":"shop","span":{span},"spans":[{spans}]}}"#
@@ -93,7 +93,7 @@ fn logs_of_tracing_subscriber_say_what_was_inside_of_what() {
 }
 
 #[test]
-fn what_rust_prints_for_debugging_is_read() {
+fn rust_debug_output_is_read() {
     let text = r#"SpanData { span_context: SpanContext { trace_id: 4bf92f3577b34da6a3ce929d0e0e4736,
         span_id: 00f067aa0ba902b7, trace_flags: TraceFlags(1) }, parent_span_id: 53995c3f42cd8ad8,
         name: "GET /cart", start_time: SystemTime { tv_sec: 1790000000, tv_nsec: 0 },

@@ -1,4 +1,4 @@
-//! Documents and replies of other tracing systems.
+//! Documents and API responses of tracing backends.
 
 use raftlens_tracer::format::{
     Format, Notice, ReadOptions, foreign_trace_id, read, read_with_notices,
@@ -8,14 +8,14 @@ use super::samples::jaeger;
 use super::{TRACE, check};
 
 #[test]
-fn spans_of_other_systems_are_read() {
+fn each_sample_gives_the_same_span() {
     for (name, text) in crate::samples("one_span", 20) {
         check(&name, text.as_bytes());
     }
 }
 
 #[test]
-fn a_duration_without_a_unit_is_said_to_be_taken_as_nanoseconds() {
+fn assumed_nanoseconds_are_reported() {
     let text = r#"[{"traceID":"0a","spanID":"0b","spanName":"GET","duration":5000000,"timestamp":"2026-09-21T14:13:20Z"}]"#;
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert_eq!(report.traces.spans[0].duration_ns(), 5_000_000);
@@ -23,7 +23,7 @@ fn a_duration_without_a_unit_is_said_to_be_taken_as_nanoseconds() {
 }
 
 #[test]
-fn foreign_ids_are_shown_as_they_are_written_or_kept_beside() {
+fn nonstandard_ids_are_preserved() {
     let report = read(jaeger("3820025369359072449", "2798587787161586016").as_bytes()).unwrap();
     let span = &report.traces.spans[0];
     assert!(span.trace_id.to_string().ends_with("03820025369359072449"));
@@ -36,7 +36,7 @@ fn foreign_ids_are_shown_as_they_are_written_or_kept_beside() {
 }
 
 #[test]
-fn what_keeps_its_events_behind_other_things_is_found() {
+fn trace_events_are_found_after_large_metadata() {
     let event = r#"{"ph":"X","name":"a","pid":1,"tid":1,"ts":10.5,"dur":4.25}"#;
     let many: String = (0..40).map(|key| format!("\"key{key}\":{key},")).collect();
     let large = format!("\"metadata\":{{\"source\":\"{}\"}},", "x".repeat(300_000));
@@ -48,7 +48,7 @@ fn what_keeps_its_events_behind_other_things_is_found() {
 }
 
 #[test]
-fn chromes_older_names_for_asynchronous_work_are_known() {
+fn legacy_chrome_async_phases_are_read() {
     let text = r#"[{"ph":"S","cat":"cc","id":"0x1","name":"load","pid":1,"tid":1,"ts":10},
         {"ph":"T","cat":"cc","id":"0x1","name":"load","pid":1,"tid":1,"ts":12,"args":{"step":"parse"}},
         {"ph":"F","cat":"cc","id":"0x1","name":"load","pid":1,"tid":2,"ts":40}]"#;
@@ -58,7 +58,7 @@ fn chromes_older_names_for_asynchronous_work_are_known() {
 }
 
 #[test]
-fn a_reply_of_any_size_and_depth_is_read_to_its_last_span() {
+fn large_and_deep_responses_are_read_completely() {
     let hit = |number: usize| {
         format!(
             r#"{{"_index":"traces-apm","_source":{{"trace":{{"id":"{TRACE}"}},"span":{{"id":"{number:016x}","name":"GET","duration":{{"us":5}}}},"timestamp":{{"us":{}}}}}}}"#,

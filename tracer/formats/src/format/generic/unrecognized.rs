@@ -5,7 +5,7 @@ use super::children::holds_children;
 use super::status::indicates_failure;
 use super::wrapped::is_wrapper;
 use crate::format::builder::Builder;
-use crate::format::builder::parent_references::{Named, Naming};
+use crate::format::builder::parent_references::{Reference, Relation};
 use crate::format::notice_collector::Meaning;
 use crate::format::outcome;
 use crate::format::parse::keys::{key_matches, normalize_key};
@@ -18,7 +18,7 @@ const MAX_DEPTH: usize = 6;
 const MAX_ITEMS: usize = 32;
 
 /// Fields that describe the request, its sender or its context rather than its outcome.
-const OF_OTHERS: &[&str] = &[
+const FOREIGN_KEYS: &[&str] = &[
     "input",
     "inputs",
     "args",
@@ -47,7 +47,7 @@ fn find_inside<'a>(
 ) -> bool {
     entries.iter().any(|entry| {
         let is_leaf = !matches!(entry.value, Value::Map(_) | Value::Array(_));
-        let is_other = || OF_OTHERS.iter().any(|name| key_matches(&entry.key, name));
+        let is_other = || FOREIGN_KEYS.iter().any(|name| key_matches(&entry.key, name));
         if !is_leaf && (is_other() || path.is_empty() && holds_children(entry)) {
             return false;
         }
@@ -78,7 +78,7 @@ fn field_inside(
 }
 
 /// Returns the field or span attribute that looks like an unrecognized failure.
-pub(super) fn unread_failure(entries: &[Attribute], span: &Span) -> Option<String> {
+pub(super) fn unrecognized_failure(entries: &[Attribute], span: &Span) -> Option<String> {
     let predicate = |path: &[&str], value: &Value| {
         // Values deep in an output are payload and may be about anything.
         let is_answered = path.len() > 2 && path.iter().any(|key| key.starts_with("output"));
@@ -124,7 +124,7 @@ fn has_word(key: &str, words: &[&str]) -> bool {
 
 /// Reports the fields of a span's object that may be child spans or a parent id. `id` is the span's
 /// raw id.
-pub(super) fn note_unread(
+pub(super) fn report_unrecognized(
     entries: &[Attribute],
     (span, place): (&Span, usize),
     id: &str,
@@ -136,7 +136,7 @@ pub(super) fn note_unread(
     let is_call = |path: &[&str], value: &Value| {
         // Attributes may repeat the span's own times.
         let is_own = || matches!(path, [key] if key_matches(key, "attributes") || is_wrapper(key));
-        matches!(value, Value::Map(it) if is_named_time(it)) && !is_own()
+        matches!(value, Value::Map(fields) if looks_like_span(fields)) && !is_own()
     };
     if let Some(field) = field_inside(entries, is_call) {
         builder.notices.ignored_field(&field, Meaning::Child);
@@ -154,8 +154,8 @@ pub(super) fn note_unread(
             value => value.as_str().filter(|text| is_like_id(text)).map(str::to_owned),
         };
         if let Some(text) = text {
-            let (field, naming) = (path.join("."), Naming::Mention);
-            builder.parent_references.take(Named { span: place, field, text, naming });
+            let (field, relation) = (path.join("."), Relation::Mention);
+            builder.parent_references.add(Reference { span: place, field, text, relation });
             mentions += 1;
         }
         mentions == MAX_MENTIONS
@@ -164,7 +164,7 @@ pub(super) fn note_unread(
 
 /// Returns whether an object looks like a span under any field names: a string, a start, and an end
 /// or a duration.
-pub(super) fn is_named_time(entries: &[Attribute]) -> bool {
+pub(super) fn looks_like_span(entries: &[Attribute]) -> bool {
     let has = |words: &[&str], predicate: &dyn Fn(&Value) -> bool| {
         entries.iter().any(|entry| has_word(&entry.key, words) && predicate(&entry.value))
     };

@@ -1,24 +1,26 @@
-//! Spans whose callers, names and times stand where few programs have them.
+//! Custom formats with unusual fields for parents, names and times.
 
 use raftlens_tracer::format::{Notice, ReadOptions, read, read_with_notices};
 use raftlens_tracer::model::Status;
 
 use super::START_NS;
 
-/// Each span as `service/name start+duration <caller !`, in milliseconds; `!` if it failed.
-pub(crate) fn told(text: &str) -> Vec<String> {
+/// Each span as `service/name start+duration <parent !`, in milliseconds; `!` if it failed.
+pub(crate) fn outline(text: &str) -> Vec<String> {
     let traces = read(text.as_bytes()).unwrap().traces;
     let mut lines = Vec::new();
     for span in &traces.spans {
         let service = traces.resources[span.resource as usize].service_name().unwrap_or_default();
-        let first_ns = traces.spans.iter().map(|it| it.start_ns).min().unwrap();
+        let first_ns = traces.spans.iter().map(|other| other.start_ns).min().unwrap();
         let [start, lasted] =
-            [span.start_ns - first_ns, span.duration_ns()].map(|it| it as f64 / 1e6);
+            [span.start_ns - first_ns, span.duration_ns()].map(|ns| ns as f64 / 1e6);
         let mut line = format!("{service}/{} {start}+{lasted}", span.name);
         if let Some(id) = span.parent_span_id {
-            let caller =
-                traces.spans.iter().find(|it| (it.trace_id, it.span_id) == (span.trace_id, id));
-            line += &format!(" <{}", caller.map_or("?", |it| &it.name));
+            let parent = traces
+                .spans
+                .iter()
+                .find(|other| (other.trace_id, other.span_id) == (span.trace_id, id));
+            line += &format!(" <{}", parent.map_or("?", |other| &other.name));
         }
         if matches!(span.status, Status::Error(_)) {
             line += " !";
@@ -29,7 +31,7 @@ pub(crate) fn told(text: &str) -> Vec<String> {
 }
 
 /// A list with `buy`, and a span that has these fields besides its ids.
-pub(crate) fn beside_buy(fields: &str) -> String {
+pub(crate) fn with_parent(fields: &str) -> String {
     format!(
         r#"{{"items":[{{"trace_id":"a","span_id":"1","name":"buy","start":1790000000000,"duration_ms":9}},
         {{"trace_id":"a","span_id":"2",{fields}}}]}}"#
@@ -39,20 +41,24 @@ pub(crate) fn beside_buy(fields: &str) -> String {
 pub(crate) const PAY: &str = r#""name":"pay","start":1790000000002,"duration_ms":5"#;
 
 #[test]
-fn callers_are_found_under_other_names() {
-    for caller in [
+fn parents_are_found_under_unlisted_keys() {
+    for parent in [
         r#""parent_id":0,"refs":[{"ref_type":"child-of","trace_id":"a","span_id":1}]"#,
         r#""references":[{"refType":"ChildOf","spanId":"1"}]"#,
         r#""parent_step_id":"1""#,
         r#""context":{"parent_span_id":"1"}"#,
     ] {
-        assert_eq!(told(&beside_buy(&format!("{PAY},{caller}")))[1], "/pay 2+5 <buy", "{caller}");
+        assert_eq!(
+            outline(&with_parent(&format!("{PAY},{parent}")))[1],
+            "/pay 2+5 <buy",
+            "{parent}"
+        );
     }
-    assert_eq!(told(&beside_buy(&format!(r#"{PAY},"parent_process_id":1"#)))[1], "/pay 2+5");
+    assert_eq!(outline(&with_parent(&format!(r#"{PAY},"parent_process_id":1"#)))[1], "/pay 2+5");
 }
 
 #[test]
-fn one_odd_field_changes_no_other() {
+fn an_unusual_field_does_not_affect_others() {
     for (fields, expected) in [
         (&*format!(r#"{PAY},"tags":{{"Error":true}}"#), "/pay 2+5 !"),
         (&format!(r#"{PAY},"entityName":"till","entityType":"tool""#), "/pay 2+5"),
@@ -65,41 +71,44 @@ fn one_odd_field_changes_no_other() {
             "/PUT /pay 2+5",
         ),
     ] {
-        assert_eq!(told(&beside_buy(fields))[1], expected, "{fields}");
+        assert_eq!(outline(&with_parent(fields))[1], expected, "{fields}");
     }
 }
 
 #[test]
 fn a_step_without_a_name_has_that_of_its_key() {
     let text = r#"{"lookup":{"traceId":"a","metadata":{"startTime":1790000000000,"endTime":1790000000005}}}"#;
-    assert_eq!(told(text), ["/lookup 0+5"]);
+    assert_eq!(outline(text), ["/lookup 0+5"]);
     let text = r#"{"traceId":"a","lookup":{"failureReason":"gone","timing":{"start":1790000000000,"end":1790000000005}}}"#;
-    assert_eq!(told(text), ["/lookup 0+5 !"]);
+    assert_eq!(outline(text), ["/lookup 0+5 !"]);
 }
 
 #[test]
-fn a_span_that_is_left_out_of_a_list_is_counted() {
-    let text = beside_buy(r#""name":"pay","start":"after lunch""#);
+fn skipped_array_elements_are_counted() {
+    let text = with_parent(r#""name":"pay","start":"after lunch""#);
     assert_eq!(read_with_notices(text.as_bytes(), ReadOptions::default()).1, [Notice::NoSpans(1)]);
 }
 
 #[test]
-fn a_row_that_says_stop_has_the_end_of_what_its_message_names() {
+fn a_stop_row_ends_the_span_that_its_message_names() {
     let text = "event type,timestamp,duration,message\n\
         start,2026-09-21T14:13:20,,buy\n\
         stop,2026-09-21T14:13:20.007,0.005,pay\n\
         stop,2026-09-21T14:13:20.009,0.009,buy\n";
-    assert_eq!(told(text), ["/pay 2+5", "/buy 0+9"]);
+    assert_eq!(outline(text), ["/pay 2+5", "/buy 0+9"]);
     assert_eq!(read(text.as_bytes()).unwrap().traces.spans[1].start_ns, START_NS);
 }
 
 #[test]
 fn thousands_may_have_spaces_between_them() {
-    assert_eq!(told("name;start;duration_us\nbuy;1 790 000 000 000;9\u{202f}000\n"), ["/buy 0+9"]);
+    assert_eq!(
+        outline("name;start;duration_us\nbuy;1 790 000 000 000;9\u{202f}000\n"),
+        ["/buy 0+9"]
+    );
 }
 
 #[test]
-fn events_tell_the_halves_of_a_call_apart() {
+fn annotations_distinguish_client_and_server() {
     let half = |name: &str, event: &str| {
         format!(
             r#"{{"trace_id":"a","span_id":"1","name":"{name}","service":"{name}","start":1790000000000,
@@ -107,28 +116,28 @@ fn events_tell_the_halves_of_a_call_apart() {
         )
     };
     assert_eq!(
-        told(&(half("till", "sr") + &half("shop", "cs"))),
+        outline(&(half("till", "sr") + &half("shop", "cs"))),
         ["till/till 0+5 <shop", "shop/shop 0+5"]
     );
 }
 
 #[test]
-fn the_profiler_of_openstack_calls_spans_traces() {
+fn osprofiler_trace_ids_are_span_ids() {
     let text = r#"{"info":{"name":"total","started":0,"finished":9},"children":[
         {"trace_id":"b","parent_id":"a","info":{"name":"buy","project":"shop","started":0,"finished":8,"exception":"None"},"children":[
         {"trace_id":"c","parent_id":"b","info":{"name":"pay","project":"till","started":2,"finished":7,"exception":"Empty"},"children":[]}]}]}"#;
-    assert_eq!(told(text), ["/total 0+9", "shop/buy 0+8 <total", "till/pay 2+5 <buy !"]);
+    assert_eq!(outline(text), ["/total 0+9", "shop/buy 0+8 <total", "till/pay 2+5 <buy !"]);
 }
 
 #[test]
-fn spans_inside_of_one_with_a_date_may_count_from_it() {
+fn child_starts_may_be_offsets_from_a_dated_parent() {
     let around = |times: &str| {
         format!(
             r#"{{"trace_id":"a","name":"buy","start":1790000000000,"duration":9,"spans":[{{"name":"pay",{times}}}]}}"#
         )
     };
     for times in [r#""start":2,"duration":5"#, r#""start_ms":2,"end_ms":7"#] {
-        assert_eq!(told(&around(times)), ["/buy 0+9", "/pay 2+5 <buy"], "{times}");
+        assert_eq!(outline(&around(times)), ["/buy 0+9", "/pay 2+5 <buy"], "{times}");
     }
     let text = around(r#""start":"later""#);
     assert_eq!(
@@ -138,18 +147,18 @@ fn spans_inside_of_one_with_a_date_may_count_from_it() {
 }
 
 #[test]
-fn avro_names_the_type_of_what_may_be_missing() {
+fn avro_unions_are_unwrapped() {
     let fields = r#""name":{"string":"pay"},"start":{"long":1790000000002},"durationInNanos":5000000,"hasErrors":true,
         "attributes":{"shop.Tags":{"attribute_map":{"jaeger.servicename":{"value":{"string":"till"}}}}},
         "event_ref_list":[{"event_id":"1","ref_type":"CHILD_OF"}]"#;
-    assert_eq!(told(&beside_buy(fields))[1], "till/pay 2+5 <buy !");
+    assert_eq!(outline(&with_parent(fields))[1], "till/pay 2+5 <buy !");
 }
 
 #[test]
-fn the_rest_of_a_second_may_have_its_own_field() {
+fn nanoseconds_may_be_a_separate_field() {
     let fields = r#""name":"pay","start":"2026-09-21 14:13:20","nanosecond":2000000,"response":{"duration_ms":5}"#;
-    assert_eq!(told(&beside_buy(fields))[1], "/pay 2+5");
-    assert_eq!(told(&beside_buy(&fields.replace("start", "timestamp")))[1], "/pay 2+5");
+    assert_eq!(outline(&with_parent(fields))[1], "/pay 2+5");
+    assert_eq!(outline(&with_parent(&fields.replace("start", "timestamp")))[1], "/pay 2+5");
 }
 
 #[test]
@@ -159,7 +168,7 @@ fn a_script_may_print_a_field_in_each_line() {
             "span_id = 1\nname = buy\nstart = 1790000000000\nend = 1790000000009\n{between}\
             span_id = 2\nparent_id = 1\nname = pay\nstart = 2026-09-21 14:13:20.002\nduration = 5 ms"
         );
-        assert_eq!(told(&text), ["/buy 0+9", "/pay 2+5 <buy"]);
+        assert_eq!(outline(&text), ["/buy 0+9", "/pay 2+5 <buy"]);
     }
 }
 
@@ -167,17 +176,17 @@ fn a_script_may_print_a_field_in_each_line() {
 fn an_object_may_hold_several_documents_of_trace_events() {
     let text = r#"{"tool":{},"units":{"a":{"traceEvents":[{"ph":"X","name":"buy","ts":0,"dur":9000}]},
         "b":{"traceEvents":[{"ph":"X","name":"pay","ts":2000,"dur":5000}]}},"more":1}"#;
-    assert_eq!(told(text), ["/buy 0+9", "/pay 2+5"]);
+    assert_eq!(outline(text), ["/buy 0+9", "/pay 2+5"]);
 }
 
 #[test]
-fn operations_that_are_named_by_their_number_take_their_category() {
+fn numeric_operation_names_use_the_category() {
     let text = r#"[{"ph":"b","cat":"buy","name":"7","id":7,"ts":0},{"ph":"e","cat":"buy","name":"7","id":7,"ts":9000}]"#;
-    assert_eq!(told(text), ["/buy 0+9"]);
+    assert_eq!(outline(text), ["/buy 0+9"]);
 }
 
 #[test]
-fn runs_that_begin_alike_are_traces_of_their_own() {
+fn runs_with_equal_starts_are_separate_traces() {
     let trace = |lasted: u32| {
         let text =
             format!(r#"[{{"ph":"X","name":"compile","pid":1,"tid":0,"ts":0,"dur":{lasted}}}]"#);
@@ -187,9 +196,9 @@ fn runs_that_begin_alike_are_traces_of_their_own() {
 }
 
 #[test]
-fn a_span_that_quotes_a_store_is_no_log() {
+fn a_span_that_quotes_a_log_is_not_a_log() {
     let fields = format!(r#"{PAY},"parent_id":"1","note":"apply request took too long""#);
-    assert_eq!(told(&beside_buy(&fields))[1], "/pay 2+5 <buy");
+    assert_eq!(outline(&with_parent(&fields))[1], "/pay 2+5 <buy");
 }
 
 #[test]
@@ -201,7 +210,7 @@ fn a_screen_with_frames_has_no_spans() {
 }
 
 #[test]
-fn a_duration_says_more_than_rounded_times_if_it_agrees() {
+fn a_consistent_duration_refines_rounded_times() {
     for (duration, expected) in [
         (r#""custom":{"duration":400000}"#, "/pay 2+0.4"),
         (r#""duration_us":400"#, "/pay 2+0.4"),
@@ -209,7 +218,7 @@ fn a_duration_says_more_than_rounded_times_if_it_agrees() {
     ] {
         let fields =
             format!(r#""name":"pay","start":1790000000002,"end":1790000000002,{duration}"#);
-        assert_eq!(told(&beside_buy(&fields))[1], expected);
+        assert_eq!(outline(&with_parent(&fields))[1], expected);
     }
 }
 
@@ -218,15 +227,15 @@ fn langfuse_has_the_service_among_its_metadata() {
     let metadata = r#"{"resourceAttributes":{"service.name":"till"}}"#;
     for metadata in [metadata.to_owned(), format!("{metadata:?}")] {
         assert_eq!(
-            told(&beside_buy(&format!(r#"{PAY},"metadata":{metadata}"#)))[1],
+            outline(&with_parent(&format!(r#"{PAY},"metadata":{metadata}"#)))[1],
             "till/pay 2+5"
         );
     }
 }
 
 #[test]
-fn what_a_search_of_sentry_found_is_read() {
+fn sentry_search_results_are_read() {
     let text = r#"{"data":[{"id":"1","trace":"a","project":"till","transaction":"buy","span.description":"pay",
         "span.duration":5.0,"span.status":"internal_error","timestamp":"2026-09-21T14:13:20Z"}]}"#;
-    assert_eq!(told(text), ["till/pay 0+5 !"]);
+    assert_eq!(outline(text), ["till/pay 0+5 !"]);
 }

@@ -8,30 +8,30 @@ use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::RandomState;
 
-use super::belonging::Grouping;
 use super::event::{Event, OwnIds};
+use super::groups::Grouping;
 use raftlens_model::{ArcStr, Attribute, Value};
 
 /// Size in bytes of the blocks in which memory is allocated and freed.
 const BLOCK_BYTES: usize = 256 << 10;
 /// Maximum number of entries in the string table.
-const TEXTS_MAX: usize = 1 << 16;
+const MAX_STRINGS: usize = 1 << 16;
 
 /// A FIFO queue of encoded events.
 #[derive(Default)]
-pub(super) struct Packed {
+pub(super) struct EventQueue {
     /// No event crosses a block boundary.
     blocks: VecDeque<Vec<u8>>,
     texts: Vec<ArcStr>,
     numbers: HashMap<ArcStr, usize, RandomState>,
     /// The ids of our own spans, which few events have.
     own: VecDeque<Box<OwnIds>>,
-    pub(super) belonging: Grouping,
+    pub(super) groups: Grouping,
 }
 
-impl Packed {
+impl EventQueue {
     pub(super) fn push(&mut self, mut event: Box<Event>) {
-        self.belonging.add(&event);
+        self.groups.add(&event);
         let has_room = |byte: &mut Vec<u8>| byte.len() < BLOCK_BYTES;
         let last = if self.blocks.back_mut().is_some_and(has_room) {
             self.blocks.pop_back()
@@ -46,7 +46,7 @@ impl Packed {
     }
 
     /// Decodes and removes the first events; returns `None` if the queue is empty.
-    pub(super) fn pop_some(&mut self) -> Option<Vec<Box<Event>>> {
+    pub(super) fn pop_block(&mut self) -> Option<Vec<Box<Event>>> {
         let block = self.blocks.pop_front()?;
         let mut reader = Reader { bytes: &block, texts: &self.texts };
         Some(std::iter::from_fn(|| reader.event(&mut self.own)).collect())
@@ -99,7 +99,7 @@ impl Writer<'_> {
     fn name(&mut self, text: &ArcStr) {
         let number = match self.numbers.get(text) {
             Some(number) => *number,
-            None if self.texts.len() == TEXTS_MAX => return self.characters(text),
+            None if self.texts.len() == MAX_STRINGS => return self.characters(text),
             None => {
                 self.numbers.insert(text.clone(), self.texts.len());
                 self.texts.push(text.clone());
@@ -268,10 +268,10 @@ mod tests {
             let event = Event::read(&mut cursor, &mut builder.values(), &mut Last::default());
             Box::new(Event { order, ..*event.unwrap() })
         };
-        let mut packed = Packed::default();
+        let mut packed = EventQueue::default();
         (0..40_000).for_each(|order| packed.push(read(order)));
         assert!(packed.blocks.len() > 1);
-        let all: Vec<_> = std::iter::from_fn(|| packed.pop_some()).flatten().collect();
+        let all: Vec<_> = std::iter::from_fn(|| packed.pop_block()).flatten().collect();
         assert!(all == (0..40_000).map(read).collect::<Vec<_>>());
     }
 }

@@ -12,28 +12,28 @@ const STATES: [&str; 3] =
 pub(super) fn is_ignored(begin: &Event) -> bool {
     let category = &*begin.category;
     let is_async = matches!(begin.phase, 'b' | 'S');
-    is_sum(&begin.name, &begin.args)
-        || is_frame_of_profiler(begin)
+    is_llvm_total(&begin.name, &begin.args)
+        || is_profiler_frame(begin)
         || STATES.contains(&&*begin.name)
         // Chrome's scheduler has a slice for each state of a page: visible, loading, idle. Older ones have
         // them among the tasks of threads.
-        || is_async && category.split(',').any(is_of_scheduler)
+        || is_async && category.split(',').any(is_scheduler_slice)
         // Bazel duplicates the build's critical path in this category.
         || category == "critical path component"
 }
 
-fn is_of_scheduler(category: &str) -> bool {
+fn is_scheduler_slice(category: &str) -> bool {
     let bare = category.trim().trim_start_matches("disabled-by-default-");
     matches!(bare, "renderer.scheduler" | "toplevel") || bare.starts_with("renderer.scheduler.")
 }
 
 /// Recognizes the totals that Clang and other LLVM tools append, such as `Total Source`.
-fn is_sum(name: &str, args: &[Attribute]) -> bool {
+fn is_llvm_total(name: &str, args: &[Attribute]) -> bool {
     name.starts_with("Total ") && find(args, "count").is_some() && find(args, "avg ms").is_some()
 }
 
 /// Recognizes `PyTorch Profiler (0)` and its equivalent for each kind of accelerator.
-fn is_frame_of_profiler(begin: &Event) -> bool {
+fn is_profiler_frame(begin: &Event) -> bool {
     let is_trace = begin.category.eq_ignore_ascii_case("trace");
     is_trace && (&*begin.process == "Spans" || begin.name.to_ascii_lowercase().contains("profiler"))
 }

@@ -1,4 +1,4 @@
-//! Spans as tracers other than OpenTelemetry have them, each in its own words for ids, callers and times.
+//! The span formats of tracers other than OpenTelemetry.
 
 use raftlens_tracer::format::{ReadOptions, ReadReport, read, read_with_notices};
 use raftlens_tracer::model::{Span, SpanId, SpanKind, Status, TraceId, Value};
@@ -7,7 +7,7 @@ const START_NS: u64 = 1_790_000_000_000_000_000;
 
 /// Reads two spans, of which the second is called by the first: 5 ms of `GET /cart` by `shop`, and 2 ms
 /// inside of it, 1 ms after its start.
-fn two(name: &str, text: &str) -> (ReadReport, Span, Span) {
+fn read_parent_and_child(name: &str, text: &str) -> (ReadReport, Span, Span) {
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert!(report.error.is_none(), "{name}: {}", report.error.unwrap());
     assert!(notices.is_empty(), "{name}: {notices:?}");
@@ -33,9 +33,9 @@ fn two(name: &str, text: &str) -> (ReadReport, Span, Span) {
 }
 
 #[test]
-fn each_tracer_has_its_own_words_for_callers() {
+fn each_sample_gives_a_parent_and_its_child() {
     for (name, text) in crate::samples("two_spans", 21) {
-        let (_, _, inner) = two(&name, &text);
+        let (_, _, inner) = read_parent_and_child(&name, &text);
         if let Some(rows) = inner.attribute("rows") {
             assert_eq!(rows, &Value::Int(3), "the value of the type that it names");
         }
@@ -43,7 +43,7 @@ fn each_tracer_has_its_own_words_for_callers() {
 }
 
 #[test]
-fn agents_of_new_relic_send_each_span_in_three_parts() {
+fn new_relic_span_arrays_are_merged() {
     let span = |id: &str, parent: &str, more: &str| {
         format!(
             r#"[{{"type":"Span","traceId":"0a","guid":"{id}","timestamp":1790000000000,"duration":0.005,"name":"a"{parent}}},{{}},{{{more}}}]"#
@@ -106,7 +106,7 @@ fn alibaba_has_each_call_from_both_sides() {
 }
 
 #[test]
-fn a_segment_of_xray_has_the_name_of_its_service() {
+fn xray_segments_name_their_service() {
     let text = r#"{"format":"json","version":1}
             {"trace_id":"1-4bf92f35-77b34da6a3ce929d0e0e4736","id":"00f067aa0ba902b7","name":"shop","start_time":1790000000.0,
             "end_time":1790000000.005,"http":{"request":{"method":"GET"}},"service":{"version":"7"},
@@ -120,7 +120,7 @@ fn a_segment_of_xray_has_the_name_of_its_service() {
 }
 
 #[test]
-fn a_long_reply_of_tempos_search_is_read_to_its_spans() {
+fn tempo_search_spans_are_found_after_a_long_prefix() {
     let span =
         r#"{"spanID":"01","startTimeUnixNano":"1790000000000000000","durationNanos":"5000000"}"#;
     let note = "x".repeat(200_000);
@@ -135,8 +135,8 @@ fn a_long_reply_of_tempos_search_is_read_to_its_spans() {
 const SEGMENTS: &str = include_str!("samples/skywalking-query.json");
 
 #[test]
-fn spans_of_skywalking_are_numbered_within_their_segment() {
-    let (report, _, stock) = two("SkyWalking", SEGMENTS);
+fn skywalking_spans_are_numbered_per_segment() {
+    let (report, _, stock) = read_parent_and_child("SkyWalking", SEGMENTS);
     assert_eq!((stock.kind, &stock.status), (SpanKind::Server, &Status::Error("".into())));
     assert_eq!(stock.text("http.status_code"), Some("500"));
     assert_eq!((&*stock.events[0].name, stock.events[0].time_ns), ("error", START_NS + 2_000_000));
@@ -146,13 +146,13 @@ fn spans_of_skywalking_are_numbered_within_their_segment() {
     let sent = r#"[{"traceId":"t.1","traceSegmentId":"a.1","service":"shop","serviceInstance":"shop-1","spans":[
         {"spanId":1,"parentSpanId":0,"startTime":1790000000001,"endTime":1790000000003,"operationName":"query","spanType":"Exit"},
         {"spanId":0,"parentSpanId":-1,"startTime":1790000000000,"endTime":1790000000005,"operationName":"GET /cart","spanType":"Entry"}]}]"#;
-    let (_, cart, query) = two("a segment as agents send it", sent);
+    let (_, cart, query) = read_parent_and_child("a segment as agents send it", sent);
     assert_eq!((cart.kind, query.kind), (SpanKind::Server, SpanKind::Client));
 }
 
 #[test]
-fn application_insights_counts_milliseconds_beside_dates() {
-    let (_, cart, query) = two(
+fn application_insights_durations_are_milliseconds() {
+    let (_, cart, query) = read_parent_and_child(
         "Application Insights",
         r#"{"tables":[{"name":"PrimaryResult","columns":[{"name":"timestamp","type":"datetime"},{"name":"id","type":"string"},
         {"name":"operation_Id","type":"string"},{"name":"operation_ParentId","type":"string"},{"name":"name","type":"string"},
@@ -164,8 +164,8 @@ fn application_insights_counts_milliseconds_beside_dates() {
 }
 
 #[test]
-fn frames_of_grafana_have_a_list_for_each_column() {
-    two(
+fn grafana_frames_are_transposed() {
+    read_parent_and_child(
         "Grafana",
         r#"[{"schema":{"refId":"A","fields":[{"name":"traceID"},{"name":"spanID"},{"name":"parentSpanID"},{"name":"operationName"},
         {"name":"serviceName"},{"name":"startTime"},{"name":"duration"}]},"data":{"values":[["0a","0a"],["01","02"],[null,"01"],
@@ -176,7 +176,7 @@ fn frames_of_grafana_have_a_list_for_each_column() {
 const RUBY: &str = include_str!("samples/otel-ruby.txt");
 
 #[test]
-fn what_ruby_prints_has_the_bytes_of_ids() {
+fn ruby_console_output_has_binary_ids() {
     let inner = RUBY
         .replace("GET /cart", "query")
         .replace(r#"\x00\x00\x00\x00\x00\x00\x00\x00"#, r#"\x00\xF0g\xAA\v\xA9\x02\xB7"#)
@@ -184,7 +184,7 @@ fn what_ruby_prints_has_the_bytes_of_ids() {
         .replace("=1790000000000", "=1790000000001")
         .replace("=1790000000005", "=1790000000003");
     let log = format!("Puma starting\n{inner}127.0.0.1 - GET /cart 200\n{RUBY}* Stopping\n");
-    let (_, cart, _) = two("Ruby", &log);
+    let (_, cart, _) = read_parent_and_child("Ruby", &log);
     assert_eq!(cart.trace_id.to_string(), "4bf92f3577b34da6a3ce929d0e0e4736");
     assert_eq!(cart.span_id.to_string(), "00f067aa0ba902b7");
     assert_eq!((cart.kind, &cart.status), (SpanKind::Server, &Status::Unset));
@@ -196,7 +196,7 @@ fn what_ruby_prints_has_the_bytes_of_ids() {
 }
 
 #[test]
-fn logs_without_times_are_refused_with_what_has_them() {
+fn logs_without_times_are_rejected_with_advice() {
     for (text, expected) in [
         (
             "[otel.javaagent 2026-09-21 14:13:20:000 +0000] [main] INFO io.opentelemetry.exporter.logging.LoggingSpanExporter - \
@@ -234,20 +234,20 @@ fn zip(files: &[(&str, &str)]) -> Vec<u8> {
 }
 
 #[test]
-fn actions_of_playwright_are_spans_also_in_its_archive() {
+fn playwright_actions_are_read_from_files_and_archives() {
     let files = [
         ("trace.network", "{\"type\":\"resource-snapshot\"}"),
         ("trace.trace", PLAYWRIGHT),
         ("resources/a.json", "[1]"),
     ];
     let packed = zip(&files);
-    let plain = two("Playwright", PLAYWRIGHT);
+    let plain = read_parent_and_child("Playwright", PLAYWRIGHT);
     assert_eq!(plain.2.status, Status::Error("no such button".into()));
     assert_eq!(read(&packed[..]).unwrap().traces, plain.0.traces);
 }
 
 #[test]
-fn requests_of_a_page_belong_to_the_action_that_loaded_it() {
+fn playwright_requests_are_children_of_their_action() {
     // The browser's action and the step of the test are one; only the test's file lacks the clock.
     let steps = r#"{"type":"before","callId":"pw:api@1","wallTime":1790000000000,"startTime":500.5,"class":"Test","method":"step","apiName":"GET /cart"}
 {"type":"after","callId":"pw:api@1","endTime":505.5}
@@ -271,7 +271,7 @@ fn requests_of_a_page_belong_to_the_action_that_loaded_it() {
 }
 
 #[test]
-fn an_answer_that_is_a_fault_of_the_server_is_a_failure_where_nothing_else_is_said() {
+fn http_5xx_is_an_error_unless_a_status_is_set() {
     let of_google = |code: u16| {
         format!(
             r#"{{"traces":[{{"traceId":"0a","spans":[{{"spanId":"1","name":"/cart","startTime":"2026-09-21T14:13:20Z",
@@ -300,7 +300,7 @@ fn an_answer_that_is_a_fault_of_the_server_is_a_failure_where_nothing_else_is_sa
 }
 
 #[test]
-fn segments_without_a_trace_are_of_the_one_around_them() {
+fn xray_segments_inherit_the_trace_id() {
     let text = r#"{"Traces":[{"Id":"1-5d82881a-0a9126e92a73e971eed891b9","Duration":0.2,"Segments":[{"Id":"0a0a0a0a0a0a0a0a",
         "Document":"{\"id\":\"0a0a0a0a0a0a0a0a\",\"name\":\"shop\",\"start_time\":1.79E9,\"end_time\":1.7900000002E9}"}]}]}"#;
     let spans = read(text.as_bytes()).unwrap().traces.spans;

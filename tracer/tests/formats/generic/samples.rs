@@ -1,4 +1,4 @@
-//! One span, as each program writes it.
+//! The same span from several producers.
 
 pub(crate) const NODE: &str = include_str!("../samples/otel-js.txt");
 

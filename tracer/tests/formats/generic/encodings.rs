@@ -1,4 +1,4 @@
-//! Files as people save and join them: encodings, other lines, other signals, repeats.
+//! Saved and concatenated files: encodings, unrelated lines, other signals and duplicates.
 
 use raftlens_tracer::format::{Notice, ReadOptions, read, read_with_notices};
 
@@ -24,7 +24,7 @@ fn snake_case(text: &str) -> String {
 }
 
 #[test]
-fn files_of_a_collector_are_read_whatever_else_is_in_them() {
+fn collector_files_may_contain_other_signals() {
     let group = REQUEST.strip_prefix("{\"resourceSpans\":[").unwrap().strip_suffix("]}").unwrap();
     let in_text = serde_json::to_string(&format!("{REQUEST}\n")).unwrap();
     for (name, text) in [
@@ -90,7 +90,7 @@ fn encodings_and_line_ends_change_nothing() {
 }
 
 #[test]
-fn letters_of_another_encoding_are_named() {
+fn invalid_utf8_is_reported() {
     // As Windows-1252 has them.
     let saved = |text: &str| {
         let text = text.replace("GET /cart", "GET /caf\u{e9}");
@@ -108,7 +108,7 @@ fn letters_of_another_encoding_are_named() {
 }
 
 #[test]
-fn a_control_character_among_lines_is_no_binary_file() {
+fn a_control_character_does_not_make_a_file_binary() {
     let log = format!(
         "server listens on :8080, and rings the bell at the end of all that it does\u{7}\n{PYTHON}"
     );
@@ -117,7 +117,7 @@ fn a_control_character_among_lines_is_no_binary_file() {
 }
 
 #[test]
-fn one_bad_span_costs_no_other() {
+fn an_invalid_span_does_not_affect_others() {
     let bad =
         REQUEST.replace("4bf92f3577b34da6a3ce929d0e0e4736", "").replace("00f067aa0ba902b7", "");
     let text = format!("{REQUEST}\n{bad}\n{}\n", REQUEST.replace("b902b7", "b902b8"));
@@ -128,7 +128,7 @@ fn one_bad_span_costs_no_other() {
 }
 
 #[test]
-fn what_was_sent_twice_counts_once() {
+fn retried_exports_are_deduplicated() {
     let text = format!("{REQUEST}\n{REQUEST}\n");
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert_eq!((report.traces.spans.len(), notices), (1, vec![Notice::SentAgain(1)]));

@@ -1,4 +1,4 @@
-//! OTLP as other programs wrap and spell it: the same spans come out.
+//! Envelopes and spellings of OTLP JSON all give the same spans.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -17,7 +17,7 @@ fn request(seed: u64) -> String {
 }
 
 #[test]
-fn requests_are_found_in_every_wrapping() {
+fn requests_are_found_in_every_envelope() {
     let (first, second) = (request(1), request(2));
     let plain = read(format!("{first}\n{second}\n").as_bytes()).unwrap().traces;
     for (name, text) in [
@@ -63,7 +63,7 @@ fn base64_ids_and_enum_names_are_read() {
 }
 
 #[test]
-fn what_follows_a_request_must_be_one() {
+fn trailing_garbage_is_an_error() {
     let good = request(3);
     let whole = read(good.as_bytes()).unwrap().traces.spans.len();
     let report = read_partial(format!("{good} x").as_bytes());
@@ -119,7 +119,7 @@ fn json_is_read_strictly() {
 }
 
 #[test]
-fn a_list_that_is_cut_yields_its_whole_spans() {
+fn a_truncated_array_yields_its_complete_spans() {
     let set = Maker::new(5).set();
     let text = format!("[{}]", request(5));
     for cut in 60..text.len() {

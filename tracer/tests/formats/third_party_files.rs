@@ -1,4 +1,4 @@
-//! Files as other programs write them: their liberties are taken, their faults are named.
+//! Files from other producers: accepted deviations, and the positions of errors.
 
 use raftlens_tracer::format::{
     Format, FormatError, OtlpLines, Warning, read, read_partial, write_file,
@@ -13,7 +13,7 @@ fn one_span(fields: &str) -> String {
 }
 
 #[test]
-fn otlp_liberties_are_taken() {
+fn lenient_otlp_encodings_are_accepted() {
     let text = one_span(
         r#""name":"read","kind":2,"startTimeUnixNano":1790000000000000001,"endTimeUnixNano":
         "1790000000000000999","parentSpanId":"0000000000000000","unknownField":{"a":[1,{"b":null}]},
@@ -35,7 +35,7 @@ fn otlp_liberties_are_taken() {
 }
 
 #[test]
-fn resource_and_scope_may_stand_behind_their_spans() {
+fn resource_and_scope_may_follow_their_spans() {
     let text = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"00000000000000000000000000000001",
         "spanId":"0000000000000001"}],"scope":{"name":"late","attributes":[{"key":"a","value":{"intValue":"1"}}]}}],
         "resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]}}]}"#;
@@ -46,7 +46,7 @@ fn resource_and_scope_may_stand_behind_their_spans() {
 }
 
 #[test]
-fn wrong_values_are_named_with_their_place() {
+fn invalid_values_are_reported_with_their_position() {
     for (fields, expected) in [
         (r#""startTimeUnixNano":-1"#, "-1 is out of range"),
         (r#""startTimeUnixNano":1.79e18"#, "not an exact integer"),
@@ -68,7 +68,7 @@ fn wrong_values_are_named_with_their_place() {
 }
 
 #[test]
-fn a_fault_in_the_middle_of_lines_is_placed_in_the_file() {
+fn an_error_in_json_lines_has_its_file_position() {
     let good = one_span(r#""name":"a""#).replace('\n', " ");
     let bad = good.replace("\"name\"", "name");
     let text = format!("{good}\n\n{bad}\n{good}\n");
@@ -100,7 +100,7 @@ fn deep_nesting_is_an_error_and_not_a_crash() {
     assert!(error.to_string().contains("recursion limit"), "{error}");
 }
 
-/// A trace by hand, with the shapes that old programs wrote.
+/// A trace with the shapes that old producers wrote.
 const OLD_JAEGER: &str = r#"{"traceID":"Trace-1","spans":[
     {"traceID":"Trace-1","spanID":"S","operationName":"read","startTime":100,"duration":50,
      "tags":[{"key":"n","value":3},{"key":"f","type":"float64","value":2},{"key":"big","type":"int64",
@@ -118,7 +118,7 @@ const OLD_JAEGER: &str = r#"{"traceID":"Trace-1","spans":[
     "processes":{"p1":{"serviceName":"shop","tags":[{"key":"host","type":"string","value":"a"}]}}}"#;
 
 #[test]
-fn old_jaeger_files_are_read_in_all_three_wrappings() {
+fn legacy_jaeger_files_are_read_in_all_three_envelopes() {
     let wrapped = [
         OLD_JAEGER.to_owned(),
         format!("{{\"data\":{OLD_JAEGER}}}"),
@@ -163,14 +163,14 @@ fn a_warning_reads_as_a_sentence() {
 }
 
 #[test]
-fn a_file_appears_whole_or_not_at_all() {
+fn files_are_written_atomically() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("a.json");
     let report = read(OLD_JAEGER.as_bytes()).unwrap();
     write_file(&report.traces, &path, Format::OtlpJson).unwrap();
     let again = read(std::io::BufReader::new(std::fs::File::open(&path).unwrap())).unwrap();
     assert_eq!(again.traces.spans.len(), 3);
-    // A folder in the way: the rename fails, and what was written beside is gone.
+    // A directory is in the way: the rename fails, and the temporary file is removed.
     let taken = folder.path().join("taken");
     std::fs::create_dir_all(taken.join("inside")).unwrap();
     let error = write_file(&report.traces, &taken, Format::JaegerJson).unwrap_err();

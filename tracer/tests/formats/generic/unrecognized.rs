@@ -1,8 +1,8 @@
-//! What no table of names knows is not guessed, and not lost without a word.
+//! Unrecognized fields are reported, not guessed or dropped silently.
 
 use raftlens_tracer::format::{Notice, ReadOptions, read_with_notices};
 
-use super::home_made::told;
+use super::custom_formats::outline;
 
 fn notices(text: &str) -> Vec<Notice> {
     read_with_notices(text.as_bytes(), ReadOptions::default()).1
@@ -16,16 +16,16 @@ fn pay_with(fields: &str) -> String {
     )
 }
 
-fn called_pay_with(fields: &str) -> String {
+fn child_with(fields: &str) -> String {
     pay_with(&format!(r#""parent_id":"aaaa0001",{fields}"#))
 }
 
-fn passed_over(field: &str, meaning: &'static str) -> Notice {
+fn ignored_field(field: &str, meaning: &'static str) -> Notice {
     Notice::FieldPassedOver { spans: 1, field: field.to_owned(), meaning }
 }
 
 #[test]
-fn what_looks_like_a_failure_is_named_wherever_it_stands() {
+fn error_like_fields_are_reported_at_any_depth() {
     for (fields, name) in [
         (r#""verdict":"FAILED""#, "verdict"),
         (r#""did_panic":true"#, "did_panic"),
@@ -34,49 +34,52 @@ fn what_looks_like_a_failure_is_named_wherever_it_stands() {
         (r#""tags":[{"key":"db.failure_kind","value":"lock"}]"#, "db.failure_kind"),
         (r#""status":-1"#, "status: -1"),
     ] {
-        let text = called_pay_with(fields);
-        assert_eq!(told(&text)[1], "/pay 2+5 <buy", "{fields}");
-        assert_eq!(notices(&text), [passed_over(name, "a failure")], "{fields}");
+        let text = child_with(fields);
+        assert_eq!(outline(&text)[1], "/pay 2+5 <buy", "{fields}");
+        assert_eq!(notices(&text), [ignored_field(name, "a failure")], "{fields}");
     }
     for fields in [
         r#""max_failures":3,"fail_fast":true,"default_port":80,"error_rate":0.1,"did_panic":false"#,
         r#""input":{"error":"why does this fail?"},"output":{"rows":{"level":"error"}}"#,
         r#""status":"ok","verdict":"FAILED""#,
     ] {
-        assert_eq!(notices(&called_pay_with(fields)), [], "{fields}");
+        assert_eq!(notices(&child_with(fields)), [], "{fields}");
     }
 }
 
 #[test]
-fn a_bare_number_is_a_status_by_a_guess_that_is_said() {
+fn a_numeric_status_guess_is_reported() {
     for (number, span, meaning) in
         [(1, "/pay 2+5 <buy", "success"), (2, "/pay 2+5 <buy !", "a failure")]
     {
-        let text = called_pay_with(&format!(r#""status":{number}"#));
-        assert_eq!(told(&text)[1], span);
+        let text = child_with(&format!(r#""status":{number}"#));
+        assert_eq!(outline(&text)[1], span);
         let field = format!("status: {number}");
         assert_eq!(notices(&text), [Notice::FieldTaken { spans: 1, field, meaning }]);
     }
 }
 
 #[test]
-fn a_field_that_has_the_id_of_another_span_is_named() {
+fn a_field_with_the_id_of_another_span_is_reported() {
     for (fields, name) in
         [(r#""up":"aaaa0001""#, "up"), (r#""lineage":{"above":["aaaa0001"]}"#, "lineage.above")]
     {
-        let said = notices(&pay_with(fields));
-        assert_eq!(said, [Notice::WithoutCallers(1), passed_over(name, "a parent reference")]);
+        let notice_text = notices(&pay_with(fields));
+        assert_eq!(
+            notice_text,
+            [Notice::WithoutCallers(1), ignored_field(name, "a parent reference")]
+        );
     }
     assert_eq!(notices(&pay_with(r#""up":"bbbb0001""#)), [Notice::WithoutCallers(1)]);
-    assert_eq!(notices(&called_pay_with(r#""up":"aaaa0001""#)), []);
+    assert_eq!(notices(&child_with(r#""up":"aaaa0001""#)), []);
 }
 
 #[test]
-fn objects_with_a_name_and_times_are_not_dropped_in_silence() {
+fn skipped_timed_objects_are_reported() {
     let timed = r#"{"label":"dial","clock_began_start":1790000000003,"wall_dur":1.5}"#;
-    let inside = called_pay_with(&format!(r#""work":{{"first":{timed}}}"#));
-    assert_eq!(notices(&inside), [passed_over("work.first", "a list of child spans")]);
-    let spans = called_pay_with(r#""kind":"client""#).replace('\n', ",");
+    let inside = child_with(&format!(r#""work":{{"first":{timed}}}"#));
+    assert_eq!(notices(&inside), [ignored_field("work.first", "a list of child spans")]);
+    let spans = child_with(r#""kind":"client""#).replace('\n', ",");
     let beside = format!(r#"{{"spans":[{spans}],"others":[{timed},{timed}]}}"#);
-    assert_eq!((told(&beside).len(), notices(&beside)), (2, vec![Notice::TimesLeftOut(2)]));
+    assert_eq!((outline(&beside).len(), notices(&beside)), (2, vec![Notice::TimesLeftOut(2)]));
 }

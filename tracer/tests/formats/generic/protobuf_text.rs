@@ -1,4 +1,4 @@
-//! Requests of OTLP as protobuf prints them.
+//! OTLP requests in protobuf text format.
 
 use raftlens_tracer::format::{FormatError, read, read_partial};
 use raftlens_tracer::model::{Status, Value};
@@ -26,7 +26,7 @@ const PRINTED: &str = r#"resource_spans {
 "#;
 
 #[test]
-fn a_printed_request_has_all_that_was_sent() {
+fn text_format_preserves_all_fields() {
     // As Python prints it, and as Go does.
     for text in [PRINTED.to_owned(), PRINTED.replace(" {", ":{")] {
         let span = check("text", text.as_bytes());
@@ -40,7 +40,7 @@ fn a_printed_request_has_all_that_was_sent() {
 }
 
 #[test]
-fn one_that_is_cut_or_damaged_gives_what_was_whole() {
+fn truncated_or_corrupt_text_yields_its_complete_spans() {
     for end in PRINTED.len() + 20..2 * PRINTED.len() - 2 {
         let report = read_partial(&PRINTED.repeat(2).as_bytes()[..end]);
         assert!(matches!(report.error, Some(FormatError::Cut { .. })), "{end}: {:?}", report.error);

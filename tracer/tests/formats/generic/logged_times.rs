@@ -1,10 +1,10 @@
-//! One time beside a duration is a start or an end, as the spans around say.
+//! Related spans decide whether a single timestamp is a start or an end.
 
 use raftlens_tracer::format::{ReadOptions, read_with_notices};
 
-use super::home_made::told;
+use super::custom_formats::outline;
 
-const SAID: &str = "`timestamp`, read as the end";
+const END_NOTICE: &str = "`timestamp`, read as the end";
 
 /// Lines of one trace, each by its name, its milliseconds and its other fields.
 fn log(lines: &[(&str, u64, &str)]) -> String {
@@ -15,40 +15,40 @@ fn log(lines: &[(&str, u64, &str)]) -> String {
     lines.iter().map(line).collect()
 }
 
-fn said(text: &str) -> String {
+fn notice_text(text: &str) -> String {
     let notices = read_with_notices(text.as_bytes(), ReadOptions::default()).1;
     notices.iter().map(ToString::to_string).collect()
 }
 
 #[test]
-fn a_time_before_that_of_the_caller_is_an_end() {
+fn a_timestamp_before_that_of_the_parent_is_an_end() {
     for (pay, buy) in [
         (r#""parent_id":"buy","duration_ms":50"#, r#""duration_ms":90"#),
         (r#""parent_id":"buy","duration":50000"#, r#""duration":90000"#),
     ] {
         let text = log(&[("pay", 170, pay), ("buy", 190, buy)]);
-        assert_eq!(told(&text), ["/pay 20+50 <buy", "/buy 0+90"], "{text}");
-        assert!(said(&text).contains(SAID), "{text}");
+        assert_eq!(outline(&text), ["/pay 20+50 <buy", "/buy 0+90"], "{text}");
+        assert!(notice_text(&text).contains(END_NOTICE), "{text}");
     }
 }
 
 #[test]
-fn a_time_after_that_of_the_caller_is_a_start() {
+fn a_timestamp_after_that_of_the_parent_is_a_start() {
     let pay = r#""parent_id":"buy","duration_ms":50"#;
     let text = log(&[("pay", 120, pay), ("buy", 100, r#""duration_ms":90"#)]);
-    assert_eq!(told(&text), ["/pay 20+50 <buy", "/buy 0+90"]);
-    assert!(!said(&text).contains(SAID));
+    assert_eq!(outline(&text), ["/pay 20+50 <buy", "/buy 0+90"]);
+    assert!(!notice_text(&text).contains(END_NOTICE));
 }
 
 #[test]
-fn the_clock_of_another_service_makes_no_end_of_a_start() {
+fn clock_skew_does_not_turn_starts_into_ends() {
     let pay = r#""service":"bank","parent_id":"buy","duration_ms":50"#;
     let text = log(&[("pay", 97, pay), ("buy", 100, r#""service":"shop","duration_ms":90"#)]);
-    assert_eq!(told(&text), ["bank/pay 0+50 <buy", "shop/buy 3+90"]);
+    assert_eq!(outline(&text), ["bank/pay 0+50 <buy", "shop/buy 3+90"]);
 }
 
 #[test]
-fn steps_without_callers_follow_one_another_either_way() {
+fn parentless_steps_are_sequential_with_starts_or_ends() {
     let steps = |[plan, search, answer]: [u64; 3]| {
         log(&[
             ("plan", plan, r#""duration_ms":20"#),
@@ -58,7 +58,7 @@ fn steps_without_callers_follow_one_another_either_way() {
     };
     let (starts, ends) = (steps([100, 120, 420]), steps([120, 420, 500]));
     for text in [&starts, &ends] {
-        assert_eq!(told(text), ["/plan 0+20", "/search 20+300", "/answer 320+80"], "{text}");
+        assert_eq!(outline(text), ["/plan 0+20", "/search 20+300", "/answer 320+80"], "{text}");
     }
-    assert!(said(&ends).contains(SAID) && !said(&starts).contains(SAID));
+    assert!(notice_text(&ends).contains(END_NOTICE) && !notice_text(&starts).contains(END_NOTICE));
 }

@@ -1,9 +1,9 @@
-//! Files that hold no spans, or none that can be read, are refused by what they are.
+//! Inputs without readable spans are rejected with the name of their format.
 
 use raftlens_tracer::format::{detect, read};
 
 #[test]
-fn log_lines_with_ids_are_no_spans() {
+fn log_lines_with_ids_are_not_spans() {
     let text = r#"{"time":"2026-09-21T14:13:20Z","level":"info","msg":"done","trace_id":"0a","span_id":"0b"}"#;
     assert!(
         read(text.as_bytes()).unwrap_err().to_string().contains("a log that only refers to spans")
@@ -11,7 +11,7 @@ fn log_lines_with_ids_are_no_spans() {
 }
 
 #[test]
-fn what_is_not_read_is_refused_by_name() {
+fn unsupported_formats_are_rejected_by_name() {
     for (text, expected) in [
         (
             r#"{"data":null,"total":0,"errors":[{"code":404,"msg":"trace not found"}]}"#,

@@ -1,5 +1,4 @@
-//! What a span does not say of itself is taken from its program's words and from the spans around it:
-//! whether it failed, what its duration counts, who called it, when it began.
+//! Status, duration unit, parent and start are derived from producer conventions and related spans.
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::format::{
@@ -18,7 +17,7 @@ fn has_failed(span: &Span) -> bool {
 }
 
 #[test]
-fn a_failure_is_one_in_the_words_of_any_program() {
+fn error_conventions_of_all_producers_are_recognized() {
     let list = |fields: &str| {
         format!(
             r#"[{{"trace_id":"0a","span_id":"01","name":"read","start_time":"2026-09-21T14:13:20Z","duration_ms":5,{fields}}}]"#
@@ -57,7 +56,7 @@ fn a_failure_is_one_in_the_words_of_any_program() {
     assert_eq!(said, &Status::Error("too heavy".into()));
 }
 
-/// A caller of 250 ms, and a span of 200 ms that begins 10 ms later.
+/// A parent of 250 ms, and a span of 200 ms that begins 10 ms later.
 fn two(start: [&str; 2], durations: [&str; 2], more: &str) -> String {
     format!(
         r#"[{{"trace_id":"0a","span_id":"01","name":"read","start_time":{},"duration":{}{more}}},
@@ -67,7 +66,7 @@ fn two(start: [&str; 2], durations: [&str; 2], more: &str) -> String {
 }
 
 #[test]
-fn spans_fit_into_their_callers_whatever_their_durations_count() {
+fn duration_units_are_inferred_from_parents() {
     let dates = [r#""2026-09-21T14:13:20Z""#, r#""2026-09-21T14:13:20.010Z""#];
     let millis = ["1790000000000", "1790000000010"];
     for (text, is_told) in [
@@ -106,7 +105,7 @@ fn request(service: &str, spans: &[String]) -> String {
 }
 
 #[test]
-fn a_link_that_says_so_leads_to_the_caller() {
+fn a_child_of_link_becomes_the_parent() {
     let link = r#""links":[{"traceId":"5b8efff798038103d269b633813fc60c","spanId":"00000000000000a1","attributes":[{"key":"opentracing.ref_type","value":{"stringValue":"KIND"}}]}]"#;
     for (kind, is_caller) in [("child_of", true), ("follows_from", false)] {
         let inner = format!(
@@ -121,7 +120,7 @@ fn a_link_that_says_so_leads_to_the_caller() {
 }
 
 #[test]
-fn a_span_without_a_start_begins_with_what_is_around_it() {
+fn a_missing_start_comes_from_related_spans() {
     let span = |id: &str, more: &str| otlp(&format!(r#""spanId":"{id}"{more}"#));
     let inner = r#","parentSpanId":"00000000000000a1","startTimeUnixNano":"1790000000010000000","endTimeUnixNano":"1790000000090000000""#;
     let text = request(
@@ -159,7 +158,7 @@ fn halves() -> [String; 2] {
 }
 
 #[test]
-fn halves_of_a_call_that_share_an_id_are_one_below_the_other_in_any_format() {
+fn shared_span_ids_are_split_in_any_format() {
     let [gate, fruit] = halves();
     let joined = format!("{gate}\n{fruit}\n");
     let report = read(joined.as_bytes()).unwrap();
@@ -169,7 +168,7 @@ fn halves_of_a_call_that_share_an_id_are_one_below_the_other_in_any_format() {
         assert_eq!((assembly.parent(1), assembly.parent(2)), (Some(0), Some(1)), "{name}");
     };
     check(&report.traces, "OTLP");
-    // In several files, each half is whole by itself.
+    // In separate files, client and server spans are each complete.
     let mut both = read(gate.as_bytes()).unwrap().traces;
     let mut other = read(fruit.as_bytes()).unwrap().traces;
     other.spans.iter_mut().for_each(|span| span.resource += 1);
@@ -187,7 +186,7 @@ fn halves_of_a_call_that_share_an_id_are_one_below_the_other_in_any_format() {
 }
 
 #[test]
-fn sums_and_frames_of_profilers_are_no_work() {
+fn profiler_totals_and_frames_are_ignored() {
     let event = |fields: &str| format!(r#"{{"ph":"X","pid":1,"tid":1,"ts":10,"dur":90,{fields}}}"#);
     for fields in [
         r#""name":"Total Source","args":{"count":3,"avg ms":30}"#,
@@ -202,7 +201,7 @@ fn sums_and_frames_of_profilers_are_no_work() {
 }
 
 #[test]
-fn a_span_that_has_not_ended_lasts_as_long_as_what_it_called() {
+fn an_unfinished_span_ends_with_its_children() {
     let text = r#"[{"trace_id":"0a","span_id":"01","name":"read","start_time":"2026-09-21T14:13:20Z","end_time":null},
         {"trace_id":"0a","span_id":"02","parent_id":"01","name":"scan","start_time":"2026-09-21T14:13:20Z","duration_ms":7}]"#;
     let report = read(text.as_bytes()).unwrap();
@@ -218,7 +217,7 @@ fn a_span_that_has_not_ended_lasts_as_long_as_what_it_called() {
 }
 
 #[test]
-fn spans_that_name_only_their_callers_are_one_trace() {
+fn spans_without_trace_ids_form_one_trace() {
     let text = r#"[{"span_id":"01","parent_span_id":"","name":"read","offset_ms":0,"duration":"PT0.009S"},
         {"span_id":"02","parent_span_id":"01","name":"scan","offset_ms":2,"duration":"PT0.005S"}]"#;
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
@@ -233,7 +232,7 @@ fn spans_that_name_only_their_callers_are_one_trace() {
 }
 
 #[test]
-fn a_parent_of_zero_is_one_where_a_span_has_that_id() {
+fn parent_id_zero_is_valid_if_a_span_has_it() {
     let list = |root: &str| {
         let span = |id: &str, parent: &str| {
             format!(
@@ -242,6 +241,7 @@ fn a_parent_of_zero_is_one_where_a_span_has_that_id() {
         };
         format!("[{},{}]", span(root, "null"), span("7", "0"))
     };
-    let parents = |text: &str| spans(text).iter().filter(|it| it.parent_span_id.is_some()).count();
+    let parents =
+        |text: &str| spans(text).iter().filter(|span| span.parent_span_id.is_some()).count();
     assert_eq!((parents(&list("0")), parents(&list("1"))), (1, 0));
 }
