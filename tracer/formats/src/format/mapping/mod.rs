@@ -8,7 +8,7 @@ pub(super) mod resolve;
 pub(super) mod rule;
 mod syntax;
 
-use rule::Rule;
+use rule::{Field, PerField, Rule};
 pub use syntax::{MappingError, MappingErrorKind};
 
 /// A description of a JSON or CSV format: the path to its spans, and the path and unit of each
@@ -47,4 +47,18 @@ pub struct Mapping {
     pub(crate) hints: Vec<Rule>,
     /// The `[[envelopes]]` tables, which apply like the hints.
     pub(crate) envelopes: Vec<Rule>,
+    /// The hints that concern each field, so that a lookup for a span does not scan all of them.
+    pub(crate) hints_by_field: PerField<Vec<Rule>>,
+}
+
+impl Mapping {
+    /// Derives `hints_by_field` from `hints`.
+    pub(crate) fn index_hints(&mut self) {
+        for (field, _) in Field::ALL {
+            let concerns = |hint: &&Rule| {
+                hint.maps(field) || field == Field::Duration && hint.duration_unit.is_some()
+            };
+            self.hints_by_field[field] = self.hints.iter().filter(concerns).cloned().collect();
+        }
+    }
 }

@@ -192,6 +192,7 @@ fn mapping<'a>(document: &'a DeTable<'a>) -> Checked<Mapping> {
         let missing = "a [[spans]] table";
         return Err((0, MappingErrorKind::Missing { subject: "a mapping", missing }));
     }
+    mapping.index_hints();
     Ok(mapping)
 }
 

@@ -70,5 +70,6 @@ pub(super) static COMBINED: LazyLock<Arc<Mapping>> = LazyLock::new(|| {
         combined.hints.extend(mapping.hints);
         combined.envelopes.extend(mapping.envelopes);
     }
+    combined.index_hints();
     Arc::new(combined)
 });

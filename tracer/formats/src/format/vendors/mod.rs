@@ -68,8 +68,8 @@ impl Vendors {
         Vendors { mapping: Some(Arc::clone(mapping)), ..Vendors::default() }
     }
 
-    fn hints(&self) -> &[Rule] {
-        self.mapping.as_ref().map_or(&[], |mapping| &mapping.hints)
+    fn hints(&self, field: Field) -> &[Rule] {
+        self.mapping.as_ref().map_or(&[], |mapping| &mapping.hints_by_field[field])
     }
 
     fn envelopes(&self) -> &[Rule] {
@@ -126,7 +126,7 @@ impl Vendors {
         record: &Record<'_>,
         parse: impl Fn(&Value, Option<Unit>) -> Option<T>,
     ) -> Option<T> {
-        hints::first(self.hints(), (field, rank), record, parse)
+        hints::first(self.hints(field), (field, rank), record, parse)
     }
 
     /// Returns the text that a hint or an adapter gives for a field.
@@ -143,7 +143,7 @@ impl Vendors {
 
     /// Returns the name of the span attribute that holds a field.
     pub(super) fn attribute(&self, field: Field, record: &Record<'_>) -> Option<&str> {
-        hints::attribute(self.hints(), field, record)
+        hints::attribute(self.hints(field), field, record)
     }
 
     /// Returns the identity of a span whose id is not unique within its trace.
@@ -163,7 +163,7 @@ impl Vendors {
     /// Returns whether a record's timestamp is known to be its start and not the time of logging.
     pub(super) fn states_start(&self, record: &Record<'_>) -> bool {
         self.is_intake_event
-            || hints::applicable(self.hints(), (Field::Start, Rank::Preferred), record)
+            || hints::applicable(self.hints(Field::Start), (Field::Start, Rank::Preferred), record)
                 .next()
                 .is_some()
     }
@@ -177,7 +177,7 @@ impl Vendors {
     ) -> Option<Unit> {
         self.is_intake_event
             .then_some(elastic_apm::INTAKE_UNIT)
-            .or_else(|| hints::duration_unit(self.hints(), record))
+            .or_else(|| hints::duration_unit(self.hints(Field::Duration), record))
             .or_else(|| jaeger_storage::duration_unit(record, start_unit))
             .or_else(|| nextjs::duration_unit(record, start_ns))
     }
