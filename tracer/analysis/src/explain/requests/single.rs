@@ -10,7 +10,7 @@ use super::extract::busy_time::SelfTime;
 use super::extract::row::{Detail, Label, Row};
 use super::extract::tree::{Request, operation_of, service_of};
 use super::finding::{Component, Finding, Part, Pattern, ReasonKind};
-use super::render::text::{pattern_help, pattern_sentence, timeout_help};
+use super::render::patterns::{pattern_help, pattern_sentence, timeout_help};
 use super::statistics::Counts;
 use super::tuning::TUNING;
 use crate::explain::clocks::correct;

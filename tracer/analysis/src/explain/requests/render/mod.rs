@@ -1,6 +1,7 @@
 //! Stage 5: turns candidates into findings, with counts, examples and text.
 
 mod details;
+pub(super) mod patterns;
 pub(super) mod text;
 
 use super::compare::candidate::{Basis, Candidate, Context};
