@@ -1,4 +1,4 @@
-//! How the CPU time of a subcommand grows when its input grows tenfold.
+//! Measures the growth of a subcommand's CPU time when its input grows tenfold.
 //!
 //! `cargo bench --bench growth [-- --quick]`. Each case is compared with itself on the smaller input in the
 //! same run, and the minimum of several runs counts. `RAFTLENS` names another build of the command.

@@ -1,12 +1,12 @@
-//! What `raftlens slow` costs on the same made-up spans in each format, on one, two and all threads, beside
-//! ClickHouse's engine, which only counts them.
+//! Benchmarks `raftlens slow` on the same synthetic spans in each format, on one, two and all
+//! threads. The peer is ClickHouse's engine, which only counts them.
 //!
-//! `cargo bench --bench ingest [-- --quick] [--json]`; the bench of the same name in `tracer` measures reading
-//! alone. The peer is `chdb`, from PyPI: `CHDB_PYTHON` names a Python that has it, `python3` if nobody says so.
-//! Without it, its row says that it is missing. All take turns, and the median counts. `RAFTLENS` names
-//! another command than the one that was just built.
+//! `cargo bench --bench ingest [-- --quick] [--json]`; the benchmark of the same name in `tracer`
+//! measures only parsing. The peer is `chdb` from PyPI, in the Python that `CHDB_PYTHON` names
+//! (default `python3`); without it, its row says so. Cases alternate, and the median counts.
+//! `RAFTLENS` selects another build of the command.
 
-// A bench measures time and prints.
+// A benchmark reads the clock and prints.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
 #[path = "../tracer/benches/ingest/spans.rs"]
@@ -24,9 +24,10 @@ use raftlens_tracer::format::{Format, write};
 use raftlens_tracer::model::{Span, SpanKind, TraceSet, Value};
 use serde_json::json;
 
-/// What one exporter sends at a time.
-const SPANS_A_REQUEST: usize = 200;
-/// Counts each operation and its median, and says what that took without the start of Python.
+/// The batch size of an exporter, in spans.
+const SPANS_PER_REQUEST: usize = 200;
+/// The peer's script: computes the count and median of each operation, and prints its time without
+/// Python's startup.
 const PEER: &str = r#"
 import resource, sys, time, chdb
 spans = "Array(Tuple(name String, startTimeUnixNano UInt64, endTimeUnixNano UInt64))"
@@ -47,13 +48,13 @@ peak = next(line for line in open("/proc/self/status") if line.startswith("VmHWM
 print(spans, used() - before, int(peak.split()[1]) / 1024, time.monotonic() - start)
 "#;
 
-/// What one run took.
+/// The resource usage of one run.
 #[derive(Clone, Copy)]
 struct Run {
-    /// Of all threads together, in seconds.
+    /// The CPU time of all threads, in seconds.
     processor: f64,
     passed: f64,
-    /// The most memory, in megabytes.
+    /// The peak resident memory, in megabytes.
     memory: f64,
 }
 
@@ -83,7 +84,7 @@ fn main() {
     }
     for _ in 0..runs {
         for case in &mut cases {
-            // The system may have forgotten the file while the others were read.
+            // The other inputs may have evicted this file from the page cache.
             io::copy(&mut fs::File::open(&case.file).unwrap(), &mut io::sink()).unwrap();
             let run = match case.threads {
                 Some(threads) => Some(explain(&case.file, threads)),
@@ -97,8 +98,8 @@ fn main() {
 
 const PEER_NAME: &str = "chdb, counting OTLP JSON lines";
 
-/// A row for each case. Its ratios are of the time that passed: to the peer's, to that of one thread, and for
-/// each byte to that of OTLP JSON lines on as many threads.
+/// Prints a row per case, with its wall time relative to the peer, to one thread, and per byte to
+/// OTLP JSON lines on the same number of threads.
 fn print(cases: &[Case], as_json: bool) {
     let passed = |case: &Case| case.median(|it| it.passed);
     let megabytes = |case: &Case| fs::metadata(&case.file).unwrap().len() as f64 / 1e6;
@@ -152,9 +153,9 @@ impl Case {
     }
 }
 
-/// Runs the command, and watches how much memory it takes.
+/// Runs the command, and samples its memory.
 fn explain(file: &Path, threads: usize) -> Run {
-    let before = of_children();
+    let before = children_cpu_seconds();
     let start = Instant::now();
     let command = std::env::var_os("RAFTLENS");
     let mut child = Command::new(command.unwrap_or_else(|| env!("CARGO_BIN_EXE_raftlens").into()))
@@ -177,19 +178,19 @@ fn explain(file: &Path, threads: usize) -> Run {
         }
     };
     assert!(ended.success(), "{}", file.display());
-    Run { processor: of_children() - before, passed: start.elapsed().as_secs_f64(), memory }
+    Run { processor: children_cpu_seconds() - before, passed: start.elapsed().as_secs_f64(), memory }
 }
 
-/// The processor time of all children that have ended, in seconds.
-fn of_children() -> f64 {
+/// Returns the CPU time of all terminated child processes, in seconds.
+fn children_cpu_seconds() -> f64 {
     const TICKS_A_SECOND: f64 = 100.0;
     let stat = fs::read_to_string("/proc/self/stat").unwrap();
-    // The name of the program is in brackets, and may have spaces.
+    // The program name is in parentheses, and may contain spaces.
     let fields = stat.rsplit_once(')').unwrap().1.split_whitespace().skip(13).take(2);
     fields.map(|ticks| ticks.parse::<f64>().unwrap()).sum::<f64>() / TICKS_A_SECOND
 }
 
-/// Lets the peer count the spans, if it is there.
+/// Runs the peer, if it is installed.
 fn count(file: &Path, spans: usize) -> Option<Run> {
     let python = std::env::var("CHDB_PYTHON").unwrap_or_else(|_| "python3".to_owned());
     let output = Command::new(python).args(["-c", PEER]).arg(file).output().ok()?;
@@ -208,7 +209,7 @@ fn inputs(folder: &Path, spans: usize) -> Vec<(&'static str, PathBuf)> {
     let mut all = TraceSet::default();
     let mut lines = Vec::new();
     while all.spans.len() < spans {
-        let TraceSet { resources, spans } = maker.request(SPANS_A_REQUEST);
+        let TraceSet { resources, spans } = maker.request(SPANS_PER_REQUEST);
         let request = TraceSet { resources, spans };
         write(&request, &mut lines, Format::OtlpJsonLines).unwrap();
         let first = all.resources.len() as u32;
@@ -238,7 +239,7 @@ fn inputs(folder: &Path, spans: usize) -> Vec<(&'static str, PathBuf)> {
     files
 }
 
-/// One list of spans, as Zipkin's API has it; raftlens does not write it.
+/// Serializes spans for Zipkin's API, which raftlens does not write.
 fn zipkin(traces: &TraceSet) -> Vec<u8> {
     let mut bytes = b"[".to_vec();
     for (at, span) in traces.spans.iter().enumerate() {
@@ -263,7 +264,8 @@ fn zipkin(traces: &TraceSet) -> Vec<u8> {
     bytes
 }
 
-/// Trace events as profilers write them: without ids, each request on one of a thousand threads.
+/// Serializes Chrome complete events as profilers do: without ids, each request on one of 1,000
+/// threads.
 fn complete_events(traces: &TraceSet) -> Vec<u8> {
     let mut bytes = b"[".to_vec();
     let requests = traces.spans.chunk_by(|one, next| one.trace_id == next.trace_id);
@@ -271,7 +273,7 @@ fn complete_events(traces: &TraceSet) -> Vec<u8> {
         let thread = number % 1_000;
         let mut around_us = u64::MAX;
         for span in request {
-            // A thread does one thing at a time, so each span lies inside the one before.
+            // Events of one thread must nest, so each span lies inside the previous one.
             let start_us = span.start_ns / 1_000;
             around_us =
                 around_us.min(start_us + 40_000).saturating_sub(span.duration_ns() / 20_000);
@@ -287,7 +289,7 @@ fn complete_events(traces: &TraceSet) -> Vec<u8> {
     bytes
 }
 
-/// The attributes of a span as texts.
+/// Returns the attributes of a span as strings.
 fn tags(span: &Span) -> serde_json::Map<String, serde_json::Value> {
     let text = |value: &Value| match value {
         Value::Str(text) => text.to_string(),

@@ -1,13 +1,13 @@
-//! What the flight recorder costs a store: lease reads per second through `RaftKv`, on one thread and
-//! one embedded cluster, with the recorder on and without any instrumentation.
+//! Benchmarks the overhead of the flight recorder: lease reads per second through `RaftKv`, on one
+//! thread and one embedded cluster, with the recorder and without any instrumentation.
 //!
-//! `make bench-reads` runs it: the peer is this same program, built with feature `compiled-out`, in
-//! which no `tracing` macro is left. The two take turns: `--compiled-out PATH` names the peer, which
-//! runs with `--paced` and measures one round for each line that it is sent. Without a peer, the
-//! rows compare with the recorder's level switched off.
+//! `make bench-reads` runs it. The peer is this program built with the feature `compiled-out`,
+//! which removes every `tracing` macro. The two alternate: `--compiled-out PATH` names the peer,
+//! which runs with `--paced` and measures one round per line of input. Without a peer, the baseline
+//! is the recorder at level `OFF`.
 //!
-//! With `--json`, one JSON object a row, without it a table. `--only info 20000` does so many reads at
-//! one level and nothing else, for counting instructions: their number is steady where time is not.
+//! Prints a table, or with `--json` one object per row. `--only info 20000` just performs N reads
+//! at one level, for counting instructions, which vary less than time.
 
 #![allow(clippy::print_stdout)]
 
@@ -32,7 +32,7 @@ const ROUNDS: usize = 15;
 const ROUND: Duration = Duration::from_millis(300);
 const KEY: &[u8] = b"key";
 
-/// What reads are measured on.
+/// The cluster and key under test.
 struct Reads {
     cluster: Cluster,
     kv: RaftKv<StoreEngine>,
@@ -65,7 +65,7 @@ impl Reads {
         f64::from(reads) / start.elapsed().as_secs_f64()
     }
 
-    /// So many reads.
+    /// Performs `count` reads.
     #[inline(never)]
     async fn read(&self, times: u32) {
         for _ in 0..times {
@@ -135,7 +135,7 @@ fn main() {
     rows.print(has("--json"));
 }
 
-/// A clock that runs under valgrind, too, which does not let the other one find its system call.
+/// A clock that also works under valgrind, where the default one cannot find its vDSO call.
 struct StdClock(Instant);
 
 impl Clock for StdClock {
@@ -230,7 +230,7 @@ impl Rows {
     }
 }
 
-/// The least, the median and the most.
+/// Returns the minimum, median and maximum.
 fn spread(values: &[f64]) -> (f64, f64, f64) {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);

@@ -1,7 +1,8 @@
-//! What the spans of a lease read cost: reads per second with stages, with every function, and with
-//! recording switched off, on one thread and one embedded cluster, in turns.
+//! Benchmarks the overhead of spans in a lease read: reads per second with stage spans, with a span
+//! per function, and with recording off. The cases alternate on one thread and one embedded
+//! cluster.
 //!
-//! `cargo bench --bench spans -- --json` prints one JSON object a row, without it a table.
+//! `cargo bench --bench spans` prints a table, or with `-- --json` one object per row.
 
 #![allow(clippy::print_stdout)]
 
@@ -26,8 +27,8 @@ const LEVELS: [(&str, LevelFilter); 3] = [
 
 fn main() {
     let as_json = std::env::args().any(|arg| arg == "--json");
-    // Memory that is full after the first moments: what is measured is making spans, through the
-    // whole of tracing-opentelemetry, not keeping them.
+    // The buffer fills at once, so this measures creating spans through tracing-opentelemetry, not
+    // storing them.
     let guard = init().service_name("bench").memory().max_spans(10_000).install().expect("once");
     let runtime = tokio::runtime::Runtime::new().expect("threads");
     let rates = runtime.block_on(measure(&guard));

@@ -1,4 +1,4 @@
-//! What stands between a member of etcd and its peers: it passes bytes on, later if that is asked.
+//! A TCP proxy between a cluster member and its peers, which can delay or drop traffic.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -8,19 +8,19 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// A proxy before one member.
+/// The proxy of one member.
 pub(crate) struct Proxy {
     pub(crate) port: u16,
-    /// How much longer everything takes, in milliseconds.
+    /// The added one-way delay, in milliseconds.
     delay_ms: Arc<AtomicU64>,
-    /// Nobody gets through.
+    /// Whether the member is partitioned.
     is_cut: Arc<AtomicBool>,
-    /// The connections that were made.
+    /// The accepted connections.
     open: Arc<Mutex<Vec<TcpStream>>>,
 }
 
 impl Proxy {
-    /// Listens, and passes what comes on to a port of this machine.
+    /// Starts forwarding to a loopback port.
     pub(crate) fn start(to: u16) -> io::Result<Proxy> {
         let listener = TcpListener::bind(("127.0.0.1", 0))?;
         let port = listener.local_addr()?.port();
@@ -47,26 +47,27 @@ impl Proxy {
         Ok(Proxy { port, delay_ms, is_cut, open })
     }
 
-    /// From now on nobody gets through, or everybody does.
+    /// Starts or ends a partition.
     pub(crate) fn cut(&self, is_cut: bool) {
         self.is_cut.store(is_cut, Ordering::Relaxed);
     }
 
-    /// Closes all connections; whoever may, makes new ones.
+    /// Closes all connections; the peers reconnect unless partitioned.
     pub(crate) fn hang_up(&self) {
         for stream in self.open.lock().unwrap_or_else(PoisonError::into_inner).drain(..) {
             let _ = stream.shutdown(Shutdown::Both);
         }
     }
 
-    /// From now on, everything takes so much longer in each direction.
+    /// Sets the delay in each direction.
     pub(crate) fn delay(&self, delay: Duration) {
         let ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
         self.delay_ms.store(ms, Ordering::Relaxed);
     }
 }
 
-/// Passes on one direction: one thread reads and notes when, another one writes when it is time.
+/// Forwards one direction. One thread reads and timestamps the data, and another writes it when it
+/// is due.
 fn pass_on(mut from: TcpStream, to: TcpStream, delay_ms: Arc<AtomicU64>) {
     let (sender, receiver): (Sender<(Instant, Vec<u8>)>, _) = mpsc::channel();
     let _ = to.set_nodelay(true);

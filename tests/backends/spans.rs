@@ -1,4 +1,4 @@
-//! Compares the spans of two sets, for tests in which spans have travelled.
+//! Compares the spans of two sets, after one has been sent over the network.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -7,14 +7,14 @@ use std::path::Path;
 use raftlens_tracer::format;
 use raftlens_tracer::model::{Span, TraceSet};
 
-/// Reads a trace file that must be whole.
+/// Reads a trace file that must be complete.
 pub(crate) fn read(path: &Path) -> TraceSet {
     let file = File::open(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     format::read(BufReader::new(file)).unwrap().traces
 }
 
-/// The spans by their ids, each with the attributes of its resource. Batches and storage change the
-/// order of spans, and nothing else.
+/// Returns the spans sorted by id, with their resource attributes. Batching and storage may change
+/// only the order.
 fn sorted(traces: &TraceSet) -> Vec<(&Span, String)> {
     let resources: Vec<String> = traces
         .resources
@@ -32,12 +32,12 @@ fn sorted(traces: &TraceSet) -> Vec<(&Span, String)> {
     spans
 }
 
-/// Compares everything that a span has.
+/// Compares all fields of each span.
 #[track_caller]
 pub(crate) fn assert_same(found: &TraceSet, expected: &TraceSet) {
     let (found, expected) = (sorted(found), sorted(expected));
     for ((span, resource), (other, other_resource)) in found.iter().zip(&expected) {
-        // Which number a resource has is no property of the span.
+        // The index of a resource is not a property of the span.
         let span = Span { resource: 0, ..(*span).clone() };
         let other = Span { resource: 0, ..(*other).clone() };
         assert_eq!(span, other);

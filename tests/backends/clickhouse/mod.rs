@@ -1,5 +1,5 @@
-//! Against ClickHouse's own engine: what it counts is what raftlens says, and a database and a file give the same
-//! reasons. `make test-clickhouse` gets the engine and runs it.
+//! Tests against ClickHouse's engine: raftlens reports its counts, and a database and a file give
+//! the same findings. `make test-clickhouse` downloads the engine and runs them.
 
 mod coverage;
 mod server;
@@ -31,8 +31,8 @@ fn reasons(input: &str) -> Vec<Value> {
     found["reasons"].as_array().unwrap().clone()
 }
 
-/// Spans of a ticket office, three a request, for an hour. Each 160th request asks the hall `opera`, which takes
-/// its time; the visitor `v-77` always has to wait.
+/// Inserts an hour of a ticket office's requests, with three spans each. Every 160th calls the slow
+/// hall `opera`, and the visitor `v-77` always waits.
 fn fill(server: &ClickHouse, requests: u32) {
     server.create();
     server.ask(&format!(
@@ -71,7 +71,7 @@ fn reasons_have_the_counts_of_all_requests() {
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(found["slow"], 580, "{found:#}");
     assert_eq!(found["requests"], 80_000);
-    // A threshold in the midst of the slow requests is taken as it is.
+    // A threshold among the slow requests is used unchanged.
     let above =
         server.ask("SELECT countIf(ParentSpanId = '' AND Duration >= 425e6) FROM otel_traces");
     let told = succeed(&["slow", "--threshold", "425ms", &input]);
@@ -85,7 +85,7 @@ fn reasons_have_the_counts_of_all_requests() {
         reasons.iter().find(|reason| reason["what"] == what).unwrap_or_else(|| panic!("{found:#}"))
     };
     let opera = reason("hall=opera");
-    // Eighty of both kinds would be a coincidence: 160 and 997 have no common factor.
+    // 160 and 997 are coprime, so the two causes are independent.
     let both = server.ask(
         "SELECT countIf(number % 160 = 9), countIf(number % 997 = 5 AND number % 160 != 9) FROM numbers(80000)",
     );
@@ -94,11 +94,11 @@ fn reasons_have_the_counts_of_all_requests() {
     assert_eq!((&opera["slow_with"], &opera["others_with"]), (&with.into(), &0.into()));
     assert_eq!(opera["others"], 80_000 - 580);
     assert_eq!(reason("visitor=v-77")["others_with"], 0);
-    // The first digits of an id are enough.
+    // A prefix of the id is enough.
     let id = opera["traces"][0].as_str().unwrap();
     let story = succeed(&["explain", &input, &id[..10]]);
     assert!(story.contains(&id[..8]) && story.contains("halls GET /seats"), "{story}");
-    // Requests to one service are what it was called for.
+    // With a service filter, the requests are the calls to that service.
     let halls = reasons(
         &server.input("since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z&service=halls"),
     );

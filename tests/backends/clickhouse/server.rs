@@ -1,11 +1,11 @@
-//! ClickHouse's engine behind HTTP, on a port of its own, with the tables of the collector's exporter; gone when
-//! the test is.
+//! ClickHouse's engine behind HTTP on a free port, with the tables of the Collector's exporter. It
+//! stops on drop.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
-/// What the columns of attributes are.
+/// The column type of attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Maps,
@@ -17,14 +17,15 @@ pub(crate) struct ClickHouse {
     child: Child,
     port: u16,
     kind: Kind,
-    /// As `server.py` was told.
+    /// The restrictions that were passed to `server.py`.
     guard: Vec<String>,
     _folder: tempfile::TempDir,
 }
 
 impl Drop for ClickHouse {
     fn drop(&mut self) {
-        // Also when the test fails; a process that has ended by itself cannot be killed.
+        // Also runs when the test fails. Killing a process that has exited fails, which is
+        // harmless.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -51,12 +52,12 @@ impl ClickHouse {
         ClickHouse { child, port, kind, guard, _folder: folder }
     }
 
-    /// The address of its traces.
+    /// Returns the input URL of its traces.
     pub(crate) fn input(&self, parameters: &str) -> String {
         format!("clickhouse:http://127.0.0.1:{}?{parameters}", self.port)
     }
 
-    /// Attributes with these keys and values, in the language of the database.
+    /// Returns a SQL literal with these attributes.
     pub(crate) fn attributes(&self, pairs: &str) -> String {
         match self.kind {
             Kind::Maps => format!("map({pairs})"),
@@ -64,7 +65,7 @@ impl ClickHouse {
         }
     }
 
-    /// Sends a query; what it answers without the last line break.
+    /// Runs a query, and returns the response without its last newline.
     pub(crate) fn ask(&self, sql: &str) -> String {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
         let value = |name: &str| {
@@ -87,7 +88,7 @@ impl ClickHouse {
         body.trim_end().to_owned()
     }
 
-    /// Makes the tables as the exporter does, as far as anybody asks for them.
+    /// Creates the exporter's tables, with the columns that raftlens queries.
     pub(crate) fn create(&self) {
         let attributes = match self.kind {
             Kind::Maps => "Map(LowCardinality(String), String)",

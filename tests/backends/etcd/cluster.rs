@@ -1,5 +1,5 @@
-//! Three members of a real etcd on loopback: each listens behind a proxy for its peers, and logs to a
-//! file of its own.
+//! A real three-member etcd cluster on loopback. Each member has a proxy for its peer traffic, and
+//! its own log file.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -10,10 +10,10 @@ use std::time::{Duration, Instant};
 
 use crate::proxy::Proxy;
 
-/// An etcd to try, and how it is made to log.
+/// An etcd version and its log format.
 #[derive(Clone, Debug)]
 pub(crate) struct Edition {
-    /// What the matrix calls it.
+    /// Its name in the result matrix.
     pub(crate) name: &'static str,
     pub(crate) program: PathBuf,
     pub(crate) arguments: Vec<&'static str>,
@@ -22,7 +22,7 @@ pub(crate) struct Edition {
 /// One member.
 pub(crate) struct Member {
     pub(crate) name: String,
-    /// What its peers go through.
+    /// The proxy for its peer traffic.
     pub(crate) proxy: Proxy,
     client_port: u16,
     process: Child,
@@ -33,7 +33,7 @@ impl Member {
         self.process.id()
     }
 
-    /// Asks for something through the JSON gateway; gives what the member said.
+    /// Sends a request to the JSON gateway, and returns the response.
     pub(crate) fn ask(&self, path: &str, body: &str, limit: Duration) -> io::Result<String> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.client_port))?;
         stream.set_read_timeout(Some(limit))?;
@@ -61,7 +61,7 @@ impl Member {
         self.ask("/v3/kv/range", &body, Duration::from_secs(12))
     }
 
-    /// What it has counted, as its metrics tell it.
+    /// Returns its `/metrics` page.
     pub(crate) fn metrics(&self) -> io::Result<String> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.client_port))?;
         stream.set_read_timeout(Some(Duration::from_secs(5)))?;
@@ -73,7 +73,7 @@ impl Member {
         Ok(body.to_owned())
     }
 
-    /// Its own id and that of the leader that it knows.
+    /// Returns its member id and that of its leader.
     fn leader(&self) -> Option<(String, String)> {
         let answer = self.ask("/v3/maintenance/status", "{}", Duration::from_secs(2)).ok()?;
         let text = |name: &str| {
@@ -93,9 +93,9 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Starts so many members, and waits until they agree on a leader.
+    /// Starts the members, and waits until they agree on a leader.
     pub(crate) fn start(edition: &Edition, folder: &Path, size: usize) -> io::Result<Cluster> {
-        // They are held until the proxies have ports of their own.
+        // Keep these ports bound until the proxies have their own.
         let held: io::Result<Vec<_>> =
             (0..2 * size).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect();
         let held = held?;
@@ -155,7 +155,7 @@ impl Cluster {
         }
     }
 
-    /// The index of the member that all follow.
+    /// Returns the index of the leader.
     pub(crate) fn leader(&self) -> Option<usize> {
         let known: Option<Vec<_>> = self.members.iter().map(Member::leader).collect();
         let known = known?;

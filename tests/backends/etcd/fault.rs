@@ -1,4 +1,4 @@
-//! What can be wrong with a cluster, planted by a seed: strength, node and time are drawn from it.
+//! Injects faults into an etcd cluster. A seed determines their strength, node and time.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -8,43 +8,43 @@ use std::time::{Duration, Instant};
 
 use super::cluster::{Cluster, Member};
 
-/// What is planted.
+/// The faults that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
     Nothing,
-    /// The leader's disk takes long to sync.
+    /// Slow fsync on the leader.
     LeaderDisk,
-    /// The disk of the member that is read takes long to sync.
+    /// Slow fsync on the member that serves the reads.
     ReaderDisk,
-    /// The leader's process stands still, again and again, shorter than an election takes.
+    /// The leader is paused repeatedly, for less than an election timeout.
     LeaderStops,
-    /// The process of the member that is read stands still.
+    /// The member that serves the reads is paused.
     ReaderStops,
-    /// Messages of the leader take long.
+    /// Network delay on the leader's messages.
     Network,
     /// The leader is killed.
     LeaderDies,
-    /// A member that has stood still is written past, and then read.
+    /// A follower is paused during many writes, and then serves reads.
     Lag,
     /// Ranges of many megabytes.
     LargeRange,
-    /// The disks of all members take a little longer: below one second, etcd logs no sync.
+    /// Slightly slow fsync on all members; etcd logs none below one second.
     MildDisks,
-    /// The leader's disk takes a little longer.
+    /// Slightly slow fsync on the leader.
     MildLeaderDisk,
-    /// A second member is added to one, and does not run.
+    /// A second voter is added to a single member, and never starts.
     NewVoter,
-    /// The leader's file is rewritten.
+    /// The leader's database is defragmented.
     Defragmentation,
-    /// Many old revisions are removed at once.
+    /// Many revisions are compacted at once.
     Compaction,
     /// Two of three members die.
     NoMajority,
-    /// A member is cut off, goes on asking for votes, and comes back.
+    /// A member is partitioned, keeps campaigning, and rejoins.
     Isolated,
-    /// The same, but it asks before whether anybody would vote for it, and so disturbs no other member.
+    /// The same with pre-vote, so it does not disrupt the others.
     IsolatedAsks,
-    /// Messages of the leader take a little longer.
+    /// A small network delay on the leader's messages.
     MildNetwork,
     /// The leader is paused many times, for about half a second each.
     ShortPauses,
@@ -76,12 +76,12 @@ impl Fault {
         Fault::Shutdown,
     ];
 
-    /// How many members the cluster has.
+    /// Returns the size of the cluster.
     pub(crate) fn members(self) -> usize {
         if self == Fault::NewVoter { 1 } else { 3 }
     }
 
-    /// What the members of an edition are started with.
+    /// Returns the extra arguments of the members.
     pub(crate) fn arguments(self, edition: &str) -> &'static [&'static str] {
         let is_old = edition.starts_with("3.4") || edition.starts_with("3.5");
         match self {
@@ -93,7 +93,7 @@ impl Fault {
         }
     }
 
-    /// The cause that a verdict should name; none where no read is slow.
+    /// Returns the expected cause; `None` if no read should be slow.
     pub(crate) fn cause(self) -> Option<&'static str> {
         match self {
             Fault::Nothing | Fault::Shutdown => None,
@@ -113,7 +113,7 @@ impl Fault {
     }
 }
 
-/// Numbers drawn from a seed.
+/// A seeded random number generator.
 pub(crate) struct Draw(u64);
 
 impl Draw {
@@ -121,7 +121,7 @@ impl Draw {
         Draw(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1)
     }
 
-    /// One of `count` numbers.
+    /// Returns a number below `count`.
     pub(crate) fn below(&mut self, count: u64) -> u64 {
         // SplitMix64.
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
@@ -136,13 +136,13 @@ impl Draw {
     }
 }
 
-/// What was done, and how long the longest read took then.
+/// A description of the injected fault, and the maximum read latency during it.
 pub(crate) struct Planted {
     pub(crate) how: String,
     pub(crate) longest_read: Duration,
 }
 
-/// Plants a fault, and reads and writes meanwhile.
+/// Injects a fault under a load of reads and writes.
 pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted {
     let leader = cluster.leader().unwrap_or(0);
     let size = cluster.members.len();
@@ -243,7 +243,7 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
             std::thread::scope(|scope| {
                 scope.spawn(|| longest_read = load(cluster, leader, Duration::from_secs(14)));
                 sleep(Duration::from_millis(700));
-                // Nobody reaches it, and it reaches nobody.
+                // Partition it in both directions.
                 cut_off.proxy.cut(true);
                 let mut tracer = trace(cut_off, "connect", "error=ECONNREFUSED");
                 cluster.members.iter().for_each(|member| member.proxy.hang_up());
@@ -273,9 +273,10 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
     Planted { how: format!("{place}; {how}"), longest_read }
 }
 
-/// Writes the same keys again and again, many at once; gives how many values there are, and the last revision.
+/// Overwrites the same keys in large transactions. Returns the number of values and the last
+/// revision.
 fn write_revisions(leader: &Member, transactions: u64) -> (u64, u64) {
-    /// No more may be in a transaction.
+    /// etcd's limit on operations per transaction.
     const KEYS: u64 = 128;
     let value = "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4";
     let put = |key: u64| {
@@ -293,7 +294,7 @@ fn write_revisions(leader: &Member, transactions: u64) -> (u64, u64) {
     (transactions * KEYS, revision)
 }
 
-/// Writes to the leader and reads one member, each again and again; gives the time of the longest read.
+/// Writes to the leader and reads from one member in loops. Returns the maximum read latency.
 fn load(cluster: &Cluster, reader: usize, time: Duration) -> Duration {
     let until = Instant::now() + time;
     let longest_ms = AtomicU64::new(0);
@@ -308,14 +309,14 @@ fn load(cluster: &Cluster, reader: usize, time: Duration) -> Duration {
                 sleep(Duration::from_millis(60));
             }
         });
-        // Several, so that some read is always under way.
+        // Several readers, so that one read is always in flight.
         for _ in 0..4 {
             scope.spawn(|| {
                 while Instant::now() < until {
                     let asked = Instant::now();
                     let _ = cluster.members[reader].range("key1", None);
                     longest_ms.fetch_max(asked.elapsed().as_millis() as u64, Ordering::Relaxed);
-                    // The members need processors, too.
+                    // Leave CPU time for the members.
                     sleep(Duration::from_millis(5));
                 }
             });
@@ -332,12 +333,12 @@ fn slow_disk(cluster: &Cluster, member: &Member, reader: usize, delay: Duration)
     format!("each sync of {} takes {} ms more", member.name, delay.as_millis())
 }
 
-/// From now on every `fdatasync` of a member begins later.
+/// Delays every `fdatasync` of a member from now on.
 fn inject(member: &Member, delay: Duration) -> Child {
     trace(member, "fdatasync", &format!("delay_enter={}", delay.as_micros()))
 }
 
-/// From now on something happens to each call of one kind that a member makes.
+/// Injects a fault into every system call of one kind from now on.
 fn trace(member: &Member, call: &str, what: &str) -> Child {
     let child = Command::new("strace")
         .args(["-f", "-qq", "-o", "/dev/null", "-e"])
@@ -363,8 +364,8 @@ fn stops(cluster: &Cluster, member: &Member, reader: usize, pause: Duration, cou
     format!("{} is paused {count} times for {} ms", member.name, pause.as_millis())
 }
 
-/// The follower stands still while much is written, and is then read at once. The pause is longer than
-/// its peers try to send to it.
+/// Pauses the follower during many writes, and reads from it as soon as it resumes. The pause
+/// exceeds its peers' send timeout.
 fn lag(leader: &Member, follower: &Member, pause: Duration) -> String {
     let value = vec![b'x'; 300_000];
     let mut written = 0;
@@ -382,7 +383,7 @@ fn lag(leader: &Member, follower: &Member, pause: Duration) -> String {
     format!("{} stands still twice while {written} values are written", follower.name)
 }
 
-/// What is needed and not there, if anything.
+/// Returns a required tool that is not installed, if any.
 pub(crate) fn missing_tool() -> Option<&'static str> {
     ["strace", "kill"].into_iter().find(|tool| {
         let folders = std::env::var_os("PATH").unwrap_or_default();

@@ -1,12 +1,11 @@
-//! Verdicts from the logs of real etcd clusters: three members on loopback, one fault planted by a seed,
-//! and what `raftlens slow n1.log n2.log n3.log` says of it. `make test-etcd` gets the programs and runs
-//! it.
+//! Verdicts on the logs of real etcd clusters: three members on loopback, one seeded fault, and
+//! `raftlens slow n1.log n2.log n3.log`. `make test-etcd` builds etcd and runs it.
 //!
-//! Variables: `RAFTLENS_ETCD_34`, `_35`, `_36` and `_37` name the programs, one that is not set is left out;
-//! `RAFTLENS_ETCD_SEEDS=3..6` are the seeds, one by default; `RAFTLENS_ETCD_FAULTS=Lag,Network` chooses
-//! faults; `RAFTLENS_ETCD_KEEP=DIR` keeps the logs.
+//! `RAFTLENS_ETCD_34`, `_35`, `_36` and `_37` name the binaries; unset ones are skipped.
+//! `RAFTLENS_ETCD_SEEDS=3..6` selects seeds (one by default), `RAFTLENS_ETCD_FAULTS=Lag,Network`
+//! selects faults, and `RAFTLENS_ETCD_KEEP=DIR` keeps the logs.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod cluster;
@@ -27,8 +26,8 @@ use serde_json::Value;
 
 /// Minimum share of the runs whose injected cause is reported first or as one of two alternatives.
 const RIGHT_MIN: f64 = 0.95;
-/// From this time on etcd logs a request as slow. Where reads took so long with nothing planted, the
-/// machine was busy, and there is no wrong answer.
+/// etcd's threshold for logging a slow request. If reads exceed it without a fault, the machine was
+/// busy, and no verdict counts as wrong.
 const LOGGED_FROM: Duration = Duration::from_millis(100);
 
 fn editions() -> Vec<Edition> {
@@ -56,7 +55,7 @@ fn seeds() -> Range<u64> {
     from.parse().unwrap()..to.parse().unwrap()
 }
 
-/// What is there of a run: logs and metrics.
+/// Returns the log and metrics files of a run.
 fn files(folder: &Path) -> Vec<String> {
     let names = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
     let names = names.map(|name| name.to_string_lossy().into_owned());
@@ -66,7 +65,7 @@ fn files(folder: &Path) -> Vec<String> {
     names
 }
 
-/// Writes down what the members have counted.
+/// Saves the metrics of all members.
 fn measure(cluster: &Cluster, folder: &Path, when: &str) {
     for member in &cluster.members {
         if let Ok(metrics) = member.metrics() {
@@ -117,7 +116,7 @@ fn verdict(folder: &Path, with_metrics: bool) -> Option<Verdict> {
     })
 }
 
-/// Whether it is known how long the longest read took.
+/// Whether the maximum read latency was measured.
 fn was_measured(planted: &Planted) -> bool {
     !planted.longest_read.is_zero()
 }

@@ -1,5 +1,5 @@
-//! Against a real Jaeger: what a demonstration sends is what can be read back, span by span and
-//! chart by chart. `make test-jaeger` gets a Jaeger and runs it.
+//! Tests against a real Jaeger: the spans and charts that the demo sends can be read back
+//! unchanged. `make test-jaeger` builds Jaeger and runs them.
 
 mod server;
 
@@ -16,7 +16,7 @@ use raftlens_tracer::receiver::{Receiver, Settings};
 use raftlens_tracer::viewer;
 use server::Jaeger;
 
-/// More traces than a demonstration makes.
+/// A limit above the number of traces in the demo.
 const LIMIT: &str = "limit=90000";
 
 fn raftlens(temporary: &Path) -> Command {
@@ -34,7 +34,7 @@ fn succeed(command: &mut Command) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs a demonstration whose spans go to a file and over the network; yields the file.
+/// Runs the demo with a file and a network exporter, and returns the file.
 fn demonstrate(folder: &Path, protocol: &str, endpoint: &str) -> PathBuf {
     let mut command = raftlens(folder);
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint);
@@ -47,7 +47,8 @@ fn fetch(jaeger: &Jaeger, parameters: &str) -> Fetched {
     jaeger.query(parameters).parse::<JaegerQuery>().unwrap().fetch().unwrap()
 }
 
-/// The traces of all services, each once: a store is a service, and takes part in the traces of others.
+/// Fetches the traces of all services, without duplicates: each store is a service, and traces span
+/// several.
 fn fetch_all(jaeger: &Jaeger, parameters: &str) -> TraceSet {
     let unknown = jaeger.query("service=none").parse::<JaegerQuery>().unwrap().fetch();
     let services = match unknown.unwrap_err() {
@@ -61,7 +62,7 @@ fn fetch_all(jaeger: &Jaeger, parameters: &str) -> TraceSet {
         let query = format!("service={service}&{LIMIT}&{parameters}");
         let found = match jaeger.query(&query).parse::<JaegerQuery>().unwrap().fetch() {
             Ok(fetched) => fetched.report.traces,
-            // A service need not have what is looked for.
+            // A service may have no matching trace.
             Err(LiveError::NoTraces { .. }) => continue,
             Err(error) => panic!("{error}"),
         };
@@ -83,8 +84,8 @@ fn chart(folder: &Path, arguments: &[&str]) -> String {
     succeed(raftlens(folder).args(["draw", "--title", "one read"]).args(arguments))
 }
 
-/// What Jaeger's legacy interface leaves of a span that nothing encloses: microseconds, links without
-/// details, no flags.
+/// Reduces spans to what Jaeger's legacy API preserves without an embedded original: microseconds,
+/// links without attributes, no flags.
 fn in_legacy(mut traces: TraceSet) -> TraceSet {
     let cut = |ns: u64| ns / 1_000 * 1_000;
     for span in &mut traces.spans {
@@ -106,7 +107,7 @@ fn sends_and_reads_back(protocol: &str, endpoint: fn(&Jaeger) -> String) {
     let file = demonstrate(folder.path(), protocol, &endpoint(&jaeger));
     let truth = read(&file);
     assert!(truth.spans.iter().any(|span| !span.links.is_empty()), "there are hand-overs");
-    // What was recorded of a read travels inside what is shown; the rest is as the interface gives it.
+    // The original spans of a read are embedded in its viewer form; the others lose precision.
     assert_same(&fetch_all(&jaeger, ""), &truth);
     assert_same(&in_legacy(fetch_all(&jaeger, "api=legacy")), &in_legacy(truth.clone()));
 
@@ -121,7 +122,7 @@ fn sends_and_reads_back(protocol: &str, endpoint: fn(&Jaeger) -> String) {
     }
 }
 
-/// What the user interface of Jaeger asks for when somebody opens a trace.
+/// Uses the request that the Jaeger UI sends to open a trace.
 #[test]
 #[ignore = "needs a Jaeger: make test-jaeger"]
 fn what_people_open_has_a_root_and_the_waits() {
@@ -176,7 +177,7 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
     let refused = |parameters: &str| {
         jaeger.query(parameters).parse::<JaegerQuery>().unwrap().fetch().unwrap_err()
     };
-    // One trace, by its id, through both interfaces.
+    // Fetch one trace by id, through both APIs.
     let wanted = truth.spans.iter().max_by_key(|span| span.duration_ns()).unwrap();
     let mut alone = truth.clone();
     alone.spans.retain(|span| span.trace_id == wanted.trace_id);
@@ -184,7 +185,7 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
         let found = fetch(&jaeger, &format!("traceID={}{api}", wanted.trace_id));
         assert_same(&found.report.traces, &alone);
     }
-    // Whole traces come for a span that matches: by what people see of it.
+    // A search matches the spans as they are displayed, and returns whole traces.
     let mode = "read_index";
     let is_wanted = |span: &Span| span.text("read.mode") == Some(mode);
     let is_root = |span: &&Span| &*span.name == "async_snapshot" && is_wanted(span);
@@ -195,7 +196,7 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
     assert!(!expected.is_empty());
     let found = fetch_all(&jaeger, &format!("tags=read.mode={mode}"));
     assert_eq!(ids(found.spans.iter().collect()), expected);
-    // By its name, which says why it was slow.
+    // Search by span name, which contains the cause.
     let shown = reader_view(&truth).traces;
     let slow = shown.spans.iter().find(|span| span.text("cause").is_some()).unwrap();
     let found = fetch_all(&jaeger, &format!("operation={}", slow.name));
@@ -220,7 +221,8 @@ fn a_search_finds_what_it_names_and_says_what_it_misses() {
     assert_eq!(output.status.code(), Some(2), "a wrong call");
 }
 
-/// Both are written by others, in another language: what they take for right, we should take.
+/// The Collector's exporters are independent implementations, so the receiver must accept what they
+/// send.
 #[test]
 #[ignore = "needs a Jaeger: make test-jaeger"]
 fn what_a_collector_forwards_is_recorded() {
@@ -232,7 +234,7 @@ fn what_a_collector_forwards_is_recorded() {
         runtime.block_on(Receiver::start(settings)).unwrap()
     });
     let settings = [
-        // Packed with gzip, unless it is told otherwise.
+        // It uses gzip by default.
         format!("    endpoint: {}\n    tls: {{insecure: true}}\n", receivers[0].grpc().unwrap()),
         format!("    endpoint: http://{}\n", receivers[1].http().unwrap()),
         format!(

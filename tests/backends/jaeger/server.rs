@@ -1,4 +1,4 @@
-//! A real Jaeger with memory for storage, on ports of its own, gone when the test is.
+//! A real Jaeger with in-memory storage on free ports. It stops on drop.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -26,42 +26,43 @@ struct Ports {
 
 impl Drop for Jaeger {
     fn drop(&mut self) {
-        // Also when the test fails; a process that has ended by itself cannot be killed.
+        // Also runs when the test fails. Killing a process that has exited fails, which is
+        // harmless.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
 impl Jaeger {
-    /// Starts one, and waits until it answers.
+    /// Starts Jaeger, and waits until it is ready.
     pub(crate) fn start() -> Jaeger {
         Jaeger::start_forwarding(&[])
     }
 
-    /// Starts one that also forwards spans, as the OpenTelemetry Collector that it is: through these
-    /// exporters, each with its settings.
+    /// Starts a Jaeger that also forwards spans, as an OpenTelemetry Collector, through these
+    /// exporters and their settings.
     pub(crate) fn start_forwarding(exporters: &[(&str, String)]) -> Jaeger {
-        // A port that is free now may be taken when Jaeger wants it.
+        // Another process may take a free port before Jaeger binds it.
         let mut attempts = (0..3).filter_map(|_| Jaeger::try_start(exporters));
         attempts.next().expect("Jaeger ends before it answers")
     }
 
-    /// Where it takes spans over gRPC.
+    /// Returns its OTLP/gRPC endpoint.
     pub(crate) fn otlp_grpc(&self) -> String {
         format!("http://127.0.0.1:{}", self.ports.otlp_grpc)
     }
 
-    /// Where it takes spans over HTTP.
+    /// Returns its OTLP/HTTP endpoint.
     pub(crate) fn otlp_http(&self) -> String {
         format!("http://127.0.0.1:{}", self.ports.otlp_http)
     }
 
-    /// Where it is asked for traces.
+    /// Returns the input URL of a query.
     pub(crate) fn query(&self, parameters: &str) -> String {
         format!("jaeger:http://127.0.0.1:{}?{parameters}", self.ports.query_http)
     }
 
-    /// What its user interface gets when it asks for `path`.
+    /// Returns the response to a GET of `path`, as the UI sends it.
     pub(crate) fn get(&self, path: &str) -> Vec<u8> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.ports.query_http)).unwrap();
         write!(stream, "GET {path} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
@@ -96,7 +97,7 @@ impl Jaeger {
         jaeger.answers().then_some(jaeger)
     }
 
-    /// Waits until it answers; false when it ended instead.
+    /// Waits until it is ready; returns false if it exited.
     fn answers(&mut self) -> bool {
         let query: JaegerQuery = self.query("service=none").parse().unwrap();
         loop {
@@ -115,15 +116,15 @@ impl Jaeger {
 
 impl Ports {
     fn free() -> Ports {
-        // Held together, so that they differ.
+        // Bind them all at once, so that they differ.
         let held = [(); 4].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [otlp_grpc, otlp_http, query_http, query_grpc] =
             held.map(|listener| listener.local_addr().unwrap().port());
         Ports { otlp_grpc, otlp_http, query_http, query_grpc }
     }
 
-    /// All in one process. There is no batching and no queue, so what was acknowledged can be read,
-    /// and was forwarded.
+    /// Returns an all-in-one configuration. Without batching or queues, an acknowledged span is
+    /// readable and has been forwarded.
     fn config(self, exporters: &[(&str, String)]) -> String {
         let Ports { otlp_grpc, otlp_http, query_http, query_grpc } = self;
         let names: String = exporters.iter().map(|(name, _)| format!(", {name}")).collect();

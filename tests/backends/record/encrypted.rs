@@ -1,4 +1,4 @@
-//! A port with TLS before a plain one, with certificates made for it.
+//! A TLS terminator in front of a plaintext port, with generated certificates.
 
 use std::fs;
 use std::io::{self, ErrorKind, Read, Write};
@@ -14,10 +14,10 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, ServerConnection, StreamOwned};
 
-/// How long one side is listened to before it is the other one's turn.
+/// The read timeout after which the proxy polls the other side.
 const TURN: Duration = Duration::from_millis(2);
 
-/// A certificate that vouches for itself.
+/// Generates a self-signed certificate.
 fn certificate(
     name: &str,
     is_ca: IsCa,
@@ -33,10 +33,10 @@ fn certificate(
     (certificate.der().clone(), key.serialize_der().try_into().unwrap())
 }
 
-/// Opens an encrypted port that passes on to `plain` what comes from whoever shows the certificate
-/// `client.pem`. All certificates and their keys are in `folder`.
+/// Opens a TLS port that forwards to `plain` for clients with the certificate `client.pem`. Writes
+/// all certificates and keys to `folder`.
 pub(crate) fn encrypted(plain: SocketAddr, folder: &Path) -> u16 {
-    // As `openssl req -x509` makes them.
+    // Like the certificates of `openssl req -x509`.
     let is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let (server, key) = certificate("server", is_ca, folder);
     let mut clients = RootCertStore::empty();
@@ -59,14 +59,14 @@ pub(crate) fn encrypted(plain: SocketAddr, folder: &Path) -> u16 {
         for stream in listener.incoming() {
             let tls = ServerConnection::new(Arc::clone(&config)).unwrap();
             let stream = StreamOwned::new(tls, stream.unwrap());
-            // Whoever is refused hears it from the protocol.
+            // A rejected client gets a TLS alert.
             thread::spawn(move || drop(pass_on(stream, plain)));
         }
     });
     port
 }
 
-/// Until one side ends.
+/// Forwards data until one side closes.
 fn pass_on(
     mut encrypted: StreamOwned<ServerConnection, TcpStream>,
     plain: SocketAddr,
@@ -81,7 +81,7 @@ fn pass_on(
     Ok(())
 }
 
-/// Passes on what is there; whether more may come.
+/// Copies the available data, and returns whether the connection is still open.
 fn copy_some(from: &mut impl Read, to: &mut impl Write) -> io::Result<bool> {
     let mut bytes = [0; 16 << 10];
     match from.read(&mut bytes) {

@@ -1,4 +1,4 @@
-//! What a recorder sends on, and how it comes there.
+//! Forwarding by `raftlens record`: delivery, restarts, TLS and metrics.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,7 +7,7 @@ use super::encrypted::encrypted;
 use super::recorder::{Recorder, ids, post, post_spans, raftlens};
 use crate::spans::read;
 
-/// A recorder that forwards, killed again and again while programs send and the backend comes and goes.
+/// The forwarder is killed repeatedly while programs send and the backend restarts.
 #[test]
 fn what_was_acknowledged_reaches_the_backend_through_kills() {
     let (near, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -43,7 +43,7 @@ fn what_was_acknowledged_reaches_the_backend_through_kills() {
     assert_eq!(ids(&read(&near.path().join("out.otlp.jsonl"))), sent);
 }
 
-/// Starts a recorder that forwards to an encrypted port, with these variables of exporters.
+/// Starts a recorder that forwards to a TLS port, with these exporter variables.
 fn encrypting(folder: &Path, to: &str, variables: &[(&str, &Path)]) -> Recorder {
     let mut command = raftlens(folder);
     for (name, path) in variables {

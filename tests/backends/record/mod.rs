@@ -1,4 +1,4 @@
-//! `raftlens record`: what a program sends is what the file has, however the recorder ends.
+//! `raftlens record` writes every span that it acknowledged, however it exits.
 
 mod encrypted;
 mod forwarding;
@@ -24,7 +24,7 @@ fn succeed(command: &mut Command) -> Output {
     output
 }
 
-/// A real cluster whose spans go to its own file and over the network.
+/// Runs the demo with a file and a network exporter.
 fn demonstrate(folder: &Path, protocol: &str, address: SocketAddr) {
     let mut command = raftlens(folder);
     command.env("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}"));
@@ -41,13 +41,13 @@ fn records_what_is_sent(protocol: &str, address: fn(&Recorder) -> SocketAddr) {
     let recorded = folder.path().join("out.otlp.jsonl");
     let (found, truth) = (read(&recorded), read(&folder.path().join("demo/traces.otlp.jsonl")));
     assert_same(&found, &truth);
-    // What is sent is what people read; what was recorded is packed inside.
+    // The demo sends the viewer form, which embeds the original spans.
     let file = BufReader::new(File::open(&recorded).unwrap());
     let sent = format::read_shown_as(file, Format::OtlpJsonLines).traces.spans.len();
     assert_eq!(counts["spans"], sent);
     assert!(sent < truth.spans.len());
     assert!(words.contains("out.otlp.jsonl"), "{words}");
-    // The chart of what arrived is the chart of what happened.
+    // The received spans give the same chart as the original ones.
     let chart = |input: &str| {
         succeed(raftlens(folder.path()).args(["draw", input, "--title", "reads"])).stdout
     };
@@ -106,15 +106,14 @@ fn a_kill_amid_many_requests_loses_nothing_that_was_acknowledged() {
     assert!(firsts.len() > 10);
 }
 
-/// A limit for files stands for a full disk: a write takes what there is room for, and then fails.
+/// A file size limit simulates a full disk: a write is partial, and the next one fails.
 #[test]
 #[cfg(target_os = "linux")]
 fn a_full_disk_refuses_for_now_and_spoils_no_line() {
     let folder = tempfile::tempdir().unwrap();
     let mut limited = Command::new("sh");
     limited.current_dir(folder.path()).env("TMPDIR", folder.path());
-    // In blocks of 512 or 1024 bytes, as the shell has it. The system's answer to a program that goes
-    // beyond it is a signal that kills.
+    // The shell's unit is 512 or 1024 bytes. Exceeding the limit raises SIGXFSZ.
     let script = "ulimit -f 16; exec \"$0\" \"$@\"";
     limited.args(["-c", script, env!("CARGO_BIN_EXE_raftlens")]);
     let mut recorder = Recorder::start_by(limited, &[]);

@@ -1,4 +1,4 @@
-//! A recorder that runs for a test, and what is sent to it.
+//! Runs `raftlens record` for a test, and sends spans to it.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write as _};
@@ -27,7 +27,7 @@ pub(crate) struct Recorder {
 
 impl Drop for Recorder {
     fn drop(&mut self) {
-        // One that has ended cannot be killed.
+        // Killing a process that has exited fails, which is harmless.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
@@ -38,7 +38,7 @@ impl Recorder {
         Recorder::start_by(raftlens(folder), arguments)
     }
 
-    /// Starts it by a command that is, or becomes, the recorder.
+    /// Starts a command that is the recorder, or that execs it.
     pub(crate) fn start_by(mut command: Command, arguments: &[&str]) -> Recorder {
         let listen =
             if arguments.contains(&"--listen") { &[][..] } else { &["--listen", "127.0.0.1:0,0"] };
@@ -68,7 +68,7 @@ impl Recorder {
         assert!(Command::new("kill").args([name, &id]).status().unwrap().success());
     }
 
-    /// Waits for its good end; yields its counts, and what it said.
+    /// Waits for a successful exit, and returns its counts and its standard error.
     pub(crate) fn end(&mut self) -> (serde_json::Value, String) {
         self.end_with(0)
     }
@@ -82,7 +82,8 @@ impl Recorder {
     }
 }
 
-/// Posts spans with the ids from `first` on; yields the status, or none if nobody answered.
+/// Posts spans with consecutive ids from `first`. Returns the HTTP status, or `None` without a
+/// response.
 pub(crate) fn post(address: SocketAddr, first: u64, count: u64) -> Option<u16> {
     let spans: Vec<_> = (first..first + count)
         .map(|id| serde_json::json!({ "traceId": format!("{id:032x}"), "spanId": format!("{id:016x}"), "name": "read" }))

@@ -1,4 +1,4 @@
-//! Three members of a store on loopback, each behind a proxy for its peers, and what can be done to them.
+//! A three-member cluster on loopback, with a proxy for each member's peer traffic, and its faults.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -18,7 +18,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    /// What names its program.
+    /// Returns the environment variable that names its binary.
     pub(crate) fn variable(self) -> &'static str {
         match self {
             Kind::HashicorpRaft => "RAFTLENS_RAFT_KV",
@@ -26,7 +26,7 @@ impl Kind {
         }
     }
 
-    /// What a member logs when it begins to lead.
+    /// Returns the message that a member logs when it becomes leader.
     fn leads(self) -> &'static str {
         match self {
             Kind::HashicorpRaft => "entering leader state",
@@ -35,15 +35,15 @@ impl Kind {
     }
 }
 
-/// What is planted.
+/// The faults that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     Nothing,
-    /// Each sync of the leader's disk takes most of a second more.
+    /// Each fsync on the leader takes almost a second longer.
     SlowDisk,
-    /// The leader's process stands still.
+    /// The leader is paused.
     LeaderStops,
-    /// Nothing gets from one member to another.
+    /// All members are partitioned.
     Cut,
 }
 
@@ -59,13 +59,13 @@ pub(crate) struct Cluster {
     members: Vec<Member>,
 }
 
-/// So long a leader is waited for.
+/// The timeout for electing a leader.
 const LEADER_WITHIN: Duration = Duration::from_secs(60);
 
 impl Cluster {
-    /// Starts three members, and waits until one leads.
+    /// Starts three members, and waits for a leader.
     pub(crate) fn start(kind: Kind, program: &Path, folder: &Path) -> io::Result<Cluster> {
-        // They are held until the proxies have ports of their own.
+        // Keep these ports bound until the proxies have their own.
         let held: io::Result<Vec<_>> =
             (0..6).map(|_| TcpListener::bind(("127.0.0.1", 0))).collect();
         let held = held?;
@@ -126,7 +126,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The member that began to lead last, as far as the logs say.
+    /// Returns the latest leader, according to the logs.
     fn leader(&self) -> Option<usize> {
         let leads = |member: &Member| {
             fs::read_to_string(&member.log).is_ok_and(|log| log.contains(self.kind.leads()))
@@ -134,7 +134,7 @@ impl Cluster {
         self.members.iter().position(leads)
     }
 
-    /// Does it, and asks another member meanwhile; gives how long the longest request took.
+    /// Injects the fault while another member serves requests. Returns the maximum latency.
     pub(crate) fn plant(&self, fault: Fault) -> Duration {
         let leader = self.leader().unwrap_or(0);
         let process = self.members[leader].process.id().to_string();
@@ -181,7 +181,7 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // All at once: who is left for a moment logs that it has lost the others.
+        // Kill all at once, or the last one logs that it lost its peers.
         let all = self.members.iter().map(|member| member.process.id().to_string());
         let _ = Command::new("kill").arg("-KILL").args(all).status();
         for member in &mut self.members {
@@ -190,7 +190,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Reads and writes for some seconds, where the store has a protocol that is as simple as that.
+/// Reads and writes for some seconds, if the store has a simple client protocol.
 fn ask_again_and_again(kind: Kind, port: u16) -> Duration {
     let until = Instant::now() + Duration::from_secs(9);
     let mut longest = Duration::ZERO;

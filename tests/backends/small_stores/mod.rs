@@ -1,10 +1,11 @@
-//! Two more stores by a table of their messages alone: servers on `github.com/hashicorp/raft`, and NATS
-//! JetStream. Three real members of each on loopback, one fault, and what `raftlens slow` says of their
-//! logs. `make test-stores` builds the programs and runs it.
+//! Tests two stores that raftlens knows only from message tables: a server on
+//! `github.com/hashicorp/raft`, and NATS JetStream. Each run has three real members on loopback and
+//! one fault, and runs `raftlens slow` on their logs. `make test-stores` builds the binaries and
+//! runs it.
 //!
 //! `RAFTLENS_RAFT_KV` and `RAFTLENS_NATS` name the programs; `RAFTLENS_STORES_KEEP=DIR` keeps the logs.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod cluster;
@@ -17,11 +18,11 @@ use std::time::Duration;
 use cluster::{Cluster, Fault, Kind};
 use serde_json::Value;
 
-/// From this time on a request counts as slow.
+/// The latency from which a request counts as slow.
 const LOGGED_FROM: Duration = Duration::from_millis(100);
 
-/// For each store and fault, the words of which the answer must have one. What a store does not log
-/// cannot be told apart: hashicorp/raft has no word for a slow disk, and NATS none for a slow request.
+/// For each store and fault, the accepted causes. The logs limit the precision: hashicorp/raft logs
+/// no slow disk, and NATS no slow request.
 const EXPECTED: &[(Kind, Fault, &[&str])] = &[
     (Kind::HashicorpRaft, Fault::Nothing, &["nothing"]),
     (Kind::HashicorpRaft, Fault::SlowDisk, &["quorum_slow"]),
@@ -32,7 +33,7 @@ const EXPECTED: &[(Kind, Fault, &[&str])] = &[
     (Kind::Nats, Fault::Cut, &["leader_change"]),
 ];
 
-/// The cause that most time of slow requests went to, or else what happened to the nodes.
+/// Returns the cause with the most request time, or else the main node event.
 fn answer(folder: &Path) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     let logs = ["n1.log", "n2.log", "n3.log"];
@@ -66,7 +67,7 @@ fn a_table_is_enough_for_a_store() {
             found.push("nothing".to_owned());
         }
         let is_right = found.iter().any(|word| expected.contains(&word.as_str()));
-        // Where requests took long with nothing planted, there is no wrong answer.
+        // If requests were slow without a fault, no verdict counts as wrong.
         let was_busy = *fault == Fault::Nothing && longest >= LOGGED_FROM;
         let mark = match (is_right, was_busy) {
             (true, _) => "right",

@@ -1,14 +1,13 @@
-//! The folders of a crate import each other in one direction: whoever reads one need not know those that
-//! use it.
+//! The top-level modules of a crate have no import cycles.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::rust_files;
 
-/// What each folder and each file at the top of a crate imports of the others.
+/// For each top-level module of a crate, the other ones that it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
-/// The first part of a path: a folder, or a file without its ending.
+/// Returns the first component of a path, without a file extension.
 fn top(name: &str) -> &str {
     name.split('/').next().unwrap_or(name).trim_end_matches(".rs")
 }
@@ -17,7 +16,7 @@ fn is_test(name: &str) -> bool {
     name.split('/').any(|part| part == "tests" || part == "tests.rs")
 }
 
-/// Tests may import whatever they try, and the root of a crate names everything.
+/// Collects the imports. Tests and the crate root may import anything.
 fn imports(files: &[(String, String)]) -> Imports {
     let known: BTreeSet<&str> = files.iter().map(|(name, _)| top(name)).collect();
     let mut imports = Imports::new();
@@ -40,7 +39,7 @@ fn imports(files: &[(String, String)]) -> Imports {
     imports
 }
 
-/// What can be reached from `start`, itself only by a circle.
+/// Returns the modules reachable from `start`, which includes `start` only if it is on a cycle.
 fn reached<'a>(imports: &'a Imports, start: &str) -> BTreeSet<&'a str> {
     let mut found = BTreeSet::new();
     let mut open = vec![start];
@@ -54,8 +53,9 @@ fn reached<'a>(imports: &'a Imports, start: &str) -> BTreeSet<&'a str> {
     found
 }
 
-/// Folders on a circle. Files at the top may make one data model, and know each other.
-fn circles(files: &[(String, String)]) -> Vec<String> {
+/// Returns the directories on a cycle. Top-level files may form one data model, and import each
+/// other.
+fn cycles(files: &[(String, String)]) -> Vec<String> {
     let imports = imports(files);
     let names = files.iter().map(|(name, _)| name.as_str());
     let folders: BTreeSet<&str> =
@@ -91,7 +91,7 @@ fn no_folder_imports_what_imports_it() {
         let inside = |(name, text): &(String, String)| {
             Some((name.strip_prefix(source)?.to_owned(), text.clone()))
         };
-        let faults = circles(&all.iter().filter_map(inside).collect::<Vec<_>>());
+        let faults = cycles(&all.iter().filter_map(inside).collect::<Vec<_>>());
         assert!(faults.is_empty(), "{source}:\n{}", faults.join("\n"));
     }
 }
@@ -106,11 +106,11 @@ fn a_circle_is_noticed() {
         ("b.rs", "use crate::c;\n"),
         ("c/d.rs", "crate::a::f()"),
     ]);
-    assert_eq!(circles(&circle).len(), 2, "a and c are folders");
+    assert_eq!(cycles(&circle).len(), 2, "a and c are folders");
     let line = files(&[
         ("a/mod.rs", "use crate::b::B;\n"),
         ("b.rs", "// Not crate::a.\n#[cfg(test)]\nmod tests { use crate::a; }"),
         ("lib.rs", "use crate::a::A;"),
     ]);
-    assert!(circles(&line).is_empty());
+    assert!(cycles(&line).is_empty());
 }

@@ -1,7 +1,7 @@
-//! Rules of this repository that no compiler checks: what every file begins with, which crate may know
-//! which, and that a document that is named is there. (That a box of a chart is a function in the file it names, `charts` checks.)
+//! Repository rules that the compiler does not check: file headers, dependencies between crates,
+//! and references to documents. `charts` checks that the nodes of charts are functions.
 //!
-//! Each rule is a function from text to faults, and has a test in which it must complain.
+//! Each rule is a function from text to violations, and has a test in which it fails.
 
 mod imports;
 mod nested_imports;
@@ -11,7 +11,7 @@ mod walk;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The folders with source, the root package's own among them.
+/// The source directories, including those of the root package.
 const SOURCES: [&str; 6] = ["core", "tracer", "viz", "src", "tests", "examples"];
 
 fn root() -> &'static Path {
@@ -45,7 +45,7 @@ fn assert_none(faults: &[String]) {
 
 // --- Every file says what it is for. ---
 
-/// A file that does not begin with `//!` and a sentence.
+/// Reports a file that does not start with `//!` and a sentence.
 fn opening_fault(name: &str, text: &str) -> Option<String> {
     let first = text.lines().next().unwrap_or("");
     let says_something = first.strip_prefix("//! ").is_some_and(|rest| rest.trim().len() > 10);
@@ -76,7 +76,7 @@ fn a_file_without_an_opening_is_noticed() {
 
 // --- A document that is named is there. ---
 
-/// Folders that hold texts of others, or none at all.
+/// Directories with third-party text or without documents.
 const NO_DOCUMENTS: [&str; 5] = [".git", "target", "out", "node_modules", "data"];
 
 /// The documents of the repository, as paths from the root, with their texts.
@@ -98,7 +98,7 @@ fn documents() -> Vec<(String, String)> {
     found
 }
 
-/// The lines that are prose: all of a document, the comments of source.
+/// Returns the prose lines: all of a document, or the comments of source.
 fn prose<'a>(name: &str, text: &'a str) -> Vec<(usize, &'a str)> {
     let lines = (1..).zip(text.lines());
     if name.ends_with(".md") {
@@ -107,7 +107,7 @@ fn prose<'a>(name: &str, text: &'a str) -> Vec<(usize, &'a str)> {
     lines.filter(|(_, line)| line.trim_start().starts_with("//")).collect()
 }
 
-/// Documents that a file names and that are not there, seen from its folder or one above.
+/// Reports the documents that a file refers to and that exist neither in its directory nor above.
 fn citation_faults(name: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> Vec<String> {
     let in_name = |c: char| c.is_alphanumeric() || "_-./:".contains(c);
     let mut faults = Vec::new();
@@ -143,21 +143,21 @@ fn a_document_that_is_missing_is_noticed() {
 
 // --- Crates know each other only as the design draws it. ---
 
-/// A line of a `Cargo.toml` that names a dependency: of which table, its name, and what is said.
+/// A dependency in a `Cargo.toml`: its table, name and specification.
 struct Dependency<'a> {
     table: &'a str,
     name: &'a str,
     value: &'a str,
 }
 
-/// The dependencies of a manifest, with those for tests and builds, whatever the platform.
+/// Returns the dependencies of a manifest, including dev and build dependencies of all platforms.
 fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
     let mut table = "";
     let mut found = Vec::new();
     for line in manifest.lines().map(str::trim) {
         if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             table = name.trim_matches(['[', ']']);
-            // `[dependencies.raft]` names one dependency in its head.
+            // A table header such as `[dependencies.raft]` names one dependency.
             if let Some((of, name)) = table.rsplit_once("dependencies.") {
                 found.push(Dependency { table: of, name, value: "" });
             }
@@ -174,7 +174,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
     found
 }
 
-/// What the crates must not know; a name that ends in `*` stands for all that begin like it.
+/// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
 const FORBIDDEN: [(&str, &[&str]); 5] = [
     (
         "core/src",
@@ -214,7 +214,7 @@ fn edge_faults(krate: &str, manifest: &str) -> Vec<String> {
     found.map(|known| format!("{krate}/Cargo.toml must not name {}", known.name)).collect()
 }
 
-/// Where `viz` would get more of `tracer` than its plain model and formats.
+/// Reports features that would give `viz` more of `tracer` than its model and formats.
 fn plain_model_faults(workspace: &str, viz: &str) -> Vec<String> {
     let tracer = |manifest, table: &str| {
         let mut known = dependencies(manifest).into_iter();
@@ -293,8 +293,8 @@ fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
 
 // --- One place for each heavy library. ---
 
-/// A library that only one place may name: the beginnings of its crates' names, and that place. A protocol
-/// has two: where it is heard and where it is spoken.
+/// Libraries that are confined to certain paths: the prefixes of their crate names, and those
+/// paths. A protocol has two, for its server and its client.
 const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     (
         &["opentelemetry", "tracing_opentelemetry"],
@@ -314,7 +314,8 @@ const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     (&["graphviz_rust"], &["viz/src/dot/syntax.rs"]),
 ];
 
-/// Uses of such a library elsewhere. Tests of a crate may use what they test against.
+/// Reports uses of such a library elsewhere. A crate's tests may use the libraries that they test
+/// against.
 fn place_faults(name: &str, text: &str) -> Vec<String> {
     let is_source = name.starts_with("src/") || name.contains("/src/");
     let code = |line: &&str| !line.trim_start().starts_with("//");
@@ -331,19 +332,20 @@ fn place_faults(name: &str, text: &str) -> Vec<String> {
     faults
 }
 
-/// The first library of the row that a word belongs to, and its places. The longest beginning
-/// counts: `opentelemetry_proto` is another one than `opentelemetry`.
+/// Returns the library that a word belongs to, and its allowed paths. The longest prefix wins, so
+/// `opentelemetry_proto` is distinct from `opentelemetry`.
 fn owner(word: &str) -> Option<(&'static str, &'static [&'static str])> {
     let rows = ONE_PLACE.iter();
-    let beginnings = rows.flat_map(|(libraries, places)| {
+    let prefixes = rows.flat_map(|(libraries, places)| {
         libraries.iter().map(|library| (*library, libraries[0], *places))
     });
-    let matching = beginnings.filter(|(library, ..)| word.starts_with(library));
+    let matching = prefixes.filter(|(library, ..)| word.starts_with(library));
     let longest = matching.max_by_key(|(library, ..)| library.len());
     longest.map(|(_, first, places)| (first, places))
 }
 
-/// The words of a line that begin a path: `rocksdb` in `rocksdb::DB` and in `use rocksdb as r;`.
+/// Returns the first segments of the paths in a line: `rocksdb` in `rocksdb::DB` and in `use
+/// rocksdb as r;`.
 fn paths(line: &str) -> impl Iterator<Item = &str> {
     let word = |c: char| c.is_alphanumeric() || c == '_';
     let before_colons = line.match_indices("::").filter_map(move |(end, _)| {
@@ -398,7 +400,8 @@ fn a_heavy_library_elsewhere_is_noticed() {
 
 // --- A running store has every safety rule on. ---
 
-/// Lines of `core` that could take a rule away, outside the simulator and the switches themselves.
+/// Reports lines of `core` that could disable a safety rule, outside the simulator and the rule
+/// switches.
 fn rule_faults(name: &str, text: &str) -> Vec<String> {
     let is_store = name.starts_with("core/src/")
         && !name.starts_with("core/src/sim/")

@@ -1,11 +1,12 @@
-//! How fast reads are explained: spans a second of one core, from the model to totals, and from Jaeger
-//! JSON files to critical paths against what else computes those.
+//! Benchmarks the analysis in spans per CPU second: from the span model to totals, and from Jaeger
+//! JSON files to critical paths against other tools.
 //!
-//! `cargo bench -p raftlens-tracer --bench explain -- [--json] [--quick]`: a table, or one row a line.
-//! `--only reads|lines|paths` measures one of them, `--window-bytes=N` takes another window than the default. `RAFTLENS_CRISP` names the command of
-//! CRISP, `RAFTLENS_PYTHON` a Python with networkx; without one its row says SKIPPED.
+//! `cargo bench -p raftlens-tracer --bench explain -- [--json] [--quick]` prints a table, or one
+//! JSON object per row. `--only reads|lines|paths` selects a case, and `--window-bytes=N` sets the
+//! window. `RAFTLENS_CRISP` names the CRISP command, and `RAFTLENS_PYTHON` a Python with networkx;
+//! a missing peer is reported as SKIPPED.
 
-// A bench measures time and prints.
+// A benchmark reads the clock and prints.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used, unreachable_pub)]
 
 #[path = "../../tests/made_reads/mod.rs"]
@@ -21,7 +22,7 @@ use raftlens_tracer::model::TraceSet;
 
 use made_reads::Reads;
 
-/// Reads that are made at a time: about as many spans as a reader of files hands out.
+/// The number of reads per batch, which has about as many spans as a batch from a file.
 const BATCH: usize = 100;
 
 fn main() {
@@ -40,11 +41,11 @@ fn main() {
     }
 }
 
-/// One measurement of ours alone: spans a second, and the peak of resident memory.
+/// A measurement without a peer: throughput and peak resident memory.
 struct Row {
     case: &'static str,
-    /// Spans a second of processor time, one entry a run.
-    spans_a_second: Vec<f64>,
+    /// Spans per CPU second, for each run.
+    spans_per_second: Vec<f64>,
     spans: u64,
     reads: usize,
     peak_mb: f64,
@@ -52,7 +53,7 @@ struct Row {
 
 impl Row {
     fn print(&self, json: bool) {
-        let mut sorted = self.spans_a_second.clone();
+        let mut sorted = self.spans_per_second.clone();
         sorted.sort_by(f64::total_cmp);
         let median = sorted[sorted.len() / 2];
         let (low, high) = (sorted[0], sorted[sorted.len() - 1]);
@@ -67,7 +68,7 @@ impl Row {
             );
         } else {
             println!(
-                "{case}: {:.2} million spans/s of processor time ({:.2} to {:.2}), {reads} reads, \
+                "{case}: {:.2} million spans/s of CPU time ({:.2} to {:.2}), {reads} reads, \
                  {spans} spans, at most {peak_mb:.0} MB resident",
                 median / 1e6,
                 low / 1e6,
@@ -77,7 +78,7 @@ impl Row {
     }
 }
 
-/// The default, or as the call says.
+/// Returns the default settings, with the window from the command line.
 fn settings() -> Settings {
     let mut settings = Settings::default();
     let mut arguments = std::env::args();
@@ -86,26 +87,27 @@ fn settings() -> Settings {
     settings
 }
 
-/// Processor time of this thread.
-fn processor_time() -> Duration {
+/// Returns the CPU time of this thread.
+fn cpu_time() -> Duration {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
     Duration::new(now.tv_sec as u64, now.tv_nsec as u32)
 }
 
 /// Adds the time that `work` takes to `total`.
 fn timed<T>(total: &mut Duration, work: impl FnOnce() -> T) -> T {
-    let start = processor_time();
+    let start = cpu_time();
     let made = work();
-    *total += processor_time() - start;
+    *total += cpu_time() - start;
     made
 }
 
-/// A million reads, from the model: attribution, aggregation, the window, all but reading.
+/// Measures a million reads from the span model: attribution, aggregation and the window, without
+/// parsing.
 fn whole_reads(quick: bool) -> Row {
     let (reads, runs) = if quick { (100_000, 1) } else { (1_000_000, 3) };
     let mut row = Row {
         case: "reads attributed and summed up",
-        spans_a_second: Vec::new(),
+        spans_per_second: Vec::new(),
         spans: 0,
         reads,
         peak_mb: 0.0,
@@ -123,12 +125,12 @@ fn whole_reads(quick: bool) -> Row {
         check(&explained, reads);
         row.spans = explained.spans;
         row.peak_mb = row.peak_mb.max(memory::peak_mb());
-        row.spans_a_second.push(explained.spans as f64 / time.as_secs_f64());
+        row.spans_per_second.push(explained.spans as f64 / time.as_secs_f64());
     }
     row
 }
 
-/// The same from OTLP JSON lines in memory, with reading them.
+/// Measures the same from OTLP JSON lines in memory, with parsing.
 fn from_json(quick: bool) -> Row {
     let (reads, runs) = if quick { (20_000, 1) } else { (200_000, 3) };
     let mut maker = Reads::new(1);
@@ -138,7 +140,7 @@ fn from_json(quick: bool) -> Row {
     }
     let mut row = Row {
         case: "the same from OTLP JSON lines",
-        spans_a_second: Vec::new(),
+        spans_per_second: Vec::new(),
         spans: 0,
         reads,
         peak_mb: 0.0,
@@ -150,7 +152,7 @@ fn from_json(quick: bool) -> Row {
         check(&explained, reads);
         row.spans = explained.spans;
         row.peak_mb = row.peak_mb.max(memory::peak_mb() - json.len() as f64 / 1e6);
-        row.spans_a_second.push(explained.spans as f64 / time.as_secs_f64());
+        row.spans_per_second.push(explained.spans as f64 / time.as_secs_f64());
     }
     row
 }
@@ -166,7 +168,7 @@ fn explain(bytes: &[u8]) -> Explained {
     explainer.finish()
 }
 
-/// Seconds that `work` takes on the wall.
+/// Returns the wall time of `work`, in seconds.
 fn seconds(work: impl FnOnce()) -> f64 {
     let start = Instant::now();
     work();

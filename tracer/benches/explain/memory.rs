@@ -2,7 +2,7 @@
 
 use std::fs;
 
-/// The most that was resident since [`forget_peak`], in megabytes.
+/// Returns the peak resident memory since [`forget_peak`], in megabytes.
 pub fn peak_mb() -> f64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
@@ -10,7 +10,7 @@ pub fn peak_mb() -> f64 {
     kib.unwrap_or(0.0) * 1024.0 / 1e6
 }
 
-/// Begins anew.
+/// Resets the peak.
 pub fn forget_peak() {
     let _ = fs::write("/proc/self/clear_refs", "5");
 }

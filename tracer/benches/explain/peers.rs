@@ -1,8 +1,8 @@
-//! Critical paths of the same Jaeger JSON files, by raftlens and by others.
+//! Computes the critical paths of the same Jaeger JSON files with raftlens and with its peers.
 //!
-//! Each trace is a file of its own, as CRISP wants them: a request of made-up services whose calls run
-//! one after the other, so that all who compute a longest chain agree on what is on it. Both sides
-//! read the files from the disk's cache and sum up the time on paths by operation.
+//! Each trace is a separate file, as CRISP requires, and has only sequential calls, so that all
+//! tools agree on its critical path. Both sides read from the page cache, and sum the critical-path
+//! time by operation.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -36,7 +36,7 @@ pub fn rows(quick: bool, json: bool) {
     row(json, name, python.map(|it| move || run_networkx(&it, folder)), (folder, runs));
 }
 
-/// One request a file: each call waits for those it makes, one after the other.
+/// Writes one request per file, with sequential calls.
 fn make_files(folder: &Path, traces: u64) {
     let mut random = SmallRng::seed_from_u64(1);
     let services = ["gateway", "cart", "checkout", "payment", "stock"];
@@ -69,7 +69,7 @@ fn call(
     *now_us += random.random_range(10..500);
     let at = set.spans.len();
     set.spans.push(Span::default());
-    // The root goes on until all spans are used.
+    // The root makes calls until all spans are used.
     for _ in 0..if parent == 0 { SPANS_A_TRACE } else { random.random_range(0..3) } {
         call(set, ids, (trace, id), now_us, random);
         *now_us += random.random_range(10..500);
@@ -102,7 +102,8 @@ fn ours(folder: &Path) -> Totals {
     operations.map(total).filter(|(_, us)| *us > 0).collect()
 }
 
-/// Runs both in turns and prints what they took; a peer that gives totals must agree.
+/// Runs both sides alternately and prints their times. A peer that returns totals must agree with
+/// ours.
 fn row(
     json: bool,
     name: &str,
@@ -121,7 +122,7 @@ fn row(
         if let Some(theirs) = totals.1 {
             assert_eq!(totals.0, theirs, "{name} gives other totals");
         }
-        // The first turn of each warms up.
+        // The first run of each is a warm-up.
         if run > 0 {
             mine.push(of_mine);
             other.push(of_other);
@@ -165,7 +166,7 @@ fn skipped(json: bool, name: &str) -> String {
     }
 }
 
-/// CRISP's fast mode, by its documented arguments; what it writes is not looked at.
+/// Runs CRISP's fast mode with its documented arguments, and ignores its output.
 fn run_crisp(command: &str, folder: &Path) -> Option<Totals> {
     let status = Command::new(command)
         .args(["-s", "gateway", "-a", "request", "--lightMode", "-i"])

@@ -1,9 +1,10 @@
-//! How fast trace files become spans: megabytes a second on one core, against what others read OTLP
-//! with, on the same bytes of the same made-up shop.
+//! Benchmarks parsing in megabytes per second on one core, against other OTLP parsers on the same
+//! synthetic input.
 //!
-//! `cargo bench -p raftlens-tracer --bench ingest -- [--json] [--quick]`: a table, or one row a line.
+//! `cargo bench -p raftlens-tracer --bench ingest -- [--json] [--quick]` prints a table, or one
+//! JSON object per row.
 
-// A bench measures time and prints.
+// A benchmark reads the clock and prints.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used, unreachable_pub)]
 
 mod spans;
@@ -19,8 +20,8 @@ use raftlens_tracer::model::TraceSet;
 use spans::Maker;
 use turns::{Row, take_turns};
 
-/// What one exporter sends at a time.
-const SPANS_A_REQUEST: usize = 200;
+/// The batch size of an exporter, in spans.
+const SPANS_PER_REQUEST: usize = 200;
 const SERDE: &str = "opentelemetry-proto with serde_json";
 const PROST: &str = "opentelemetry-proto with prost";
 
@@ -31,7 +32,7 @@ fn main() {
     let mut requests = Vec::new();
     let mut json = Vec::new();
     while json.len() < megabytes << 20 {
-        let request = maker.request(SPANS_A_REQUEST);
+        let request = maker.request(SPANS_PER_REQUEST);
         write(&request, &mut json, Format::OtlpJson).unwrap();
         requests.push(request);
     }
@@ -51,7 +52,7 @@ fn main() {
     }
 }
 
-/// JSON lines into one set.
+/// Parses JSON lines into one set.
 fn lines(json: &[u8], runs: usize) -> Row {
     take_turns(
         "OTLP JSON lines",
@@ -63,7 +64,7 @@ fn lines(json: &[u8], runs: usize) -> Row {
     )
 }
 
-/// The same spans as one document, all in one line.
+/// Parses the same spans as one single-line document.
 fn one_document(requests: &[TraceSet], runs: usize) -> Row {
     let mut json = Vec::new();
     write(&joined(requests), &mut json, Format::OtlpJson).unwrap();
@@ -89,7 +90,7 @@ fn protobuf(requests: &[TraceSet], runs: usize) -> Row {
     )
 }
 
-/// As for aggregates: each batch is let go before the next one, which counts here.
+/// Parses in batches, as aggregation does. Dropping each batch is part of the time.
 fn lines_in_batches(json: &[u8], runs: usize) -> Row {
     take_turns(
         "OTLP JSON lines, in batches",
@@ -126,7 +127,7 @@ fn protobuf_in_batches(requests: &[TraceSet], runs: usize) -> Row {
     )
 }
 
-/// Megabytes are those of the text.
+/// Throughput is in uncompressed megabytes.
 fn lines_with_gzip(json: &[u8], runs: usize) -> Row {
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::new(6));
     encoder.write_all(json).unwrap();

@@ -1,4 +1,4 @@
-//! Spans as services send them, from a seed: few names and keys, many values, some of them unique.
+//! Generates realistic spans from a seed: few names and keys, and many values, some of them unique.
 
 use raftlens_tracer::model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
@@ -20,7 +20,7 @@ const ROUTES: [&str; 8] = [
 ];
 const TABLES: [&str; 6] = ["orders", "products", "users", "carts", "payments", "stock"];
 
-/// Makes spans without end.
+/// An endless span generator.
 pub struct Maker {
     random: SmallRng,
     clock_ns: u64,
@@ -35,7 +35,7 @@ impl Maker {
         list[self.random.random_range(0..list.len())].into()
     }
 
-    /// What one exporter sends at a time: `spans` spans of one process, in traces of about ten.
+    /// Returns one export request: `spans` spans of one process, in traces of about ten.
     pub fn request(&mut self, spans: usize) -> TraceSet {
         let service = self.random.random_range(0..SERVICES.len());
         let resource = Resource {

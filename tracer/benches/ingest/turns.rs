@@ -1,19 +1,18 @@
-//! Measures two sides in turns, so that what else the machine does meets both, and prints rows.
+//! Measures two sides alternately, so that machine noise affects both, and prints the rows.
 
 use std::hint::black_box;
 use std::time::Instant;
 
-/// What was measured of one case.
+/// The measurements of one case.
 pub struct Row {
     pub case: &'static str,
     pub peer_name: &'static str,
-    /// Megabytes a second, one entry a turn.
+    /// Megabytes per second, for each run.
     ours: Vec<f64>,
     peer: Vec<f64>,
 }
 
-/// Runs both sides `runs` times on an input of `bytes` bytes. What they make is dropped after the
-/// clock has stopped: a reader is not to blame for how its user lets go.
+/// Runs both sides `runs` times on an input of `bytes` bytes. Dropping their results is not timed.
 pub fn take_turns<A, B>(
     case: &'static str,
     peer_name: &'static str,
@@ -23,7 +22,7 @@ pub fn take_turns<A, B>(
     peer: impl Fn() -> B,
 ) -> Row {
     let mut row = Row { case, peer_name, ours: Vec::new(), peer: Vec::new() };
-    // The first turn of each warms up.
+    // The first run of each is a warm-up.
     for run in 0..=runs {
         let (mut mine, mut other) = (0.0, 0.0);
         if run % 2 == 0 {
@@ -55,7 +54,7 @@ fn median(values: &[f64]) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-/// How far the slowest and the fastest turn lie apart, as a share of the median.
+/// Returns the range of the values, relative to their median.
 fn spread(values: &[f64]) -> f64 {
     let (low, high) = values
         .iter()

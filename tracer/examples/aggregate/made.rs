@@ -1,5 +1,5 @@
-//! A stream of made-up spans of any length, in each of OTLP's forms. It is made while it is read: a
-//! few megabytes are written once and come again and again, each time with other trace ids.
+//! A synthetic OTLP stream of any length, generated while it is read. One block of a few megabytes
+//! repeats, each time with new trace ids.
 
 use std::io::{self, Read};
 use std::str::FromStr;
@@ -8,21 +8,22 @@ use raftlens_tracer::format::{Format, write};
 
 use crate::spans::Maker;
 
-/// What is repeated; larger than the caches, and more different texts than a reader keeps.
+/// The size of the repeated block: larger than the CPU caches, and with more distinct strings than
+/// a reader interns.
 const BLOCK_BYTES: usize = 8 << 20;
 const SPANS_A_REQUEST: usize = 200;
 const HEAD: &[u8] = b"{\"resourceSpans\":[";
 const TAIL: &[u8] = b"]}";
-/// What stands before the ids that are changed in JSON.
+/// The prefix of the trace ids that are replaced in JSON.
 const TRACE_ID: &[u8] = b"\"traceId\":\"";
 const ID_DIGITS: usize = 8;
 
-/// How the spans are written.
+/// The encoding of the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// A request a line.
+    /// One request per line.
     Lines,
-    /// One request, all of it on one line.
+    /// One request on a single line.
     Document,
     /// One request in protobuf.
     Protobuf,
@@ -41,17 +42,17 @@ impl FromStr for Form {
     }
 }
 
-/// About as many bytes as are wanted, whole in its form.
+/// A well-formed stream of about the requested size.
 pub struct MadeStream {
     form: Form,
     block: Vec<u8>,
-    /// Where in the block the trace ids stand.
+    /// The offsets of the trace ids in the block.
     ids: Vec<usize>,
-    /// The next byte of the block, and how often it was begun.
+    /// The next offset in the block, and the number of repetitions so far.
     at: usize,
     round: u32,
     bytes_left: u64,
-    /// What comes behind the last block.
+    /// The bytes after the last block.
     end: &'static [u8],
 }
 
@@ -87,9 +88,9 @@ impl MadeStream {
         stream
     }
 
-    /// Begins the block again, with other ids.
+    /// Restarts the block with new trace ids.
     fn next_round(&mut self) {
-        // Only the first block has a head.
+        // Only the first block has a header.
         self.at = if self.form == Form::Document { HEAD.len() } else { 0 };
         self.round += 1;
         let digits = format!("{:08x}", self.round);
@@ -102,7 +103,7 @@ impl MadeStream {
 impl Read for MadeStream {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.at == self.block.len() {
-            // Only behind a whole block may the stream end.
+            // The stream ends only after a complete block.
             if self.bytes_left == 0 {
                 let end = self.end.read(buffer)?;
                 return Ok(end);

@@ -1,9 +1,9 @@
-//! Aggregates traces of any size in memory that does not grow: how many spans there are of each name,
-//! and how long they take. For a file, or for a made-up stream that is never stored anywhere.
+//! Aggregates traces of any size in constant memory: the count and duration of spans by name. The
+//! input is a file, or a synthetic stream that is never stored.
 //!
-//! `cargo run --release -p raftlens-tracer --example aggregate -- FILE` prints a table.
-//! `... -- --made lines|document|protobuf 10MB 1GB 10GB` reads made-up streams of these sizes one
-//! after another, and prints how fast that was and the most memory that the process ever held.
+//! `cargo run --release -p raftlens-tracer --example aggregate -- FILE` prints a table. `... --
+//! --made lines|document|protobuf 10MB 1GB 10GB` reads synthetic streams of these sizes, and prints
+//! the throughput and the peak memory.
 
 #![allow(
     clippy::disallowed_methods,
@@ -28,7 +28,7 @@ use raftlens_tracer::model::ArcStr;
 
 use made::{Form, MadeStream};
 
-/// What is kept of all spans.
+/// The aggregates over all spans.
 #[derive(Default)]
 struct Totals {
     spans: u64,
@@ -37,7 +37,7 @@ struct Totals {
     by_name: HashMap<ArcStr, Sketch>,
 }
 
-/// More names than any service should have; the rest is counted under one.
+/// Maximum number of span names; further ones are counted together.
 const MAX_NAMES: usize = 10_000;
 
 fn aggregate(input: impl BufRead) -> Result<Totals, FormatError> {
@@ -94,7 +94,7 @@ fn bytes_of(size: &str) -> Result<u64, Box<dyn Error>> {
     Ok(number.parse::<u64>()? * unit)
 }
 
-/// The most memory that this process has held, where the system tells it.
+/// Returns the peak resident memory of this process, if the system reports it.
 fn peak_memory() -> String {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

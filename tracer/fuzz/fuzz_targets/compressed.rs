@@ -1,4 +1,4 @@
-//! Any bytes as a compressed file; without a dictionary of magic numbers the seeds lead the way.
+//! Any bytes as a compressed file. The seeds supply the magic numbers.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,19 +1,19 @@
-//! What must hold for any bytes that a reader is given. The fuzz targets call it, and so does the
-//! test `fuzz_seeds`, which needs no fuzzer.
+//! The invariants of the readers for any input. The fuzz targets check them, and so does the test
+//! `fuzz_seeds`, which needs no fuzzer.
 
 use raftlens_tracer::format::{Format, FormatError, ReadReport, read_as, read_partial, write};
 use raftlens_tracer::model::{Span, TraceSet, Value};
 
-/// What a target does with its bytes.
+/// A fuzz target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// Reads them as one format.
+    /// Reads the input as one format.
     As(Format),
-    /// Tells the format by the content, as the command does; also for compressed files.
+    /// Detects the format and compression, as the CLI does.
     Detect,
 }
 
-/// All targets by their names, which are also those of the folders of seeds.
+/// All targets by name, which is also the name of their seed directory.
 pub const TARGETS: [(&str, Target); 8] = [
     ("otlp_json", Target::As(Format::OtlpJson)),
     ("otlp_lines", Target::As(Format::OtlpJsonLines)),
@@ -26,7 +26,7 @@ pub const TARGETS: [(&str, Target); 8] = [
 ];
 
 impl Target {
-    /// Reads `bytes` and panics when the reader breaks a promise.
+    /// Reads `bytes`, and panics if the reader violates an invariant.
     pub fn run(self, bytes: &[u8]) {
         self.check(bytes, &self.read(bytes));
     }
@@ -39,7 +39,7 @@ impl Target {
         }
     }
 
-    /// Panics when the `report` on `bytes` is not what a reader promises.
+    /// Panics if the `report` on `bytes` violates an invariant.
     pub fn check(self, bytes: &[u8], report: &ReadReport) {
         let is_compressed = self == Target::Detect && is_compressed(bytes);
         check_error(report, bytes.len(), is_compressed);
@@ -48,12 +48,13 @@ impl Target {
     }
 }
 
-/// Positions in a compressed file count from the beginning of what it holds.
+/// Whether the input is compressed; error positions then refer to the decompressed data.
 fn is_compressed(bytes: &[u8]) -> bool {
     bytes.starts_with(&[0x1f, 0x8b]) || bytes.starts_with(&[0x28, 0xb5, 0x2f, 0xfd])
 }
 
-/// An error says something, a place inside the input, and how many spans are whole.
+/// Checks that an error has a message, a position within the input, and the number of complete
+/// spans.
 fn check_error(report: &ReadReport, length: usize, is_compressed: bool) {
     let Some(error) = &report.error else { return };
     assert!(!error.to_string().is_empty());
@@ -79,12 +80,12 @@ fn check_spans(traces: &TraceSet) {
     }
 }
 
-/// What was read can be written, and then comes back whole.
+/// Checks that the spans survive a round trip through each writable format.
 fn check_rewritten(traces: &TraceSet) {
     let whole = content(traces);
     for format in Format::ALL.into_iter().filter(|format| format.is_writable()) {
         let mut written = Vec::new();
-        // Memory does not fail; what is not written yet says so.
+        // Writing to memory fails only for a format without a writer.
         if write(traces, &mut written, format).is_err() {
             continue;
         }
@@ -93,7 +94,7 @@ fn check_rewritten(traces: &TraceSet) {
         if let Some(error) = report.error.filter(|_| !is_deep) {
             panic!("our own {format} is not read: {error}");
         }
-        // In Jaeger JSON, keys that occur twice in one list may be taken for one another.
+        // Jaeger JSON cannot distinguish duplicate keys in one list.
         if is_deep || format == Format::JaegerJson {
             continue;
         }
@@ -104,7 +105,8 @@ fn check_rewritten(traces: &TraceSet) {
     }
 }
 
-/// Spans with their resources as text, since a NaN equals nothing. Files may change their order.
+/// Returns the spans and their resources as sorted text, since NaN is not equal to itself and files
+/// may reorder spans.
 fn content(traces: &TraceSet) -> Vec<String> {
     let text = |span: &Span| {
         let resource = &traces.resources[span.resource as usize];
@@ -115,10 +117,10 @@ fn content(traces: &TraceSet) -> Vec<String> {
     spans
 }
 
-/// Deeper values need more levels of JSON than readers take.
+/// Maximum nesting of values; deeper ones exceed the readers' JSON depth limit.
 const MAX_NESTED: usize = 24;
 
-/// How deep the values of attributes are nested.
+/// Returns the maximum nesting depth of attribute values.
 fn nesting(traces: &TraceSet) -> usize {
     let of_spans = traces.spans.iter().flat_map(|span| {
         let events = span.events.iter().map(|event| &event.attributes);

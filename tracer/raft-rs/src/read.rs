@@ -5,7 +5,7 @@ use std::time::Instant;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
-/// One ReadIndex attempt on its way from a request handler to the Raft loop.
+/// One ReadIndex attempt that a request handler passes to the Raft loop.
 #[derive(Debug)]
 pub struct ReadAttempt {
     /// The enclosing span, which becomes the parent of an apply wait.

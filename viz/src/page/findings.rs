@@ -107,7 +107,7 @@ pub(super) fn summarize(explained: &Explained) -> Analysis {
     let has_reads = explained.reads.count() + explained.writes.count() > 0
         || !explained.reads.logs().is_empty();
     let found = explained.paths.reasons();
-    // "Nothing sets slow requests apart" must not head a page whose slow reads have verdicts.
+    // "No statistically significant cause" must not head a page whose slow reads have verdicts.
     let has_verdicts = explained.reads.judged() + explained.writes.judged() > 0;
     let has_finding = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
     let reasons = (!has_reads || has_finding).then(|| found.clone());

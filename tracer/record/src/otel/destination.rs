@@ -48,7 +48,7 @@ impl Destination {
     }
 
     /// Sends the traces, each span under its own service, and blocks until all are delivered. Links
-    /// that would break a viewer are [removed](raftlens_analysis::show::viewer::mended) first.
+    /// that would break a viewer are [removed](raftlens_analysis::show::viewer::hide_ambiguous_links) first.
     ///
     /// # Errors
     ///
