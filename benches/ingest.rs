@@ -178,7 +178,11 @@ fn explain(file: &Path, threads: usize) -> Run {
         }
     };
     assert!(ended.success(), "{}", file.display());
-    Run { processor: children_cpu_seconds() - before, passed: start.elapsed().as_secs_f64(), memory }
+    Run {
+        processor: children_cpu_seconds() - before,
+        passed: start.elapsed().as_secs_f64(),
+        memory,
+    }
 }
 
 /// Returns the CPU time of all terminated child processes, in seconds.

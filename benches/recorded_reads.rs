@@ -65,7 +65,7 @@ impl Reads {
         f64::from(reads) / start.elapsed().as_secs_f64()
     }
 
-    /// Performs `count` reads.
+    /// Performs `times` reads.
     #[inline(never)]
     async fn read(&self, times: u32) {
         for _ in 0..times {

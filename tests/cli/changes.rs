@@ -1,5 +1,5 @@
-//! What changed: `raftlens slow --baseline`, `--since`, and `raftlens diff`, on a small shop in which one
-//! thing at a time is made worse.
+//! Regressions: `raftlens slow --baseline`, `--since` and `raftlens diff`, on a small shop with one
+//! fault at a time.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -12,27 +12,27 @@ const MS: u64 = 1_000_000;
 /// 2026-03-01T14:00:00Z.
 const BEGIN_NS: u64 = 1_772_373_600_000_000_000;
 
-/// What is wrong with the shop.
+/// The injected fault.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Wrong {
     Nothing,
-    /// Messages to and from `cart` are late.
+    /// Network delay to and from `cart`.
     WayToCart,
-    /// The same for `card`, which few requests need.
+    /// The same for `card`, which few requests call.
     WayToCard,
-    /// `stock` computes for long.
+    /// `stock` has more self time.
     Stock,
-    /// `web` lacks processor time: it is late to send and to receive.
+    /// `web` is starved of CPU: it sends and receives late.
     Web,
-    /// One of four requests of `cart` ends before it reads.
+    /// One in four requests to `cart` returns before its query.
     CartStops,
-    /// The few requests of `web` for gifts end when they have asked for the card.
+    /// The rare gift requests to `web` return early, after calling `card`.
     GiftsStop,
-    /// One of four queries of `stock` fails.
+    /// One in four queries of `stock` fails.
     StockFails,
 }
 
-/// Requests of `web`, which asks `cart` and `stock`; `order` asks `cart`, too.
+/// Generates requests to `web`, which calls `cart` and `stock`; `order` calls `cart` too.
 struct Shop {
     random: u64,
     spans: String,
@@ -41,7 +41,7 @@ struct Shop {
     version: &'static str,
 }
 
-/// A span that is being written.
+/// An open span.
 #[derive(Clone, Copy)]
 struct At {
     trace: u64,
@@ -64,14 +64,14 @@ impl Shop {
         (self.random >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// About `ms`, and now and then ten times as long.
+    /// Draws about `ms`, and occasionally ten times that.
     fn takes(&mut self, ms: f64) -> u64 {
         let usual = ms * (0.7 + 0.6 * self.draw());
         let long = if self.draw() < 0.03 { 10.0 } else { 1.0 };
         (usual * long * MS as f64) as u64
     }
 
-    /// Writes a span with what it does inside, and returns when it ends.
+    /// Writes a span and its children, and returns its end time.
     fn span(
         &mut self,
         at: At,
@@ -90,7 +90,7 @@ impl Shop {
             at.trace, at.now_ns, self.version
         )
         .unwrap();
-        // Odd times are for spans that failed; what called them did not.
+        // An odd time marks a failed span; its caller does not fail.
         end_ns / 2 * 2
     }
 
@@ -121,7 +121,7 @@ impl Shop {
         self.span(at, (service, &name), |_, at| at.now_ns + query + u64::from(fails))
     }
 
-    /// So many requests from a second of the run on, four each second.
+    /// Writes requests at four per second, from the given second of the run.
     fn run(&mut self, from_s: u64, requests: u64) {
         for number in 0..requests {
             let trace = self.next_id;
@@ -157,7 +157,7 @@ fn raftlens(arguments: &[&str], folder: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The sentences about changes, of `slow` with these arguments.
+/// Returns the regression findings of `slow` with these arguments.
 fn changes(arguments: &[&str], folder: &Path) -> Vec<String> {
     let found: Value =
         serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), folder))
@@ -244,7 +244,7 @@ fn the_moment_at_which_something_changed_is_found() {
     assert!((28..=31).contains(&time.trim_end_matches(" UTC").parse::<u64>().unwrap()), "{said}");
     assert!(what.starts_with("regression: stock 1.5 adds "), "{said}");
 
-    // The same, if somebody knows when.
+    // The same with an explicit time.
     let found = changes(&["run.csv", "--since", "14:01:30"], folder);
     assert!(found.len() == 1 && found[0].starts_with("regression: stock 1.5 adds "), "{found:#?}");
     let found = changes(&["run.csv", "--since", "14:00:40", "--until", "14:01:30"], folder);

@@ -1,4 +1,4 @@
-//! `raftlens diff`: what two runs or two charts differ in, as text, as JSON and as a picture.
+//! `raftlens diff` on two runs or two charts, as text, JSON and a picture.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ fn diff(arguments: &[&str], folder: &Path) -> Output {
     command.arg("diff").args(arguments).current_dir(folder).output().unwrap()
 }
 
-/// A run in which `a` calls `b`, which takes `micros`, thirty times; and `more` once, if it is named.
+/// A run in which `a` calls `b` thirty times, for `micros` each, and `more` once if it is given.
 fn run(micros: u64, more: Option<&str>) -> String {
     let mut spans = Vec::new();
     let mut span = |id: u64, parent: u64, name: &str, (from, nanos): (u64, u64)| {

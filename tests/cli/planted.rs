@@ -1,7 +1,7 @@
-//! Verdicts against the truth: hundreds of simulated runs with planted causes, judged from their traces
-//! alone. The seeds are fixed here; `raftlens sim --plant random --seeds A..B` tries others.
+//! Scores verdicts on hundreds of simulated runs with injected causes, from their traces alone. The
+//! seeds are fixed; `raftlens sim --inject random --seeds A..B` runs others.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ fn raftlens(arguments: &[&str], folder: &Path) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-/// How many runs there were of each kind, and how many were judged right.
+/// The number of runs of each kind, and of those with the right verdict.
 #[derive(Default)]
 struct Tally {
     clean: (u64, u64),
@@ -53,7 +53,7 @@ fn share((runs, right): (u64, u64)) -> f64 {
 #[test]
 fn planted_causes_are_found_in_five_hundred_runs() {
     let mut tally = Tally::default();
-    // A few at a time, since the traces of all would take gigabytes.
+    // In batches, since all traces together take gigabytes.
     for first in (1..=500).step_by(50) {
         let folder = tempfile::tempdir().unwrap();
         let seeds = format!("{first}..{}", first + 49);
@@ -114,7 +114,7 @@ fn each_cause_can_be_planted_by_its_name() {
     assert!(right >= 38, "{right} of 40");
 }
 
-/// The same seed gives the same bytes, whatever runs beside it; another one does not.
+/// A seed gives the same bytes regardless of concurrent runs, and another seed gives other bytes.
 #[test]
 fn a_seed_is_one_run() {
     let write = |seeds: &str, jobs: &str| {
@@ -131,7 +131,7 @@ fn a_seed_is_one_run() {
     assert!(read(&beside, 7) != read(&beside, 8));
 }
 
-/// Every nanosecond of every read belongs to a wait state, and next to nothing to none.
+/// Every nanosecond of every read belongs to a wait state, and almost none is unattributed.
 #[test]
 fn shares_sum_to_the_whole_and_little_is_unattributed() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,11 +1,11 @@
-//! `raftlens slow --score` on invented shops, each with one planted cause or none: prints the matrix of
-//! what was planted and what was found. The seeds are fixed here; `SEEDS=FIRST..LAST` tries others:
+//! `raftlens slow --score` on generated services with one injected cause or none. Prints the
+//! confusion matrix. The seeds are fixed; `SEEDS=FIRST..LAST` selects others:
 //!
 //! ```text
 //! SEEDS=1000..1500 cargo test --test cli planted_services:: -- --nocapture
 //! ```
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 #[path = "../../tracer/tests/made_services/mod.rs"]
@@ -18,7 +18,7 @@ use std::process::Command;
 use raftlens_tracer::format::{Format, write_file};
 use serde_json::{Value, json};
 
-/// Runs whose traces lie on the disk at the same time.
+/// The number of runs whose traces are on disk at once.
 const AT_ONCE: usize = 22;
 
 /// `repeated_calls: stock SELECT stock` as `repeated_calls`; attributes as `attribute`.

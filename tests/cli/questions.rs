@@ -1,6 +1,6 @@
-//! The answers to open questions: every picture of `dot/QUESTIONS.md` is what `raftlens` draws today.
+//! Checks that every picture of `dot/QUESTIONS.md` matches what `raftlens` draws now.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test cli questions::` writes them again; look at what has changed.
+//! `UPDATE_GOLDENFILES=1 cargo test --test cli questions::` regenerates them. Review the diff.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,4 +1,5 @@
-//! `raftlens sim`: what it prints, what it refuses, and that its commands lead to the wrong arrow.
+//! `raftlens sim`: its output, its argument errors, and that its suggested commands lead to the
+//! faulty edge.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +19,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// What stands behind a word such as `replay:` in the output.
+/// Returns the text after a label such as `replay:` in the output.
 fn behind<'a>(output: &'a str, word: &str) -> &'a str {
     let line = output.lines().find_map(|line| line.trim().strip_prefix(word));
     line.unwrap_or_else(|| panic!("no {word} in\n{output}")).trim()
@@ -184,7 +185,7 @@ fn an_interruption_ends_it_with_what_was_found_so_far() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // Whenever it comes: before the first seed is done, or after.
+    // The signal may arrive before or after the first seed finishes.
     let mut sent = false;
     while child.try_wait().unwrap().is_none() {
         if !sent && listens_to_interruptions(child.id()) {
@@ -210,7 +211,7 @@ fn an_interruption_ends_the_way_to_a_short_script() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // The last one that is written before the script is looked for.
+    // This is the last file written before the script is minimised.
     let picture = folder.path().join("found/read_path.svg");
     while !picture.exists() && child.try_wait().unwrap().is_none() {
         std::thread::sleep(std::time::Duration::from_millis(5));
@@ -223,8 +224,8 @@ fn an_interruption_ends_the_way_to_a_short_script() {
     assert!(text(&output.stdout).contains("violation of linearizability, seed 1"));
 }
 
-/// Whether the process has set up its handling of SIGINT, as Linux tells; elsewhere a second has to
-/// do.
+/// Whether the process has installed its SIGINT handler, according to Linux. Elsewhere, waits a
+/// second.
 #[cfg(unix)]
 fn listens_to_interruptions(process: u32) -> bool {
     let Ok(status) = fs::read_to_string(format!("/proc/{process}/status")) else {

@@ -1,5 +1,5 @@
-//! Causes planted on real clusters are named, with what was recorded as evidence. Threads, disk and
-//! clock are those of the machine, so that it is not asked how often or how fast.
+//! Causes injected into real clusters are named, with evidence. Threads, disk and clock are real,
+//! so nothing is asserted about rates or speed.
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -1,4 +1,4 @@
-//! `raftlens slow` and `raftlens explain` on the demonstration's trace and on traces without Raft.
+//! `raftlens slow` and `raftlens explain` on the demo's trace and on traces without Raft.
 
 use std::fs;
 use std::path::Path;
@@ -37,13 +37,13 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let count: u64 = groups.iter().map(|group| group["count"].as_u64().unwrap()).sum();
     assert!(count <= judged && !groups.is_empty());
     for read in groups.iter().flat_map(|group| group["slowest"].as_array().unwrap()) {
-        // No verdict without evidence, but for the one that says that there is none.
+        // Every verdict but `unknown` has evidence.
         let has_evidence = !read["evidence"].as_array().unwrap().is_empty();
         assert!(has_evidence || read["cause"] == "unknown", "{read}");
         assert!(!read["verdict"].as_str().unwrap().is_empty(), "{read}");
     }
 
-    // The demonstration drops a replica's question to its leader: the read ends at its deadline.
+    // The demo drops a follower's ReadIndex request, so the read times out.
     let lost = groups.iter().find(|group| group["name"] == "read_index_late").unwrap();
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
     let story = text(&raftlens(&["explain", trace, id], folder.path()));
@@ -56,7 +56,7 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let told = story.to_string();
     assert!(told.contains(id) && told.contains("read_index_late"), "{told}");
 
-    // The same spans in two files, and the id in front.
+    // The same spans in two files, with the trace id as first argument.
     let whole = fs::read_to_string(folder.path().join(trace)).unwrap();
     for half in 0..2 {
         let lines = whole.lines().enumerate().filter(|(at, _)| at % 2 == half);
@@ -72,7 +72,7 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     assert!(chart.contains("heat4"));
 }
 
-/// Requests of 10, 50, 30 and 10 microseconds, one after the other.
+/// Sequential stages of 10, 50, 30 and 10 microseconds.
 const STAGES: &str = r#"{"resourceSpans":[{"resource":{"attributes":[
 {"key":"service.name","value":{"stringValue":"shop"}}]},"scopeSpans":[{"spans":[
 {"traceId":"00000000000000000000000000000001","spanId":"0000000000000001","name":"request",
@@ -112,14 +112,14 @@ fn a_reader_who_has_read_enough_ends_it_quietly() {
     assert_eq!(String::from_utf8(output.stderr).unwrap(), "");
 }
 
-/// What a command says on standard error; it must have succeeded.
+/// Returns the standard error of a command that must succeed.
 fn warnings(output: &Output) -> String {
     let said = String::from_utf8(output.stderr.clone()).unwrap();
     assert!(output.status.success(), "{said}");
     said
 }
 
-/// A server of another host, whose clock is 1 ms behind: the other half of `STAGES`' third stage.
+/// The server span of the third stage of `STAGES`, on a host whose clock is 1 ms behind.
 const SERVER: &str = r#"{"data":[{"traceID":"00000000000000000000000000000001","spans":[
 {"traceID":"00000000000000000000000000000001","spanID":"0000000000000009","operationName":"work",
  "references":[{"refType":"CHILD_OF","traceID":"00000000000000000000000000000001","spanID":"0000000000000004"}],
@@ -138,7 +138,7 @@ fn two_files_in_two_formats_are_one_input() {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
     assert_eq!(warnings(&output), "");
-    // One half alone says that it is one.
+    // The server half alone is reported as incomplete.
     let output = raftlens(&["slow", "back.json"], folder.path());
     assert!(warnings(&output).contains("the input may be incomplete"));
     assert!(text(&output).contains("work"));
@@ -200,7 +200,7 @@ fn verdicts_are_scored_against_what_was_planted() {
         (&json!(1), &json!(0), &json!(1), &json!(1)),
         "{score}"
     );
-    // What does not fit says where.
+    // An error names its location.
     for (truth, message) in [
         (json!({}), "missing array `runs`"),
         (json!({"runs": [{"trace": "../x", "causes": []}]}), "run 0"),
@@ -330,10 +330,10 @@ fn a_slower_run_ends_with_a_code_of_its_own() {
     }
 }
 
-/// A span's id, caller, service and name, when it began and how long it took in milliseconds, and a tag.
+/// A span's id, parent, service, name, start and duration in milliseconds, and a tag.
 type Row<'a> = (u64, u64, &'a str, &'a str, (u64, u64), &'a str);
 
-/// A trace as Jaeger's page gives it.
+/// Formats a trace as the Jaeger UI exports it.
 fn jaeger(spans: &[Row<'_>]) -> String {
     let span = |(id, caller, service, name, (start, took), tag): &Row<'_>| {
         let (key, value) = tag.split_once('=').unwrap_or(("none", ""));
@@ -358,7 +358,7 @@ fn jaeger(spans: &[Row<'_>]) -> String {
     )
 }
 
-/// Who has a single trace asks of it what it says alone.
+/// A single trace is explained without a baseline.
 #[test]
 fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
     let client = "span.kind=client";

@@ -1,7 +1,7 @@
-//! The twelve questions that every read must answer from its trace alone, each put to `raftlens explain`
-//! about a read whose circumstances were planted. Nothing but the trace is read.
+//! The twelve questions that every read must answer from its trace alone. Each is tested with
+//! `raftlens explain` on a read with an injected cause.
 
-// Helpers of tests may fail as tests do.
+// A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ fn raftlens(arguments: &[&str], folder: &Path) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-/// A run with one planted cause.
+/// A run with one injected cause.
 struct Planted {
     folder: tempfile::TempDir,
     traces: PathBuf,
@@ -54,7 +54,7 @@ impl Planted {
         reads.iter().map(|read| read["trace_id"].as_str().unwrap().to_owned()).collect()
     }
 
-    /// What the reads with a cause answer to a question.
+    /// Returns the answers to a question for the reads with a cause.
     fn answers(&self, cause: &str, question: &str) -> Vec<String> {
         let traces = self.traces.to_str().unwrap();
         let mut answers = Vec::new();
@@ -132,8 +132,8 @@ fn five_the_carrier_of_a_read_that_joined_another_one() {
     any(&answers, "batch leader of");
 }
 
-/// A renewal of the lease has no trace, so what is still to come of its round is recorded with the first
-/// read that joins it.
+/// A lease renewal has no trace, so the rest of its round is recorded in the first read that joins
+/// it.
 #[test]
 fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_it() {
     let run = Planted::of_seed("quorum_network", 8);
@@ -170,7 +170,7 @@ fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line() {
         let run = Planted::new(cause);
         let waits = run.answers(cause, "quorum, apply, head of line");
         let hops = run.answers(cause, "follower hop");
-        // A network that is slow on the way between a replica and its leader is another question.
+        // Network delay between a follower and its leader belongs to another question.
         let own = waits.iter().zip(&hops).filter(|(_, hop)| *hop == "none recorded");
         let own: Vec<_> =
             if larger == 0 { own.collect() } else { waits.iter().zip(&hops).collect() };
@@ -189,7 +189,7 @@ fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again() {
     any(&run.answers("read_index_late", "follower hop"), "request to store");
     let run = Planted::new("leader_change");
     any(&run.answers("leader_change", "retries, changes of roles"), "leader");
-    // Somewhere among a few runs a question is asked twice.
+    // At least one of these runs retries a ReadIndex request.
     let again = ["read_index_late", "no_leader", "snapshot_install"].iter().any(|cause| {
         let run = Planted::new(cause);
         let answers = run.answers(cause, "retries, changes of roles");

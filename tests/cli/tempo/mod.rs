@@ -1,4 +1,5 @@
-//! `raftlens slow tempo:...` says the counts of all requests, or why it cannot; against a stand-in for Tempo.
+//! `raftlens slow tempo:...` reports counts over all requests, or why it cannot; against a mock of
+//! Tempo.
 
 mod server;
 mod trace_ql;
@@ -9,8 +10,9 @@ use std::time::UNIX_EPOCH;
 use server::{Behaviour, serve, serve_with};
 use trace_ql::Span;
 
-/// Requests to a ticket office over 50 minutes. In the second half each tenth asks the hall `opera`, which takes
-/// its time and stands in two spans; visitor 77 always has to wait; each fourth request is to `films`.
+/// Generates 50 minutes of a ticket office's requests. In the second half, every tenth calls the
+/// slow hall `opera`, in two spans. Visitor 77 always waits, and every fourth request is to
+/// `films`.
 fn office(requests: u64) -> Vec<Vec<Span>> {
     let begin_ns = (UNIX_EPOCH.elapsed().unwrap().as_secs() - 3_060) * 1_000_000_000;
     let trace = |id: u64| {
@@ -41,7 +43,7 @@ fn office(requests: u64) -> Vec<Vec<Span>> {
     (0..requests).map(trace).collect()
 }
 
-/// What a command that succeeds prints, and what it says on standard error.
+/// Returns the standard output and standard error of a command that must succeed.
 fn raftlens(arguments: &[&str]) -> [String; 2] {
     let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(arguments).output().unwrap();
     let both = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());

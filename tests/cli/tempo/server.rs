@@ -1,4 +1,4 @@
-//! A stand-in for Tempo, written from its documented interface: search, traces by id, and TraceQL metrics.
+//! A mock of Tempo, written from its documented API: search, traces by id, and TraceQL metrics.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Write as _};

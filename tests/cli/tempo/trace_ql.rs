@@ -1,4 +1,4 @@
-//! As much of TraceQL as selects the spans of one trace. What it does not know fails the test.
+//! The subset of TraceQL that selects spans within one trace. Anything else fails the test.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -8,10 +8,10 @@ use serde_json::Value;
 /// Fields by their names in TraceQL. In a trace, each span is the parent of the next.
 pub(crate) type Span = BTreeMap<&'static str, Value>;
 
-/// Which spans of a trace are selected, a bit for each.
+/// A bit mask of the selected spans of a trace.
 pub(crate) type Selection = Box<dyn Fn(&[Span]) -> u8>;
 
-/// Reads an expression whose texts have no brackets in them.
+/// Parses an expression whose strings contain no brackets.
 pub(crate) fn parse(text: &str) -> Selection {
     let text = text.trim();
     for operator in [" | ", " || ", " && ", " << "] {

@@ -1,4 +1,4 @@
-//! How much of a chart a trace confirms.
+//! Measures the share of a chart that a trace confirms.
 
 use std::collections::BTreeSet;
 use std::fmt;
