@@ -21,7 +21,7 @@ pub struct ApplyTracer {
 #[derive(Debug)]
 struct Progress {
     applied: u64,
-    /// The read index and span of each waiting read.
+    /// The read index and span of each waiting read, ordered by index.
     waits: VecDeque<(u64, Span)>,
 }
 
@@ -53,11 +53,16 @@ impl ApplyTracer {
         ApplyGuard { tracer: self, last_index, _span: span }
     }
 
-    /// Advances the applied index. Call it after installing a snapshot.
+    /// Advances the applied index, for entries that do not pass through [`apply`](Self::apply).
+    /// A snapshot needs no call: it counts as applied when the host advances the node past it.
     pub fn applied_to(&self, index: u64) {
         let mut progress = self.progress();
         progress.applied = progress.applied.max(index);
-        progress.waits.retain(|(read_index, _)| *read_index > index);
+        let count = progress.waits.partition_point(|(read_index, _)| *read_index <= index);
+        let ended: Vec<_> = progress.waits.drain(..count).collect();
+        // Closing a span runs the subscriber, for which the Raft loop must not wait.
+        drop(progress);
+        drop(ended);
     }
 
     /// Opens an apply wait below `read`, unless `index` is already applied.
@@ -75,7 +80,8 @@ impl ApplyTracer {
         if progress.waits.len() >= MAX_WAITS {
             progress.waits.pop_front();
         }
-        progress.waits.push_back((index, span));
+        let position = progress.waits.partition_point(|(read_index, _)| *read_index <= index);
+        progress.waits.insert(position, (index, span));
     }
 
     fn progress(&self) -> MutexGuard<'_, Progress> {

@@ -41,6 +41,9 @@
 //! Trace context travels in fields of heartbeat and ReadIndex messages that raft-rs ignores, so the
 //! transport does not change, and traced and untraced nodes can share a group. With the flight
 //! recorder, heartbeats also carry the ids of kept traces, and every node keeps its part of them.
+//!
+//! A Multi-Raft store wraps the node of each group, and calls [`TracedNode::with_group_id`]; also
+//! [`TracedNode::with_store_ids`] if its replicas have Raft ids of their own.
 
 mod apply;
 mod envelope;

@@ -1,6 +1,6 @@
 //! The wrapper around `RawNode`, which follows each read through its Raft messages.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::ops::{Deref, DerefMut};
 use std::time::{Duration, Instant};
@@ -9,14 +9,14 @@ use foldhash::fast::RandomState;
 use raft::eraftpb::{Message, MessageType};
 use raft::{INVALID_ID, RawNode, Ready, StateRole, Storage};
 use raftlens_record::TraceContext;
-use raftlens_record::recorder::{FlightRecorder, KeptCursor};
+use raftlens_record::recorder::FlightRecorder;
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::attribute;
 use crate::envelope::{Envelope, is_heartbeat, request_context};
-use crate::read::ReadAttempt;
-use crate::stall::StallDetector;
+use crate::read::{ContextPrefix, ReadAttempt};
+use crate::stall::{self, StallDetector};
 
 /// Maximum number of reads in flight that are traced.
 const MAX_READS: usize = 65_536;
@@ -31,6 +31,8 @@ const MAX_KEEP_AFTER_STALL: Duration = Duration::from_millis(100);
 pub struct TracedNode<T: Storage> {
     node: RawNode<T>,
     group_id: Option<i64>,
+    /// Maps a Raft id to the id of its store; `None` if they are equal.
+    store_ids: Option<Box<dyn Fn(u64) -> u64 + Send + Sync>>,
     /// The reads that this node takes part in, by the hash of their request context.
     reads: HashMap<u64, Read, RandomState>,
     /// The term and leader at the last call.
@@ -38,9 +40,9 @@ pub struct TracedNode<T: Storage> {
     ticks: u64,
     stalls: StallDetector,
     applier: Option<ApplyTracer>,
+    /// The index of the snapshot that the host is installing.
+    snapshot_index: Option<u64>,
     recorder: Option<FlightRecorder>,
-    /// For each peer, how many kept trace ids it has been sent.
-    announced: HashMap<u64, KeptCursor, RandomState>,
 }
 
 /// A read in flight.
@@ -51,6 +53,8 @@ struct Read {
     updated: (Instant, u64),
     /// Present on the node that serves the read.
     attempt: Option<ReadAttempt>,
+    /// Present on a follower that serves the read.
+    forwarded: Option<ContextPrefix>,
 }
 
 impl<T: Storage> TracedNode<T> {
@@ -60,12 +64,13 @@ impl<T: Storage> TracedNode<T> {
             epoch: (node.raft.term, node.raft.leader_id),
             node,
             group_id: None,
+            store_ids: None,
             reads: HashMap::default(),
             ticks: 0,
             stalls: StallDetector::default(),
             applier: None,
+            snapshot_index: None,
             recorder: FlightRecorder::current(),
-            announced: HashMap::default(),
         }
     }
 
@@ -76,6 +81,16 @@ impl<T: Storage> TracedNode<T> {
         self
     }
 
+    /// Maps the Raft id of each replica to the id of its store, where they differ as in TiKV. Call it
+    /// before [`apply_tracer`](Self::apply_tracer).
+    ///
+    /// Spans then name stores, and all groups between two stores send a kept trace id once.
+    #[must_use]
+    pub fn with_store_ids(mut self, store_of: impl Fn(u64) -> u64 + Send + Sync + 'static) -> Self {
+        self.store_ids = Some(Box::new(store_of));
+        self
+    }
+
     /// Returns the tracer for the code that applies entries. From then on, reads record their apply
     /// wait.
     pub fn apply_tracer(&mut self) -> ApplyTracer {
@@ -83,14 +98,17 @@ impl<T: Storage> TracedNode<T> {
         self.applier.get_or_insert_with(|| ApplyTracer::new(store_id, applied)).clone()
     }
 
-    /// Calls [`RawNode::tick`]. Ticks must come at a fixed interval: a gap of more than two is
-    /// recorded as a stall.
+    /// Calls [`RawNode::tick`]. Ticks must come at a fixed interval, except while the group
+    /// hibernates. A stall is recorded if the thread called no group for more than two intervals,
+    /// and this tick follows at once.
     pub fn tick(&mut self) -> bool {
         let now = self.enter();
-        self.stalls.tick(now);
         self.ticks += 1;
         if self.recorder.is_none() {
             self.recorder = FlightRecorder::current();
+        }
+        if let Some(stall) = self.stalls.tick(self.store_id(), now) {
+            self.record_stall(stall);
         }
         let has_ready = self.node.tick();
         self.fail_reads_on_election();
@@ -101,6 +119,9 @@ impl<T: Storage> TracedNode<T> {
     }
 
     /// Calls [`RawNode::read_index`], as the given attempt. `rctx` must be unique in the group.
+    ///
+    /// The leader may rewrite the context of a follower's read, if it passes the request to
+    /// [`step`](Self::step), or changes only the length of what follows an id of 8 to 16 bytes.
     pub fn read_index(&mut self, rctx: Vec<u8>, attempt: ReadAttempt) {
         let now = self.enter();
         self.fail_reads_on_election();
@@ -120,7 +141,9 @@ impl<T: Storage> TracedNode<T> {
             attempt.fail("new_leader");
         } else if !attempt.span.is_disabled() && self.reads.len() < MAX_READS {
             let context = TraceContext::of(&attempt.span);
-            let read = Read { context, updated: (now, self.ticks), attempt: Some(attempt) };
+            let forwarded = (!is_leader).then(|| ContextPrefix::new(&rctx));
+            let updated = (now, self.ticks);
+            let read = Read { context, updated, attempt: Some(attempt), forwarded };
             self.reads.insert(self.key(&rctx), read);
         }
         self.node.read_index(rctx);
@@ -133,8 +156,11 @@ impl<T: Storage> TracedNode<T> {
     /// Those of [`RawNode::step`].
     pub fn step(&mut self, mut message: Message) -> raft::Result<()> {
         let now = self.enter();
-        let _span =
-            Envelope::detach(&mut message).map(|envelope| self.receive(&message, envelope, now));
+        let envelope = Envelope::detach(&mut message);
+        if message.get_msg_type() == MessageType::MsgReadIndexResp {
+            self.adopt_rewritten_context(&message, envelope.as_ref().and_then(|sent| sent.context));
+        }
+        let _span = envelope.map(|envelope| self.receive(&message, envelope, now));
         let ack = (message.get_msg_type() == MessageType::MsgHeartbeatResponse)
             .then(|| (message.from, self.node.raft.read_states.len()));
         let result = self.node.step(message);
@@ -147,7 +173,11 @@ impl<T: Storage> TracedNode<T> {
 
     /// Calls [`RawNode::ready`], and ends the attempts that it confirms.
     pub fn ready(&mut self) -> Ready {
+        self.note_installed_snapshot();
         let ready = self.node.ready();
+        if !ready.snapshot().is_empty() {
+            self.snapshot_index = Some(ready.snapshot().get_metadata().index);
+        }
         for state in ready.read_states() {
             let read = self.reads.remove(&self.key(&state.request_ctx));
             if let (Some(attempt), Some(applier)) =
@@ -181,8 +211,8 @@ impl<T: Storage> TracedNode<T> {
             }
         }
         if let Some(recorder) = self.recorder.as_ref().filter(|_| is_heartbeat(&message)) {
-            let cursor = self.announced.entry(message.to).or_default();
-            envelope.kept = recorder.kept_ids_since(cursor, MAX_KEPT_IDS);
+            let (local, peer) = (self.store_of(self.node.raft.id), self.store_of(message.to));
+            envelope.kept = recorder.kept_ids_for_peer(local, peer, MAX_KEPT_IDS);
         }
         if envelope.context.is_some() || !envelope.kept.is_empty() {
             envelope.attach(&mut message);
@@ -206,31 +236,72 @@ impl<T: Storage> TracedNode<T> {
     }
 
     fn store_id(&self) -> i64 {
-        attribute(self.node.raft.id)
+        attribute(self.store_of(self.node.raft.id))
+    }
+
+    fn store_of(&self, raft_id: u64) -> u64 {
+        self.store_ids.as_ref().map_or(raft_id, |store_of| store_of(raft_id))
     }
 
     fn key(&self, request_context: &[u8]) -> u64 {
         self.reads.hasher().hash_one(request_context)
     }
 
-    /// Notes that the Raft loop is running, records a preceding stall, and returns the time.
+    /// Notes that the Raft loop is running, and returns the time.
     fn enter(&mut self) -> Instant {
         let now = Instant::now();
-        if let Some(stall) = self.stalls.call(now) {
-            let (store_id, stall_ns) = (self.store_id(), attribute(stall.as_nanos()));
-            let span = info_span!(parent: None, "raft.stall", raft.store_id = store_id, wait.mailbox_ns = stall_ns);
-            if let Some(recorder) = &self.recorder {
-                recorder.keep(&span);
-                recorder.keep_all_for(MAX_KEEP_AFTER_STALL.min(stall / 4));
-            }
-        }
+        stall::record_call(now);
+        self.note_installed_snapshot();
         now
+    }
+
+    fn record_stall(&self, stall: Duration) {
+        let (store_id, stall_ns) = (self.store_id(), attribute(stall.as_nanos()));
+        let span = info_span!(parent: None, "raft.stall", raft.store_id = store_id, wait.mailbox_ns = stall_ns);
+        if let Some(recorder) = &self.recorder {
+            recorder.keep(&span);
+            recorder.keep_all_for(MAX_KEEP_AFTER_STALL.min(stall / 4));
+        }
+    }
+
+    /// Ends the apply waits that a snapshot covers, once the host has advanced the node past it.
+    fn note_installed_snapshot(&mut self) {
+        let applied = self.node.raft.raft_log.applied;
+        let installed = self.snapshot_index.take_if(|index| *index <= applied);
+        if let (Some(index), Some(applier)) = (installed, &self.applier) {
+            applier.applied_to(index);
+        }
+    }
+
+    /// Files a forwarded read under the context of its `response`, if the leader has rewritten it.
+    /// The read is found by the trace of the response's `cause`, or without one by its prefix.
+    fn adopt_rewritten_context(&mut self, response: &Message, cause: Option<TraceContext>) {
+        let Some(rctx) = request_context(response) else { return };
+        let key = self.key(rctx);
+        if self.reads.contains_key(&key) {
+            return;
+        }
+        let candidates = self.reads.iter().filter_map(|(original, read)| {
+            let has_prefix = read.forwarded?.is_rewritten_as(rctx);
+            let is_match = match cause {
+                Some(cause) => read.context?.trace_id == cause.trace_id,
+                None => has_prefix,
+            };
+            is_match.then_some((!has_prefix, read.updated.0, *original))
+        });
+        // Of several attempts in one trace, the leader responds to the oldest first.
+        if let Some(read) = candidates.min().and_then(|(.., original)| self.reads.remove(&original))
+        {
+            self.reads.insert(key, read);
+        }
     }
 
     /// Handles the envelope of a received message, and returns the span of its step.
     fn receive(&mut self, message: &Message, envelope: Envelope, now: Instant) -> Span {
+        let sender = self.store_of(message.from);
         if let Some(recorder) = &self.recorder {
-            recorder.keep_traces(&envelope.kept);
+            let local = self.store_of(self.node.raft.id);
+            recorder.keep_traces_from_peer(local, sender, &envelope.kept);
         }
         let (Some(cause), Some(rctx)) = (envelope.context, request_context(message)) else {
             return Span::none();
@@ -246,7 +317,7 @@ impl<T: Storage> TracedNode<T> {
             "raft.step",
             raft.store_id = self.store_id(),
             "message.type" = kind,
-            message.from_store = attribute(message.from),
+            message.from_store = attribute(sender),
             message.kept_ns = (envelope.delay_ns > 0).then(|| attribute(envelope.delay_ns)),
         );
         TraceContext::follow(&span, cause, "message");
@@ -257,7 +328,8 @@ impl<T: Storage> TracedNode<T> {
         match self.reads.get_mut(&key) {
             Some(read) => (read.context, read.updated) = (context(), updated),
             None if is_request && has_room => {
-                self.reads.insert(key, Read { context: context(), updated, attempt: None });
+                let read = Read { context: context(), updated, attempt: None, forwarded: None };
+                self.reads.insert(key, read);
             }
             None => {}
         }
@@ -271,7 +343,7 @@ impl<T: Storage> TracedNode<T> {
         for state in confirmed.split_last().map_or(&[][..], |(_, earlier)| earlier) {
             let read = self.reads.get(&self.key(&state.request_ctx));
             if let Some(attempt) = read.and_then(|read| read.attempt.as_ref()) {
-                attempt.span.record("message.from_store", attribute(voter));
+                attempt.span.record("message.from_store", attribute(self.store_of(voter)));
             }
         }
     }
@@ -285,7 +357,15 @@ impl<T: Storage> TracedNode<T> {
     }
 
     fn fail_reads(&mut self, error_type: &'static str, has_failed: impl Fn(&Read) -> bool) {
-        let failed = self.reads.extract_if(|_, read| has_failed(read));
+        if !self.reads.values().any(&has_failed) {
+            return;
+        }
+        // The next `ready` delivers these, whatever has happened since.
+        let states = &self.node.raft.read_states;
+        let confirmed: HashSet<_> =
+            states.iter().map(|state| self.key(&state.request_ctx)).collect();
+        let failed =
+            self.reads.extract_if(|key, read| has_failed(read) && !confirmed.contains(key));
         failed.filter_map(|(_, read)| read.attempt).for_each(|attempt| attempt.fail(error_type));
     }
 }

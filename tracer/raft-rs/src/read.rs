@@ -1,4 +1,4 @@
-//! The `raft.read_index` span of one ReadIndex attempt.
+//! One ReadIndex attempt: its `raft.read_index` span, and the start of its request context.
 
 use std::time::Instant;
 
@@ -39,5 +39,34 @@ impl ReadAttempt {
     /// Marks the attempt as failed, with an `error.type` of the span convention.
     pub(crate) fn fail(&self, error_type: &'static str) {
         self.span.record("error.type", error_type);
+    }
+}
+
+/// The length and leading bytes of a request context, which identify it after a leader rewrote it.
+///
+/// TiKV's context is a 16-byte UUID followed by key ranges, which the leader replaces by the locks
+/// that it found.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ContextPrefix {
+    bytes: [u8; 16],
+    context_len: usize,
+}
+
+impl ContextPrefix {
+    /// Minimum length of the id at the start of a context: a 64-bit serial number.
+    const MIN_BYTES: usize = 8;
+
+    pub(crate) fn new(context: &[u8]) -> ContextPrefix {
+        let bytes = std::array::from_fn(|at| context.get(at).copied().unwrap_or(0));
+        ContextPrefix { bytes, context_len: context.len() }
+    }
+
+    /// Whether `context` has the same id and another suffix. Contexts of equal length never match:
+    /// they may be consecutive serial numbers.
+    pub(crate) fn is_rewritten_as(&self, context: &[u8]) -> bool {
+        let shared = self.bytes.len().min(self.context_len).min(context.len());
+        self.context_len != context.len()
+            && shared >= Self::MIN_BYTES
+            && self.bytes[..shared] == context[..shared]
     }
 }

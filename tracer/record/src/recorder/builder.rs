@@ -20,6 +20,7 @@ use crate::recorder::memory::pool::Pool;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::kept::{KeptQueue, Store};
 use crate::recorder::rules::parked::Parked;
+use crate::recorder::rules::peers::Peers;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::Reason;
 use crate::recorder::rules::shared_ids::KeptIds;
@@ -156,8 +157,8 @@ impl Builder {
         self
     }
 
-    /// Sets whether to keep traces with an error: an `error` field, `otel.status_code = "ERROR"`,
-    /// or an `ERROR` event. On by default.
+    /// Sets whether to keep traces with an error: an `error` or `error.type` field,
+    /// `otel.status_code = "ERROR"`, or an `ERROR` event. On by default.
     pub fn keep_errors(mut self, keep: bool) -> Self {
         self.rules.keep_errors = keep;
         self
@@ -265,6 +266,7 @@ impl Builder {
             kept: KeptQueue::new(blocks / 2),
             counters: Counters::new(),
             kept_ids: KeptIds::default(),
+            peers: Peers::default(),
         };
         let store = Store::new(self.bytes / 8 * 3);
         let resource = Resource { attributes: self.resource };

@@ -107,7 +107,11 @@ impl Counters {
     }
 
     pub(super) fn keep_all_until(&self, tick: u64) {
-        self.keep_all_until.store(tick, Ordering::Relaxed);
+        self.keep_all_until.fetch_max(tick, Ordering::Relaxed);
+    }
+
+    pub(super) fn stop_keeping_all(&self) {
+        self.keep_all_until.store(0, Ordering::Relaxed);
     }
 }
 

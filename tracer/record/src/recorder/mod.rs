@@ -276,9 +276,33 @@ impl FlightRecorder {
         self.0.recording.kept_ids.extend(ids);
     }
 
-    /// Keeps every trace that ends within the next `duration`.
+    /// Returns up to `limit` kept trace ids for the next message from the store `local` to `peer`.
+    /// The peer passes them to [`keep_traces_from_peer`](Self::keep_traces_from_peer). All Raft
+    /// groups share the state of a link, and lost ids are retransmitted.
+    #[doc(hidden)]
+    pub fn kept_ids_for_peer(&self, local: u64, peer: u64, limit: usize) -> Vec<TraceId> {
+        let Recording { timer, kept_ids, peers, .. } = &self.0.recording;
+        let clock = || (timer.clock.now(), timer.scale().ticks(rules::peers::FIRST_TIMEOUT));
+        peers.outgoing(kept_ids, (local, peer), limit, clock)
+    }
+
+    /// Like [`keep_traces`](Self::keep_traces), for ids that the store `local` received from `peer`.
+    #[doc(hidden)]
+    pub fn keep_traces_from_peer(&self, local: u64, peer: u64, ids: &[TraceId]) {
+        let Recording { kept_ids, peers, .. } = &self.0.recording;
+        if !ids.is_empty() {
+            peers.incoming(kept_ids, (local, peer), ids);
+            kept_ids.extend(ids);
+        }
+    }
+
+    /// Keeps every trace that ends within the next `duration`. A longer period that is still running
+    /// is not shortened, except by [`Duration::ZERO`], which ends it.
     pub fn keep_all_for(&self, duration: Duration) {
         let Recording { timer, counters, .. } = &self.0.recording;
+        if duration.is_zero() {
+            return counters.stop_keeping_all();
+        }
         counters.keep_all_until(timer.clock.now().saturating_add(timer.scale().ticks(duration)));
     }
 

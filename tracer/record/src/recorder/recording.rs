@@ -27,6 +27,7 @@ use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::rules::kept::KeptQueue;
 use crate::recorder::rules::parked::Parked;
+use crate::recorder::rules::peers::Peers;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::recorder::rules::shared_ids::KeptIds;
@@ -50,6 +51,7 @@ pub(super) struct Recording {
     pub(super) quotas: Quotas,
     pub(super) mixer: IdMixer,
     pub(super) kept_ids: KeptIds,
+    pub(super) peers: Peers,
 }
 
 /// The parent of a new span.

@@ -2,6 +2,7 @@
 
 pub(crate) mod kept;
 pub(crate) mod parked;
+pub(crate) mod peers;
 pub(crate) mod quota;
 pub(crate) mod reasons;
 pub(crate) mod shared_ids;
@@ -21,7 +22,7 @@ const NEVER: u64 = u64::MAX;
 /// Minimum sample size for a percentile threshold.
 const MIN_SAMPLES: u64 = 500;
 /// Fields that indicate an error. They are watched in addition to the configured flags.
-pub(crate) const ERROR_FIELDS: [&str; 2] = ["error", "otel.status_code"];
+pub(crate) const ERROR_FIELDS: [&str; 3] = ["error", "otel.status_code", "error.type"];
 
 /// The configured sampling rules.
 #[derive(Clone, Debug)]

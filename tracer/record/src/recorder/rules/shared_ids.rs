@@ -78,6 +78,11 @@ impl KeptIds {
         ids
     }
 
+    /// Returns the position before the latest `count` ids.
+    pub(crate) fn cursor_before_latest(&self, count: usize) -> KeptCursor {
+        KeptCursor(self.added.load(Ordering::Relaxed).saturating_sub(count as u64))
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.added.load(Ordering::Relaxed) == 0
     }
