@@ -38,9 +38,11 @@ pub use critical_path::{
 pub use logged::Logged;
 pub use raftlens_model::wait_state as wait_states;
 pub use raftlens_model::{Happening, WaitState};
-pub use read::attribution::{self, Attribution, Share, attribute, is_store_work, reads};
+pub use read::attribution::{
+    self, Attribution, Share, attribute, is_store_work, reads, reads_and_writes,
+};
 #[doc(hidden)]
-pub use read::attribution::{is_read, is_store_span};
+pub use read::attribution::{is_read, is_store_span, is_write};
 pub use read::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use read::verdict::{self, Verdict, judge};
 pub use read::{

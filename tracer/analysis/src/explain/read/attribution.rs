@@ -1,4 +1,4 @@
-//! Attributes each nanosecond of a read to exactly one wait state.
+//! Attributes each nanosecond of a read or write to exactly one wait state.
 //!
 //! A read is a span `raft.read` or `async_snapshot`; `docs/own-store.md` has the span convention.
 //! The spans that it caused, through children and links on any node, give the timestamps at which it
@@ -7,15 +7,16 @@
 //! `unattributed`.
 //!
 //! A batched read waited for the quorum of its batch leader, so its acks come from that trace; see
-//! [`Facts::carrier`].
+//! [`Facts::carrier`]. A write is a span `raft.write`, and `write.rs` lists its wait states.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::explain::logged;
 use crate::explain::read::facts::{Facts, acks};
 use crate::explain::read::roles::{MessageKind, Role, neutral_role};
 use crate::explain::read::sampling::Selection;
-use crate::explain::read::stages::Stages;
+use crate::explain::read::stages::{Stages, sender};
 use raftlens_model::TraceId;
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
@@ -32,7 +33,7 @@ pub struct Share {
     pub to_ns: u64,
 }
 
-/// The latency breakdown of one read.
+/// The latency breakdown of one read or write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attribution {
     /// The read's span, as an index into the set's spans.
@@ -106,6 +107,22 @@ pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     spans.filter(|(_, span)| is_read(*span)).map(|(index, _)| index).collect()
 }
 
+/// The reads of a set and its spans `raft.write`, in the order of the set. [`attribute`] takes both,
+/// and [`Facts::is_write`] tells them apart.
+pub fn reads_and_writes<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
+    let is_request = |span: S::View<'_>| {
+        matches!(Role::from_span(span), Some(Role::Read | Role::Write)) || logged::is_request(span)
+    };
+    let spans = assembly.traces().views().enumerate();
+    spans.filter(|(_, span)| is_request(*span)).map(|(index, _)| index).collect()
+}
+
+/// Whether a span stands for a traced write.
+#[doc(hidden)]
+pub fn is_write<'a>(span: impl SpanView<'a>) -> bool {
+    Role::from_span(span) == Some(Role::Write)
+}
+
 /// Whether a span stands for a read.
 #[doc(hidden)]
 pub fn is_read<'a>(span: impl SpanView<'a>) -> bool {
@@ -128,8 +145,8 @@ pub fn is_store_span<'a>(span: impl SpanView<'a>) -> bool {
     span.has(Key::Store) || span.has(Key::LogEvent) || is_read(span) || has_role()
 }
 
-/// Computes the latency breakdown of the read at span `root`, in time proportional to the spans of
-/// the read and of its batch leader.
+/// Computes the latency breakdown of the read or write at span `root`, in time proportional to its
+/// spans and those of its batch leader.
 pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<Attribution> {
     let span = assembly.traces().view(root)?;
     if logged::is_request(span) {
@@ -150,11 +167,15 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
     }
     let (now, end) = (span.start_ns(), span.end_ns().max(span.start_ns()));
     let mut timeline = Timeline { now, end, shares: Vec::with_capacity(TYPICAL_SHARES) };
-    if stages.propose.is_none() && !stages.phases.is_empty() {
-        attribute_phases(&mut timeline, &stages, &facts);
+    if stages.is_write && stages.attempts().next().is_none() {
+        let applying = stages.phase(Role::ApplyWait).map_or(end, SpanView::start_ns);
+        timeline.until(applying, WaitState::Agreement);
+        attribute_phases(&mut timeline, assembly, &stages, &facts);
+    } else if stages.propose.is_none() && !stages.phases.is_empty() {
+        attribute_phases(&mut timeline, assembly, &stages, &facts);
     } else {
         let is_complete = facts.asked_leader() && Selection::new(assembly, root).is_none();
-        attribute_stages(&mut timeline, span, &stages, &facts, is_complete);
+        attribute_stages(&mut timeline, assembly, span, &stages, &facts, is_complete);
     }
     Some(Attribution {
         root,
@@ -225,10 +246,11 @@ fn engine_times<'a>(root: impl SpanView<'a>, facts: &Facts) -> EngineTimes {
 }
 
 /// Attributes a read with TiKV's stages. See [`attribute_hop`] for `is_complete`.
-fn attribute_stages<'a, V: SpanView<'a>>(
+fn attribute_stages<'a, S: SpanSet>(
     timeline: &mut Timeline,
-    root: V,
-    stages: &Stages<V>,
+    assembly: &Assembly<'a, S>,
+    root: S::View<'a>,
+    stages: &Stages<S::View<'a>>,
     facts: &Facts,
     is_complete: bool,
 ) {
@@ -261,7 +283,7 @@ fn attribute_stages<'a, V: SpanView<'a>>(
     let confirmed = apply_reads.start_ns().saturating_sub(apply.unwrap_or(0));
     timeline.until(propose.end_ns().min(confirmed.max(propose.start_ns())), WaitState::Propose);
     if facts.asked_leader() && apply_reads.nanoseconds(Key::Quorum).is_some() {
-        attribute_hop(timeline, stages, confirmed, is_complete);
+        attribute_hop(timeline, assembly, stages, confirmed, is_complete);
     }
     let waited = if apply_reads.nanoseconds(Key::Quorum).is_some() {
         WaitState::Quorum
@@ -280,10 +302,11 @@ fn attribute_stages<'a, V: SpanView<'a>>(
     timeline.with_engine(timeline.end, engine.on_caller(), WaitState::Wake);
 }
 
-/// Attributes a read of the neutral convention, whose child spans are its waits.
-fn attribute_phases<'a, V: SpanView<'a>>(
+/// Attributes a read or write of the neutral convention, whose child spans are its waits.
+fn attribute_phases<'a, S: SpanSet>(
     timeline: &mut Timeline,
-    stages: &Stages<V>,
+    assembly: &Assembly<'a, S>,
+    stages: &Stages<S::View<'a>>,
     facts: &Facts,
 ) {
     let mut gap = WaitState::Unattributed;
@@ -296,12 +319,12 @@ fn attribute_phases<'a, V: SpanView<'a>>(
             _ => {
                 let queued_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
                 timeline.until(span.start_ns().saturating_add(queued_ns), WaitState::Mailbox);
-                if span.has(Key::ErrorType) {
+                if span.has(Key::ErrorType) && !stages.is_cancelled(*span) {
                     gap = WaitState::Backoff;
                     WaitState::NoAnswer
                 } else {
                     if facts.asked_leader() {
-                        attribute_hop(timeline, stages, span.end_ns(), false);
+                        attribute_hop(timeline, assembly, stages, span.end_ns(), false);
                     }
                     WaitState::Quorum
                 }
@@ -317,14 +340,15 @@ fn attribute_phases<'a, V: SpanView<'a>>(
 ///
 /// If the trace `is_complete`, a message without a span was lost, and a later request confirmed the
 /// read. Otherwise the time that the recorded spans cannot split is left to the caller.
-fn attribute_hop<'a, V: SpanView<'a>>(
+fn attribute_hop<'a, S: SpanSet>(
     timeline: &mut Timeline,
-    stages: &Stages<V>,
+    assembly: &Assembly<'a, S>,
+    stages: &Stages<S::View<'a>>,
     confirmed: u64,
     is_complete: bool,
 ) {
-    let time = |step: V, key: Key| step.nanoseconds(key).unwrap_or(0);
-    let deliver = |timeline: &mut Timeline, step: V, transit: WaitState| {
+    let time = |step: S::View<'a>, key: Key| step.nanoseconds(key).unwrap_or(0);
+    let deliver = |timeline: &mut Timeline, step: S::View<'a>, transit: WaitState| {
         let sent = timeline.now.saturating_add(time(step, Key::MessageKept));
         let arrived = step.start_ns().saturating_sub(time(step, Key::Mailbox));
         timeline.until(sent.min(confirmed), WaitState::HopMailbox);
@@ -342,12 +366,7 @@ fn attribute_hop<'a, V: SpanView<'a>>(
     };
     deliver(timeline, request, WaitState::AskLeader);
     let response = steps(MessageKind::ReadIndexResponse).next();
-    let responded = response.map_or(u64::MAX, |response| response.start_ns());
-    let acks = steps(MessageKind::HeartbeatResponse).filter(|ack| {
-        ack.number(Key::Store) == request.number(Key::Store) && ack.start_ns() <= responded
-    });
-    // The leader responds as soon as it has a quorum; later acks change nothing.
-    let acknowledged = acks.map(|ack| ack.end_ns()).min();
+    let acknowledged = quorum_ack(assembly, stages, request, response).map(SpanView::end_ns);
     if !is_complete && (acknowledged.is_none() || response.is_none()) {
         return;
     }
@@ -357,6 +376,37 @@ fn attribute_hop<'a, V: SpanView<'a>>(
     };
     deliver(timeline, response, WaitState::LeaderAnswer);
     timeline.until(confirmed, WaitState::Answer);
+}
+
+/// Returns the step of the ack that completed the leader's quorum for a follower's `request`.
+///
+/// That is the step which sent the `response`, if the store records it. Otherwise it is the ack that
+/// makes a majority of the leader and the peers in the trace, which is exact without learners.
+fn quorum_ack<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    stages: &Stages<S::View<'a>>,
+    request: S::View<'a>,
+    response: Option<S::View<'a>>,
+) -> Option<S::View<'a>> {
+    let responded = response.map_or(u64::MAX, SpanView::start_ns);
+    let is_ack = |step: &S::View<'a>| {
+        MessageKind::from_span(*step) == Some(MessageKind::HeartbeatResponse)
+            && step.number(Key::Store) == request.number(Key::Store)
+            && step.end_ns() >= request.start_ns()
+            && step.start_ns() <= responded
+    };
+    let response = response.map(SpanView::span_id);
+    let step = stages.steps.iter().find(|step| Some(step.span.span_id()) == response);
+    let cause = step.and_then(|step| assembly.traces().view(sender(assembly, step.at)?));
+    cause.filter(is_ack).or_else(|| {
+        let acks = || stages.steps_of(MessageKind::HeartbeatResponse);
+        let asked = stages.steps_of(MessageKind::Heartbeat).map(|step| step.number(Key::Store));
+        let peers: BTreeSet<_> =
+            asked.chain(acks().map(|ack| ack.number(Key::MessageFrom))).flatten().collect();
+        let mut voters = BTreeSet::new();
+        let first = acks().filter(is_ack).filter(|ack| voters.insert(ack.number(Key::MessageFrom)));
+        first.take(peers.len().div_ceil(2).max(1)).last()
+    })
 }
 
 /// Returns the wait state of a read after its index was confirmed.

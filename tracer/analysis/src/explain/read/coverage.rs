@@ -69,7 +69,10 @@ impl Counts {
         self.follower += usize::from(facts.leader.is_some());
         self.disk += usize::from(facts.stay.is_some_and(|wait| wait.disk_ns.is_some()));
         self.stall += usize::from(facts.stay.is_some_and(|wait| wait.poller_ns.is_some()));
-        self.errors += usize::from(facts.error_type.is_some() || stages.failed_attempt().is_some());
+        self.errors += usize::from(
+            facts.error_type.is_some() && !facts.is_cancelled()
+                || stages.failed_attempt().is_some(),
+        );
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::engine::EngineUse;
 use crate::explain::read::facts::{Ack, Facts, MailboxWait, ThreadActivity};
+use crate::explain::read::write::WRITE;
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
@@ -32,7 +33,12 @@ pub(super) fn network_delay((from, to): (i64, i64)) -> String {
 
 /// Describes the share of a read's latency that one wait state took.
 pub(super) fn time_in_state(read: &Attribution, state: WaitState, ns: u64) -> String {
+    let is_write = read.facts.is_traced_write();
     let label = match state {
+        WaitState::Mailbox if is_write => "proposal queue",
+        WaitState::RaftLog if is_write => "Raft log fsync",
+        WaitState::Quorum if is_write => "replication",
+        WaitState::Agreement if is_write => "commit and apply",
         WaitState::Mailbox => "mailbox wait",
         WaitState::AskLeader => "ReadIndex request in transit",
         WaitState::HopMailbox => "ReadIndex message queued",
@@ -60,6 +66,7 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
     if let Some(reason) = &facts.reject {
         evidence.push(match facts.mode.as_deref() {
             Some(RETRIED) => format!("a ReadIndex attempt failed ({reason})"),
+            Some(WRITE) => format!("a proposal failed ({reason})"),
             _ => format!("local read rejected ({reason}), forwarded to raftstore"),
         });
     }
@@ -84,7 +91,8 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
     if let (Some(index), Some(applied)) = (facts.read_index, facts.applied_index)
         && applied < index
     {
-        evidence.push(format!("read index {index}, applied index {applied} on arrival"));
+        let name = if facts.is_traced_write() { "entry" } else { "read" };
+        evidence.push(format!("{name} index {index}, applied index {applied} on arrival"));
     }
 }
 

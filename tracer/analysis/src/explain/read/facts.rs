@@ -1,12 +1,13 @@
-//! The facts recorded in the spans of a read, from which the verdict takes its evidence.
+//! The facts recorded in the spans of a read or write, from which the verdict takes its evidence.
 
 use crate::explain::Cause;
 use crate::explain::logged::{Logged, LoggedWaits, next_step_of};
 use crate::explain::read::engine::EngineUse;
 use crate::explain::read::evidence::RETRIED;
-use crate::explain::read::failures::known_error;
+use crate::explain::read::failures::{is_cancellation, known_error};
 use crate::explain::read::roles::{MessageKind, Role, neutral_role};
-use crate::explain::read::stages::{Stages, Step};
+use crate::explain::read::stages::{Stages, Step, sender};
+use crate::explain::read::write::WRITE;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId};
@@ -116,7 +117,7 @@ impl MailboxWait {
     }
 }
 
-/// A voter's ack in the heartbeat round of a read.
+/// A voter's ack of the heartbeat of a read, or of the append of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ack {
     /// The voter's store.
@@ -153,7 +154,7 @@ pub struct Facts {
     pub region: Option<i64>,
     /// The kind of read.
     pub asked: ReadKind,
-    /// The read mode that served it, `read.mode`.
+    /// The read mode that served it, `read.mode`; `write` for a traced write.
     pub mode: Option<ArcStr>,
     /// Why the local reader rejected it (`reject.reason`), or its first ReadIndex attempt failed.
     pub reject: Option<ArcStr>,
@@ -210,9 +211,26 @@ pub struct Facts {
 impl Facts {
     /// Returns the advice for `cause`. For a read from a log, it is specific to the store and its version.
     pub fn next_step(&self, cause: Cause) -> &'static str {
+        if cause == Cause::Refused && self.is_cancelled() {
+            return "check the client: it disconnected or dropped the request";
+        }
         let version = self.version.as_deref().unwrap_or_default();
         let logged = self.logged.as_deref();
         logged.map_or(cause.next_step(), |entry| next_step_of(&entry.store, version, cause))
+    }
+
+    /// Whether the request is a write, from a trace or from a log.
+    pub fn is_write(&self) -> bool {
+        self.logged.as_ref().map_or_else(|| self.is_traced_write(), |logged| logged.is_write)
+    }
+
+    pub(super) fn is_traced_write(&self) -> bool {
+        self.logged.is_none() && self.mode.as_deref() == Some(WRITE)
+    }
+
+    /// Whether the client went away before the response.
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.error_type.as_deref().is_some_and(is_cancellation)
     }
 
     pub(crate) fn new<'a, V: SpanView<'a>>(root: V, stages: &Stages<V>) -> Facts {
@@ -224,7 +242,7 @@ impl Facts {
         let hops = requests().chain(stages.steps_of(MessageKind::ReadIndexResponse));
         let applied = stages.apply_reads.map(|(_, span)| span);
         let engine = EngineUse::from_span(root);
-        let mode = text(Some(root), Key::Mode);
+        let mode = if stages.is_write { Some(WRITE.into()) } else { text(Some(root), Key::Mode) };
         let has_joined = mode.as_deref() == Some("read_index_batched");
         let has_batch_leader =
             applied.is_some_and(|span| span.links().any(|link| link.kind == Some("batch")));
@@ -273,9 +291,9 @@ impl Facts {
         }
     }
 
-    /// Adds the facts of the neutral convention, which may be on `raft.read` or its children.
+    /// Adds the facts of the neutral convention, which may be on the root or its children.
     fn with_phases<'a, V: SpanView<'a>>(mut self, root: V, stages: &Stages<V>) -> Facts {
-        let attempt = stages.phase(Role::ReadIndex);
+        let attempt = stages.attempts().next_back();
         let spans = || attempt.into_iter().chain(stages.phase(Role::ApplyWait)).chain([root]);
         let number = |key| spans().find_map(|span| span.number(key));
         self.store = self.store.or_else(|| number(Key::Store));
@@ -289,12 +307,13 @@ impl Facts {
         }
         if let Some(failed) = stages.failed_attempt() {
             self.reject = failed.text(Key::ErrorType).cloned();
-            self.mode = Some(RETRIED.into());
+            if !stages.is_write {
+                self.mode = Some(RETRIED.into());
+            }
         }
         self.mode = self.mode.or_else(|| attempt.map(|_| "read_index".into()));
         // A read fails with its last attempt, unless that was one of several concurrent ones.
-        let mut attempts = stages.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
-        let is_confirmed = attempts.any(|(_, span)| !span.has(Key::ErrorType));
+        let is_confirmed = stages.attempts().any(|span| !span.has(Key::ErrorType));
         let last_error =
             attempt.filter(|_| !is_confirmed).and_then(|span| span.text(Key::ErrorType));
         let is_specific = |error: &&ArcStr| known_error(Some(error), "").is_some();
@@ -326,23 +345,24 @@ fn in_front<'a>(apply_reads: impl SpanView<'a>) -> Option<(TraceId, SpanId)> {
     Some((link.trace_id, link.span_id))
 }
 
-/// Returns the acks of the heartbeat round in `stages`, earliest first.
+/// Returns the acks of the heartbeats or appends in `stages`, earliest first.
 pub(crate) fn acks<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
     stages: &Stages<S::View<'a>>,
 ) -> Vec<Ack> {
-    let responses =
-        stages.steps.iter().filter(|step| step.message == Some(MessageKind::HeartbeatResponse));
-    let is_heartbeat =
-        |step: &S::View<'a>| MessageKind::from_span(*step) == Some(MessageKind::Heartbeat);
+    let (request, response) = match stages.is_write {
+        true => (MessageKind::Append, MessageKind::AppendResponse),
+        false => (MessageKind::Heartbeat, MessageKind::HeartbeatResponse),
+    };
+    let responses = stages.steps.iter().filter(|step| step.message == Some(response));
+    let is_heartbeat = |step: &S::View<'a>| MessageKind::from_span(*step) == Some(request);
     let ack = |Step { at, span, .. }: &Step<S::View<'a>>| {
         let store = span.number(Key::MessageFrom)?;
-        let link = assembly.follows(*at).iter().find(|link| link.kind == Some("message"));
-        let cause = link.map(|link| link.from).or_else(|| assembly.parent(*at));
+        let cause = sender(assembly, *at);
         let heartbeat = cause.and_then(|at| assembly.traces().view(at)).filter(is_heartbeat);
         // A store that passes on the read's own context links no ack to its heartbeat.
         let heartbeat = heartbeat.or_else(|| {
-            let mut heartbeats = stages.steps_of(MessageKind::Heartbeat).take(MAX_SEARCHED);
+            let mut heartbeats = stages.steps_of(request).take(MAX_SEARCHED);
             heartbeats.find(|step| step.number(Key::Store) == Some(store))
         });
         Some(Ack {
@@ -358,7 +378,7 @@ pub(crate) fn acks<'a, S: SpanSet>(
     };
     let mut acks: Vec<Ack> = responses.take(MAX_ACKS).filter_map(ack).collect();
     // The ack of another round may have confirmed the read, which then names only its voter.
-    if let Some(attempt) = stages.phase(Role::ReadIndex)
+    if let Some(attempt) = stages.attempts().next_back()
         && let Some(store) = attempt.number(Key::MessageFrom)
     {
         let at_ns = attempt.end_ns();

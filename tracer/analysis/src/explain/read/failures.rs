@@ -1,9 +1,9 @@
-//! The verdict on a read that failed, or that succeeded only after a failed ReadIndex attempt.
+//! The verdict on a read or write that failed, or that succeeded only after a failed attempt.
 
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::causes::Cause;
 use crate::explain::read::evidence::{store_or, the_leader};
-use crate::explain::read::quorum::mailbox_cause;
+use crate::explain::read::quorum::{SLOW_RATIO, mailbox_cause};
 use crate::explain::read::surroundings::Leaders;
 use crate::explain::read::verdict::ReadBaseline;
 use raftlens_model::WaitState;
@@ -53,6 +53,22 @@ const ERRORS: &[(&str, &[&str], Cause, &str)] = &[
 /// The `error.type` of a timeout, and a part of its message.
 const DEADLINE_EXCEEDED: (&str, &str) = ("deadline_exceeded", "no answer within");
 
+/// The verdict on a request whose client went away before it was slow.
+pub(super) const CANCELLED: &str = "cancelled by the client";
+
+/// Whether an `error.type` is a cancellation: that of the convention, of gRPC, or of Go's `context`.
+pub(super) fn is_cancellation(error_type: &str) -> bool {
+    ["cancelled", "canceled", "context.Canceled", "context canceled"]
+        .iter()
+        .any(|name| error_type.eq_ignore_ascii_case(name))
+}
+
+/// Whether a cancelled request was slow by then, so that its wait is what needs an explanation.
+pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
+    let median_ns = context.answered_ns.get(&read.facts.asked);
+    median_ns.is_none_or(|median_ns| read.duration_ns >= median_ns.saturating_mul(SLOW_RATIO))
+}
+
 /// Looks up an error by its type, or by its message if it has no type.
 pub(super) fn known_error(
     error_type: Option<&str>,
@@ -79,6 +95,11 @@ pub(super) fn failure_cause(
 ) -> (Cause, String) {
     let error_type = read.facts.error_type.as_deref();
     match known_error(error_type, message) {
+        Some((Cause::LeaderChange, _))
+            if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
+        {
+            (Cause::LeaderChange, "leader election during the write".to_owned())
+        }
         Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
             leaderless_cause(read, cause, context).unwrap_or_else(|| (cause, sentence.to_owned()))
         }
@@ -99,7 +120,7 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) 
     if read.in_state_ns(WaitState::Mailbox) > read.duration_ns / 2 {
         return mailbox_cause(facts.stay.as_ref());
     }
-    if facts.asked_leader() {
+    if facts.asked_leader() && !facts.is_traced_write() {
         let previous =
             facts.region.and_then(|region| context.around.leaders(region, read.end_ns()).before);
         let leader =

@@ -1,4 +1,4 @@
-//! Explains one Raft read: the facts in its spans, its wait states, and the verdict.
+//! Explains one Raft read or write: the facts in its spans, its wait states, and the verdict.
 
 pub mod attribution;
 mod causes;
@@ -14,7 +14,9 @@ mod roles;
 mod sampling;
 mod stages;
 mod surroundings;
+mod transits;
 pub mod verdict;
+mod write;
 
 pub use causes::Cause;
 pub use coverage::{Capability, Coverage};

@@ -3,7 +3,9 @@
 //!
 //! A blocked node looks like a slow link from inside one trace, because a message waits in the
 //! socket in both cases. The two differ in the node's other spans. An activity explains a wait if it
-//! covers at least half of the wait and ends before the wait does.
+//! covers half of the time by which the wait exceeds a typical one, and ends before the wait does.
+//! Several add up, except routine fsyncs and short stalls: a busy node has those during any wait, and
+//! handles messages between them.
 //!
 //! `raft.persist` and `raft.stall` spans are measured activities. A blocked worker is inferred for
 //! any other span if all of these hold:
@@ -18,7 +20,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use crate::explain::read::attribution::is_store_span;
+use crate::explain::read::attribution::{Attribution, is_store_span};
 use crate::explain::read::roles::Role;
 use crate::explain::read::sampling::ancestors;
 use raftlens_model::assemble::Assembly;
@@ -34,6 +36,8 @@ const MIN_INFERRED_NS: u64 = 10_000_000;
 const MAX_RETAINED: usize = 100_000;
 /// Maximum number of activities compared with one wait.
 const MAX_COMPARED: usize = 1_000;
+/// Maximum number of stores that are considered as followers of a write.
+const MAX_STORES: usize = 64;
 /// Resource attributes that identify a process.
 const PROCESS_KEYS: [&str; 3] = ["service.name", "service.instance.id", "host.name"];
 
@@ -68,6 +72,32 @@ pub(crate) struct NodeActivity {
     /// When the client sent a request that was slow to reach the node, by the trace and the start of
     /// its read.
     sent_ns: BTreeMap<(TraceId, u64), u64>,
+    /// The spans `raft.apply` and `raft.apply_wait`, whether or not they blocked the Raft thread.
+    applies: BTreeSet<Activity>,
+    /// The lengths of all fsyncs and applies, by store.
+    lengths: BTreeMap<(i64, ActivityKind), Log2Histogram>,
+    /// The stores that have recorded a span.
+    stores: BTreeSet<i64>,
+    /// The store of each write without `raft.store_id`, from its process; by end time and trace.
+    write_stores: BTreeMap<(u64, TraceId), i64>,
+    /// The length of the shortest `raft.stall`, in nanoseconds.
+    pub(super) shortest_stall_ns: Option<u64>,
+}
+
+/// Counts of lengths in nanoseconds, by their base-2 logarithm.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct Log2Histogram(BTreeMap<u32, u64>);
+
+impl Log2Histogram {
+    fn add(&mut self, ns: u64) {
+        *self.0.entry(ns.max(1).ilog2()).or_default() += 1;
+    }
+
+    /// Whether `ns` is at least two buckets above the median: two to four times as long.
+    fn is_outlier(&self, ns: u64) -> bool {
+        let shorter = self.0.range(..ns.max(1).ilog2().saturating_sub(1));
+        shorter.map(|(_, count)| count).sum::<u64>() * 2 > self.0.values().sum()
+    }
 }
 
 /// The Raft work of one process.
@@ -113,7 +143,7 @@ impl NodeActivity {
         let process_ids = process_ids(first.traces().resources());
         let process_of = |resource: u32| process_ids.get(resource as usize).copied().unwrap_or(0);
         let mut processes: BTreeMap<usize, Process> = BTreeMap::new();
-        let mut suspects = Vec::new();
+        let (mut suspects, mut writes, mut apply_waits) = (Vec::new(), Vec::new(), Vec::new());
         for assembly in parts {
             for (at, span) in assembly.traces().views().enumerate() {
                 let role = Role::from_span(span);
@@ -124,7 +154,9 @@ impl NodeActivity {
                 let process = processes.entry(process_of(span.resource())).or_default();
                 process.stores.extend(span.number(Key::Store));
                 match role {
-                    Role::Read => {
+                    Role::Read | Role::Write => {
+                        writes
+                            .extend((role == Role::Write && !span.has(Key::Store)).then_some(span));
                         process.read_ends_ns.push(span.end_ns());
                         if let Some(inbound) = inbound_wait(assembly, at, process_of) {
                             self.add_inbound((span.trace_id(), span.start_ns()), inbound.start);
@@ -135,13 +167,34 @@ impl NodeActivity {
                     | Role::Heartbeat
                     | Role::Propose
                     | Role::ApplyReads
-                    | Role::ReadIndex => {
+                    | Role::ReadIndex
+                    | Role::Commit => {
                         process.progress_ns.push(span.end_ns());
+                    }
+                    Role::ApplyWait if span.duration_ns() >= MIN_MEASURED_NS => {
+                        apply_waits.push(span);
                     }
                     _ => self.add_measured(span, role),
                 }
             }
         }
+        let only_store = |span: S::View<'_>| {
+            let stores = &processes.get(&process_of(span.resource()))?.stores;
+            stores.first().copied().filter(|_| stores.len() == 1)
+        };
+        for span in writes {
+            let key = (span.end_ns().max(span.start_ns()), span.trace_id());
+            self.write_stores.extend(only_store(span).map(|store| (key, store)));
+        }
+        // Where applies have no span, the reads that waited for them show when they ran.
+        for span in apply_waits {
+            let store = only_store(span);
+            let store = store.filter(|id| !self.lengths.contains_key(&(*id, ActivityKind::Apply)));
+            let period = span.start_ns()..span.end_ns();
+            self.applies.extend(store.map(|store| measured(store, period, ActivityKind::Apply)));
+        }
+        let stores = processes.values().flat_map(|process| &process.stores);
+        self.stores.extend(stores.take(MAX_STORES.saturating_sub(self.stores.len())));
         let has_store = |span: &S::View<'_>| {
             processes
                 .get(&process_of(span.resource()))
@@ -155,8 +208,13 @@ impl NodeActivity {
                 processes.get(&id).map(|process| (id, process))
             });
         }
-        while self.activities.len() > MAX_RETAINED {
-            self.activities.pop_first();
+        for activities in [&mut self.activities, &mut self.applies] {
+            while activities.len() > MAX_RETAINED {
+                activities.pop_first();
+            }
+        }
+        while self.write_stores.len() > MAX_RETAINED {
+            self.write_stores.pop_first();
         }
     }
 
@@ -169,15 +227,21 @@ impl NodeActivity {
     fn add_measured<'a>(&mut self, span: impl SpanView<'a>, role: Role) {
         let (kind, start_ns, end_ns) = match (role, span.nanoseconds(Key::Mailbox)) {
             (Role::Persist, _) => (ActivityKind::Persist, span.start_ns(), span.end_ns()),
+            (Role::Apply, _) => (ActivityKind::Apply, span.start_ns(), span.end_ns()),
             (Role::Stall, Some(lag_ns)) => {
+                self.shortest_stall_ns = Some(self.shortest_stall_ns.unwrap_or(lag_ns).min(lag_ns));
                 (ActivityKind::Stall, span.start_ns().saturating_sub(lag_ns), span.start_ns())
             }
             _ => return,
         };
-        if let Some(store) = span.number(Key::Store)
-            && end_ns.saturating_sub(start_ns) >= MIN_MEASURED_NS
-        {
-            self.activities.insert(Activity { end_ns, start_ns, store, kind, has_resumed: true });
+        let Some(store) = span.number(Key::Store) else { return };
+        let activity = measured(store, start_ns..end_ns, kind.clone());
+        let is_apply = kind == ActivityKind::Apply;
+        if kind != ActivityKind::Stall && self.lengths.len() < MAX_RETAINED {
+            self.lengths.entry((store, kind)).or_default().add(activity.length_ns());
+        }
+        if activity.length_ns() >= MIN_MEASURED_NS {
+            if is_apply { &mut self.applies } else { &mut self.activities }.insert(activity);
         }
     }
 
@@ -266,21 +330,20 @@ impl NodeActivity {
         wait: &Range<u64>,
         is_involved: impl Fn(i64) -> bool,
     ) -> Option<&Activity> {
-        let length = wait.end.saturating_sub(wait.start);
-        // The slack allows for residual clock error between nodes.
-        let latest_ns = wait.end.saturating_add(length / 20);
-        let from = Activity {
-            end_ns: wait.start,
-            start_ns: 0,
-            store: i64::MIN,
-            kind: ActivityKind::Persist,
-            has_resumed: false,
-        };
-        let overlapping =
-            self.activities.range(from..).take_while(|activity| activity.end_ns <= latest_ns);
+        self.explain_excess(wait, 0, is_involved)
+    }
+
+    /// Like [`explain`](Self::explain), for a wait that typically takes `typical_ns`.
+    pub(super) fn explain_excess(
+        &self,
+        wait: &Range<u64>,
+        typical_ns: u64,
+        is_involved: impl Fn(i64) -> bool,
+    ) -> Option<&Activity> {
+        let length = excess_ns(wait, typical_ns);
         let mut covered: BTreeMap<(&ActivityKind, i64), (u64, &Activity)> = BTreeMap::new();
-        for activity in
-            overlapping.take(MAX_COMPARED).filter(|activity| is_involved(activity.store))
+        for activity in ending_in(&self.activities, wait)
+            .filter(|activity| is_involved(activity.store) && self.is_significant(activity, wait))
         {
             let ends_wait = wait.end.saturating_sub(activity.end_ns) <= activity.length_ns() / 10;
             if !activity.has_resumed && !ends_wait {
@@ -297,6 +360,90 @@ impl NodeActivity {
         }
         covered.into_values().find(|(sum, _)| *sum > length / 2).map(|(_, activity)| activity)
     }
+
+    /// Whether an activity is more than the background of a busy node: it lasted a third of `wait`,
+    /// or it is an unusually slow fsync or apply.
+    fn is_significant(&self, activity: &Activity, wait: &Range<u64>) -> bool {
+        let Activity { store, kind, .. } = activity;
+        activity.length_ns() >= wait.end.saturating_sub(wait.start) / 3
+            || matches!(kind, ActivityKind::Blocked(_))
+            || (self.lengths.get(&(*store, kind.clone())))
+                .is_some_and(|lengths| lengths.is_outlier(activity.length_ns()))
+    }
+
+    /// Whether an activity on `store` covers the second half of `wait`, and goes on after it.
+    pub(super) fn is_busy(&self, store: i64, wait: &Range<u64>) -> bool {
+        let length = wait.end.saturating_sub(wait.start);
+        let covers = |activity: &Activity| {
+            activity.store == store && activity.start_ns < wait.start + length / 2
+        };
+        ending_in(&self.activities, &(wait.end..u64::MAX)).any(covers)
+    }
+
+    /// Returns the fsyncs of `store` that a write depended on from its proposal to its commit: the
+    /// one in progress, its own, and significant later ones, which block the Raft loop.
+    pub(super) fn fsyncs(&self, store: i64, wait: &Range<u64>) -> Vec<Range<u64>> {
+        let is_fsync =
+            |found: &&Activity| found.store == store && found.kind == ActivityKind::Persist;
+        let mut is_persisted = false;
+        let fsyncs = ending_in(&self.activities, wait).filter(is_fsync).filter(|fsync| {
+            let is_needed = !is_persisted;
+            is_persisted |= fsync.start_ns >= wait.start;
+            is_needed || self.is_significant(fsync, wait)
+        });
+        fsyncs.map(|fsync| fsync.start_ns..fsync.end_ns).collect()
+    }
+
+    /// Returns the applies of `store` during `wait`, and whether each is significant. A write is often
+    /// answered from inside the apply of its batch, so that may end after it.
+    pub(super) fn applies(&self, store: i64, wait: &Range<u64>) -> Vec<(Range<u64>, bool)> {
+        let until_ns = wait.end.saturating_add(wait.end.saturating_sub(wait.start));
+        let applies = ending_in(&self.applies, &(wait.start..until_ns))
+            .filter(|apply| apply.store == store && apply.start_ns < wait.end);
+        applies
+            .map(|apply| (apply.start_ns..apply.end_ns, self.is_significant(apply, wait)))
+            .collect()
+    }
+
+    /// Whether `store` records both its fsyncs and its applies.
+    pub(super) fn is_measured(&self, store: i64) -> bool {
+        [ActivityKind::Persist, ActivityKind::Apply]
+            .into_iter()
+            .all(|kind| self.lengths.contains_key(&(store, kind)))
+    }
+
+    /// Iterates over the stores that have recorded a span.
+    pub(super) fn stores(&self) -> impl Iterator<Item = i64> {
+        self.stores.iter().copied()
+    }
+
+    /// Returns the store of the process that recorded `write`.
+    pub(super) fn store_of(&self, write: &Attribution) -> Option<i64> {
+        self.write_stores.get(&(write.end_ns(), write.trace_id)).copied()
+    }
+}
+
+/// Returns the part of `wait` that needs an explanation, in nanoseconds: what exceeds `typical_ns`,
+/// and at least half.
+pub(super) fn excess_ns(wait: &Range<u64>, typical_ns: u64) -> u64 {
+    let length = wait.end.saturating_sub(wait.start);
+    length - typical_ns.min(length / 2)
+}
+
+fn measured(store: i64, period: Range<u64>, kind: ActivityKind) -> Activity {
+    Activity { end_ns: period.end, start_ns: period.start, store, kind, has_resumed: true }
+}
+
+/// Iterates over the activities that end during `wait`, or within 5% after it, which allows for
+/// residual clock error between nodes.
+fn ending_in<'a>(
+    activities: &'a BTreeSet<Activity>,
+    wait: &Range<u64>,
+) -> impl Iterator<Item = &'a Activity> + use<'a> {
+    let latest_ns = wait.end.saturating_add(wait.end.saturating_sub(wait.start) / 20);
+    let from = measured(i64::MIN, 0..wait.start, ActivityKind::Persist);
+    let ending = activities.range(from..).take_while(move |activity| activity.end_ns <= latest_ns);
+    ending.take(MAX_COMPARED)
 }
 
 impl Activity {

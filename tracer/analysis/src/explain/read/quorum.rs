@@ -7,10 +7,11 @@ use crate::explain::read::causes::Cause;
 use crate::explain::read::evidence::{network_delay, on_store, store_or};
 use crate::explain::read::facts::{Ack, MailboxWait, ThreadActivity};
 use crate::explain::read::verdict::ReadBaseline;
+use crate::explain::read::write::replication_cause;
 use raftlens_model::WaitState;
 
-/// A quorum wait above this multiple of the median is slow in itself, as for whole reads.
-const SLOW_QUORUM: u64 = 3;
+/// A wait above this multiple of the median is slow, as whole reads are by default.
+pub(super) const SLOW_RATIO: u64 = 3;
 
 /// Explains a mailbox wait by what the Raft thread did during it.
 pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> (Cause, String) {
@@ -51,7 +52,10 @@ pub(super) fn ack_window(wait: &Range<u64>) -> Range<u64> {
 /// Returns the ack that completed the read's quorum, if it was recorded.
 pub(super) fn completing_ack(read: &Attribution) -> Option<&Ack> {
     let wait = read.longest_interval(WaitState::Quorum)?;
-    read.facts.acks.iter().find(|ack| ends_wait(ack.at_ns, &wait))
+    let acks = || read.facts.acks.iter().filter(|ack| ends_wait(ack.at_ns, &wait));
+    // A quorum of five needs a second ack, and that of a learner does not count.
+    let last_tenth_ns = wait.end - (wait.end - wait.start) / 10;
+    acks().find(|ack| ack.at_ns >= last_tenth_ns).or_else(|| acks().next())
 }
 
 /// Returns the voter that completed the read's quorum, from its own trace or a concurrent one.
@@ -66,7 +70,7 @@ pub(super) fn completing_voter(read: &Attribution, context: &ReadBaseline) -> Op
 pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
     let facts = &read.facts;
     let wait_ns = read.in_state_ns(WaitState::Quorum);
-    let is_slow = context.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_QUORUM));
+    let is_slow = context.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_RATIO));
     let reject = facts.reject.as_deref();
     if !is_slow {
         if reject == Some("suspect") || facts.lease.as_deref() == Some("suspect") {
@@ -105,12 +109,20 @@ fn untraced_round_cause(
         if let Some(link) = context.around.slow_link_between(leader, voter, &wait) {
             return (Cause::QuorumNetwork, network_delay(link));
         }
+        let typical_ns = context.typical_ns(read, WaitState::Quorum);
+        let transits = &context.around.spans.transits;
+        if let Some((link, _)) = transits.slow_link(leader, voter, &wait, typical_ns) {
+            return (Cause::QuorumNetwork, network_delay(link));
+        }
         if context.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
             let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
             return (Cause::QuorumNetwork, sentence);
         }
     }
     let sentence = match voter {
+        _ if facts.is_traced_write() => {
+            return replication_cause(read, WaitState::Quorum, context);
+        }
         Some(voter) => format!("slow quorum, completed by store {voter}"),
         None if facts.asked_leader() => {
             format!("slow ReadIndex on {} (link or quorum)", store_or(facts.store, "a follower"))
@@ -120,11 +132,12 @@ fn untraced_round_cause(
     (Cause::QuorumSlow, sentence)
 }
 
-/// Finds the longest leg of a heartbeat round trip. The voter handled the heartbeat at `asked_ns`.
+/// Finds the longest leg of a heartbeat or append round trip. The voter handled the message at `asked_ns`.
 fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, String) {
     let started_ns =
         read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |wait| wait.start);
     let voter = ack.store;
+    let message = if read.facts.is_traced_write() { "append" } else { "heartbeat" };
     let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
     let minus =
         |total: u64, first, second| total.saturating_sub(ns(first)).saturating_sub(ns(second));
@@ -140,7 +153,7 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
         return match mailbox_cause(longer(ack.kept_by_leader, ack.at_leader).as_ref()) {
             // That cause applies only to a follower's request.
             (Cause::ReadIndexLate, _) => {
-                (Cause::QuorumSlow, "the leader sent its heartbeat late".to_owned())
+                (Cause::QuorumSlow, format!("the leader sent its {message} late"))
             }
             other => other,
         };
@@ -155,7 +168,7 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     }
     if longest == inbound && ack.at_leader.is_none() && ack.kept_by_voter.is_none() {
         // Without queueing times, the voter's thread and the return link are indistinguishable.
-        return (Cause::QuorumVoter, format!("late heartbeat ack from store {voter}"));
+        return (Cause::QuorumVoter, format!("late {message} ack from store {voter}"));
     }
     let sentence = match (read.facts.leader.or(read.facts.store), longest == outbound) {
         (Some(leader), true) => network_delay((leader, voter)),

@@ -1,4 +1,4 @@
-//! The span convention for Raft reads: the role that a span name stands for.
+//! The span convention for Raft reads and writes: the role that a span name stands for.
 //!
 //! `docs/own-store.md` documents it. Besides the neutral `raft.*` names, the stage names of TiKV's
 //! read path, which `raftlens-core` records, are valid.
@@ -12,7 +12,11 @@ pub(crate) enum Role {
     Read,
     /// One ReadIndex attempt, from the request to the confirmed index.
     ReadIndex,
-    /// The wait until the applied index reaches the read index.
+    /// A whole write on the node that proposes it.
+    Write,
+    /// One proposal, from the request until its entry is committed.
+    Commit,
+    /// The wait until the applied index reaches the read index, or the entry of a write.
     ApplyWait,
     /// Reading the state machine.
     StorageRead,
@@ -39,9 +43,11 @@ pub(crate) enum Role {
 }
 
 /// The neutral span names.
-pub(crate) const NEUTRAL_NAMES: [(&str, Role); 9] = [
+pub(crate) const NEUTRAL_NAMES: [(&str, Role); 11] = [
     ("raft.read", Role::Read),
     ("raft.read_index", Role::ReadIndex),
+    ("raft.write", Role::Write),
+    ("raft.commit", Role::Commit),
     ("raft.apply_wait", Role::ApplyWait),
     ("raft.storage_read", Role::StorageRead),
     ("raft.step", Role::Step),
@@ -52,6 +58,11 @@ pub(crate) const NEUTRAL_NAMES: [(&str, Role); 9] = [
 ];
 
 impl Role {
+    /// Whether the span is one attempt to get a quorum.
+    pub(crate) fn is_attempt(self) -> bool {
+        matches!(self, Role::ReadIndex | Role::Commit)
+    }
+
     /// Returns the role of a span. TiKV's names are common words, so they count only inside a read
     /// or together with `raft.store_id`.
     pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<Role> {
@@ -75,13 +86,15 @@ pub(crate) fn neutral_role(name: &str) -> Option<Role> {
     NEUTRAL_NAMES.iter().find(|(known, _)| *known == name).map(|(_, role)| *role)
 }
 
-/// The Raft messages that a read causes.
+/// The Raft messages that a read or a write causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MessageKind {
     Heartbeat,
     HeartbeatResponse,
     ReadIndex,
     ReadIndexResponse,
+    Append,
+    AppendResponse,
 }
 
 impl MessageKind {
@@ -94,6 +107,10 @@ impl MessageKind {
             }
             "read_index" | "MsgReadIndex" => Some(MessageKind::ReadIndex),
             "read_index_response" | "MsgReadIndexResp" => Some(MessageKind::ReadIndexResponse),
+            "append" | "MsgAppend" | "MsgApp" => Some(MessageKind::Append),
+            "append_response" | "MsgAppendResponse" | "MsgAppResp" => {
+                Some(MessageKind::AppendResponse)
+            }
             _ => None,
         }
     }

@@ -1,22 +1,23 @@
-//! Collects the spans that one read caused, through children and links on any node, by their roles.
+//! Collects the spans that one read or write caused, through children and links on any node, by their roles.
 
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::read::failures::known_error;
+use crate::explain::read::failures::{is_cancellation, known_error};
 use crate::explain::read::roles::{MessageKind, Role};
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
-/// The spans of one read.
+/// The spans of one read or write.
 pub(crate) struct Stages<V> {
+    pub(crate) is_write: bool,
     pub(crate) route: Option<V>,
     pub(crate) propose: Option<V>,
     pub(crate) inspect: Option<V>,
     pub(crate) apply_reads: Option<(usize, V)>,
-    /// The `raft.read_index`, `raft.apply_wait` and `raft.storage_read` spans, by start time.
+    /// The attempts, and the `raft.apply_wait` and `raft.storage_read` spans, by start time.
     pub(crate) phases: Vec<(Role, V)>,
     /// Handled messages, by start time.
     pub(crate) steps: Vec<Step<V>>,
@@ -68,6 +69,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
     pub(crate) fn new<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
         let spans = assembly.traces();
         let mut stages = Stages {
+            is_write: spans.view(root).and_then(Role::from_span) == Some(Role::Write),
             route: None,
             propose: None,
             inspect: None,
@@ -115,7 +117,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
                 self.steps.push(Step { at, span, message: MessageKind::from_span(span) });
                 true
             }
-            Some(role @ (Role::ReadIndex | Role::ApplyWait | Role::StorageRead)) => {
+            Some(role @ (Role::ReadIndex | Role::Commit | Role::ApplyWait | Role::StorageRead)) => {
                 self.phases.push((role, span));
                 true
             }
@@ -150,11 +152,21 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         self.phases.iter().rfind(|(found, _)| *found == role).map(|(_, span)| *span)
     }
 
-    /// Returns the first failed ReadIndex attempt, preferring one with a more specific error than a
-    /// timeout.
+    /// Iterates over the `raft.read_index` or `raft.commit` spans.
+    pub(crate) fn attempts(&self) -> impl DoubleEndedIterator<Item = V> {
+        self.phases.iter().filter(|(role, _)| role.is_attempt()).map(|(_, span)| *span)
+    }
+
+    /// Whether `attempt` is the last one, and ended because the client went away.
+    pub(crate) fn is_cancelled(&self, attempt: V) -> bool {
+        attempt.text(Key::ErrorType).is_some_and(|error| is_cancellation(error))
+            && self.attempts().next_back().is_some_and(|last| last.span_id() == attempt.span_id())
+    }
+
+    /// Returns the first failed attempt, preferring one with a more specific error than a timeout.
     pub(crate) fn failed_attempt(&self) -> Option<V> {
-        let attempts = self.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
-        let failed = attempts.filter_map(|(_, span)| Some((*span, span.text(Key::ErrorType)?)));
+        let attempts = self.attempts().filter(|span| !self.is_cancelled(*span));
+        let failed = attempts.filter_map(|span| Some((span, span.text(Key::ErrorType)?)));
         failed.min_by_key(|(_, error)| known_error(Some(error), "").is_none()).map(|(span, _)| span)
     }
 
@@ -168,6 +180,12 @@ impl<'a, V: SpanView<'a>> Stages<V> {
     pub(crate) fn steps_of(&self, kind: MessageKind) -> impl Iterator<Item = V> {
         self.steps.iter().filter(move |step| step.message == Some(kind)).map(|step| step.span)
     }
+}
+
+/// Returns the span that sent the message of the step at index `at`: its `message` link or its parent.
+pub(super) fn sender<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> Option<usize> {
+    let link = assembly.follows(at).iter().find(|link| link.kind == Some("message"));
+    link.map(|link| link.from).or_else(|| assembly.parent(at))
 }
 
 fn keep_first<'a, V: SpanView<'a>>(slot: &mut Option<V>, span: V) -> bool {

@@ -14,14 +14,18 @@ use crate::explain::read::facts::{Ack, MailboxWait};
 use crate::explain::read::failures::known_error;
 use crate::explain::read::node_activity::NodeActivity;
 use crate::explain::read::quorum::{ack_window, completing_ack};
-use crate::explain::read::roles::Role;
+use crate::explain::read::roles::{Role, neutral_role};
 use crate::explain::read::sampling::Selection;
+use crate::explain::read::transits::{MIN_SLOW_TRANSIT_NS, Transits};
+use crate::explain::read::write::split_write;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
-/// Minimum transit time that is evidence of a slow link, in nanoseconds.
-const MIN_SLOW_TRANSIT_NS: u64 = 1_000_000;
+/// A stall that only a fine-grained detector records, in nanoseconds: twice the adapters' threshold.
+const SHORT_STALL_NS: u64 = 10_000_000;
+/// Maximum number of selections retained: more than the requests of one window.
+const MAX_SELECTIONS: usize = 1 << 18;
 /// Maximum number of entries retained per link, region or leader.
 const MAX_RETAINED: usize = 100_000;
 /// Maximum number of heartbeat RPCs compared with one wait.
@@ -70,22 +74,25 @@ pub(crate) struct SpanContext {
     pub(super) activity: NodeActivity,
     /// Slow `raft.heartbeat` RPCs: end, start, leader and voter.
     heartbeat_rpcs: BTreeSet<(u64, u64, i64, i64)>,
-    /// The selection of each tail-sampled read, by trace and end time.
-    selections: BTreeMap<(TraceId, u64), Selection>,
+    /// The selection of each tail-sampled read and write, by end time and trace.
+    selections: BTreeMap<(u64, TraceId), Selection>,
+    /// Collected only around writes; without them, the reads have all messages.
+    pub(super) transits: Transits,
 }
 
 impl SpanContext {
     /// Adds the spans in `parts`, which must share their resources and cover one time range.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
-        let mut has_raft_spans = false;
+        let (mut has_raft_spans, mut has_writes) = (false, false);
         for assembly in parts {
             for (at, span) in assembly.traces().views().enumerate() {
                 let role = Role::from_span(span);
                 has_raft_spans |= role.is_some();
                 match role {
-                    Some(Role::Read) => {
+                    Some(Role::Read | Role::Write) => {
+                        has_writes |= role == Some(Role::Write);
                         let selection = Selection::new(assembly, at);
-                        let key = (span.trace_id(), span.end_ns().max(span.start_ns()));
+                        let key = (span.end_ns().max(span.start_ns()), span.trace_id());
                         self.selections.extend(selection.map(|selection| (key, selection)));
                     }
                     Some(Role::Heartbeat) => self.add_heartbeat_rpc(span),
@@ -96,6 +103,33 @@ impl SpanContext {
         if has_raft_spans {
             self.activity.observe(parts);
         }
+        for assembly in parts.iter().filter(|_| has_writes) {
+            let spans = assembly.traces().views().enumerate();
+            for (at, _) in spans.filter(|(_, span)| neutral_role(span.name()) == Some(Role::Step)) {
+                self.transits.add_step(assembly, at);
+            }
+        }
+        while self.selections.len() > MAX_SELECTIONS {
+            self.selections.pop_first();
+        }
+    }
+
+    /// Splits the waits of a traced write by the spans of its store; see `write.rs`.
+    pub(crate) fn split_write(&self, mut request: Attribution) -> Attribution {
+        if request.facts.is_traced_write() {
+            split_write(&mut request, self);
+        }
+        request
+    }
+
+    /// Whether a stall that explains a wait of `wait_ns` would have been recorded: the input has one
+    /// that short or shorter than any fault, or the store accounts for the time of its Raft threads.
+    pub(super) fn detects_stalls(&self, read: &Attribution, wait_ns: u64) -> bool {
+        read.facts.stay.is_some_and(|wait| wait.poller_ns.is_some())
+            || self
+                .activity
+                .shortest_stall_ns
+                .is_some_and(|stall_ns| stall_ns <= wait_ns.max(SHORT_STALL_NS))
     }
 
     fn add_heartbeat_rpc<'a>(&mut self, span: impl SpanView<'a>) {
@@ -124,12 +158,12 @@ impl SpanContext {
 
     /// Returns how a read was selected, if the input is tail-sampled.
     pub(crate) fn selection(&self, read: &Attribution) -> Option<Selection> {
-        self.selections.get(&(read.trace_id, read.end_ns())).copied()
+        self.selections.get(&(read.end_ns(), read.trace_id)).copied()
     }
 
     /// Forgets the selection of a read that has been judged.
     pub(crate) fn forget(&mut self, read: &Attribution) {
-        self.selections.remove(&(read.trace_id, read.end_ns()));
+        self.selections.remove(&(read.end_ns(), read.trace_id));
     }
 
     /// Extends a read back to the client's call, if its request waited in the socket of a blocked

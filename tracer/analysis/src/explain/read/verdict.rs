@@ -1,4 +1,4 @@
-//! The verdict on a read: its cause in one sentence, with evidence.
+//! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
 //! The dominant wait state says where to look, and the spans recorded there say why. Every cause
 //! rests on recorded evidence; without any, the verdict is [`Cause::Unknown`]. A lost message leaves
@@ -14,17 +14,20 @@ use crate::explain::read::evidence::{
     add_facts, network_delay, on_store, store_or, the_leader, time_in_state,
 };
 use crate::explain::read::facts::{Facts, ReadKind};
-use crate::explain::read::failures::{failure_cause, is_timeout, known_error};
+use crate::explain::read::failures::{CANCELLED, failure_cause, is_timeout, known_error, was_slow};
 use crate::explain::read::node_activity::{Activity, ActivityKind};
 use crate::explain::read::quorum::{completing_voter, mailbox_cause, quorum_cause};
 use crate::explain::read::surroundings::Surroundings;
+use crate::explain::read::write::{
+    FollowerDelay, dominant_state, follower_delay, replication_cause,
+};
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
 
-/// The verdict on one read.
+/// The verdict on one read or write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
     /// The cause.
@@ -40,6 +43,11 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Returns the label for reports: that of the cause, or `cancelled` if the client went away.
+    pub fn label(&self) -> &'static str {
+        if self.sentence == CANCELLED { "cancelled" } else { self.cause.as_str() }
+    }
+
     /// Replaces the verdict with one that was stored when more context was available.
     pub(crate) fn replaced_by(self, stored: StoredVerdict) -> Verdict {
         let StoredVerdict { cause, sentence, evidence, .. } = stored;
@@ -85,6 +93,23 @@ impl ReadBaseline {
     pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> ReadBaseline {
         self.around.spans.observe(std::slice::from_ref(assembly));
         self
+    }
+
+    /// Returns the time that requests like `request` typically spend in `state`, in nanoseconds. It is
+    /// known for the waits that include a round trip, and is negligible for the others.
+    pub(super) fn typical_ns(&self, request: &Attribution, state: WaitState) -> u64 {
+        match state {
+            WaitState::Quorum => self.quorum_ns,
+            WaitState::Agreement => self.answered_ns.get(&request.facts.asked).copied(),
+            _ => None,
+        }
+        .unwrap_or(0)
+    }
+
+    /// Splits the waits of a write by the fsyncs and applies of its store, which are outside its
+    /// trace, as [`judge`] does. A read is returned unchanged.
+    pub fn split_write(&self, request: Attribution) -> Attribution {
+        self.around.spans.split_write(request)
     }
 }
 
@@ -136,27 +161,40 @@ pub fn median(mut values: Vec<u64>) -> Option<u64> {
     (!values.is_empty()).then(|| *values.select_nth_unstable(middle).1)
 }
 
-/// Explains the latency or the failure of a read.
+/// Explains the latency or the failure of a read or write.
 pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
     if let Some(logged) = &read.facts.logged {
         return logged::judge(read, logged, &context.around.logs);
     }
+    let write = read.facts.is_traced_write().then(|| context.split_write(read.clone()));
+    let read = write.as_ref().unwrap_or(read);
     let extended = context.around.spans.with_socket_wait(read);
     let read = extended.as_ref().unwrap_or(read);
     let facts = &read.facts;
-    let largest = read.largest();
+    let largest = if write.is_some() { dominant_state(read, context) } else { read.largest() };
     let (state, state_ns) = largest.map_or((None, 0), |(state, ns)| (Some(state), ns));
     let mut evidence: Vec<_> =
         largest.map(|(state, ns)| time_in_state(read, state, ns)).into_iter().collect();
-    evidence.extend(facts.error.iter().map(|error| format!("failed with: {error}")));
+    let error = facts.error.as_ref().filter(|_| !facts.is_cancelled());
+    evidence.extend(error.map(|error| format!("failed with: {error}")));
+    if facts.is_cancelled() {
+        evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
+    }
     let activity = state.and_then(|state| blocking_activity(read, state, context));
-    let (cause, sentence) = match (activity, &facts.error, state, &facts.waits_in) {
+    let (cause, mut sentence) = match (activity, error, state, &facts.waits_in) {
+        _ if facts.is_cancelled() && !was_slow(read, context) => {
+            (Cause::Refused, CANCELLED.to_owned())
+        }
         (Some(activity), ..) => activity_cause(read, activity, &mut evidence),
         (_, Some(error), ..) => failure_cause(read, error, context),
         (.., Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
         (.., Some(state), _) => state_cause(read, state, context),
         (.., None, None) => unknown(),
     };
+    if cause == Cause::QuorumNetwork && !context.around.spans.detects_stalls(read, state_ns) {
+        sentence.push_str(", or CPU starvation");
+        evidence.push("no raft.stall spans: a starved process looks like a slow link".to_owned());
+    }
     add_facts(facts, &mut evidence);
     if cause == Cause::Unknown {
         evidence.clear();
@@ -171,7 +209,8 @@ fn blocking_activity<'a>(
     context: &'a ReadBaseline,
 ) -> Option<&'a Activity> {
     let facts = &read.facts;
-    if facts.error.as_deref().is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error)) {
+    let is_rejected = |error| !is_timeout(facts.error_type.as_deref(), error);
+    if facts.error.as_deref().is_some_and(is_rejected) && !facts.is_cancelled() {
         return None;
     }
     let wait = read.longest_interval(state)?;
@@ -179,10 +218,20 @@ fn blocking_activity<'a>(
     let is_own_or_leader = |store| is_own(store) || Some(store) == facts.leader;
     let activity = &context.around.spans.activity;
     match state {
-        WaitState::Quorum => {
-            let voter = completing_voter(read, context);
-            activity.explain(&wait, is_own_or_leader).or_else(|| {
-                activity.explain(&wait, |store| voter.is_none_or(|voter| voter == store))
+        WaitState::Quorum | WaitState::Agreement => {
+            let typical_ns = context.typical_ns(read, state);
+            activity.explain_excess(&wait, typical_ns, is_own_or_leader).or_else(|| {
+                match (completing_voter(read, context), facts.store) {
+                    (None, Some(leader)) if facts.is_traced_write() => {
+                        match follower_delay(leader, &wait, typical_ns, &context.around.spans)? {
+                            FollowerDelay::Activity(activity) => Some(activity),
+                            FollowerDelay::Link(_) => None,
+                        }
+                    }
+                    (voter, _) => activity.explain_excess(&wait, typical_ns, |store| {
+                        voter.is_none_or(|voter| voter == store)
+                    }),
+                }
             })
         }
         WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
@@ -193,7 +242,10 @@ fn blocking_activity<'a>(
         WaitState::ApplyLag => {
             activity.explain(&wait, is_own).filter(|found| found.kind == ActivityKind::Persist)
         }
-        WaitState::EngineRead | WaitState::EngineSnapshot | WaitState::Backoff => None,
+        WaitState::EngineRead
+        | WaitState::EngineSnapshot
+        | WaitState::Backoff
+        | WaitState::Applying => None,
         _ => activity.explain(&wait, is_own),
     }
 }
@@ -300,7 +352,9 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         {
             (Cause::DiskSync, format!("apply delayed by a Raft log fsync{on}"))
         }
-        WaitState::ApplyLag => apply_lag(facts),
+        WaitState::ApplyLag | WaitState::Applying => apply_lag(facts),
+        WaitState::RaftLog => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
+        WaitState::Agreement => replication_cause(read, state, context),
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
             (Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
@@ -317,17 +371,15 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
                 Some((cause, sentence)) => (cause, sentence.to_owned()),
                 None if facts.reject.is_some() => {
-                    (Cause::QuorumSlow, format!("ReadIndex{on} failed and was retried"))
+                    let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
+                    (Cause::QuorumSlow, format!("{attempt}{on} failed and was retried"))
                 }
                 None => unknown(),
             }
         }
         // Only logs yield these states, and `logged` judges their requests.
-        WaitState::Agreement
-        | WaitState::Queue
+        WaitState::Queue
         | WaitState::AsyncSnapshot
-        | WaitState::RaftLog
-        | WaitState::Applying
         | WaitState::Lock
         | WaitState::Timestamp
         | WaitState::Planning

@@ -129,7 +129,7 @@ pub struct Explained {
     pub sent_again: u64,
     /// The aggregates over all reads.
     pub reads: ReadTotals,
-    /// The aggregates over the writes in store logs, which are judged like reads.
+    /// The aggregates over the writes in traces and store logs, which are judged like reads.
     pub writes: ReadTotals,
     /// The critical paths of all requests. Excludes the work of stores if the input has reads.
     pub paths: PathTotals,
@@ -276,12 +276,14 @@ impl Explainer {
             found.paths.set_restricted();
         }
         let reads = found.reads.finish();
-        found.paths.set_judged_reads(reads.traces_with_specific_cause());
+        let writes = found.writes.finish();
+        let judged = [&reads, &writes].map(ReadTotals::traces_with_specific_cause);
+        found.paths.set_judged_reads(judged.into_iter().flatten().collect());
         Explained {
             spans: self.spans,
             sent_again: found.sent_again,
             reads,
-            writes: found.writes.finish(),
+            writes,
             paths: found.paths,
             clocks: found.clocks,
             unfit: intake.open.unfit,

@@ -10,7 +10,7 @@ use foldhash::fast::RandomState;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
 use crate::explain::logged::{Details, incidents, is_part};
-use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
+use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
 use crate::explain::requests::Attributes;
 use crate::explain::requests::attributes::{AttributeIds, NewAttributes};
 use crate::explain::stream::compact_spans::{CompactSpanView, CompactSpans};
@@ -193,6 +193,10 @@ impl Findings {
     fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
         let Round { due, threads, .. } = round;
         self.reads.observe(assemblies);
+        if assemblies.iter().any(|assembly| assembly.traces().views().any(crate::explain::is_write))
+        {
+            self.writes.observe(assemblies);
+        }
         let has_logs = round.records.resources.iter().any(is_of_log);
         for (assembly, reads) in
             threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
@@ -215,7 +219,7 @@ impl Findings {
             self.missing_carriers += missing_carriers(assembly, due);
         }
         // The report on reads covers the work of stores, so that work is walked only for stacks.
-        let has_reads = self.reads.count() > 0 || has_logs;
+        let has_reads = self.reads.count() + self.writes.count() > 0 || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
         for parts in assemblies.chunks(PARTS_PER_CHUNK) {
             let mut parts: Vec<_> = parts
@@ -273,7 +277,9 @@ fn attribute_due(
     assembly: &Assembly<'_, Part<'_>>,
     due: &[bool],
 ) -> Vec<(usize, Option<Attribution>)> {
-    let roots = reads(assembly).into_iter().filter(|read| assembly.traces().is_among(due, *read));
+    let roots = reads_and_writes(assembly)
+        .into_iter()
+        .filter(|read| assembly.traces().is_among(due, *read));
     let top = |read: usize| std::iter::successors(Some(read), |at| assembly.parent(*at)).last();
     let roots = roots.filter(|read| is_selected(assembly, || top(*read).unwrap_or(*read)));
     roots.map(|root| (root, attribute(assembly, root))).collect()
@@ -328,9 +334,9 @@ fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce() -> usize) 
     }
 }
 
-/// Whether the request is a write from a log.
+/// Whether the request is a write.
 fn is_write(request: &Attribution) -> bool {
-    request.facts.logged.as_ref().is_some_and(|logged| logged.is_write)
+    request.facts.is_write()
 }
 
 /// Counts the spans that are due and link to a missing batch leader.

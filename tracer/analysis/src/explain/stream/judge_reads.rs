@@ -115,6 +115,7 @@ impl ReadJudge {
     }
 
     pub(crate) fn add(&mut self, read: Attribution) {
+        let read = self.spans.split_write(read);
         let selection = self.spans.selection(&read);
         let latencies = self.kinds.entry(read.facts.asked).or_default();
         let extended = self.spans.with_socket_wait(&read);

@@ -1,5 +1,8 @@
 //! Verdicts on stores that follow the neutral span convention, in whole or in part.
 
+mod quorums;
+mod writes;
+
 use std::ops::Range;
 
 use raftlens_tracer::assemble::Assembly;
@@ -113,7 +116,7 @@ fn verdicts(traces: TraceSet) -> Vec<(Cause, String)> {
     slow.map(|read| (read.verdict.cause, read.verdict.sentence)).collect()
 }
 
-const SLOW_LINK: &str = "network delay store 1 -> store 2";
+const SLOW_LINK: &str = "network delay store 1 -> store 2, or CPU starvation";
 
 #[test]
 fn a_clean_run_has_no_verdict() {
@@ -173,7 +176,7 @@ fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() 
 #[test]
 fn the_duration_of_an_rpc_handler_tells_a_slow_voter_from_a_slow_return_link() {
     for (handler_ms, cause, sentence) in [
-        (0, Cause::QuorumNetwork, "network delay store 2 -> store 1"),
+        (0, Cause::QuorumNetwork, "network delay store 2 -> store 1, or CPU starvation"),
         (298, Cause::QuorumVoter, "Raft thread on store 2 slow to ack"),
     ] {
         let mut cluster = Cluster::new();
