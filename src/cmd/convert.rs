@@ -17,13 +17,13 @@ use raftlens_tracer::viewer::{self, DisplayError, Fault};
 use serde_json::json;
 
 use crate::cmd::Usage;
-use crate::cmd::draw::parse_trace_id;
 use crate::help;
 use crate::input;
 use crate::input_names::source_name;
 use crate::output::{note, say};
 use crate::progress::Spinner;
 use crate::report::figures;
+use crate::{redaction, trace_id};
 
 /// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
@@ -52,9 +52,9 @@ pub(crate) struct ConvertArgs {
         value_parser = parse_slow
     )]
     slow: Option<Slow>,
-    /// Keep only this trace. May be repeated.
-    #[arg(long, value_name = "ID", value_parser = parse_trace_id, help_heading = help::INPUT)]
-    trace_id: Vec<TraceId>,
+    /// Keep only this trace, given by its ID or the first digits. May be repeated.
+    #[arg(long, value_name = "ID", help_heading = help::INPUT)]
+    trace_id: Vec<String>,
     /// Keep only traces that involve this service; store-2 is store 2. May be repeated.
     #[arg(long, value_name = "NAME")]
     service: Vec<String>,
@@ -75,12 +75,10 @@ impl ConvertArgs {
         self.from.as_deref().unwrap_or(&self.input)
     }
 
-    fn selection(&self) -> Selection {
-        Selection {
-            slow: self.slow,
-            trace_ids: self.trace_id.clone(),
-            services: self.service.clone(),
-        }
+    fn selection(&self, traces: &TraceSet) -> Result<Selection> {
+        let trace_ids = self.trace_id.iter().map(|id| trace_id::find(traces, id));
+        let trace_ids = trace_ids.collect::<Result<_>>()?;
+        Ok(Selection { slow: self.slow, trace_ids, services: self.service.clone() })
     }
 }
 
@@ -143,11 +141,11 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
 }
 
 /// Applies the filters and, for Jaeger output, builds the reader view.
-fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Converted> {
-    let selection = args.selection();
-    let selected = selection.of(&traces);
+fn convert(args: &ConvertArgs, mut traces: TraceSet, target: Format) -> Result<Converted> {
+    let selection = args.selection(&traces)?;
+    let selected = selection.for_export(&mut traces, &[], redaction::selected());
     if !selection.is_all() && selected.traces.is_empty() {
-        bail!("{}", nothing_selected(args, &traces));
+        bail!("{}", nothing_selected(&selection, &traces));
     }
     // Before filtering: the causes of slow reads depend on the full baseline.
     let view = (target == Format::JaegerJson && !args.full_record)
@@ -173,16 +171,16 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
 }
 
 /// Explains why the filters matched no trace.
-fn nothing_selected(args: &ConvertArgs, traces: &TraceSet) -> String {
+fn nothing_selected(selection: &Selection, traces: &TraceSet) -> String {
     let known: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
-    if let Some(id) = args.trace_id.iter().find(|id| !known.contains(id)) {
+    if let Some(id) = selection.trace_ids.iter().find(|id| !known.contains(id)) {
         return format!("trace {id} not found");
     }
     let names: HashSet<&str> =
         traces.resources.iter().filter_map(|resource| resource.service_name()).collect();
     let mut names: Vec<&str> = names.into_iter().collect();
     names.order();
-    match args.service.is_empty() {
+    match selection.services.is_empty() {
         true => "no request was slow; set a threshold with --slow=TIME".to_owned(),
         false => format!("no trace matches; services in the input: {}", names.join(", ")),
     }

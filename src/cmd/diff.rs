@@ -9,8 +9,7 @@ use clap::Args;
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    ComparedPart, Comparison, Explained, Explainer, PartChange, Reasons, Settings, clocks,
-    compare_requests,
+    ComparedPart, Comparison, Explainer, PartChange, Reasons, Settings, clocks, compare_requests,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
@@ -164,21 +163,21 @@ fn read(args: &DiffArgs) -> Result<Read> {
 }
 
 /// Finds the changes between two runs, as `raftlens slow --baseline` does.
-fn changes(traces: [TraceSet; 2]) -> Reasons {
-    let explain = |traces: TraceSet, is_baseline: bool| -> Explained {
-        // The traces are already in memory, so the window need not be bounded.
-        let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-        let mut explainer = Explainer::new(settings).with_threads(Threads::available());
-        if is_baseline {
-            explainer.be_baseline();
-        }
-        explainer.add(traces);
-        explainer.finish()
-    };
-    let [before, after] = traces;
-    let (before, mut after) = (explain(before, true), explain(after, false));
-    after.compare_with(&before);
-    after.paths.reasons().clone()
+fn changes([before, after]: [TraceSet; 2]) -> Reasons {
+    // The traces are already in memory, so the window need not be bounded.
+    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
+    let [mut baseline, mut explainer] =
+        [(); 2].map(|()| Explainer::new(settings.clone()).with_threads(Threads::available()));
+    baseline.be_baseline();
+    baseline.add(before);
+    let baseline = baseline.finish();
+    explainer.set_baseline(&baseline);
+    explainer.add(after);
+    let mut explained = explainer.finish();
+    explained.compare_with(&baseline);
+    let mut reasons = explained.paths.reasons().clone();
+    reasons.set_findings(explained.report().findings);
+    reasons
 }
 
 /// Compares the inputs as requests, if each has exactly one trace.

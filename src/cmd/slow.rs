@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::explain::{
-    self, Explained, Explainer, Filter, Reason, ReasonKind, Settings, WaitState, WhatIf,
+    self, Explained, Explainer, Filter, Reason, ReasonKind, Report, Settings, WaitState, WhatIf,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
@@ -23,11 +23,12 @@ use crate::byte_size::ByteSize;
 use crate::cmd::Usage;
 use crate::help;
 use crate::input::Inputs;
-use crate::output::{self, note, say};
+use crate::output::{self, note};
 use crate::report::ReportArgs;
-use crate::score;
 use crate::slow::period::{Moment, parse_moment, period};
-use crate::slow::{charts, database, gate, json, logs, picture, text, warnings};
+use crate::slow::text::Text;
+use crate::slow::{charts, database, gate, json, logs, picture, warnings};
+use crate::{score, terminal};
 
 /// Minimum window size in bytes, enough for several typical traces.
 const MIN_WINDOW: usize = 1 << 20;
@@ -111,8 +112,8 @@ pub(crate) struct SlowArgs {
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
-    /// Draw the call graph with the regression marked (.svg, .png, .pdf, .dot, .mmd). For Raft
-    /// reads, a directory that gets one chart per cause.
+    /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (.txt, .md, .json,
+    /// .folded). For Raft reads, a directory gets one chart per cause.
     #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Score the findings against the injected faults in this file.
@@ -149,7 +150,28 @@ impl SlowArgs {
     }
 
     fn format(&self) -> FormatArg {
-        if self.json { FormatArg::Json } else { self.format }
+        match self.format {
+            _ if self.json => FormatArg::Json,
+            FormatArg::Text => self.format_of_file().unwrap_or(FormatArg::Text),
+            format => format,
+        }
+    }
+
+    /// The format that the extension of `-o` stands for, if it is that of a report.
+    fn format_of_file(&self) -> Option<FormatArg> {
+        let path = self.out.as_deref().filter(|path| !path.is_dir())?;
+        match path.extension()?.to_str()? {
+            "txt" => Some(FormatArg::Text),
+            "md" | "markdown" => Some(FormatArg::Markdown),
+            "json" => Some(FormatArg::Json),
+            "folded" => Some(FormatArg::Folded),
+            _ => None,
+        }
+    }
+
+    /// The file that gets the report instead of standard output.
+    fn report_file(&self) -> Option<&Path> {
+        self.format_of_file().and(self.out.as_deref())
     }
 
     /// The single input, if the options allow backend-side counting.
@@ -211,104 +233,111 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
     if args.dry_run {
         return database::dry_run(&inputs, &args.settings());
     }
-    let between = (args.since, args.until);
     let baseline = args.baseline.iter().chain(&args.fail_if_slower_than);
     let baseline: Vec<&str> = baseline.map(String::as_str).collect();
     let threads = args.threads.map_or_else(Threads::available, Threads::new);
-    let mut code = ExitCode::SUCCESS;
+    let mut regressions = None;
     let explained = if baseline.is_empty() {
         database::explain(args.database(&inputs), &args.settings(), || {
-            let mut explained = explain(args, &inputs, between, &threads)?;
+            let mut explained = explain(args, &inputs, None, &threads)?;
             explained.explain_few();
             Ok(explained)
         })?
     } else {
-        let (explained, baseline_result) = threads.both(
-            || explain(args, &inputs, between, &threads),
-            || read_baseline(args, &baseline, &threads),
-        );
-        let (mut explained, (baseline_result, baseline_inputs)) = (explained?, baseline_result?);
-        baseline_inputs.warn(baseline_result.whole.as_ref());
+        let before = read_baseline(args, &baseline, &threads)?;
+        let mut explained = explain(args, &inputs, Some(&before), &threads)?;
         if !args.fail_if_slower_than.is_empty() {
-            code = gate::judge([&baseline_result, &explained], args.tolerance, &baseline)?;
+            regressions = Some(gate::test([&before, &explained], args.tolerance, &baseline)?);
         }
-        explained.compare_with(&baseline_result);
+        explained.compare_with(&before);
         explained
     };
     warn(args, &explained);
-    print(args, &explained, &inputs)?;
-    Ok(code)
+    let report = explained.report();
+    let code = regressions.map(|found| gate::conclude(&found, &report, &baseline));
+    print(args, &explained, &report, &inputs)?;
+    draw(args, &explained, &inputs)?;
+    Ok(code.unwrap_or(ExitCode::SUCCESS))
 }
 
-fn print(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
-    let has_logs = logs::are_read(explained);
-    let has_reads = explained.reads.count() > 0;
-    match args.format() {
+/// Writes the report to standard output, or to the file of `-o`.
+fn print(args: &SlowArgs, explained: &Explained, found: &Report, inputs: &[&str]) -> Result<()> {
+    let file = args.report_file();
+    let text = match args.format() {
+        // Stack frame names have no control characters, and stacks must not be truncated.
         FormatArg::Folded => {
-            // Stack frame names have no control characters, and stacks must not be truncated.
-            output::text(
-                &explained.paths.stacks().iter().flat_map(|line| [line, "\n"]).collect::<String>(),
-            );
-            return Ok(());
+            explained.paths.stacks().iter().flat_map(|line| [line, "\n"]).collect()
         }
-        FormatArg::Json => output::pretty_json(&match (has_logs, has_reads) {
-            (true, _) => json::with_requests(
-                logs::as_json(explained, args.top, args.grouping()),
+        FormatArg::Json => {
+            let json = json::with_report(as_json(args, explained), found, args.top);
+            terminal::json(&format!("{json:#}")) + "\n"
+        }
+        FormatArg::Text | FormatArg::Markdown => {
+            let text = Text {
                 explained,
-                args.top,
-            ),
-            (_, true) => json::with_requests(json::reads(explained, args.top), explained, args.top),
-            _ => json::requests(explained, args.top),
-        }),
-        FormatArg::Text | FormatArg::Markdown => print_text(args, explained, inputs),
-    }
-    match &args.out {
-        Some(path) if has_requests(explained) && picture::is_picture(path) => {
-            picture::draw(path, explained)?;
+                found,
+                inputs,
+                top: args.top,
+                grouping: args.grouping(),
+                has_totals: args.totals,
+                is_compared: !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty(),
+            };
+            if file.is_none() {
+                text.render().print();
+                return Ok(());
+            }
+            text.render().to_file_text()
         }
-        Some(directory) if has_reads && !has_logs => charts::draw(directory, explained, inputs)?,
-        _ => {}
+    };
+    match file {
+        Some(path) => {
+            output::write_file(path, text)?;
+            note!("wrote {}", path.display());
+        }
+        None => output::text(&text),
     }
     Ok(())
 }
 
-/// Whether the input has requests that are not the work of a Raft store.
-fn has_requests(explained: &Explained) -> bool {
-    explained.paths.reasons().requests > 0
+/// Returns the fields that depend on the kind of input.
+fn as_json(args: &SlowArgs, explained: &Explained) -> serde_json::Value {
+    let store = match explained.reads.count() + explained.writes.count() {
+        _ if explained.has_logs() => logs::as_json(explained, args.top, args.grouping()),
+        0 => return json::requests(explained, args.top),
+        _ => json::reads(explained, args.top),
+    };
+    json::with_requests(store, explained, args.top)
 }
 
-/// Prints the report on a store and the one on other requests. A store without findings comes last.
-fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
-    let has_logs = logs::are_read(explained);
-    let print_store = || match has_logs {
-        true => logs::print(explained, inputs, args.top, args.grouping()),
-        false => text::reads(explained, inputs, args.top, args.totals),
+/// Draws what `-o` names, unless it names a file for the report.
+fn draw(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
+    let Some(path) = args.out.as_deref().filter(|_| args.report_file().is_none()) else {
+        return Ok(());
     };
-    let is_compared = !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty();
-    let print_requests = || text::requests(explained, inputs, args.top, is_compared);
-    if !has_logs && explained.reads.count() == 0 {
-        print_requests();
-    } else if !has_requests(explained) {
-        print_store();
-    } else if !explained.reads.findings().is_empty() || explained.writes.judged() > 0 {
-        print_store();
-        say!("");
-        print_requests();
-    } else {
-        print_requests();
-        say!("");
-        print_store();
+    if picture::is_picture(path) {
+        return picture::draw(path, explained);
     }
+    if explained.reads.count() == 0 || explained.has_logs() {
+        let message = format!(
+            "-o {}: a directory of charts needs traces of Raft reads; name a picture (.svg, .png, \
+             .pdf, .dot, .mmd) or a report (.txt, .md, .json, .folded)",
+            path.display()
+        );
+        return Err(Usage(message).into());
+    }
+    charts::draw(path, explained, inputs)
 }
 
 fn explain(
     args: &SlowArgs,
     inputs: &[&str],
-    between: (Option<Moment>, Option<Moment>),
+    baseline: Option<&Explained>,
     threads: &Threads,
 ) -> Result<Explained> {
     let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
     explainer.restrict(args.filter()?);
+    baseline.into_iter().for_each(|baseline| explainer.set_baseline(baseline));
+    let between = (args.since, args.until);
     if args.format() == FormatArg::Folded {
         explainer.keep_stacks();
     }
@@ -334,11 +363,7 @@ fn explain(
 }
 
 /// Reads the baseline requests, without computing findings.
-fn read_baseline(
-    args: &SlowArgs,
-    inputs: &[&str],
-    threads: &Threads,
-) -> Result<(Explained, Inputs)> {
+fn read_baseline(args: &SlowArgs, inputs: &[&str], threads: &Threads) -> Result<Explained> {
     let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
     explainer.restrict(args.filter()?);
     explainer.be_baseline();
@@ -346,7 +371,9 @@ fn read_baseline(
     while let Some(batch) = open.next_batch()? {
         explainer.add(batch);
     }
-    Ok((explainer.finish(), open))
+    let mut explained = explainer.finish();
+    open.warn(explained.whole.take().as_ref());
+    Ok(explained)
 }
 
 /// Warns on stderr about gaps in the analysis and their reasons.
@@ -354,7 +381,7 @@ fn warn(args: &SlowArgs, explained: &Explained) {
     for line in warnings::data_quality(explained) {
         note!("warning: {line}");
     }
-    if args.group_by == GroupBy::Digest && !logs::are_read(explained) {
+    if args.group_by == GroupBy::Digest && !explained.has_logs() {
         note!("--group-by digest needs a TiDB slow log; grouping by cause");
     }
     let is_read = explained.reads.count() > 0;

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::format;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::reader_view::{ReaderView, reader_view};
 use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 
-use crate::output;
 use crate::output::MAX_PAGE_BYTES;
+use crate::{output, redaction};
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
@@ -40,10 +40,11 @@ pub(crate) fn write(
     let mut written = vec![path];
     written.extend(super::charts::write(traces, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
-    let mut selected = selection.of(traces);
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
-    selected.traces.extend(slowest_reads(&view.traces));
-    let mut slow = selected.only(view.traces.clone());
+    let slowest: Vec<TraceId> = slowest_reads(&view.traces).collect();
+    let mut exported = traces.clone();
+    let selected = selection.for_export(&mut exported, &slowest, redaction::selected());
+    let mut slow = selected.only(reader_view(&exported).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));
     }

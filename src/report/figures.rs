@@ -5,8 +5,6 @@ pub(crate) use raftlens_tracer::write_duration as duration;
 
 const NS_PER_S: u64 = 1_000_000_000;
 const S_PER_DAY: u64 = 86_400;
-/// Hexadecimal digits of an abbreviated trace ID.
-const SHORT_ID_DIGITS: usize = 8;
 
 /// A count with its noun: `1 read`, `2 reads`, `3 retries`, `4 processes`.
 pub(crate) fn count<N: TryInto<u64>>(count: N, noun: &str) -> String {
@@ -81,17 +79,13 @@ pub(crate) fn dated_time_range(from_ns: u64, to_ns: u64) -> String {
     }
 }
 
-/// The first 8 significant digits of a trace ID, which `explain` accepts.
-///
-/// Random IDs are told apart by them. IDs that look like a counter behind a fixed prefix are not, and
-/// are written in full.
+/// A trace ID without the leading zeros of a 64-bit ID or a counter. It is not shortened further,
+/// because a prefix can be a timestamp or a constant, and the input may be too large to check.
 pub(crate) fn short_id(id: TraceId) -> String {
-    let digits = id.to_string();
-    let significant = if id.0 >> 64 == 0 { &digits[digits.len() / 2..] } else { &digits[..] };
-    match significant.contains("0000") {
-        true if id.0 >> 32 == 0 => format!("{:08x}", id.0),
-        true => significant.to_owned(),
-        false => significant[..SHORT_ID_DIGITS].to_owned(),
+    match id.0 {
+        counter if counter >> 32 == 0 => format!("{counter:08x}"),
+        half if half >> 64 == 0 => format!("{half:016x}"),
+        _ => id.to_string(),
     }
 }
 
@@ -125,9 +119,12 @@ mod tests {
     }
 
     #[test]
-    fn only_random_ids_are_abbreviated() {
-        assert_eq!(short_id(TraceId(0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736)), "4bf92f35");
-        assert_eq!(short_id(TraceId(0x0a1b_2c3d_4e5f_6071)), "0a1b2c3d");
+    fn only_leading_zeros_of_an_id_are_omitted() {
+        assert_eq!(
+            short_id(TraceId(0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736)),
+            "4bf92f3577b34da6a3ce929d0e0e4736"
+        );
+        assert_eq!(short_id(TraceId(0x0a1b_2c3d_4e5f_6071)), "0a1b2c3d4e5f6071");
         assert_eq!(short_id(TraceId(0xde87)), "0000de87");
         assert_eq!(short_id(TraceId(0xabcd_0000_0000_0007)), "abcd000000000007");
     }

@@ -64,6 +64,24 @@ impl Report {
         Self::default()
     }
 
+    /// Whether nothing has been added.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
+    /// Adds another report after an empty line, without the remarks that this one has.
+    pub(crate) fn append(&mut self, other: Report) -> &mut Self {
+        self.blank();
+        for block in other.blocks {
+            match block {
+                Block::Remark(level, text) => self.remark(level, text),
+                Block::Blank => self.blank(),
+                block => self.push(block),
+            };
+        }
+        self
+    }
+
     fn push(&mut self, block: Block) -> &mut Self {
         self.blocks.push(block);
         self
@@ -177,6 +195,11 @@ impl Report {
             Style::Text { width, has_color } => text::render(blocks, width, has_color),
             Style::Markdown => markdown::render(blocks),
         }
+    }
+
+    /// Renders the report for a file: in the selected style, but without colour and at a fixed width.
+    pub(crate) fn to_file_text(&self) -> String {
+        self.render(Style::selected().for_file())
     }
 
     /// Prints the report to standard output, in the style that the command line selected.

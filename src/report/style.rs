@@ -29,6 +29,14 @@ impl Style {
         SELECTED.get().map_or_else(|| Style::text(ColorChoice::Auto), |(style, _)| *style)
     }
 
+    /// The same format, independent of the terminal.
+    pub(super) fn for_file(self) -> Style {
+        match self {
+            Style::Text { .. } => Style::Text { width: PIPE_WIDTH, has_color: false },
+            Style::Markdown => Style::Markdown,
+        }
+    }
+
     /// Text for standard output. `NO_COLOR` is honoured as <https://no-color.org> specifies.
     fn text(color: ColorChoice) -> Style {
         let stdout = std::io::stdout();

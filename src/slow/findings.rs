@@ -1,4 +1,4 @@
-//! Renders the findings on requests, one block each.
+//! Renders findings, one block each.
 
 use raftlens_tracer::explain::{Finding, FindingTable, Novelty, Reasons};
 
@@ -9,29 +9,16 @@ use crate::report::{Report, Table, is_verbose};
 /// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
 const BRIEF_BLOCKS: usize = 2;
 
-/// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
+/// Adds the findings on requests other than those of a Raft store, and what they are based on.
 pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top: usize) {
-    let findings = &found.findings[..top.min(found.findings.len())];
-    let is_new = |finding: &&Finding| finding.novelty != Some(Novelty::Preexisting);
-    let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
-    let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
+    let findings: Vec<&Finding> = found.findings.iter().collect();
     if found.reasons.is_empty() && found.requests > 1 && found.explained_by_reads == 0 {
         report.blank().paragraph(match findings.is_empty() {
             true => "no statistically significant cause of slow requests",
             false => "nothing new against the baseline",
         });
     }
-    for (rank, finding) in main.iter().enumerate() {
-        block(report, finding, inputs, rank == 0 || is_verbose());
-    }
-    let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
-    for finding in others {
-        let text = format!("{}: {}", finding.label, finding.headline);
-        table.row([percent(finding.share), status(finding), text]);
-    }
-    if !others.is_empty() {
-        report.heading("other findings (--verbose for details):").table(table);
-    }
+    blocks(report, &findings, inputs, top);
     if let Some(traces) = found.sampled {
         report
             .blank()
@@ -41,6 +28,50 @@ pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top:
         report
             .blank()
             .note(format!("counts in findings are estimated from {}", count(compared, "request")));
+    }
+}
+
+/// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
+pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top: usize) {
+    let findings = &all[..top.min(all.len())];
+    let is_new = |finding: &&&Finding| finding.novelty != Some(Novelty::Preexisting);
+    let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
+    let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
+    for (rank, finding) in main.iter().enumerate() {
+        match finding.cause {
+            Some(_) => cause_block(report, finding, inputs),
+            None => block(report, finding, inputs, rank == 0 || is_verbose()),
+        }
+    }
+    let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
+    for finding in others {
+        let text = format!("{}: {}", finding.label, finding.headline);
+        table.row([percent(finding.share), status(finding), text]);
+    }
+    if let more @ 1.. = all.len() - findings.len() {
+        table.row([String::new(), String::new(), format!("{more} more: --top {}", all.len())]);
+    }
+    if main.len() < all.len() {
+        report.heading("other findings (--verbose for details):").table(table);
+    }
+}
+
+/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts, and the
+/// others describe the example.
+fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str]) {
+    report.finding(format!("cause[{}]", finding.label), &finding.headline);
+    let mut evidence = finding.evidence.iter();
+    let size = format!("explains {} of excess latency", percent(finding.share));
+    let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
+    report.detail(parts.collect::<Vec<_>>().join("; "));
+    if let Some(id) = finding.examples.first() {
+        report.example(inputs, *id);
+    }
+    for line in evidence.take(if is_verbose() { usize::MAX } else { 1 }) {
+        report.item(line);
+    }
+    for help in &finding.help {
+        report.help(help);
     }
 }
 

@@ -1,8 +1,8 @@
 //! JSON output of `raftlens slow`.
 
 use raftlens_tracer::explain::{
-    ClockPair, Difference, Explained, Group, JudgedRead, Operation, Outcome, Reasons, Sketch,
-    StateTotal,
+    Budget, ClockPair, Difference, Explained, Group, JudgedRead, Operation, Outcome, Reasons,
+    Report, Sketch, StateTotal,
 };
 use serde_json::{Map, Value, json};
 
@@ -64,6 +64,19 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
     with_diagnostics(with_times(found, reads.durations()), explained)
 }
 
+/// Adds the findings and time budgets of every kind of input.
+pub(crate) fn with_report(mut object: Value, report: &Report, top: usize) -> Value {
+    let budget = |budget: &Budget| {
+        let mut object = json!(budget);
+        object["rows"] = json!(budget.top(top));
+        object
+    };
+    object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
+    object["budgets"] = report.budgets.iter().map(budget).collect();
+    object["scope"] = json!(report.scope);
+    object
+}
+
 /// Adds the report on ordinary requests to that on a store, if the input has both.
 ///
 /// Its fields keep their names. Those that the report on a store has too go into `other_requests`.
@@ -72,9 +85,7 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
         return report;
     }
     let mut others = requests(explained, top);
-    for key in
-        ["requests", "slow", "findings", "explained_by_reads", "reasons", "operations", "renamed"]
-    {
+    for key in ["requests", "slow", "explained_by_reads", "reasons", "operations", "renamed"] {
         report[key] = others[key].take();
     }
     for key in ["failed", "sampled_traces", "limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
@@ -100,7 +111,7 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         })
     };
     let renamed = |(name, names): (&str, usize)| json!({"operation": name, "names": names});
-    let Reasons { findings, reasons, limits, failed, sampled, .. } = paths.reasons();
+    let Reasons { reasons, limits, failed, sampled, .. } = paths.reasons();
     let operations = paths.operations();
     let shown = operations.iter().filter(|operation| operation.spans > 0).take(top);
     let found = json!({
@@ -109,7 +120,6 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         "sampled_traces": sampled,
         "failed": failed,
         "explained_by_reads": paths.reasons().explained_by_reads,
-        "findings": findings.iter().take(top).collect::<Vec<_>>(),
         "slow": paths.reasons().slow,
         "reasons": reasons.iter().take(top).collect::<Vec<_>>(),
         "limits": limits.iter().take(top).collect::<Vec<_>>(),

@@ -37,13 +37,6 @@ pub(crate) enum Grouping {
     Other,
 }
 
-/// Whether the input was logs instead of traces.
-pub(crate) fn are_read(explained: &Explained) -> bool {
-    let groups = [&explained.reads, &explained.writes].into_iter().flat_map(ReadTotals::groups);
-    let mut slowest = groups.filter_map(|(_, group)| group.slowest.first());
-    !explained.reads.logs().is_empty() || slowest.any(|slowest| slowest.read.facts.logged.is_some())
-}
-
 /// Collects the findings, and warns on stderr about the parts of the logs that were ignored.
 fn analyze(explained: &Explained) -> LogReport {
     for warning in explained.reads.logs().warnings() {
@@ -52,8 +45,13 @@ fn analyze(explained: &Explained) -> LogReport {
     LogReport::new(explained.reads.logs(), explained.writes.logs())
 }
 
-/// Prints what was read, the table of causes, and one block per finding.
-pub(crate) fn print(explained: &Explained, inputs: &[&str], top: usize, grouping: Grouping) {
+/// Returns what was read, the table of causes, and one block per finding.
+pub(crate) fn render(
+    explained: &Explained,
+    inputs: &[&str],
+    top: usize,
+    grouping: Grouping,
+) -> Report {
     let (found, logs) = (analyze(explained), explained.reads.logs());
     let mut report = Report::new();
     report.summary(summary(&found)).blank();
@@ -91,7 +89,7 @@ pub(crate) fn print(explained: &Explained, inputs: &[&str], top: usize, grouping
     for line in logs.clock_lines() {
         report.note(line);
     }
-    report.print();
+    report
 }
 
 fn noun(kind: RecordKind) -> &'static str {

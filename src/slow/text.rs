@@ -1,105 +1,192 @@
-//! The report of `raftlens slow` on traces: a summary line, the causes, and totals on request.
+//! The text of `raftlens slow`: the time budgets, the findings, and details on request.
 
 use raftlens_tracer::explain::{
-    Explained, Group, JudgedRead, Outcome, PathTotals, ReadTotals, Reasons, Sketch,
+    self, Budget, Explained, Finding, Group, Outcome, PathTotals, Population, ReadTotals, Reasons,
+    Scope, Sketch,
 };
 use raftlens_tracer::operation_names::NAMES_MAX;
 use raftlens_tracer::reader_view::wait_label;
 
-use super::{findings, warnings};
+use super::logs::Grouping;
+use super::{budget, findings, logs, warnings};
 use crate::report::Align::{Left, Right};
-use crate::report::figures::{change, count, duration, percent, share, time_range};
+use crate::report::figures::{change, count, duration, percent, share};
 use crate::report::{Report, Table, is_verbose};
 
-/// Rows of a table without `--verbose`, so that the report fits a terminal of 24 lines.
-const BRIEF_ROWS: usize = 6;
-/// Causes that get a block of their own without `--verbose`.
-const BRIEF_BLOCKS: usize = 2;
+/// Rows of a budget without `--verbose`, so that the report fits a terminal of 24 lines.
+const BRIEF_ROWS: usize = 4;
 /// Maximum number of verdicts, locations and thresholds in a list.
 const MAX_LISTED: usize = 3;
 
-/// Prints the report on Raft reads: a table of causes, and the slowest read of the main ones.
-pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_totals: bool) {
-    let reads = &explained.reads;
-    let mut report = Report::new();
-    report.summary(summary(
-        count(reads.count(), "read"),
-        reads.time_range_ns(),
-        Some(reads.durations()),
-        (reads.judged() - reads.failed()) as u64,
-        Some(reads.failed() as u64),
-    ));
-    report.blank();
-    if reads.judged() == 0 {
-        report.paragraph("no slow or failed reads");
-    }
-    let (groups, tail): (Vec<_>, Vec<_>) =
-        reads.groups().into_iter().partition(|(_, group)| is_verbose() || group.stands_out());
-    report.table(causes(&groups, if is_verbose() { top } else { top.min(BRIEF_ROWS) }));
-    ordinary_tail(&mut report, &tail, !groups.is_empty());
-    for (name, group) in groups.iter().take(if is_verbose() { top } else { top.min(BRIEF_BLOCKS) })
-    {
-        cause(&mut report, name, group, inputs);
-    }
-    if is_verbose() {
-        correlated_attributes(&mut report, reads, top);
-    }
-    if has_totals || is_verbose() {
-        wait_states(&mut report, reads);
-    }
-    what_if(&mut report, reads.outcomes());
-    report.blank();
-    if reads.ungrouped() > 0 {
-        let omitted = count(reads.ungrouped(), "read");
-        report.warning(format!("{omitted} omitted: there are more than {} groups", groups.len()));
-    }
-    warnings::clock_skew(&mut report, &explained.clocks);
-    report.print();
+/// The analysis, and the options that choose what is shown of it.
+pub(crate) struct Text<'a> {
+    pub(crate) explained: &'a Explained,
+    pub(crate) found: &'a explain::Report,
+    pub(crate) inputs: &'a [&'a str],
+    pub(crate) top: usize,
+    pub(crate) grouping: Grouping,
+    pub(crate) has_totals: bool,
+    pub(crate) is_compared: bool,
 }
 
-/// Adds one line for the groups that do not stand out.
-fn ordinary_tail(report: &mut Report, tail: &[(&str, &Group)], has_findings: bool) {
-    let slowest = tail.iter().filter_map(|(_, group)| group.slowest.first());
-    let Some(max_ns) = slowest.map(|slowest| slowest.read.duration_ns).max() else { return };
-    let reads: usize = tail.iter().map(|(_, group)| group.count).sum();
-    if !has_findings {
-        report.paragraph("no statistically significant cause of slow reads");
+impl Text<'_> {
+    /// Builds the report on a store and the one on other requests. A store without findings comes
+    /// last.
+    pub(crate) fn render(&self) -> Report {
+        let (on_store, on_requests): (Vec<&Finding>, Vec<&Finding>) =
+            self.found.findings.iter().partition(|finding| finding.is_on_store());
+        let (mut store, mut requests) = (Report::new(), Report::new());
+        let budgets = self.found.budgets.iter();
+        let mut budgets: Vec<&Budget> =
+            budgets.filter(|budget| budget.population != Population::Requests).collect();
+        budgets.sort_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
+        if self.explained.has_logs() {
+            store = logs::render(self.explained, self.inputs, self.top, self.grouping);
+            self.logged_budgets(&mut store, &budgets);
+        } else if !budgets.is_empty() {
+            self.store(&mut store, &budgets, &on_store);
+        }
+        match self.found.budget(Population::Requests) {
+            Some(budget) => self.requests(&mut requests, budget, &on_requests),
+            None if store.is_empty() => self.requests(&mut requests, &Budget::default(), &[]),
+            None => {}
+        }
+        let is_store_first = !on_store.is_empty() || on_requests.is_empty() && !budgets.is_empty();
+        let (mut report, second) =
+            if is_store_first { (store, requests) } else { (requests, store) };
+        report.append(second).blank();
+        match self.found.scope {
+            Scope::Source => report.note(
+                "the input is an export of slow requests; the figures are those of its source",
+            ),
+            Scope::Selection => report.note(
+                "the input favours slow requests; counts, percentiles and shares of time describe \
+                 this selection, not all traffic",
+            ),
+            _ => &mut report,
+        };
+        report
     }
-    let (reads, max) = (count(reads, "slow read"), duration(max_ns));
-    report
-        .detail(format!("ordinary latency tail: {reads}, max {max}; --verbose lists their causes"));
-}
 
-/// The fields of the summary line. Figures that are not known for all requests are omitted.
-fn summary(
-    what: String,
-    range_ns: Option<(u64, u64)>,
-    durations: Option<&Sketch>,
-    slow: u64,
-    failed: Option<u64>,
-) -> [String; 5] {
-    let range = range_ns.map(|(from, to)| format!(", {}", time_range(from, to)));
-    let percentile = |name: &str, quantile: f64| {
-        let ns = durations.and_then(|durations| durations.quantile_ns(quantile));
-        ns.map(|ns| format!("{name} {}", duration(ns))).unwrap_or_default()
-    };
-    [
-        what + &range.unwrap_or_default(),
-        percentile("p50", 0.5),
-        percentile("p99", 0.99),
-        format!("{slow} slow"),
-        failed.map(|failed| format!("{failed} failed")).unwrap_or_default(),
-    ]
+    fn budget(&self, report: &mut Report, budget: &Budget) {
+        let rows = if is_verbose() { self.top } else { self.top.min(BRIEF_ROWS) };
+        report.table(budget::table(budget, &self.found.findings, rows));
+    }
+
+    /// Adds the time of the requests in logs, if the logs break it down.
+    fn logged_budgets(&self, report: &mut Report, budgets: &[&Budget]) {
+        for budget in budgets.iter().filter(|budget| budget.rows.len() > 1 || is_verbose()) {
+            let noun = if budget.population == Population::Reads { "read" } else { "write" };
+            report.heading(format!("time of the {} in the input:", count(budget.requests, noun)));
+            self.budget(report, budget);
+        }
+    }
+
+    /// Adds the report on the traces of a Raft store. The findings follow the first budget.
+    fn store(&self, report: &mut Report, budgets: &[&Budget], found: &[&Finding]) {
+        let reads = &self.explained.reads;
+        for (at, budget) in budgets.iter().enumerate() {
+            budget::summary(report, budget);
+            self.budget(report, budget);
+            if at == 0 {
+                self.causes(report, found);
+            }
+        }
+        if is_verbose() {
+            correlated_attributes(report, reads, self.top);
+        }
+        if reads.count() > 0 && (self.has_totals || is_verbose()) {
+            wait_states(report, reads);
+        }
+        what_if(report, reads.outcomes());
+        report.blank();
+        if reads.ungrouped() > 0 {
+            let (omitted, groups) = (count(reads.ungrouped(), "read"), reads.groups().len());
+            report.warning(format!("{omitted} omitted: there are more than {groups} groups"));
+        }
+        warnings::clock_skew(report, &self.explained.clocks);
+    }
+
+    /// Adds the findings on a store, and its slow requests that belong to none.
+    fn causes(&self, report: &mut Report, found: &[&Finding]) {
+        let Explained { reads, writes, .. } = self.explained;
+        report.blank();
+        if reads.judged() + writes.judged() == 0 && found.is_empty() {
+            report.paragraph(match writes.count() {
+                0 => "no slow or failed reads",
+                _ => "no slow or failed reads or writes",
+            });
+        } else if found.is_empty() {
+            report.paragraph("no statistically significant cause of slow reads");
+        }
+        findings::blocks(report, found, self.inputs, self.top);
+        for (noun, totals) in [("read", reads), ("write", writes)] {
+            let groups = totals.groups();
+            if is_verbose() || self.grouping == Grouping::Other {
+                if !groups.is_empty() {
+                    report.heading(format!("slow and failed {noun}s:"));
+                }
+                report.table(group_table(&groups, noun, self.top));
+                continue;
+            }
+            let is_found = |name: &str| found.iter().any(|finding| finding.label == name);
+            let tail = groups.iter().filter(|(name, group)| !group.stands_out() && !is_found(name));
+            let slowest = tail.clone().filter_map(|(_, group)| group.slowest.first());
+            if let Some(max_ns) = slowest.map(|slowest| slowest.read.duration_ns).max() {
+                let slow = tail.map(|(_, group)| group.count).sum::<usize>();
+                let (slow, max) = (count(slow, &format!("slow {noun}")), duration(max_ns));
+                report.note(format!(
+                    "ordinary latency tail: {slow}, max {max}; --verbose lists their causes"
+                ));
+            }
+        }
+    }
+
+    /// Adds the report on other requests.
+    fn requests(&self, report: &mut Report, budget: &Budget, found: &[&Finding]) {
+        let Text { explained, top, .. } = *self;
+        let (paths, reasons) = (&explained.paths, explained.paths.reasons());
+        budget::summary(report, budget);
+        self.budget(report, budget);
+        crate::repairs::render(report);
+        let has_store = explained.reads.count() + explained.writes.count() > 0;
+        if reasons.explained_by_reads > 0 && found.is_empty() {
+            report.blank().paragraph("the slow ones waited for the Raft store above");
+        }
+        findings::render(report, reasons, self.inputs, top);
+        if is_verbose() || budget.p50_ns.is_none() {
+            thresholds(report, reasons);
+        }
+        if is_verbose() {
+            critical_path(report, paths, top);
+        }
+        renamed(report, paths);
+        what_if(report, paths.outcomes());
+        report.blank();
+        if reasons.reasons.is_empty() && reasons.explained_by_reads == 0 {
+            if reasons.slow > 0 {
+                report.help("`raftlens explain` on the same input shows the slowest request");
+            }
+            if !self.is_compared {
+                report.help(
+                    "if all requests are slow, compare with a healthy period: --baseline FILE",
+                );
+            }
+        }
+        if !has_store || explained.has_logs() {
+            warnings::clock_skew(report, &explained.clocks);
+        }
+    }
 }
 
 /// One row for each of the first `rows` groups, and one for all others.
-fn causes(groups: &[(&str, &Group)], rows: usize) -> Table {
+fn group_table(groups: &[(&str, &Group)], noun: &str, rows: usize) -> Table {
     let is_by_cause = groups.iter().all(|(name, group)| {
         group.slowest.first().is_some_and(|slowest| slowest.verdict.cause.as_str() == *name)
     });
     let mut table = Table::new([
         (if is_by_cause { "cause" } else { "group" }, Left),
-        ("reads", Right),
+        (&format!("{noun}s"), Right),
         ("total", Right),
         ("share", Right),
         ("max", Right),
@@ -118,49 +205,17 @@ fn causes(groups: &[(&str, &Group)], rows: usize) -> Table {
     };
     let (shown, rest) = groups.split_at(rows.min(groups.len()));
     for member @ (name, group) in shown {
-        let most_frequent = group.sentences().first().map(|(text, _)| (*text).to_owned());
-        row((*name).to_owned(), &[*member], most_frequent.unwrap_or_default());
+        let sentences = group.sentences();
+        let listed = sentences.iter().take(MAX_LISTED).map(|(text, reads)| match *reads {
+            all if all == group.count => (*text).to_owned(),
+            some => format!("{text} ({some})"),
+        });
+        row((*name).to_owned(), &[*member], listed.collect::<Vec<_>>().join("; "));
     }
     if !rest.is_empty() {
-        row(format!("{} more", rest.len()), rest, format!("--verbose --top {}", groups.len()));
+        row(format!("{} more", rest.len()), rest, format!("--top {}", groups.len()));
     }
     table
-}
-
-/// Adds the block of one group: its slowest read, and what to do.
-fn cause(report: &mut Report, name: &str, group: &Group, inputs: &[&str]) {
-    let Some(slowest) = group.slowest.first() else { return };
-    let JudgedRead { read, verdict } = slowest;
-    let cause = verdict.cause.as_str();
-    let label = if name == cause { format!("cause[{cause}]") } else { format!("{name} [{cause}]") };
-    report.finding(label, &verdict.sentence);
-    let region = read.facts.region.map(|region| format!(" of region {region}"));
-    let wait = read.largest().map(|(state, ns)| {
-        format!(", {} ({}) in {}", duration(ns), share(ns, read.duration_ns), wait_label(state))
-    });
-    report.detail(format!(
-        "slowest read{}: {}{}",
-        region.unwrap_or_default(),
-        duration(read.duration_ns),
-        wait.unwrap_or_default()
-    ));
-    if is_verbose() {
-        for line in &verdict.evidence {
-            report.item(line);
-        }
-        let places = group.places();
-        let listed = places.iter().take(MAX_LISTED).map(|(place, n)| format!("{place} ({n})"));
-        let more = if places.len() > MAX_LISTED { ", ..." } else { "" };
-        if !places.is_empty() {
-            report.detail(format!("served by: {}{more}", listed.collect::<Vec<_>>().join(", ")));
-        }
-        for (sentence, reads) in group.sentences().iter().take(MAX_LISTED) {
-            if *reads < group.count {
-                report.detail(format!("{reads} of {}: {sentence}", group.count));
-            }
-        }
-    }
-    report.example(inputs, read.trace_id).help(slowest.next_step());
 }
 
 fn correlated_attributes(report: &mut Report, reads: &ReadTotals, top: usize) {
@@ -204,47 +259,6 @@ fn wait_states(report: &mut Report, reads: &ReadTotals) {
     report.heading("slow thresholds:").table(table);
 }
 
-/// Prints the report on other requests: the findings, and critical path totals if there are none.
-pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_compared: bool) {
-    let paths = &explained.paths;
-    let found = paths.reasons();
-    let mut report = Report::new();
-    // A backend counts all requests but returns a sample that favours slow ones.
-    let durations = Some(paths.all_durations())
-        .filter(|times| times.count() >= found.requests || found.sampled.is_some());
-    let range_ns = found.period_ns.as_ref().map(|period| (period.start, period.end));
-    report.summary(summary(
-        count(found.requests, "request"),
-        range_ns,
-        durations,
-        found.slow,
-        Some(found.failed),
-    ));
-    crate::repairs::render(&mut report);
-    if found.explained_by_reads > 0 && found.findings.is_empty() && !is_verbose() {
-        report.detail("the slow ones waited for the Raft reads above");
-        what_if(&mut report, paths.outcomes());
-        return report.print();
-    }
-    findings::render(&mut report, found, inputs, top);
-    if is_verbose() || durations.is_none() {
-        thresholds(&mut report, found);
-    }
-    // One request has nothing to be compared with, so its profile is part of the answer.
-    if is_verbose() || found.reasons.is_empty() || found.requests == 1 {
-        critical_path(&mut report, paths, top);
-    }
-    what_if(&mut report, paths.outcomes());
-    report.blank();
-    if found.reasons.is_empty() && !is_compared {
-        report.help("if all requests are slow, compare with a healthy period: --baseline FILE");
-    }
-    if explained.reads.count() == 0 {
-        warnings::clock_skew(&mut report, &explained.clocks);
-    }
-    report.print();
-}
-
 fn thresholds(report: &mut Report, found: &Reasons) {
     let mut table =
         Table::new([("threshold", Right), ("p50", Right), ("slow", Right), ("operation", Left)]);
@@ -263,23 +277,24 @@ fn critical_path(report: &mut Report, paths: &PathTotals, top: usize) {
     let total = |sketch: &Sketch| duration(u64::try_from(sketch.sum_ns()).unwrap_or(u64::MAX));
     let mut columns = vec![("share", Right), ("self", Right), ("spans", Right)];
     columns.extend([("p50", Right), ("p99", Right)].into_iter().filter(|_| all.count() > 1));
-    columns
-        .extend([("off path", Right), ("slack p50", Right)].into_iter().filter(|_| is_verbose()));
+    columns.extend([("off path", Right), ("slack p50", Right)]);
     let mut table = Table::new(columns.into_iter().chain([("operation", Left)]));
     for operation in paths.operations().iter().filter(|operation| operation.spans > 0).take(top) {
         let times = &operation.on_path;
         let mut row =
             vec![share(times.sum_ns(), all.sum_ns()), total(times), operation.spans.to_string()];
         row.extend(percentiles(times).into_iter().filter(|_| all.count() > 1));
-        if is_verbose() {
-            let [slack, _] = percentiles(&operation.slack);
-            row.extend([operation.slack.count().to_string(), slack]);
-        }
+        let [slack, _] = percentiles(&operation.slack);
+        row.extend([operation.slack.count().to_string(), slack]);
         row.push(format!("{} {}", operation.service, operation.name).trim().to_owned());
         table.row(row);
     }
     let requests = count(all.count(), "request");
     report.heading(format!("critical path of {requests}, {} total:", total(all))).table(table);
+}
+
+/// Notes the operations whose names contain IDs.
+fn renamed(report: &mut Report, paths: &PathTotals) {
     let renamed = paths.renamed();
     for (name, names) in renamed.iter().take(MAX_LISTED) {
         let at_least = if *names >= NAMES_MAX { "at least " } else { "" };

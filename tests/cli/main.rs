@@ -11,6 +11,7 @@ mod dot;
 mod draw;
 mod help;
 mod invariants;
+mod json_fields;
 mod log_reports;
 mod planted;
 mod planted_services;

@@ -23,7 +23,6 @@ use crate::input_names::{short_name, source_name};
 use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::report::figures;
-pub(crate) use crate::trace_id::parse as parse_trace_id;
 use crate::{charts, overlay, trace_id};
 #[cfg(not(feature = "source"))]
 use from_source as source_parts;

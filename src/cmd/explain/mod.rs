@@ -13,8 +13,8 @@ use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    Attribution, Verdict, WaitState, attribute, clocks, critical_path, is_store_work, judge,
-    logged::Logs, reads, verdict::ReadBaseline,
+    Attribution, ReadVerdicts, Verdict, WaitState, attribute, clocks, critical_path, is_store_work,
+    judge, logged::Logs, reads, verdict::ReadBaseline,
 };
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
@@ -104,7 +104,13 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     let usual =
         ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(Logs::from_traces(&traces));
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
-    let stories: Vec<_> = own.iter().map(|read| (*read, judge(read, &usual))).collect();
+    let verdicts =
+        if own.is_empty() { ReadVerdicts::default() } else { ReadVerdicts::new(traces.clone()) };
+    let verdict = |read: &Attribution| {
+        let judged = traces.spans.get(read.root).and_then(|span| verdicts.get(span));
+        judged.map_or_else(|| judge(read, &usual), |judged| judged.verdict.clone())
+    };
+    let stories: Vec<_> = own.iter().map(|read| (*read, verdict(read))).collect();
     let spans = &traces.spans;
     let is_own = |root: &usize| spans.get(*root).is_some_and(|span| span.trace_id == trace_id);
     let is_request = |root: &usize| stories.is_empty() || !is_store_work(&assembly, *root);

@@ -1,10 +1,10 @@
 //! Forwarding by `raftlens record`: delivery, restarts, TLS and metrics.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::encrypted::encrypted;
-use super::recorder::{Recorder, ids, post, post_spans, raftlens};
+use super::recorder::{Recorder, ids, post, post_json, post_spans, raftlens};
 use crate::spans::read;
 
 /// The forwarder is killed repeatedly while programs send and the backend restarts.
@@ -121,4 +121,38 @@ fn causes_are_redacted_and_forwarded_spans_are_not() {
     for directory in [near, far] {
         assert_eq!(&*read(&directory.path().join("out.otlp.jsonl")).spans[0].name, name);
     }
+}
+
+#[test]
+fn forwarded_reads_have_the_causes_that_slow_reports() {
+    let (near, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let run =
+        |command: &str| raftlens(near.path()).args(command.split(' ')).output().unwrap().stdout;
+    run("sim --inject quorum_network,apply_lag_replica --seeds 2 -o run");
+    let report = run("slow run/seed-2.otlp.jsonl --json --top 10000");
+    let report: serde_json::Value = serde_json::from_slice(&report).unwrap();
+    let groups = report["groups"].as_array().unwrap().iter();
+    let expected: BTreeMap<String, &str> = groups
+        .flat_map(|group| group["slowest"].as_array().unwrap())
+        .map(|read| (read["trace_id"].as_str().unwrap().into(), read["cause"].as_str().unwrap()))
+        .collect();
+    let request = String::from_utf8(run("convert run/seed-2.otlp.jsonl -f otlp-json")).unwrap();
+
+    let mut backend = Recorder::start(far.path(), &[]);
+    let to = format!("http://{}", backend.http);
+    let mut recorder = Recorder::start(near.path(), &["--forward", &to, "--explain"]);
+    assert_eq!(post_json(recorder.http, &request), Some(200));
+    recorder.signal("-TERM");
+    let (counts, _) = recorder.end();
+    for field in ["causes", "forwarded", "spans"] {
+        assert!(!counts[field].is_null(), "{field} in {counts}");
+    }
+    backend.signal("-INT");
+    backend.end();
+    let forwarded = read(&far.path().join("out.otlp.jsonl"));
+    let reads = forwarded.spans.iter().filter(|span| &*span.name == "async_snapshot");
+    let causes =
+        reads.filter_map(|read| Some((read.trace_id.to_string(), read.text("raftlens.cause")?)));
+    assert!(!expected.is_empty());
+    assert_eq!(causes.collect::<BTreeMap<_, _>>(), expected);
 }

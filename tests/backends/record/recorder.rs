@@ -94,7 +94,11 @@ pub(crate) fn post(address: SocketAddr, first: u64, count: u64) -> Option<u16> {
 /// Posts spans in OTLP JSON; returns the HTTP status, or `None` if nobody answered.
 pub(crate) fn post_spans(address: SocketAddr, spans: &[serde_json::Value]) -> Option<u16> {
     let body = serde_json::json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans }] }] });
-    let body = body.to_string();
+    post_json(address, &body.to_string())
+}
+
+/// Posts an export request in OTLP JSON, as [`post_spans`] does.
+pub(crate) fn post_json(address: SocketAddr, body: &str) -> Option<u16> {
     let mut stream = TcpStream::connect(address).ok()?;
     let head = "POST /v1/traces HTTP/1.1\r\nHost: test\r\nContent-Type: application/json\r\n";
     write!(stream, "{head}Content-Length: {}\r\n\r\n{body}", body.len()).ok()?;

@@ -23,6 +23,10 @@ impl Sandbox {
         format::write_file(traces, &self.0.path().join(name), format).unwrap();
     }
 
+    pub(crate) fn read(&self, name: &str) -> TraceSet {
+        format::read(&std::fs::read(self.0.path().join(name)).unwrap()[..]).unwrap().traces
+    }
+
     pub(crate) fn write_text(&self, name: &str, text: &str) {
         std::fs::write(self.0.path().join(name), text).unwrap();
     }

@@ -2,8 +2,9 @@
 
 mod agreement;
 mod command;
+mod one_report;
 #[path = "../../../tracer/tests/invariants/runner.rs"]
 mod runner;
 mod sharing;
 #[path = "../../../tracer/tests/invariants/workload.rs"]
-mod workload;
+pub(crate) mod workload;

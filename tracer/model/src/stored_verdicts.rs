@@ -34,6 +34,8 @@ pub struct StoredVerdict {
     pub sentence: String,
     pub evidence: Vec<String>,
     pub is_slow: bool,
+    /// Whether its cause was only the ordinary latency tail; `None` if that was not stored.
+    pub is_tail: Option<bool>,
 }
 
 /// Verdicts by the ids of the read's span.
@@ -65,9 +67,11 @@ pub fn take(traces: &mut TraceSet, into: &mut Verdicts) {
     let holds_verdicts = |resource: &Resource| {
         resource.attributes.first().is_some_and(|first| &*first.key == VERDICTS)
     };
-    // It is the last resource, so removing it changes no other index.
-    let Some(resource) = traces.resources.pop_if(|last| holds_verdicts(last)) else { return };
-    let stored = resource.attributes.into_iter().filter_map(|attribute| match attribute.value {
+    // No span refers to such a resource, but removing any but the last would change other indices.
+    let last = traces.resources.pop_if(|last| holds_verdicts(last));
+    let others = traces.resources.iter_mut().filter(|resource| holds_verdicts(resource));
+    let attributes = others.map(std::mem::take).chain(last).flat_map(|it| it.attributes);
+    let stored = attributes.filter_map(|attribute| match attribute.value {
         Value::Array(stored) => Some(stored),
         _ => None,
     });
@@ -98,6 +102,7 @@ fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), StoredVerdict)> {
         sentence: text(DETAIL)?.to_owned(),
         evidence: evidence.into_iter().map(|(_, line)| line.to_owned()).collect(),
         is_slow,
+        is_tail: None,
     };
     Some(((TraceId(trace), SpanId(span)), verdict))
 }

@@ -21,9 +21,9 @@ impl Page {
     /// Adds analyzed traces that are a sample of the requests counted in `all`.
     pub fn add_counted(&mut self, mut explained: Explained, all: Vec<CountedRequests>) {
         let traces = explained.whole.take().unwrap_or_default();
-        self.apply_analysis(findings::summarize(&explained));
+        let verdicts = self.apply_analysis(findings::summarize(&explained));
         self.request_counts = all;
-        self.add_requests(traces, true);
+        self.add_requests(traces, &verdicts, true);
     }
 
     /// Returns the counts of all requests, with times relative to `base_ns`.

@@ -3,10 +3,10 @@
 
 use std::ops::Range;
 
-use foldhash::{HashMap, HashSet};
+use foldhash::HashMap;
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{
-    ClockPair, Explained, Explainer, Finding, Group, Pattern, ReadKind, Reason, Reasons,
+    ClockPair, Explained, Explainer, Finding, Group, Pattern, ReadVerdicts, Reason, Reasons,
     RequestLimit, Settings,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
@@ -26,36 +26,10 @@ pub(super) struct Analysis {
     pub(super) reasons: Option<Reasons>,
     /// The slow thresholds.
     pub(super) thresholds: Vec<Threshold>,
-    /// The slow thresholds for reads, and for writes taken from logs.
-    pub(super) reads_ns: HashMap<(bool, ReadKind), u64>,
-    /// The slow and failed reads, and the requests of logs.
-    pub(super) flagged: FlaggedRequests,
+    /// The slow and failed reads and writes.
+    pub(super) verdicts: ReadVerdicts,
     /// Requests whose root is an orphan span. The page has one row per trace.
     pub(super) orphans: usize,
-}
-
-/// The reads and logged requests that `raftlens slow` counts as slow or failed.
-#[derive(Clone, Debug, Default)]
-pub(super) struct FlaggedRequests {
-    pub(super) traces: HashSet<TraceId>,
-    /// Whether these are all; the analysis keeps only the slowest few thousand of each cause.
-    pub(super) is_complete: bool,
-    /// The causes whose reads are only the ordinary latency tail.
-    pub(super) tail_causes: Vec<String>,
-}
-
-impl FlaggedRequests {
-    fn from_analysis(explained: &Explained) -> FlaggedRequests {
-        let mut flagged = FlaggedRequests { is_complete: true, ..FlaggedRequests::default() };
-        for (cause, group) in explained.reads.groups().into_iter().chain(explained.writes.groups())
-        {
-            let traces = group.slowest_traces(usize::MAX);
-            flagged.is_complete &= traces.len() == group.count;
-            flagged.traces.extend(traces);
-            flagged.tail_causes.extend((!group.stands_out()).then(|| cause.to_owned()));
-        }
-        flagged
-    }
 }
 
 /// Analyzes the traces, or those that start in a period, and corrects their clock skew.
@@ -66,6 +40,7 @@ pub(super) fn explain(
 ) -> Analysis {
     let mut explainer = explainer();
     explainer.keep_requests();
+    baseline.into_iter().for_each(|baseline| explainer.set_baseline(baseline));
     period_ns.into_iter().for_each(|period| explainer.explain_only(period));
     explainer.add(std::mem::take(traces));
     let mut explained = explainer.finish();
@@ -111,15 +86,14 @@ pub(super) fn summarize(explained: &Explained) -> Analysis {
     let has_verdicts = explained.reads.judged() + explained.writes.judged() > 0;
     let has_finding = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
     let reasons = (!has_reads || has_finding).then(|| found.clone());
-    let (mut limits, reads_ns) = read_thresholds(explained);
+    let mut limits = read_thresholds(explained);
     limits.extend(reasons.iter().flat_map(request_thresholds));
     let orphans = explained.paths.without_root();
     Analysis {
         clocks: explained.clocks.pairs(),
         reasons,
         thresholds: limits,
-        reads_ns,
-        flagged: FlaggedRequests::from_analysis(explained),
+        verdicts: explained.verdicts(),
         orphans,
     }
 }
@@ -137,9 +111,8 @@ fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
     known.take(MAX_LIMITS).map(limit).collect()
 }
 
-fn read_thresholds(explained: &Explained) -> (Vec<Threshold>, HashMap<(bool, ReadKind), u64>) {
+fn read_thresholds(explained: &Explained) -> Vec<Threshold> {
     let mut limits = Vec::new();
-    let mut reads_ns = HashMap::default();
     for (is_write, reads) in [(false, &explained.reads), (true, &explained.writes)] {
         // A store decides by its own threshold what it logs, and all of that is slow.
         let is_logged =
@@ -156,10 +129,9 @@ fn read_thresholds(explained: &Explained) -> (Vec<Threshold>, HashMap<(bool, Rea
                 slow: None,
                 requests: limit.reads,
             });
-            reads_ns.insert((is_write, limit.asked), limit.last_ns);
         }
     }
-    (limits, reads_ns)
+    limits
 }
 
 /// The findings as the page shows them, with the rows of their requests.

@@ -42,7 +42,7 @@ use std::ops::Range;
 use foldhash::HashSet;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Explained, Finding, Novelty, clocks};
+use raftlens_tracer::explain::{Explained, Finding, Novelty, ReadVerdicts, clocks};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
 use raftlens_tracer::view::Key;
 use serde::Serialize;
@@ -229,32 +229,33 @@ impl Page {
 
     /// Adds traces. Complete traces of a stream are sampled.
     fn ingest(&mut self, mut traces: TraceSet, is_complete: bool) {
-        match self.live {
-            Some(_) => drop(clocks::correct(&mut traces)),
+        let verdicts = match self.live {
+            Some(_) => {
+                clocks::correct(&mut traces);
+                let has_reads = traces.spans.iter().any(raftlens_tracer::explain::is_read);
+                if has_reads { ReadVerdicts::new(traces.clone()) } else { ReadVerdicts::default() }
+            }
             None => self.explain(&mut traces),
-        }
-        self.add_requests(traces, is_complete);
+        };
+        self.add_requests(traces, &verdicts, is_complete);
     }
 
     /// Finds the requests of traces that are explained.
-    fn add_requests(&mut self, mut traces: TraceSet, is_complete: bool) {
+    fn add_requests(&mut self, mut traces: TraceSet, verdicts: &ReadVerdicts, is_complete: bool) {
         self.version += 1;
         self.spans += traces.spans.len() as u64;
         let number = self.first_batch + self.batches.len();
         let first = self.requests.len();
         // A logged node event is not a request, but may explain a slow one.
-        let logs = Logs::from_traces(&traces);
-        if !logs.is_empty() {
+        if !Logs::from_traces(&traces).is_empty() {
             traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }
         let mut batch = Batch::new(traces);
         let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
-        if let Some(flagged) = &self.baseline_stats.flagged {
-            requests::drop_sub_requests(&mut found, flagged);
-        }
+        requests::drop_sub_requests(&mut found, verdicts);
         self.requests.extend(found);
         let new = self.requests.get_mut(first..).unwrap_or_default();
-        reasons::classify(&batch, logs, new, &self.operations, &mut self.baseline_stats);
+        reasons::classify(&batch, verdicts, new, &self.operations, &mut self.baseline_stats);
         if let Some(live) = &mut self.live {
             let failed = new.iter().filter(|request| request.has_failed).count();
             live.requests += new.len() as u64;
@@ -281,12 +282,12 @@ impl Page {
     }
 
     /// Runs the `raftlens slow` analysis on the traces.
-    fn explain(&mut self, traces: &mut TraceSet) {
+    fn explain(&mut self, traces: &mut TraceSet) -> ReadVerdicts {
         let explained = findings::explain(traces, self.period_ns.clone(), self.baseline.as_ref());
-        self.apply_analysis(explained);
+        self.apply_analysis(explained)
     }
 
-    fn apply_analysis(&mut self, explained: findings::Analysis) {
+    fn apply_analysis(&mut self, explained: findings::Analysis) -> ReadVerdicts {
         for pair in explained.clocks.iter().filter(|pair| pair.ahead_ns != Some(0)) {
             let note =
                 format!("clock skew between {} and {} was corrected", pair.node, pair.against);
@@ -298,12 +299,12 @@ impl Page {
             self.notes.push(note);
         }
         self.thresholds = explained.thresholds;
-        self.baseline_stats.reads_ns = explained.reads_ns;
-        self.baseline_stats.flagged = Some(explained.flagged);
-        let Some(found) = explained.reasons else { return };
+        self.baseline_stats.is_analyzed = true;
+        let Some(found) = explained.reasons else { return explained.verdicts };
         self.baseline_stats.slow = Some(found.slow_requests.into_iter().collect());
         let is_new = |finding: &Finding| finding.novelty != Some(Novelty::Preexisting);
         self.findings.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
+        explained.verdicts
     }
 
     /// Evicts old requests above the limit. Normal ones go first, as long as half of the remainder

@@ -5,11 +5,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::verdict::ReadBaseline;
-use raftlens_tracer::explain::{
-    Attribution, Cause, ReadKind, Sketch, attribute, judge as judge_read, reads,
-};
+use raftlens_tracer::explain::{Cause, ReadVerdict, ReadVerdicts, Sketch, attribute, reads};
 use raftlens_tracer::model::{Span, Status, TraceId};
 use raftlens_tracer::reader_view::cause_label;
 use raftlens_tracer::sorting::Order as _;
@@ -17,7 +13,6 @@ use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::write_duration;
 
 use super::document::Threshold;
-use super::findings::FlaggedRequests;
 use super::operations::{Operation, Operations};
 use super::requests::{Batch, Request};
 
@@ -56,21 +51,19 @@ pub(super) struct Baseline {
     /// The slow requests according to `raftlens slow`, if it analyzed all of them, so that the page
     /// agrees.
     pub(super) slow: Option<HashSet<TraceId>>,
-    /// Its slow thresholds for reads, and for writes taken from logs.
-    pub(super) reads_ns: HashMap<(bool, ReadKind), u64>,
-    /// Its slow and failed reads; `None` for a stream.
-    pub(super) flagged: Option<FlaggedRequests>,
+    /// Whether it analyzed the requests, as it does for a file but not for a stream.
+    pub(super) is_analyzed: bool,
 }
 
-/// Finds the causes for new requests; `logs` holds concurrent node events.
+/// Finds the causes for new requests; `verdicts` has those of Raft reads and writes.
 pub(super) fn classify(
     batch: &Batch,
-    logs: Logs,
+    verdicts: &ReadVerdicts,
     requests: &mut [Request],
     operations: &Operations,
     baseline: &mut Baseline,
 ) {
-    let mut verdicts = verdicts_of_reads(batch, logs, baseline);
+    let mut verdicts = verdicts_of_reads(batch, verdicts);
     for request in requests.iter_mut() {
         request.is_read = verdicts.contains_key(&request.root);
         if !request.is_read {
@@ -102,44 +95,24 @@ pub(super) fn classify(
     }
 }
 
-/// Returns the cause for each slow read, by index.
+/// Returns the cause of each slow or failed read, and `None` for the others, by span index.
 fn verdicts_of_reads(
     batch: &Batch,
-    logs: Logs,
-    baseline: &Baseline,
+    verdicts: &ReadVerdicts,
 ) -> HashMap<usize, Option<Arc<Reason>>> {
     let assembly = Assembly::new(&batch.traces);
-    let all: Vec<Attribution> =
-        reads(&assembly).into_iter().filter_map(|read| attribute(&assembly, read)).collect();
-    let typical = ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(logs);
-    let reason = |read: &Attribution| {
-        // A store logs a request because it was slow.
-        let logged = read.facts.logged.as_deref();
-        let kind = (logged.is_some_and(|logged| logged.is_write), read.facts.asked);
-        let threshold = baseline.reads_ns.get(&kind).copied().unwrap_or_else(|| {
-            let median_ns = typical.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
-            median_ns.saturating_mul(SLOW_FACTOR).max(MIN_NS)
-        });
-        let is_fast = match baseline.flagged.as_ref().filter(|flagged| flagged.is_complete) {
-            Some(flagged) => !flagged.traces.contains(&read.trace_id),
-            None => read.duration_ns < threshold,
-        };
-        if logged.is_none() && is_fast && read.facts.error.is_none() {
-            return None;
-        }
-        let verdict = judge_read(read, &typical);
-        let next = read.facts.next_step(verdict.cause);
-        let mut tail_causes = baseline.flagged.iter().flat_map(|flagged| &flagged.tail_causes);
+    let reason = |root: usize| {
+        let ReadVerdict { verdict, is_tail, .. } = verdicts.get(batch.traces.spans.get(root)?)?;
         Some(Arc::new(Reason {
             cause: verdict.cause.as_str().to_owned(),
             title: title(verdict.cause),
-            sentence: verdict.sentence,
-            evidence: verdict.evidence,
-            next: next.to_owned(),
-            is_tail: tail_causes.any(|cause| cause == verdict.cause.as_str()),
+            sentence: verdict.sentence.clone(),
+            evidence: verdict.evidence.clone(),
+            next: attribute(&assembly, root)?.facts.next_step(verdict.cause).to_owned(),
+            is_tail: *is_tail,
         }))
     };
-    all.iter().map(|read| (read.root, reason(read))).collect()
+    reads(&assembly).into_iter().map(|root| (root, reason(root))).collect()
 }
 
 /// Converts a cause such as `lease_expired` to a title.
@@ -269,7 +242,7 @@ impl Baseline {
             .then(|| format!("{} calls of {name}, {took} on the critical path", dominant.calls));
         Some(Reason {
             // In a file, `raftlens slow` has a finding for anything but the tail.
-            is_tail: self.flagged.is_some(),
+            is_tail: self.is_analyzed,
             cause: format!("slow {service} {name}"),
             title: what.clone(),
             sentence: format!("{what}: {took} self time of {whole} (baseline {baseline})"),

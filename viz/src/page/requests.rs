@@ -5,10 +5,10 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::conventions::OWNER;
+use raftlens_tracer::explain::ReadVerdicts;
 use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
-use super::findings::FlaggedRequests;
 use super::operations::Operations;
 use super::reasons::Reason;
 
@@ -155,18 +155,9 @@ pub(super) fn find(
 
 /// Drops the logged requests that `raftlens slow` counts as part of another, such as the apply of one
 /// write on each member.
-pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, flagged: &FlaggedRequests) {
-    let is_counted = |request: &Request| flagged.traces.contains(&request.trace_id);
-    let operations: HashSet<u32> = requests
-        .iter()
-        .filter(|request| is_counted(request))
-        .map(|request| request.operation)
-        .collect();
-    requests.retain(|request| match flagged.is_complete {
-        _ if !request.is_logged => true,
-        true => is_counted(request),
-        false => operations.contains(&request.operation),
-    });
+pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, verdicts: &ReadVerdicts) {
+    let counted: HashSet<TraceId> = verdicts.traces().collect();
+    requests.retain(|request| !request.is_logged || counted.contains(&request.trace_id));
 }
 
 /// Picks each trace's root: its longest read, since a client waited for that, or else its longest

@@ -2,6 +2,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
+//! | [`Report`] | the result: time budgets and findings, which every output renders |
 //! | [`critical_path`](mod@critical_path) | the span that a request waited for at each moment |
 //! | `requests` | findings on the slow and failed requests of any service (`docs/method.md`) |
 //! | [`wait_states`] | the states in which a read can wait |
@@ -26,6 +27,7 @@ mod confidence;
 pub mod critical_path;
 pub mod logged;
 mod read;
+mod report;
 mod requests;
 mod stream;
 mod totals;
@@ -48,6 +50,10 @@ pub use read::verdict::{self, Verdict, judge};
 pub use read::{
     Capability, Cause, Coverage, EngineUse, Leaders, SpanMapping, SpanMappingError, Surroundings,
 };
+pub(crate) use report::stored;
+pub use report::{Budget, BudgetRow, Population, Report, Scope};
+#[doc(hidden)]
+pub use report::{ReadVerdict, ReadVerdicts};
 pub use requests::{
     CallsBetween, Changed, ChangedPart, ComparedPart, Comparison, Component, Counts, Filter,
     Finding, FindingTable, Latency, Novelty, Part, PartChange, Pattern, Predicate, Reason,
@@ -58,9 +64,6 @@ pub use requests::{
 pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted};
 pub use stream::Overflow;
 pub use stream::explainer::{self, Explained, Explainer, Settings};
-pub(crate) use stream::judge_reads::automatic_threshold_ns;
-#[doc(hidden)]
-pub use stream::judge_reads::slow_from_ns;
 #[doc(hidden)]
 pub use stream::trace_state::adjusted_count;
 pub use totals::contrast::{self, Difference, contrast};

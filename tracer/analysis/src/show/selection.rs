@@ -1,20 +1,19 @@
 //! Filters traces by latency, trace id or service.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::verdict::median;
-use crate::explain::{Attribution, attribute, automatic_threshold_ns, clocks, reads, slow_from_ns};
+use crate::explain::{Explained, Explainer, Settings, attribute, is_store_work, reads, stored};
 use raftlens_model::assemble::Assembly;
+use raftlens_model::redact::Redaction;
 use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
 
 /// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slow {
-    /// The threshold of `raftlens slow`: three times the median of the same kind, and at least 1
-    /// ms. Requests other than reads are grouped by root span name.
+    /// The requests that `raftlens slow` counts as slow.
     Usual,
     /// A fixed, inclusive threshold in nanoseconds.
     FromNs(u64),
@@ -50,6 +49,35 @@ impl Selection {
 
     /// Applies the filter to `traces`.
     pub fn of(&self, traces: &TraceSet) -> Selected {
+        let among = self.by_id_and_service(traces);
+        match self.slow {
+            None => Selected { traces: among, waited_with: 0 },
+            Some(slow) => slow_traces(&analyze(traces, slow), &among),
+        }
+    }
+
+    /// Applies the filter, and stores the analysis of all `traces` in the attributes of the slow
+    /// ones, so that an export of those gives the same report. `extra` traces are selected too.
+    #[doc(hidden)]
+    pub fn for_export(
+        &self,
+        traces: &mut TraceSet,
+        extra: &[TraceId],
+        redaction: Redaction,
+    ) -> Selected {
+        let Some(slow) = self.slow else { return self.of(traces) };
+        let explained = analyze(traces, slow);
+        let mut selected = slow_traces(&explained, &self.by_id_and_service(traces));
+        selected.traces.extend(extra);
+        // The report on logs quotes their lines, which are not exported.
+        if !explained.has_logs() {
+            let has_all_slow = self.trace_ids.is_empty() && self.services.is_empty();
+            stored::store(traces, &selected.traces, &explained, has_all_slow.then_some(redaction));
+        }
+        selected
+    }
+
+    fn by_id_and_service(&self, traces: &TraceSet) -> HashSet<TraceId, RandomState> {
         let mut all: HashSet<TraceId, RandomState> =
             traces.spans.iter().map(|span| span.trace_id).collect();
         if !self.trace_ids.is_empty() {
@@ -61,10 +89,7 @@ impl Selection {
                 of_service.map(|span| span.trace_id).collect();
             all.retain(|trace| of_service.contains(trace));
         }
-        match self.slow {
-            None => Selected { traces: all, waited_with: 0 },
-            Some(slow) => slow_traces(traces, slow, &all),
-        }
+        all
     }
 
     fn is_of_service(&self, traces: &TraceSet, span: &Span) -> bool {
@@ -86,53 +111,41 @@ impl Selected {
     }
 }
 
-fn slow_traces(traces: &TraceSet, slow: Slow, among: &HashSet<TraceId, RandomState>) -> Selected {
-    let mut corrected = traces.clone();
-    clocks::correct(&mut corrected);
-    let assembly = Assembly::new(&corrected);
-    let all: Vec<Attribution> =
-        reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let limits = slow_from_ns(&all);
-    let limit = |usual_ns: Option<&u64>| match slow {
-        Slow::FromNs(ns) => ns,
-        Slow::Usual => usual_ns.copied().unwrap_or(u64::MAX),
+/// Analyzes the traces as `raftlens slow` does.
+fn analyze(traces: &TraceSet, slow: Slow) -> Explained {
+    let threshold_ns = match slow {
+        Slow::Usual => None,
+        Slow::FromNs(ns) => Some(ns),
     };
-    let slow_reads = all.iter().filter(|read| {
-        read.facts.error.is_some() || read.duration_ns >= limit(limits.get(&read.facts.asked))
-    });
-    let mut found: HashSet<TraceId, RandomState> = HashSet::default();
-    let mut beside: HashSet<TraceId, RandomState> = HashSet::default();
-    for read in slow_reads.filter(|read| among.contains(&read.trace_id)) {
-        found.insert(read.trace_id);
-        let others = read.facts.carrier.into_iter().chain(read.facts.in_front);
-        beside.extend(others.map(|(trace, _)| trace));
-    }
-    if all.is_empty() {
-        found.extend(slow_requests(&assembly, limit).filter(|trace| among.contains(trace)));
-    }
-    beside.retain(|trace| !found.contains(trace));
+    let mut explainer = Explainer::in_memory(Settings { threshold_ns, ..Settings::default() });
+    explainer.add(traces.clone());
+    explainer.finish()
+}
+
+/// Selects the slow and failed requests `among` the analyzed traces, and those they waited with.
+fn slow_traces(explained: &Explained, among: &HashSet<TraceId, RandomState>) -> Selected {
+    let Some(traces) = &explained.whole else { return Selected::default() };
+    let (assembly, verdicts) = (Assembly::new(traces), explained.verdicts());
+    let has_reads = explained.reads.count() + explained.writes.count() > 0;
+    let requests = assembly.roots().filter(|root| !(has_reads && is_store_work(&assembly, *root)));
+    let failed =
+        requests.filter_map(|root| traces.spans.get(root)).filter(|span| span.has_failed());
+    let slow = explained.paths.reasons().slow_requests.iter().copied().chain(verdicts.traces());
+    let found = slow.chain(failed.map(|span| span.trace_id));
+    let mut found: HashSet<TraceId, RandomState> = found.filter(|id| among.contains(id)).collect();
+    let is_selected = |read: &usize| {
+        let span = traces.spans.get(*read);
+        span.is_some_and(|span| found.contains(&span.trace_id) && verdicts.get(span).is_some())
+    };
+    let slow_reads = reads(&assembly).into_iter().filter(is_selected);
+    let others = slow_reads
+        .filter_map(|read| attribute(&assembly, read))
+        .flat_map(|read| read.facts.carrier.into_iter().chain(read.facts.in_front));
+    let beside: HashSet<TraceId, RandomState> =
+        others.map(|(trace, _)| trace).filter(|trace| !found.contains(trace)).collect();
     let waited_with = beside.len();
     found.extend(beside);
     Selected { traces: found, waited_with }
-}
-
-/// Returns the traces of slow or failed requests, for input without Raft reads.
-fn slow_requests(
-    assembly: &Assembly<'_>,
-    limit: impl Fn(Option<&u64>) -> u64,
-) -> impl Iterator<Item = TraceId> {
-    let spans = &assembly.traces().spans;
-    let roots: Vec<&Span> = assembly.roots().filter_map(|root| spans.get(root)).collect();
-    let mut durations: HashMap<&str, Vec<u64>, RandomState> = HashMap::default();
-    for root in &roots {
-        durations.entry(&root.name).or_default().push(root.duration_ns());
-    }
-    let usual = |(name, all)| Some((name, automatic_threshold_ns(median(all)?)));
-    let limits: BTreeMap<&str, u64> = durations.into_iter().filter_map(usual).collect();
-    let is_selected = move |root: &&Span| {
-        root.has_failed() || root.duration_ns() >= limit(limits.get(&*root.name))
-    };
-    roots.into_iter().filter(is_selected).map(|root| root.trace_id)
 }
 
 #[cfg(test)]

@@ -107,6 +107,7 @@ pub(super) fn analyse<C: Counter>(
     preview(sample.paths.reasons());
     let fetched = unweighted(sample.paths.reasons());
     let findings = std::mem::take(&mut sample.paths.reasons_mut().findings);
+    let budget = std::mem::take(&mut sample.paths.reasons_mut().budget);
     drop(sample);
     let slow_ids = slow_traces(traces, thresholds);
     let sample = Sample { traces, slow: &slow_ids };
@@ -119,6 +120,7 @@ pub(super) fn analyse<C: Counter>(
     let report = explained.paths.reasons_mut();
     (report.requests, report.slow, report.failed) = (requests, all_slow, counter.failed()?);
     (report.period_ns, report.sampled) = (Some(counter.period_ns()), None);
+    report.budget = budget;
     report.limits = thresholds.iter().map(SlowThreshold::to_limit).collect();
     report.set_findings(apply_counts(
         findings,

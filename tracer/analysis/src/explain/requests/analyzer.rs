@@ -19,7 +19,7 @@ use super::reason::{CallsBetween, Reasons};
 use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
 use super::tuning::TUNING;
-use super::{compare, detect, keys, render};
+use super::{budget, compare, detect, keys, render};
 use crate::explain::critical_path::CriticalPath;
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
@@ -211,6 +211,7 @@ impl Analyzer {
                 .map(|row| row.trace_id)
                 .collect(),
             explained_by_reads: restated.len() as u64,
+            budget: budget::budget(data, &slow.is_slow),
             limits: slow.limits,
             ..Reasons::default()
         };
@@ -218,14 +219,12 @@ impl Analyzer {
         report
     }
 
-    /// Whether a candidate is about requests whose Raft reads have a verdict, and adds neither a time
-    /// nor an attribute to it. The verdict sees all nodes, so it is the more exact of the two.
+    /// Whether a candidate is about requests whose Raft reads have a verdict, and adds no
+    /// attribute to it. The verdict sees all nodes, so it is the more exact of the two.
     fn restates_reads(&self, cx: &Context<'_>, candidate: &Candidate) -> bool {
         let predicate =
             candidate.split.as_ref().map(|split| cx.splitter.predicate(split.condition));
         if self.judged_reads.is_empty()
-            || self.data.has_baseline()
-            || candidate.window.is_some()
             || predicate.is_some_and(|predicate| !keys::is_instance(&predicate.key))
         {
             return false;

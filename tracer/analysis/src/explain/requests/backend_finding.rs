@@ -1,6 +1,6 @@
 //! The finding for an attribute value that only a backend's counts reveal.
 
-use super::finding::{Component, Finding, Part, Predicate, ReasonKind};
+use super::finding::{Finding, Predicate, ReasonKind};
 use super::statistics::Counts;
 use crate::explain::confidence::Confidence;
 
@@ -14,25 +14,11 @@ impl Finding {
             label: "slow subset",
             headline: format!("{slow} of the {all} requests with {predicate} are slow"),
             confidence: Confidence::Likely,
-            novelty: None,
-            component: Component { part: Part::Request, ..Component::default() },
-            suspects: Vec::new(),
-            pattern: None,
             predicate: Some(predicate),
-            also: Vec::new(),
-            window: None,
-            excess_ns: 0,
             share: slow as f64 / counts.slow.max(1) as f64,
             affected: slow,
             counts,
-            error_rates: None,
-            table: None,
-            parts: Vec::new(),
-            evidence: Vec::new(),
-            help: Vec::new(),
-            examples: Vec::new(),
-            culprits: Vec::new(),
-            requests: Vec::new(),
+            ..Finding::empty()
         }
     }
 }

@@ -1,22 +1,40 @@
-//! The result of the request analysis: which requests lost how much time, where, and in what way.
+//! A finding: which requests lost how much time, where, and in what way.
 
 use std::fmt;
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 
+use super::finding_json::{by_name, hexadecimal, label};
 use super::statistics::Counts;
 use super::tuning::TUNING;
 use crate::explain::confidence::Confidence;
-use raftlens_model::TraceId;
+use crate::explain::read::Cause;
+use raftlens_model::{TraceId, WaitState};
 
-/// One cause of slow or failed requests.
-#[derive(Clone, Debug, Serialize)]
+/// The alias keeps serde from borrowing a label from its input.
+type Label = &'static str;
+
+/// One cause of slow or failed requests, Raft reads or writes, or one problem in logs and metrics.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(default = "Finding::empty")]
 #[non_exhaustive]
 pub struct Finding {
     /// The category, as in [`Reason::kind`](crate::explain::Reason::kind).
     pub kind: ReasonKind,
     /// A short term for reports, such as `regression`, `N+1` or `errors`.
-    pub label: &'static str,
+    #[serde(deserialize_with = "label")]
+    pub label: Label,
+    /// The cause, for a finding on a Raft store.
+    #[serde(with = "by_name")]
+    pub cause: Option<Cause>,
+    /// The wait state in which the affected reads or writes lost the most time.
+    #[serde(with = "by_name")]
+    pub wait_state: Option<WaitState>,
+    /// The store, link or node at which they waited, such as `store 1`.
+    pub place: Option<String>,
+    /// All wait states and places in which they lost much time.
+    #[serde(skip)]
+    pub(crate) waits: Vec<(WaitState, String)>,
     /// The finding in one line, without the label.
     pub headline: String,
     /// The strength of the evidence.
@@ -54,10 +72,10 @@ pub struct Finding {
     /// The next checks, including those that distinguish alternative causes.
     pub help: Vec<String>,
     /// Traces that show it, the clearest first.
-    #[serde(serialize_with = "hexadecimal")]
+    #[serde(with = "hexadecimal")]
     pub examples: Vec<TraceId>,
     /// Traces that caused it for others, such as the holder of a lock: one per example, if known.
-    #[serde(serialize_with = "hexadecimal")]
+    #[serde(with = "hexadecimal")]
     pub culprits: Vec<TraceId>,
     /// The requests counted in `counts.slow_with`, or in `counts.others_with` if that is zero.
     /// Empty without [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
@@ -65,12 +83,55 @@ pub struct Finding {
     pub requests: Vec<TraceId>,
 }
 
-fn hexadecimal<S: Serializer>(ids: &[TraceId], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(ids.iter().map(ToString::to_string))
+impl Finding {
+    /// Returns a finding without content, whose fields the caller sets.
+    pub(crate) fn empty() -> Finding {
+        Finding {
+            kind: ReasonKind::SlowOperation,
+            label: "",
+            cause: None,
+            wait_state: None,
+            place: None,
+            waits: Vec::new(),
+            headline: String::new(),
+            confidence: Confidence::Possible,
+            novelty: None,
+            component: Component { part: Part::Request, ..Component::default() },
+            suspects: Vec::new(),
+            pattern: None,
+            predicate: None,
+            also: Vec::new(),
+            window: None,
+            excess_ns: 0,
+            share: 0.0,
+            affected: 0,
+            counts: Counts::default(),
+            error_rates: None,
+            table: None,
+            parts: Vec::new(),
+            evidence: Vec::new(),
+            help: Vec::new(),
+            examples: Vec::new(),
+            culprits: Vec::new(),
+            requests: Vec::new(),
+        }
+    }
+
+    /// Returns a finding on a Raft store, without figures.
+    pub(crate) fn from_cause(cause: Cause, headline: String, confidence: Confidence) -> Finding {
+        let (kind, label) = (ReasonKind::Cause(cause), cause.as_str());
+        Finding { kind, label, cause: Some(cause), headline, confidence, ..Finding::empty() }
+    }
+
+    /// Whether it is about a Raft store instead of other requests.
+    #[doc(hidden)]
+    pub fn is_on_store(&self) -> bool {
+        self.cause.is_some() || self.wait_state.is_some()
+    }
 }
 
 /// Whether a finding is absent from the baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Novelty {
     /// Significantly more frequent or more severe than in the baseline.
@@ -80,7 +141,7 @@ pub enum Novelty {
 }
 
 /// A part of requests whose time is measured on its own.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Component {
     /// The service; empty if the input names none. Pods of one deployment are one service.
@@ -102,7 +163,9 @@ impl fmt::Display for Component {
 }
 
 /// The kinds of time that an operation has.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Part {
@@ -118,7 +181,7 @@ pub enum Part {
 }
 
 /// A condition on a span or resource attribute. It displays as `region=eu-2` or `items>=64`.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Predicate {
     /// The attribute's key. `host` also stands for the authority of any URL-valued attribute.
@@ -135,7 +198,7 @@ impl Predicate {
 }
 
 /// A condition on a value.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Test {
     /// The value, written as text, equals this.
@@ -158,7 +221,7 @@ impl fmt::Display for Predicate {
 
 /// The start times of the requests of an incident, in nanoseconds since the Unix epoch. It displays
 /// as `since 14:02:10 UTC` or `from 14:02:10 to 14:05:00 UTC`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Window {
     /// The first affected request.
     pub since_ns: u64,
@@ -191,7 +254,7 @@ impl fmt::Display for Window {
 }
 
 /// Durations of the reference group and of the affected group.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FindingTable {
     /// The names of both groups, such as `before` and `after`.
@@ -201,7 +264,7 @@ pub struct FindingTable {
 }
 
 /// A summary of durations.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Latency {
     /// The number of durations.
@@ -213,7 +276,7 @@ pub struct Latency {
 }
 
 /// A component that regressed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ChangedPart {
     /// The service; for a transit time, the caller.
@@ -246,6 +309,8 @@ pub enum ReasonKind {
     Changed,
     /// The request mix or the load changed.
     Traffic,
+    /// A cause in a Raft store.
+    Cause(Cause),
 }
 
 impl ReasonKind {
@@ -259,6 +324,7 @@ impl ReasonKind {
             ReasonKind::Failures => "failures",
             ReasonKind::Changed => "changed",
             ReasonKind::Traffic => "traffic",
+            ReasonKind::Cause(cause) => cause.as_str(),
         }
     }
 }
@@ -270,7 +336,7 @@ impl Serialize for ReasonKind {
 }
 
 /// A way of losing time that the shape of traces shows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Pattern {

@@ -13,11 +13,13 @@
 
 mod analyzer;
 mod backend_finding;
+mod budget;
 mod compare;
 mod detect;
 mod diff;
 mod extract;
 mod finding;
+mod finding_json;
 #[doc(hidden)]
 pub mod keys;
 mod reason;
@@ -37,6 +39,7 @@ pub use finding::{
     ChangedPart, Component, Finding, FindingTable, Latency, Novelty, Part, Pattern, Predicate,
     ReasonKind, Test, Window,
 };
+pub(crate) use finding_json::by_name;
 pub use reason::{CallsBetween, Changed, Reason, Reasons, RequestLimit};
 #[doc(hidden)]
 pub use select::counted::{CountedOperation, STEP_LIMITS, limits_of_counted};

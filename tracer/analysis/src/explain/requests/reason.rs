@@ -9,6 +9,7 @@ use super::finding::{
 };
 use super::statistics::Counts;
 use crate::explain::confidence::Confidence;
+use crate::explain::report::Budget;
 use raftlens_model::TraceId;
 use raftlens_model::redact::Redaction;
 
@@ -112,6 +113,29 @@ impl Finding {
                 "{subject} {slow_with} of {slow} {group} requests, {others_with} of {others} others"
             )
         })
+    }
+
+    /// Redacts all text.
+    pub(crate) fn redact(&mut self, redaction: Redaction) {
+        let redact = |text: &mut String| *text = redaction.text(text).into_owned();
+        let Finding { headline, component, evidence, table, parts, predicate, also, .. } = self;
+        let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
+        let operations = parts.iter_mut().map(|part| &mut part.operation);
+        [headline, &mut component.operation]
+            .into_iter()
+            .chain(evidence)
+            .chain(rows)
+            .chain(operations)
+            .for_each(redact);
+        for predicate in predicate.iter_mut().chain(also) {
+            // The key decides whether the value is a secret.
+            let text = redaction.text(&predicate.to_string()).into_owned();
+            if let Test::Equals(value) = &mut predicate.test {
+                let redacted =
+                    text.strip_prefix(&predicate.key).and_then(|rest| rest.strip_prefix('='));
+                *value = redacted.unwrap_or(&text).to_owned();
+            }
+        }
     }
 
     /// Returns the flat form.
@@ -225,6 +249,10 @@ pub struct Reasons {
     /// [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
     #[serde(skip)]
     pub slow_requests: Vec<TraceId>,
+    /// The rows of the time budget; the report adds the counts.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub budget: Budget,
 }
 
 impl Reasons {
@@ -239,27 +267,8 @@ impl Reasons {
     /// Redacts all text.
     pub(crate) fn redact(&mut self, redaction: Redaction) {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
-        for finding in &mut self.findings {
-            let Finding { headline, component, evidence, table, parts, predicate, also, .. } =
-                finding;
-            let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
-            let operations = parts.iter_mut().map(|part| &mut part.operation);
-            [headline, &mut component.operation]
-                .into_iter()
-                .chain(evidence)
-                .chain(rows)
-                .chain(operations)
-                .for_each(redact);
-            for predicate in predicate.iter_mut().chain(also) {
-                // The key decides whether the value is a secret.
-                let text = redaction.text(&predicate.to_string()).into_owned();
-                if let Test::Equals(value) = &mut predicate.test {
-                    let redacted =
-                        text.strip_prefix(&predicate.key).and_then(|rest| rest.strip_prefix('='));
-                    *value = redacted.unwrap_or(&text).to_owned();
-                }
-            }
-        }
+        self.findings.iter_mut().for_each(|finding| finding.redact(redaction));
+        self.budget.redact(redaction);
         for reason in &mut self.reasons {
             let Reason { what, sentence, also, evidence, changed, .. } = reason;
             let operations = changed

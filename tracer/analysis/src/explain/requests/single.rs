@@ -273,6 +273,10 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         format!("in the slowest of {requests} requests: {name}, {time}")
     });
     let finding = |reason: TimeReason| Finding {
+        cause: None,
+        wait_state: None,
+        place: None,
+        waits: Vec::new(),
         kind: reason.kind,
         label: reason.label(),
         help: reason.help().map(str::to_owned).into_iter().collect(),

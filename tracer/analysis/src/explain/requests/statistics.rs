@@ -1,11 +1,11 @@
 //! Significance tests and weighted quantiles. Probabilities are natural logarithms, because
 //! p-values of large inputs underflow.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// A 2x2 contingency table: how many slow and how many other requests have a property. For a
 /// finding about failures, "slow" stands for failed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// Slow requests with the property.
     pub slow_with: u64,

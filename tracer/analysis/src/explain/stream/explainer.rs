@@ -85,12 +85,14 @@ impl Default for Settings {
 impl Settings {
     /// Creates the empty analysis state.
     fn findings(&self) -> Findings {
-        let judge = |what_if| {
-            ReadJudge::new(self.threshold_ns, ReadTotals::new(self.group_by, self.keep, what_if))
+        let judge = |what_if, are_writes| {
+            let mut totals = ReadTotals::new(self.group_by, self.keep, what_if);
+            totals.are_writes = are_writes;
+            ReadJudge::new(self.threshold_ns, totals)
         };
         Findings::new(
-            judge(&self.what_if),
-            judge(&[]),
+            judge(&self.what_if, false),
+            judge(&[], true),
             PathTotals::new(self.threshold_ns, &self.what_if),
         )
     }
@@ -107,7 +109,9 @@ impl Settings {
 ///     explainer.add(batch?);
 /// }
 /// let explained = explainer.finish();
-/// println!("{} reads, {} slow or failed", explained.reads.count(), explained.reads.judged());
+/// for finding in explained.report().findings {
+///     println!("{}: {}", finding.label, finding.headline);
+/// }
 /// # Ok::<(), raftlens_tracer::format::FormatError>(())
 /// ```
 pub struct Explainer {
@@ -117,6 +121,8 @@ pub struct Explainer {
     findings: Background<Findings>,
     threads: Threads,
     spans: u64,
+    /// Whether no threshold, baseline, period or filter is set, so that a stored report applies.
+    is_default: bool,
 }
 
 /// The results of the analysis.
@@ -144,6 +150,14 @@ pub struct Explained {
 }
 
 impl Explained {
+    /// Analyzes traces that are in memory, with the default settings. [`Explained::whole`] returns
+    /// them with clock skew corrected, and findings list their requests.
+    pub fn from_traces(traces: TraceSet) -> Explained {
+        let mut explainer = Explainer::in_memory(Settings::default());
+        explainer.add(traces);
+        explainer.finish()
+    }
+
     /// If there are no findings and too few requests to compare, reports the latency breakdown of
     /// the slowest request as the [reasons](PathTotals::reasons). This does not imply that the
     /// request was slow.
@@ -152,8 +166,11 @@ impl Explained {
     }
 
     /// Compares the requests with the baseline `baseline`, and includes what changed in the
-    /// [reasons](PathTotals::reasons).
+    /// [report](Self::report). To judge Raft reads by the baseline's thresholds, also call
+    /// [`Explainer::set_baseline`].
     pub fn compare_with(&mut self, baseline: &Explained) {
+        self.reads.baseline = baseline.reads.to_baseline();
+        self.writes.baseline = baseline.writes.to_baseline();
         self.paths.compare_with(&baseline.paths);
     }
 
@@ -162,6 +179,7 @@ impl Explained {
     pub fn worse_than(&self, baseline: &Explained, tolerance: f64) -> WorseThan {
         let mut found = WorseThan::default();
         self.reads.compare(&baseline.reads, tolerance, &mut found);
+        self.writes.compare(&baseline.writes, tolerance, &mut found);
         self.paths.compare(&baseline.paths, tolerance, &mut found);
         found.sorted()
     }
@@ -189,7 +207,25 @@ impl Explainer {
             findings: Background::new(settings.findings()),
             threads: Threads::default(),
             spans: 0,
+            is_default: settings.threshold_ns.is_none(),
         }
+    }
+
+    /// Creates an explainer without memory bounds, which [keeps all requests](Self::keep_requests).
+    #[doc(hidden)]
+    pub fn in_memory(settings: Settings) -> Self {
+        let mut explainer = Explainer::new(Settings { window_bytes: usize::MAX / 2, ..settings });
+        explainer.keep_requests();
+        explainer
+    }
+
+    /// Counts a Raft read or write as slow if it would be slow in `baseline`. Call it before
+    /// [`add`](Self::add), and [`Explained::compare_with`] on the result.
+    pub fn set_baseline(&mut self, baseline: &Explained) {
+        let mut findings = self.findings.get();
+        findings.reads.set_baseline(&baseline.reads);
+        findings.writes.set_baseline(&baseline.writes);
+        self.is_default = false;
     }
 
     /// Runs the analysis on several threads, concurrently with the caller. Results are identical.
@@ -209,7 +245,10 @@ impl Explainer {
     ///
     /// [`Reason::requests`]: crate::explain::Reason::requests
     pub fn keep_requests(&mut self) {
-        self.findings.get().paths.keep_requests();
+        let mut findings = self.findings.get();
+        findings.paths.keep_requests();
+        findings.reads.keep_requests();
+        findings.writes.keep_requests();
     }
 
     /// Marks this input as a baseline, which skips the search for a change point within it: see
@@ -227,12 +266,14 @@ impl Explainer {
     /// Explains only requests that start in a period, in nanoseconds since the Unix epoch. Earlier
     /// requests form the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
+        self.is_default = false;
         self.findings.get().paths.explain_only(period_ns);
     }
 
     /// Explains only the requests and Raft reads that pass a filter. Call it before
     /// [`add`](Self::add).
     pub fn restrict(&mut self, filter: Filter) {
+        self.is_default &= filter.is_empty();
         self.intake.get().open.records.filter = filter;
     }
 
@@ -275,11 +316,11 @@ impl Explainer {
         if !found.spare.filter.is_empty() {
             found.paths.set_restricted();
         }
-        let reads = found.reads.finish();
-        let writes = found.writes.finish();
-        let judged = [&reads, &writes].map(ReadTotals::traces_with_specific_cause);
-        found.paths.set_judged_reads(judged.into_iter().flatten().collect());
-        Explained {
+        let (reads, writes) = (found.reads.finish(), found.writes.finish());
+        let mut judged = reads.traces_with_specific_cause();
+        judged.append(&mut writes.traces_with_specific_cause());
+        found.paths.set_judged_reads(judged);
+        let mut explained = Explained {
             spans: self.spans,
             sent_again: found.sent_again,
             reads,
@@ -289,6 +330,8 @@ impl Explainer {
             unfit: intake.open.unfit,
             missing_carriers: found.missing_carriers,
             whole: round.whole,
-        }
+        };
+        mem::take(&mut intake.stored).restore(&mut explained, self.is_default);
+        explained
     }
 }

@@ -18,12 +18,12 @@ use crate::explain::stream::judge_reads::ReadJudge;
 use crate::explain::stream::linked_traces::{Part, Parts};
 use crate::explain::totals::path_totals::PathTotals;
 use crate::explain::totals::walked::{WalkedRequest, walk};
-use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{SpanId, TraceSet};
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
@@ -56,7 +56,7 @@ pub(super) struct Findings {
     pub(super) writes: ReadJudge,
     /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
     /// whole request.
-    partial_requests: Vec<Attribution>,
+    partial_requests: Vec<(Attribution, SpanId)>,
     pub(super) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
@@ -116,18 +116,19 @@ impl Findings {
     /// If the logs contain no whole request, judges their partial requests, or else their
     /// incidents.
     pub(super) fn judge_rest_of_logs(&mut self) {
-        let (writes, reads) =
-            mem::take(&mut self.partial_requests).into_iter().partition::<Vec<_>, _>(is_write);
+        let (writes, reads) = mem::take(&mut self.partial_requests)
+            .into_iter()
+            .partition::<Vec<_>, _>(|(request, _)| is_write(request));
         if self.writes.count() == 0 {
-            writes.into_iter().for_each(|write| self.writes.add(write));
+            writes.into_iter().for_each(|(write, span)| self.writes.add(write, span, None));
         }
         if self.reads.count() == 0 {
-            reads.into_iter().for_each(|read| self.reads.add(read));
+            reads.into_iter().for_each(|(read, span)| self.reads.add(read, span, None));
         }
         if self.reads.count() + self.writes.count() == 0 {
             incidents(self.writes.logs())
                 .into_iter()
-                .for_each(|incident| self.writes.add(incident));
+                .for_each(|incident| self.writes.add(incident, SpanId::default(), None));
         }
     }
 
@@ -251,17 +252,15 @@ impl Findings {
             let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
             judge.logs().details.insert(read.trace_id, detail);
         }
+        let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
+        let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
         match is_write(&read) {
             _ if is_partial && self.partial_requests.len() < PARTS_MAX => {
-                self.partial_requests.push(read)
+                self.partial_requests.push((read, span));
             }
             _ if is_partial => {}
-            true => self.writes.add(read),
-            false => {
-                let id = set.view(root).map(|span| (span.trace_id(), span.span_id()));
-                let stored_verdict = id.and_then(|id| self.stored_verdicts.remove(&id));
-                self.reads.add_with_stored_verdict(read, stored_verdict);
-            }
+            true => self.writes.add(read, span, stored_verdict),
+            false => self.reads.add(read, span, stored_verdict),
         }
     }
 

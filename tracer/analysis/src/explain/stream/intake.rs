@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::mem;
 
 use crate::explain::logged::Details;
+use crate::explain::report::stored::Stored;
 use crate::explain::stream::findings::{Findings, Round};
 use crate::explain::stream::linked_traces::Parts;
 use crate::explain::stream::open_traces::OpenTraces;
@@ -17,6 +18,8 @@ pub(super) struct Intake {
     pub(super) batches: VecDeque<TraceSet>,
     /// Verdicts stored with the reads received since the last round.
     stored_verdicts: Verdicts,
+    /// What an export of slow requests has stored about its source.
+    pub(super) stored: Stored,
     log_details: Details,
     /// Whether the window is full and its round has not started.
     is_due: bool,
@@ -29,6 +32,7 @@ impl Intake {
             open,
             batches: VecDeque::new(),
             stored_verdicts: Verdicts::default(),
+            stored: Stored::default(),
             log_details: Details::default(),
             is_due: false,
         }
@@ -40,6 +44,7 @@ impl Intake {
             && let Some(mut batch) = self.batches.pop_front()
         {
             stored_verdicts::take(&mut batch, &mut self.stored_verdicts);
+            self.stored.take(&mut batch, &mut self.stored_verdicts);
             self.log_details.collect(&batch);
             self.open.add(batch);
             self.is_due = self.open.is_full();

@@ -5,6 +5,9 @@
 //! fits in one block (tens of thousands of reads) is judged against its exact medians. [`Limit`]
 //! reports how far the threshold moved in a longer input.
 //!
+//! This is the only place that decides whether a read or write is slow. Outputs that show single
+//! requests get its verdicts from `report/verdicts.rs`.
+//!
 //! A flight recorder keeps mostly slow reads. In its dumps only the baseline samples enter the
 //! medians, and a read that it kept for exceeding a latency threshold is slow.
 
@@ -22,7 +25,8 @@ use crate::explain::read::verdict::{BaselineBuilder, ReadBaseline, judge, median
 use crate::explain::requests::TUNING;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{JudgedRead, Limit, ReadTotals};
-use crate::explain::totals::tail::Runs;
+use crate::explain::totals::tail::{Runs, Slowdown};
+use raftlens_model::SpanId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
@@ -41,6 +45,8 @@ pub(crate) struct ReadJudge {
     totals: ReadTotals,
     block: Vec<Attribution>,
     block_bytes: usize,
+    /// The span of each read of the block.
+    span_ids: Vec<SpanId>,
     /// Verdicts that were stored with reads of the block, by index.
     stored: HashMap<usize, StoredVerdict, RandomState>,
     /// The baseline of the block.
@@ -79,6 +85,7 @@ impl ReadJudge {
             totals,
             block: Vec::new(),
             block_bytes: 0,
+            span_ids: Vec::new(),
             stored: HashMap::default(),
             baseline: BaselineBuilder::default(),
             context: None,
@@ -100,23 +107,26 @@ impl ReadJudge {
     /// Adds the context from the spans of a round. Call it before adding the round's reads.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         self.spans.observe(parts);
+        self.totals.fsyncs.observe(parts);
     }
 
-    /// Adds a read, with the verdict that was stored with it, if any.
-    pub(crate) fn add_with_stored_verdict(
-        &mut self,
-        read: Attribution,
-        stored_verdict: Option<StoredVerdict>,
-    ) {
-        if let Some(stored_verdict) = stored_verdict {
-            self.stored.insert(self.block.len(), stored_verdict);
-        }
-        self.add(read);
+    /// Retains the verdict on every slow or failed read.
+    pub(crate) fn keep_requests(&mut self) {
+        self.totals.keeps_requests = true;
     }
 
-    pub(crate) fn add(&mut self, read: Attribution) {
+    /// Also judges reads against the thresholds of `baseline`.
+    pub(crate) fn set_baseline(&mut self, baseline: &ReadTotals) {
+        self.totals.baseline = baseline.to_baseline();
+    }
+
+    /// Adds a read, with the id of its span and the verdict that was stored with it, if any.
+    pub(crate) fn add(&mut self, read: Attribution, span: SpanId, stored: Option<StoredVerdict>) {
+        self.stored.extend(stored.map(|stored| (self.block.len(), stored)));
+        self.span_ids.push(span);
         let read = self.spans.split_write(read);
         let selection = self.spans.selection(&read);
+        self.totals.is_tail_sampled |= selection.is_some();
         let latencies = self.kinds.entry(read.facts.asked).or_default();
         let extended = self.spans.with_socket_wait(&read);
         // A read that waited in the socket was slow, although its own process could not see that.
@@ -144,6 +154,7 @@ impl ReadJudge {
     /// Judges the remaining reads.
     pub(crate) fn finish(mut self) -> ReadTotals {
         self.judge_block();
+        self.totals.finish();
         self.totals
     }
 
@@ -166,7 +177,8 @@ impl ReadJudge {
         let mut runs = Runs::default();
         // Too few reads show no tail.
         let has_tail = self.threshold_ns.is_none() && self.count() >= TUNING.min_median_requests;
-        for (place, read) in block.drain(..).enumerate() {
+        let span_ids = mem::take(&mut self.span_ids);
+        for (place, (read, span)) in block.drain(..).zip(span_ids).enumerate() {
             // Retried reads can be most of their kind, as in an election, and so their own median.
             let is_retried = read.facts.mode.as_deref() == Some(RETRIED);
             let limits = self.totals.limits.values();
@@ -175,37 +187,52 @@ impl ReadJudge {
             // A store logs a request because it was slow.
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
             let stored_verdict = stored.remove(&place);
+            let stored_tail = stored_verdict.as_ref().and_then(|stored| stored.is_tail);
             // A flight recorder stored its verdict knowing only one process and a few kept reads.
             let selection = context.around.spans.selection(&read);
-            let is_sampled = selection.is_some();
+            let is_sampled = selection.is_some() && stored_tail.is_none();
+            let is_automatic = self.threshold_ns.is_none() && self.totals.baseline.is_none();
             let is_slow = match &stored_verdict {
-                Some(stored_verdict) if self.threshold_ns.is_none() && !is_sampled => {
-                    stored_verdict.is_slow
-                }
+                Some(stored_verdict) if is_automatic && !is_sampled => stored_verdict.is_slow,
                 _ => is_logged || read.duration_ns >= limit_ns,
             };
-            if is_slow || read.facts.error.is_some() {
-                let is_kept = |verdict: &_| self.totals.is_among_slowest(&read, verdict);
-                let judged = context.around.logs.judge_and_count(&read, is_kept);
-                let judged = judged.unwrap_or_else(|| judge(&read, &context));
-                let verdict =
-                    match stored_verdict.filter(|_| !is_sampled || judged.cause.is_coarse()) {
-                        Some(stored_verdict) => judged.replaced_by(stored_verdict),
-                        None => judged,
-                    };
-                context.around.spans.forget(&read);
-                runs.add(&read, Some(verdict.cause));
-                let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);
-                let has_other_reason =
-                    is_logged || is_retried || is_kept_as_slow || read.facts.error.is_some();
-                let threshold_ns = (has_tail && !has_other_reason).then_some(limit_ns);
-                self.totals.add_slow(first + place, JudgedRead { read, verdict }, threshold_ns);
-            } else {
+            if !is_slow && read.facts.error.is_none() {
                 runs.add(&read, None);
                 context.around.spans.forget(&read);
                 context.around.logs.details.take(read.trace_id);
                 self.totals.add_normal(&read);
+                continue;
             }
+            let keeps_all = self.totals.keeps_requests;
+            let is_kept = |verdict: &_| keeps_all || self.totals.is_among_slowest(&read, verdict);
+            let judged = context.around.logs.judge_and_count(&read, is_kept);
+            let judged = judged.unwrap_or_else(|| judge(&read, &context));
+            let verdict = match stored_verdict.filter(|_| !is_sampled || judged.cause.is_coarse()) {
+                Some(stored_verdict) => judged.replaced_by(stored_verdict),
+                None => judged,
+            };
+            context.around.spans.forget(&read);
+            let stored_tail = stored_tail.filter(|_| is_automatic);
+            // An export lacks the normal reads between the slow ones.
+            runs.add(&read, Some(verdict.cause).filter(|_| stored_tail.is_none()));
+            let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);
+            let has_other_reason =
+                is_logged || is_retried || is_kept_as_slow || read.facts.error.is_some();
+            let slowdown = match stored_tail {
+                Some(true) => Slowdown::Tail,
+                None if has_tail && !has_other_reason => Slowdown::Automatic(limit_ns),
+                _ => Slowdown::Certain,
+            };
+            if keeps_all {
+                self.totals.verdicts.push(((read.trace_id, span), verdict.clone(), is_slow));
+            }
+            let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
+            let median_ns = median_ns.min(limit_ns / SLOW);
+            self.totals.add_slow(
+                first + place,
+                JudgedRead { read, verdict },
+                (median_ns, slowdown),
+            );
         }
         self.totals.add_runs(runs);
         self.totals.logs = mem::take(&mut context.around.logs);
@@ -220,7 +247,11 @@ impl ReadJudge {
         let representative = block.iter().filter(|read| is_representative(&self.spans, read));
         let exact = if is_first { exact_medians(representative) } else { BTreeMap::new() };
         for (asked, latencies) in &self.kinds {
-            let automatic = || latencies.threshold_ns(exact.get(asked).copied());
+            let before = self.totals.baseline.as_ref();
+            let before_ns = before.and_then(|baseline| baseline.limits_ns.get(asked).copied());
+            let automatic = || {
+                latencies.threshold_ns(exact.get(asked).copied()).min(before_ns.unwrap_or(u64::MAX))
+            };
             let last_ns = self.threshold_ns.unwrap_or_else(automatic);
             let new = Limit { asked: *asked, reads: 0, first_ns: last_ns, last_ns };
             let limit = self.totals.limits.entry(*asked).or_insert(new);
@@ -235,17 +266,8 @@ fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
 }
 
 /// Returns the automatic threshold for a median latency, both in nanoseconds.
-pub(crate) fn automatic_threshold_ns(median: u64) -> u64 {
+fn automatic_threshold_ns(median: u64) -> u64 {
     median.saturating_mul(SLOW).max(MIN_NS)
-}
-
-/// Returns the automatic threshold of each kind of read, in nanoseconds.
-#[doc(hidden)]
-pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<ReadKind, u64> {
-    exact_medians(reads.iter())
-        .into_iter()
-        .map(|(asked, median_ns)| (asked, automatic_threshold_ns(median_ns)))
-        .collect()
 }
 
 /// Returns the median latency of each kind of read, in nanoseconds.

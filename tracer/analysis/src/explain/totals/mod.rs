@@ -1,5 +1,7 @@
 //! Aggregates that outlive the spans of requests: sums, distributions and differences.
 
+pub(crate) mod cause_totals;
+pub(crate) mod component_test;
 pub mod contrast;
 pub mod histogram;
 mod on_paths;
@@ -9,6 +11,7 @@ pub mod read_totals;
 mod slack;
 mod stacks;
 pub(crate) mod tail;
+pub(crate) mod wait_totals;
 pub(crate) mod walked;
 pub mod what_if;
 mod worse;

@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use foldhash::fast::RandomState;
 
 use crate::explain::critical_path::CriticalPath;
+use crate::explain::report::{Budget, Report};
 use crate::explain::requests::attributes::AttributeIds;
 use crate::explain::requests::{
     Analyzer, Attributes, CallsBetween, Collector, Extracted, OperationName, Reasons, Thresholds,
@@ -64,6 +65,9 @@ pub struct PathTotals {
     analyzer: Analyzer,
     /// Computed on first use, since a baseline may be set after the stream has ended.
     reasons: OnceLock<Reasons>,
+    /// Whether the input is an export of slow requests, and the report of its source if that applies.
+    pub(crate) is_export: bool,
+    pub(crate) source_report: Option<Report>,
 }
 
 /// The requests of one part of a window.
@@ -226,7 +230,8 @@ impl PathTotals {
 
     /// Explains the slowest request, if there are too few to compare.
     pub(crate) fn explain_few(&mut self, whole: Option<&TraceSet>) {
-        let is_alone = !self.is_baseline && !self.analyzer.is_restricted;
+        let is_alone =
+            !self.is_baseline && !self.analyzer.is_restricted && self.source_report.is_none();
         if let Some(whole) = whole.filter(|_| is_alone && self.reasons().findings.is_empty()) {
             let report = self.reasons_mut();
             report.set_findings(findings_of_slowest(
@@ -245,6 +250,7 @@ impl PathTotals {
     pub(crate) fn compare_with(&mut self, before: &PathTotals) {
         self.analyzer.set_baseline(&before.analyzer);
         self.reasons = OnceLock::new();
+        self.source_report = None;
     }
 
     /// Compares the latency and error rate of each root operation with those in `before`.
@@ -284,6 +290,24 @@ impl PathTotals {
     /// Returns the findings, with the counts of slow and failed requests.
     pub fn reasons(&self) -> &Reasons {
         self.reasons.get_or_init(|| self.analyzer.analyze())
+    }
+
+    /// Returns the time budget, without its findings.
+    pub(crate) fn budget(&self) -> Budget {
+        let found = self.reasons();
+        // A backend counts all requests but returns a sample that favours slow ones.
+        let durations = Some(self.all_durations())
+            .filter(|times| times.count() >= found.requests || found.sampled.is_some());
+        let percentile = |quantile| durations.and_then(|times| times.quantile_ns(quantile));
+        Budget {
+            requests: found.requests,
+            slow: found.slow,
+            failed: found.failed,
+            period_ns: found.period_ns.clone(),
+            p50_ns: percentile(0.5),
+            p99_ns: percentile(0.99),
+            ..found.budget.clone()
+        }
     }
 
     /// Returns the operations whose names contain ids, with their number of distinct names, in

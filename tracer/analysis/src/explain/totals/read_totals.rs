@@ -5,16 +5,21 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use crate::explain::logged::Logs;
+use crate::explain::read::Cause;
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::facts::{Facts, ReadKind};
 use crate::explain::read::verdict::Verdict;
+use crate::explain::report::{Budget, Population};
+use crate::explain::totals::cause_totals::CauseTotals;
+use crate::explain::totals::component_test::{Fsyncs, waits_stand_out};
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
-use crate::explain::totals::tail::{Runs, TailTest};
+use crate::explain::totals::tail::{Runs, Slowdown};
+use crate::explain::totals::wait_totals::WaitTotals;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use crate::explain::totals::{Outcomes, WorseThan, extend_range};
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{TraceId, WaitState};
+use raftlens_model::{SpanId, TraceId, WaitState};
 
 /// Maximum number of distinct sentences and locations counted per group.
 const MAX_KINDS: usize = 256;
@@ -67,7 +72,7 @@ pub struct Group {
     /// The number of reads per region and store.
     places: BTreeMap<String, usize>,
     ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
-    tail: TailTest,
+    is_tail: bool,
 }
 
 /// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
@@ -114,6 +119,32 @@ pub struct ReadTotals {
     durations: Sketch,
     outcomes: Vec<Outcome>,
     time_range_ns: Option<(u64, u64)>,
+    pub(crate) are_writes: bool,
+    waits: WaitTotals,
+    pub(crate) fsyncs: Fsyncs,
+    pub(crate) causes: BTreeMap<Cause, CauseTotals>,
+    pub(crate) baseline: Option<BaselineTotals>,
+    /// Whether some reads are from logs, and whether some were tail-sampled.
+    pub(crate) has_logged: bool,
+    pub(crate) is_tail_sampled: bool,
+    /// Whether to retain `verdicts`.
+    pub(crate) keeps_requests: bool,
+    /// The span of each slow or failed read, its verdict, and whether it was slow.
+    pub(crate) verdicts: Vec<((TraceId, SpanId), Verdict, bool)>,
+}
+
+/// The aggregates of a baseline that reads are compared with.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BaselineTotals {
+    pub(crate) kinds: BTreeMap<ReadKind, Outcomes>,
+    /// The threshold of each kind, in nanoseconds.
+    pub(crate) limits_ns: BTreeMap<ReadKind, u64>,
+    /// The durations of each wait state, in the order of [`WaitState::ALL`].
+    states: Vec<Sketch>,
+    waits: WaitTotals,
+    fsyncs: Fsyncs,
+    /// By cause: its excess time per read in nanoseconds, and whether it is a finding.
+    pub(crate) causes: BTreeMap<Cause, (f64, bool)>,
 }
 
 impl ReadTotals {
@@ -131,6 +162,7 @@ impl ReadTotals {
     pub(crate) fn add(&mut self, read: &Attribution) {
         extend_range(&mut self.time_range_ns, read.start_ns);
         self.count += 1;
+        self.has_logged |= read.facts.logged.is_some();
         self.failed += usize::from(read.facts.error.is_some());
         self.durations.add(read.duration_ns);
         let kind = self.kinds.entry(read.facts.asked).or_default();
@@ -151,21 +183,24 @@ impl ReadTotals {
     /// Adds a read to the baseline that slow ones are compared with.
     pub(crate) fn add_normal(&mut self, read: &Attribution) {
         self.normal.add(read);
+        self.waits.add(read, false);
     }
 
-    /// Adds a slow or failed read to its group. `number` is its position in the input.
-    /// `threshold_ns` is the automatic threshold, if nothing but that made the read slow.
+    /// Adds a slow or failed read to its cause and its group. `number` is its position in the input,
+    /// and `median_ns` the typical latency of its kind in nanoseconds.
     pub(crate) fn add_slow(
         &mut self,
         number: usize,
         judged: JudgedRead,
-        threshold_ns: Option<u64>,
+        (median_ns, slowdown): (u64, Slowdown),
     ) {
         self.slow.add(&judged.read);
-        let threshold_ns = threshold_ns.filter(|_| self.group_by == GroupBy::Cause);
+        self.waits.add(&judged.read, true);
+        let cause = self.causes.entry(judged.verdict.cause).or_default();
+        cause.add(&judged, judged.read.duration_ns.saturating_sub(median_ns), self.keeps_requests);
+        cause.test(&judged, slowdown);
         let keep = self.keep;
         if let Some(group) = self.group(&judged) {
-            group.tail.add(judged.verdict.cause, judged.read.duration_ns, threshold_ns);
             group.count_kinds(&judged);
             group.add(number, judged, keep);
         }
@@ -174,9 +209,77 @@ impl ReadTotals {
     /// Marks the causes that persist in `runs` as findings.
     pub(crate) fn add_runs(&mut self, runs: Runs) {
         for cause in runs.persistent_causes() {
-            if let Some(group) = self.groups.get_mut(cause.as_str()) {
-                group.tail.decide();
+            self.causes.entry(cause).or_default().tail.decide();
+        }
+    }
+
+    /// Tests the component of each cause, and marks the groups that are only the ordinary latency
+    /// tail. Call it once all reads are added.
+    pub(crate) fn finish(&mut self) {
+        let mut causes = std::mem::take(&mut self.causes);
+        for (cause, totals) in &mut causes {
+            if *cause == Cause::DiskSync {
+                let before = self.baseline.as_ref().map(|baseline| &baseline.fsyncs);
+                totals.evidence = self.fsyncs.slow_stores(before);
             }
+            let is_slow = |(state, waits): (WaitState, _)| {
+                let all = self.states.get(state as usize);
+                all.is_some_and(|all| waits_stand_out(waits, all, self.normal_wait_ns(state)))
+            };
+            let intervals = std::mem::take(&mut totals.intervals);
+            let is_tested = !intervals.is_empty();
+            if is_tested && !totals.evidence.is_empty() || intervals.into_iter().any(is_slow) {
+                totals.tail.decide();
+            }
+        }
+        self.causes = causes;
+        for (cause, totals) in self.causes.iter().filter(|_| self.group_by == GroupBy::Cause) {
+            if let Some(group) = self.groups.get_mut(cause.as_str()) {
+                group.is_tail = !totals.stands_out();
+            }
+        }
+    }
+
+    /// Returns the normal time in a wait state, in nanoseconds: its median, or zero if most reads
+    /// never enter it. The baseline's counts if it is lower.
+    fn normal_wait_ns(&self, state: WaitState) -> u64 {
+        let before = self.baseline.iter().map(|baseline| (&baseline.states, &baseline.waits));
+        let normal = before.chain([(&self.states, &self.waits)]).map(|(states, waits)| {
+            let times = states.get(state as usize).filter(|_| waits.is_usual(state));
+            times.and_then(|times| times.quantile_ns(0.5)).unwrap_or(0)
+        });
+        normal.min().unwrap_or(0)
+    }
+
+    /// Returns what a later input needs to be compared with this one; `None` without reads.
+    pub(crate) fn to_baseline(&self) -> Option<BaselineTotals> {
+        let per_read = |(cause, totals): (&Cause, &CauseTotals)| {
+            (*cause, (totals.excess_ns as f64 / self.count as f64, totals.stands_out()))
+        };
+        (self.count > 0).then(|| BaselineTotals {
+            kinds: self.kinds.clone(),
+            limits_ns: self.limits.iter().map(|(kind, limit)| (*kind, limit.last_ns)).collect(),
+            states: self.states.clone(),
+            waits: self.waits.clone(),
+            fsyncs: self.fsyncs.clone(),
+            causes: self.causes.iter().map(per_read).collect(),
+        })
+    }
+
+    /// Returns the time budget, without its findings.
+    pub(crate) fn budget(&self, population: Population) -> Budget {
+        let rows = self.waits.rows(self.baseline.as_ref().map(|baseline| &baseline.waits));
+        Budget {
+            population,
+            requests: self.count as u64,
+            slow: (self.judged() - self.failed) as u64,
+            failed: self.failed as u64,
+            period_ns: self.time_range_ns.map(|(from_ns, to_ns)| from_ns..to_ns),
+            p50_ns: self.durations.quantile_ns(0.5),
+            p99_ns: self.durations.quantile_ns(0.99),
+            has_baseline: self.baseline.is_some(),
+            is_tail_sampled: self.is_tail_sampled,
+            ..Budget::from_rows(rows, u64::try_from(self.durations.sum_ns()).unwrap_or(u64::MAX))
         }
     }
 
@@ -255,12 +358,9 @@ impl ReadTotals {
 
     /// Returns the retained traces of the findings whose cause is more than a wait state.
     pub(crate) fn traces_with_specific_cause(&self) -> BTreeSet<TraceId> {
-        let is_specific = |group: &&Group| {
-            let cause = group.slowest.first().map(|slowest| slowest.verdict.cause);
-            group.stands_out() && cause.is_some_and(|cause| !cause.is_coarse())
-        };
-        let groups = self.groups.values().filter(|_| self.group_by == GroupBy::Cause);
-        groups.filter(is_specific).flat_map(|group| group.slowest_traces(MAX_IDS)).collect()
+        let specific =
+            self.causes.iter().filter(|(cause, totals)| totals.stands_out() && !cause.is_coarse());
+        specific.flat_map(|(_, totals)| totals.traces.iter().copied()).collect()
     }
 
     /// Returns the number of slow and failed reads beyond the group limit.
@@ -297,9 +397,23 @@ impl ReadTotals {
 
     /// Compares the reads of each kind with those of a baseline.
     pub(crate) fn compare(&self, before: &ReadTotals, tolerance: f64, into: &mut WorseThan) {
+        self.compare_kinds(&before.kinds, tolerance, into);
+    }
+
+    /// As [`compare`](Self::compare), given the outcomes of the baseline.
+    pub(crate) fn compare_kinds(
+        &self,
+        before: &BTreeMap<ReadKind, Outcomes>,
+        tolerance: f64,
+        into: &mut WorseThan,
+    ) {
         for (asked, now) in &self.kinds {
-            if let Some(before) = before.kinds.get(asked) {
-                into.compare(&format!("{} reads", asked.as_str()), [before, now], tolerance);
+            if let Some(before) = before.get(asked) {
+                let name = match self.are_writes {
+                    true => "writes".to_owned(),
+                    false => format!("{} reads", asked.as_str()),
+                };
+                into.compare(&name, [before, now], tolerance);
             }
         }
     }
@@ -310,7 +424,7 @@ impl Group {
     /// (`docs/reads.md` has the tests). Always true with an explicit threshold or another grouping
     /// than by cause.
     pub fn stands_out(&self) -> bool {
-        self.tail.stands_out()
+        !self.is_tail
     }
 
     /// Returns the verdict sentences with their read counts, most frequent first.

@@ -11,6 +11,7 @@
 //!   A binomial test rejects it. Only reads longer than a scheduler time slice count.
 //! - It persists: a node served more reads in a row with that cause than independent delays would
 //!   produce (the longest-run test). Concurrent reads count once, since one delay holds up them all.
+//! - Its component is slow against its own normal values or its peers: see `component_test.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -55,6 +56,17 @@ pub(crate) struct TailTest {
     /// For each of [`WIDTHS`], the number of reads beyond that multiple of their threshold.
     beyond: [u64; WIDTHS.len()],
     is_decided: bool,
+}
+
+/// The reason why a read counts as slow.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Slowdown {
+    /// An error, a retry, a threshold of the user or of a recorder, or the analysis of its source.
+    Certain,
+    /// The analysis of its source found it to be part of the ordinary tail.
+    Tail,
+    /// It reached the automatic threshold, in nanoseconds.
+    Automatic(u64),
 }
 
 impl TailTest {

@@ -89,6 +89,13 @@ impl WorseIn {
     }
 }
 
+impl Worse {
+    /// Whether latency rose, as opposed to the error rate.
+    pub(crate) fn is_latency(&self) -> bool {
+        self.what.values().is_ok()
+    }
+}
+
 impl fmt::Display for Worse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Worse { requests, what, count_before, count } = self;

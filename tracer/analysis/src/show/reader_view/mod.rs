@@ -35,7 +35,7 @@ use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
 use crate::explain::verdict::ReadBaseline;
-use crate::explain::{Attribution, attribute, clocks, judge, reads, slow_from_ns};
+use crate::explain::{Attribution, ReadVerdicts, attribute, clocks, judge, reads};
 use crate::show::viewer::enclosed::{SCOPE, enclose};
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
@@ -97,12 +97,12 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     let usual = ReadBaseline::from_reads(&all)
         .with_spans(&assembly)
         .with_logs(Logs::from_traces(&corrected));
-    let limits = slow_from_ns(&all);
     let roots: Vec<usize> = all.iter().map(|read| read.root).collect();
     let owners = Owners::new(&assembly, &roots);
     if all.is_empty() && owners.others.is_empty() {
         return ReaderView { traces: recorded.clone(), ..ReaderView::default() };
     }
+    let verdicts = ReadVerdicts::new(recorded.clone());
     let of_requests = owners.spans(&recorded.spans);
     let mut view = ReaderView::default();
     let mut services = Services::new(&recorded.resources);
@@ -112,12 +112,13 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         // Viewers show whole microseconds, so the read may appear up to 1 µs longer.
         let shown_ns = read.duration_ns.saturating_add(US - 1);
         let needs_verdict = shown_ns >= VERDICT_MIN_NS || read.facts.error.is_some();
-        let verdict = needs_verdict.then(|| judge(read, &usual));
+        let verdict = match verdicts.get(span) {
+            Some(judged) => Some((judged.verdict.clone(), judged.is_slow)),
+            None => needs_verdict.then(|| (judge(read, &usual), read.facts.logged.is_some())),
+        };
         // Use the end time, because viewers sort events by timestamp.
         let events = enclose(recorded, spans, span.end_ns);
-        let is_slow = read.facts.logged.is_some()
-            || limits.get(&read.facts.asked).is_some_and(|limit| read.duration_ns >= *limit);
-        let verdict = verdict.map(|verdict| ReadVerdict { verdict, is_slow });
+        let verdict = verdict.map(|(verdict, is_slow)| ReadVerdict { verdict, is_slow });
         let root = read::root(span, read, verdict.as_ref(), events);
         let cause = verdict.map(|judged| judged.verdict.cause);
         read::draw(&mut TraceBuilder::begin(&mut services, root, read.facts.store), read, cause);

@@ -116,6 +116,7 @@ pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribu
     let matters = |attribute: &&Attribute| {
         let key = &*attribute.key;
         !(key.starts_with("code.") || key.starts_with("wait.") || key == "owner")
+            && !key.starts_with(crate::explain::stored::PREFIX)
     };
     attributes.iter().filter(matters).map(|attribute| {
         match (attribute.key.strip_suffix("_ns"), &attribute.value) {

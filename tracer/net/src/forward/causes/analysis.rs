@@ -9,10 +9,12 @@ use std::time::{Duration, Instant};
 use foldhash::fast::RandomState;
 use tokio::sync::watch;
 
-use super::reads::{self, Partitioned};
+use super::reads;
 use super::window::Window;
 use crate::forward::Ongoing;
-use raftlens_analysis::explain::{Explainer, Pattern, Reason, ReasonKind, Settings, time_reasons};
+use raftlens_analysis::explain::{
+    Explainer, Pattern, Reason, ReasonKind, Settings, is_store_work, time_reasons,
+};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{ArcStr, Span, SpanId, Status, TraceId, TraceSet};
 
@@ -161,21 +163,12 @@ fn run(window: &Weak<Mutex<Window>>, results: &watch::Sender<Verdicts>) {
 }
 
 /// Analyses the requests in `batches`.
-fn analyse(batches: Vec<TraceSet>) -> Found {
-    let Partitioned { stores, others } = Partitioned::new(batches);
-    let mut found = requests(others);
-    reads::explain(stores, &mut found);
-    found
-}
-
-/// Analyses ordinary service requests.
-fn requests(batches: Vec<TraceSet>) -> Found {
-    // They are already in memory, so the explainer can keep them in full.
-    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    let mut explainer = Explainer::new(settings);
-    explainer.keep_requests();
+pub(super) fn analyse(batches: Vec<TraceSet>) -> Found {
+    let mut explainer = Explainer::in_memory(Settings::default());
     batches.into_iter().for_each(|batch| explainer.add(batch));
     let explained = explainer.finish();
+    let verdicts = explained.verdicts();
+    let has_store = explained.reads.count() + explained.writes.count() > 0;
     let Some(traces) = explained.whole else { return Found::default() };
     let reasons = explained.paths.reasons();
     let slow: HashSet<TraceId, RandomState> = reasons.slow_requests.iter().copied().collect();
@@ -191,7 +184,9 @@ fn requests(batches: Vec<TraceSet>) -> Found {
     let mut found = Found::default();
     let mut starts: ByTrace<u64> = ByTrace::default();
     let mut names: HashMap<(u32, ArcStr), Arc<str>, RandomState> = HashMap::default();
-    for root in assembly.roots() {
+    let (of_stores, requests): (Vec<_>, Vec<_>) =
+        assembly.roots().partition(|root| has_store && is_store_work(&assembly, *root));
+    for root in requests {
         let Some(span) = traces.spans.get(root) else { continue };
         let verdict = if matches!(span.status, Status::Error(_)) {
             Verdict::Failed
@@ -227,6 +222,17 @@ fn requests(batches: Vec<TraceSet>) -> Found {
         }
     }
     found.ongoing = ongoing(&reasons.reasons, &slow, &starts);
+    reads::add(&assembly, &verdicts, &mut found);
+    // The background work of Raft threads.
+    for span in of_stores.into_iter().filter_map(|root| traces.spans.get(root)) {
+        let has_failed = matches!(span.status, Status::Error(_));
+        let verdict = if has_failed { Verdict::Failed } else { Verdict::Normal };
+        found.requests.entry(span.trace_id).or_insert_with(|| Classified {
+            verdict,
+            operation: operation_of(&traces, span).into(),
+            trace_state: span.trace_state.clone(),
+        });
+    }
     found
 }
 

@@ -67,6 +67,10 @@ pub(super) fn finding(
         candidate.split.iter().flat_map(|split| [&split.condition].into_iter().chain(&split.also));
     let mut predicates = predicates.map(|condition| cx.splitter.predicate(*condition));
     let mut finding = Finding {
+        cause: None,
+        wait_state: None,
+        place: None,
+        waits: Vec::new(),
         kind: details.kind(candidate),
         label: "",
         headline: String::new(),

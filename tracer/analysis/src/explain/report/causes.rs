@@ -1,0 +1,169 @@
+//! Turns the causes of slow Raft reads and writes into findings. A cause that slows both is one
+//! finding.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::budget::Population;
+use crate::explain::confidence::Confidence;
+use crate::explain::read::Cause;
+use crate::explain::requests::{Component, Counts, Finding, Novelty, ReasonKind, TUNING};
+use crate::explain::totals::WorseThan;
+use crate::explain::totals::cause_totals::CauseTotals;
+use crate::explain::totals::read_totals::ReadTotals;
+use crate::show::reader_view::wait_label;
+use raftlens_model::duration::write_duration;
+
+/// Maximum number of verdicts in a headline, and of examples.
+const MAX_LISTED: usize = 2;
+
+/// Returns the findings by descending excess time.
+pub(super) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
+    let populations = [("read", reads), ("write", writes)];
+    let mut by_cause: BTreeMap<Cause, Vec<Affected<'_>>> = BTreeMap::new();
+    for (noun, all) in populations {
+        for (cause, totals) in &all.causes {
+            by_cause.entry(*cause).or_default().push(Affected { noun, all, totals });
+        }
+    }
+    let excess_ns: f64 = by_cause.values().flatten().map(|part| part.totals.excess_ns as f64).sum();
+    by_cause.retain(|_, parts| parts.iter().any(|part| part.totals.stands_out()));
+    let mut findings: Vec<Finding> = by_cause
+        .into_iter()
+        .filter_map(|(cause, parts)| finding(cause, parts, excess_ns))
+        .collect();
+    // A verdict that only says that spans are missing explains less than any other.
+    findings.sort_by_key(|finding| {
+        (finding.cause == Some(Cause::Unknown), Reverse((finding.excess_ns, finding.affected)))
+    });
+    if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
+        findings.extend(regression(reads, Population::Reads));
+        findings.extend(regression(writes, Population::Writes));
+    }
+    findings
+}
+
+/// The reads or the writes that have one cause.
+struct Affected<'a> {
+    noun: &'static str,
+    all: &'a ReadTotals,
+    totals: &'a CauseTotals,
+}
+
+fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
+    let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
+    let counted = counted.collect::<Vec<_>>().join(" and ");
+    parts.sort_by_key(|part| Reverse(part.totals.excess_ns));
+    let mut totals = CauseTotals::default();
+    parts.iter().for_each(|part| totals.merge(part.totals));
+    let verdicts = totals.verdicts();
+    let (_, main) = *verdicts.first()?;
+    let headline = match &verdicts[..] {
+        [(sentence, _)] => (*sentence).to_owned(),
+        several => {
+            // A place is named only with the number of requests that had it.
+            let listed = several.iter().take(MAX_LISTED);
+            let listed = listed.map(|(sentence, verdict)| {
+                format!("{sentence} ({} of {})", verdict.count, totals.count)
+            });
+            listed.collect::<Vec<_>>().join("; ")
+        }
+    };
+    let mut finding = Finding::from_cause(cause, headline, confidence(cause));
+    finding.waits = totals.main_waits();
+    if let Some((state, place)) = finding.waits.first() {
+        finding.wait_state = Some(*state);
+        finding.place = (!place.is_empty()).then(|| place.clone());
+        finding.component = Component {
+            service: place.clone(),
+            operation: wait_label(*state).to_owned(),
+            ..Component::default()
+        };
+    }
+    finding.novelty = novelty(cause, &parts);
+    finding.excess_ns = totals.excess_ns;
+    finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
+    finding.affected = totals.count;
+    let total = |value: fn(&ReadTotals) -> usize| {
+        parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
+    };
+    let (slow, all) = (total(ReadTotals::judged), total(ReadTotals::count));
+    finding.counts =
+        Counts { slow_with: totals.count, slow, others_with: 0, others: all.saturating_sub(slow) };
+    let failed =
+        if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
+    finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
+    finding.evidence.extend(totals.evidence.iter().cloned());
+    finding.evidence.extend(main.evidence.iter().cloned());
+    finding.help = vec![main.help.to_owned()];
+    finding.examples =
+        verdicts.iter().take(MAX_LISTED).map(|(_, verdict)| verdict.example).collect();
+    finding.requests = totals.traces;
+    Some(finding)
+}
+
+fn count(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// A span or an error shows most causes directly. The others are inferred from a gap between spans.
+fn confidence(cause: Cause) -> Confidence {
+    match cause {
+        _ if cause.is_coarse() => Confidence::Possible,
+        Cause::QuorumNetwork
+        | Cause::QuorumVoter
+        | Cause::ReadIndexLate
+        | Cause::RuntimeStall
+        | Cause::StillWaits => Confidence::Likely,
+        _ => Confidence::Confirmed,
+    }
+}
+
+/// A cause is already present if it is a finding of the baseline too, and costs a request less than
+/// `novelty_ratio` times as much as there.
+fn novelty(cause: Cause, parts: &[Affected<'_>]) -> Option<Novelty> {
+    let (mut now_ns, mut before_ns, mut stood_out) = (0.0, 0.0, None);
+    for part in parts {
+        let Some(baseline) = &part.all.baseline else { continue };
+        let (excess_ns, is_finding) = baseline.causes.get(&cause).copied().unwrap_or_default();
+        now_ns += part.totals.excess_ns as f64 / part.all.count().max(1) as f64;
+        before_ns += excess_ns;
+        stood_out = Some(stood_out == Some(true) || is_finding);
+    }
+    let is_known = stood_out? && now_ns <= before_ns * TUNING.novelty_ratio;
+    Some(if is_known { Novelty::Preexisting } else { Novelty::New })
+}
+
+/// Reports a significant rise over the baseline that no new cause accounts for, as when all reads
+/// take half as long again. It names the wait state with the most excess time.
+fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
+    let mut gate = WorseThan::default();
+    totals.compare_kinds(&totals.baseline.as_ref()?.kinds, TUNING.min_slowdown, &mut gate);
+    let worse = gate.sorted().worse.into_iter().find(|worse| worse.is_latency())?;
+    let budget = totals.budget(population);
+    let row = budget.rows.iter().max_by_key(|row| row.excess_ns).filter(|row| row.excess_ns > 0)?;
+    let added = write_duration(row.excess_ns / row.calls.max(1));
+    Some(Finding {
+        kind: ReasonKind::Changed,
+        label: "regression",
+        headline: format!("{} takes {added} longer than in the baseline", row.name),
+        confidence: Confidence::Confirmed,
+        novelty: Some(Novelty::New),
+        component: row.component.clone(),
+        wait_state: row.wait_state,
+        place: Some(row.component.service.clone()).filter(|place| !place.is_empty()),
+        waits: row
+            .wait_state
+            .map(|state| (state, row.component.service.clone()))
+            .into_iter()
+            .collect(),
+        excess_ns: row.excess_ns,
+        share: row.excess_ns as f64 / budget.excess_ns.max(1) as f64,
+        affected: row.calls,
+        evidence: vec![worse.to_string()],
+        help: vec![
+            "set --threshold to the baseline's p99 for a verdict on each request".to_owned(),
+        ],
+        ..Finding::empty()
+    })
+}
