@@ -9,6 +9,8 @@ use crate::report::{Report, Table, is_verbose};
 
 /// Maximum width of a component's name without `--verbose`, so that a row fits 100 columns.
 const NAME_COLUMNS: usize = 52;
+/// Maximum width of several labels in one row, likewise.
+const LABEL_COLUMNS: usize = 20;
 
 fn noun(population: Population) -> &'static str {
     match population {
@@ -37,7 +39,9 @@ pub(super) fn summary(report: &mut Report, budget: &Budget) {
 /// Returns the first `rows` components and the rest, each with the labels of its findings.
 pub(super) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table {
     let rows = budget.top(rows);
-    let has_excess = budget.excess_ns > 0;
+    // Without normal requests, as in a slow log, all time is excess time.
+    let has_reference = budget.has_baseline || budget.slow + budget.failed < budget.requests;
+    let has_excess = budget.excess_ns > 0 && has_reference;
     let has_findings = rows.iter().any(|row| !row.findings.is_empty());
     let mut columns = vec![("time".to_owned(), Right)];
     columns.extend(has_excess.then(|| ("excess".to_owned(), Right)));
@@ -55,6 +59,9 @@ pub(super) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table
         let labels = row.findings.iter().filter_map(|at| findings.get(*at)).map(|it| it.label);
         let mut labels: Vec<&str> = labels.collect();
         labels.dedup();
+        while !is_verbose() && labels.len() > 1 && labels.join(", ").len() > LABEL_COLUMNS {
+            labels.pop();
+        }
         cells.extend(has_findings.then(|| labels.join(", ")));
         table.row(cells);
     }

@@ -39,7 +39,7 @@ pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top
     let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
     for (rank, finding) in main.iter().enumerate() {
         match finding.cause {
-            Some(_) => cause_block(report, finding, inputs),
+            Some(_) => cause_block(report, finding, inputs, rank == 0),
             None => block(report, finding, inputs, rank == 0 || is_verbose()),
         }
     }
@@ -56,9 +56,8 @@ pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top
     }
 }
 
-/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts, and the
-/// others describe the example.
-fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str]) {
+/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts.
+fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str], is_first: bool) {
     report.finding(format!("cause[{}]", finding.label), &finding.headline);
     let mut evidence = finding.evidence.iter();
     let size = format!("explains {} of excess latency", percent(finding.share));
@@ -67,7 +66,7 @@ fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str]) {
     if let Some(id) = finding.examples.first() {
         report.example(inputs, *id);
     }
-    for line in evidence.take(if is_verbose() { usize::MAX } else { 1 }) {
+    for line in evidence.take(if is_verbose() { usize::MAX } else { usize::from(is_first) }) {
         report.item(line);
     }
     for help in &finding.help {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use raftlens_tracer::explain::logged::{
     DigestTotals, Evidence, Example, LogFinding, LogReport, Logs, RecordKind,
 };
-use raftlens_tracer::explain::{Explained, ReadTotals, Sketch};
+use raftlens_tracer::explain::{Explained, Sketch};
 use raftlens_tracer::model::TraceId;
 
 use crate::input_names::to_paste;

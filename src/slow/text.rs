@@ -1,8 +1,8 @@
 //! The text of `raftlens slow`: the time budgets, the findings, and details on request.
 
 use raftlens_tracer::explain::{
-    self, Budget, Explained, Finding, Group, Outcome, PathTotals, Population, ReadTotals, Reasons,
-    Scope, Sketch,
+    self, Budget, BudgetRow, Explained, Finding, Group, Outcome, PathTotals, Population,
+    ReadTotals, Reasons, Scope, Sketch,
 };
 use raftlens_tracer::operation_names::NAMES_MAX;
 use raftlens_tracer::reader_view::wait_label;
@@ -69,7 +69,12 @@ impl Text<'_> {
     }
 
     fn budget(&self, report: &mut Report, budget: &Budget) {
-        let rows = if is_verbose() { self.top } else { self.top.min(BRIEF_ROWS) };
+        // A row that would print as `<1%` in both columns belongs to `other`.
+        let is_visible = |row: &&BudgetRow| {
+            row.time_ns >= budget.time_ns / 200 || row.excess_ns > budget.excess_ns / 200
+        };
+        let visible = budget.rows.iter().take_while(is_visible).take(BRIEF_ROWS).count();
+        let rows = if is_verbose() { self.top } else { self.top.min(visible) };
         report.table(budget::table(budget, &self.found.findings, rows));
     }
 

@@ -96,7 +96,7 @@ fn a_service_without_raft_gets_its_critical_path() {
     // One request alone is explained by its own spans.
     let found = json_of(&raftlens(&["slow", "stages.json", "--json"], folder.path()));
     assert_eq!(found["reasons"][0]["kind"], "calls_in_sequence");
-    for line in ["50%  50.0 µs      1  shop two", "30%  30.0 µs      1  shop three"] {
+    for line in ["50%      50.0 µs  shop two", "30%      30.0 µs  shop three"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
     assert!(!told.contains("  shop request\n"), "it has no self time:\n{told}");
@@ -134,7 +134,7 @@ fn two_files_in_two_formats_are_one_input() {
     let output = raftlens(&["slow", "front.json", "back.json"], folder.path());
     let told = text(&output);
     // The stage called `three` waited 10 of its 30 microseconds for the server.
-    for line in ["critical path of 1 request, 100 µs total", "10%  10.0 µs      1  back work"] {
+    for line in ["1 request", "p50 100 µs", "10%      10.0 µs  back work"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
     assert_eq!(warnings(&output), "");
@@ -291,7 +291,7 @@ fn work_behind_the_end_of_its_root_is_followed_or_said() {
     let told = text(&raftlens(&["explain", "begun.json"], folder.path()));
     assert!(told.contains("accept   3.00 s") && told.contains("it started is included"), "{told}");
     let told = text(&raftlens(&["slow", "begun.json"], folder.path()));
-    assert!(told.contains("1 request, 3.00 s total"), "{told}");
+    assert!(told.starts_with("1 request") && told.contains("p50 3.00 s"), "{told}");
 
     let outlasted = [(7, 1, 0, "GET /", 0, 5_000), (7, 2, 1, "mail", 4_000, 41_000)];
     fs::write(folder.path().join("outlasted.json"), zipkin(&outlasted)).unwrap();

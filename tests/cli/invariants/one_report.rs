@@ -109,7 +109,7 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
     let page = sandbox.page(&["input"]).remove(0);
     let mut on_page: BTreeMap<String, usize> = BTreeMap::new();
     for why in items(&page["rows"]["why"]).filter_map(Value::as_u64) {
-        *on_page.entry(text(&page["causes"][why as usize]["cause"])).or_default() += 1;
+        *on_page.entry(text(&page["whys"][why as usize]["cause"])).or_default() += 1;
     }
     for group in items(&report["groups"]) {
         assert_eq!(group["count"], on_page[&text(&group["name"])], "{}", group["name"]);

@@ -14,7 +14,7 @@ use crate::explain::totals::read_totals::ReadTotals;
 use crate::show::reader_view::wait_label;
 use raftlens_model::duration::write_duration;
 
-/// Maximum number of verdicts in a headline, and of examples.
+/// Maximum number of further verdicts in the evidence, and of examples.
 const MAX_LISTED: usize = 2;
 
 /// Returns the findings by descending excess time.
@@ -57,18 +57,16 @@ fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Op
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
     let verdicts = totals.verdicts();
-    let (_, main) = *verdicts.first()?;
-    let headline = match &verdicts[..] {
-        [(sentence, _)] => (*sentence).to_owned(),
-        several => {
-            // A place is named only with the number of requests that had it.
-            let listed = several.iter().take(MAX_LISTED);
-            let listed = listed.map(|(sentence, verdict)| {
-                format!("{sentence} ({} of {})", verdict.count, totals.count)
-            });
-            listed.collect::<Vec<_>>().join("; ")
-        }
+    let ((sentence, main), others) = verdicts.split_first()?;
+    // A place is named only with the number of requests that had it.
+    let headline = match others {
+        [] => (*sentence).to_owned(),
+        _ => format!("{sentence} ({} of {})", main.count, totals.count),
     };
+    let others = others.iter().take(MAX_LISTED);
+    let others = others.map(|(sentence, verdict)| {
+        format!("also {sentence} ({} of {})", verdict.count, totals.count)
+    });
     let mut finding = Finding::from_cause(cause, headline, confidence(cause));
     finding.waits = totals.main_waits();
     if let Some((state, place)) = finding.waits.first() {
@@ -94,6 +92,7 @@ fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Op
         if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
     finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
     finding.evidence.extend(totals.evidence.iter().cloned());
+    finding.evidence.extend(others);
     finding.evidence.extend(main.evidence.iter().cloned());
     finding.help = vec![main.help.to_owned()];
     finding.examples =

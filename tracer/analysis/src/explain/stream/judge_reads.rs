@@ -107,7 +107,7 @@ impl ReadJudge {
     /// Adds the context from the spans of a round. Call it before adding the round's reads.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         self.spans.observe(parts);
-        self.totals.fsyncs.observe(parts);
+        self.totals.store_spans.observe(parts);
     }
 
     /// Retains the verdict on every slow or failed read.

@@ -34,7 +34,7 @@ pub(crate) struct CauseTotals {
     /// The dominant waits of the requests that only their latency made slow.
     pub(crate) intervals: BTreeMap<WaitState, Vec<Range<u64>>>,
     verdicts: BTreeMap<String, VerdictTotals>,
-    /// The time in the dominant wait state of each request, in nanoseconds.
+    /// The time in the longest wait states of each request, in nanoseconds.
     waits: BTreeMap<(WaitState, Place), u64>,
 }
 
@@ -62,9 +62,12 @@ impl CauseTotals {
         if keeps_all || self.traces.len() < MAX_TRACES {
             self.traces.push(read.trace_id);
         }
-        if let Some(state) = verdict.state.filter(|_| self.waits.len() < MAX_KINDS) {
-            let ns = self.waits.entry((state, Place::new(read, state))).or_default();
-            *ns = ns.saturating_add(verdict.state_ns);
+        // A slow link delays a request and its response alike.
+        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > verdict.state_ns / 2) {
+            if self.waits.len() < MAX_KINDS {
+                let total = self.waits.entry((state, Place::new(read, state))).or_default();
+                *total = total.saturating_add(ns);
+            }
         }
         if self.verdicts.len() < MAX_KINDS && !self.verdicts.contains_key(&verdict.sentence) {
             self.verdicts.insert(verdict.sentence.clone(), VerdictTotals::default());

@@ -5,11 +5,13 @@
 //! four times as slow as the median, which any busy machine does too. Against the component's own
 //! normal value it is a factor of 500. The test is that of `tail.rs`: of the values above three times
 //! the normal one, a Pareto tail with index 1 has one in `w` beyond `w` times that, and a binomial
-//! test rejects this. Only values longer than a scheduler time slice count against it.
+//! test rejects this. Only values that CPU scheduling does not explain count against it: those longer
+//! than a time slice, or, where stores record their stalls, than the shortest stall that they record.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::explain::read::Cause;
 use crate::explain::requests::{TUNING, ln_binomial_tail};
 use crate::explain::totals::histogram::Sketch;
 use raftlens_model::assemble::Assembly;
@@ -18,6 +20,8 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 
 /// The multiples `w` of the threshold that are tested.
 const WIDTHS: [u64; 5] = [2, 4, 8, 16, 32];
+/// The shortest stall that the span convention asks a store to record, in nanoseconds.
+const MIN_RECORDED_STALL_NS: u64 = 5_000_000;
 /// Maximum number of stores whose fsyncs are tested.
 const MAX_STORES: usize = 1_000;
 
@@ -27,11 +31,15 @@ fn threshold_ns(normal_ns: u64) -> u64 {
 }
 
 /// Whether too many of `trials` values above `threshold_ns` lie far above it. `beyond` counts the
-/// values above a duration in nanoseconds.
-fn has_second_mode(threshold_ns: u64, trials: u64, beyond: impl Fn(u64) -> u64) -> bool {
+/// values above a duration in nanoseconds, which is at least `noise_ns`.
+fn has_second_mode(
+    (threshold_ns, noise_ns): (u64, u64),
+    trials: u64,
+    beyond: impl Fn(u64) -> u64,
+) -> bool {
     let ln_alpha = (TUNING.alpha / WIDTHS.len() as f64).ln();
     WIDTHS.into_iter().any(|width| {
-        let limit_ns = threshold_ns.saturating_mul(width).max(TUNING.min_wait_ns);
+        let limit_ns = threshold_ns.saturating_mul(width).max(noise_ns);
         let count = beyond(limit_ns);
         let expected = threshold_ns as f64 / limit_ns as f64;
         count >= TUNING.min_requests as u64
@@ -41,7 +49,11 @@ fn has_second_mode(threshold_ns: u64, trials: u64, beyond: impl Fn(u64) -> u64) 
 
 /// Tests the `waits` that have one cause and one wait state, given the time of `all` requests in
 /// that state. Overlapping waits count once, since one delay holds up them all.
-pub(super) fn waits_stand_out(mut waits: Vec<Range<u64>>, all: &Sketch, normal_ns: u64) -> bool {
+pub(super) fn waits_stand_out(
+    mut waits: Vec<Range<u64>>,
+    all: &Sketch,
+    (normal_ns, noise_ns): (u64, u64),
+) -> bool {
     waits.sort_unstable_by_key(|wait| (wait.start, wait.end));
     let (mut longest_ns, mut until_ns) = (Vec::new(), 0);
     for wait in &waits {
@@ -56,41 +68,54 @@ pub(super) fn waits_stand_out(mut waits: Vec<Range<u64>>, all: &Sketch, normal_n
     let trials =
         all.count_above(threshold_ns) * longest_ns.len() as u64 / waits.len().max(1) as u64;
     let beyond = |limit_ns| longest_ns.iter().filter(|ns| **ns >= limit_ns).count() as u64;
-    has_second_mode(threshold_ns, trials, beyond)
+    has_second_mode((threshold_ns, noise_ns), trials, beyond)
 }
 
-/// The durations of the `raft.persist` spans of each store.
+/// The spans of stores outside their requests.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Fsyncs(BTreeMap<i64, Sketch>);
+pub(crate) struct StoreSpans {
+    /// The durations of the `raft.persist` spans of each store.
+    fsyncs: BTreeMap<i64, Sketch>,
+    has_stalls: bool,
+}
 
-impl Fsyncs {
+impl StoreSpans {
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         let spans = parts.iter().flat_map(|assembly| assembly.traces().views());
-        for span in spans.filter(|span| &**span.name() == "raft.persist") {
-            let Some(store) = span.number(Key::Store) else { continue };
-            if self.0.len() < MAX_STORES || self.0.contains_key(&store) {
-                self.0.entry(store).or_default().add(span.duration_ns());
+        for span in spans.filter(|span| span.name().starts_with("raft.")) {
+            self.has_stalls |= &**span.name() == "raft.stall";
+            let store = span.number(Key::Store).filter(|_| &**span.name() == "raft.persist");
+            let Some(store) = store else { continue };
+            if self.fsyncs.len() < MAX_STORES || self.fsyncs.contains_key(&store) {
+                self.fsyncs.entry(store).or_default().add(span.duration_ns());
             }
         }
     }
 
+    /// Returns the longest wait with this cause that CPU scheduling may explain, in nanoseconds.
+    pub(crate) fn noise_ns(&self, cause: Cause) -> u64 {
+        let is_separate =
+            matches!(cause, Cause::QuorumNetwork | Cause::ApplyLagLeader | Cause::ApplyLagReplica);
+        if self.has_stalls && is_separate { MIN_RECORDED_STALL_NS } else { TUNING.min_wait_ns }
+    }
+
     /// Describes each store whose fsyncs have a second mode, or are slow compared with those of the
     /// other stores or of the baseline.
-    pub(crate) fn slow_stores(&self, baseline: Option<&Fsyncs>) -> Vec<String> {
-        let median_ns = |fsyncs: &Fsyncs, except: Option<i64>| {
-            let stores = fsyncs.0.iter().filter(|(store, _)| Some(**store) != except);
+    pub(crate) fn slow_fsyncs(&self, baseline: Option<&StoreSpans>) -> Vec<String> {
+        let median_ns = |spans: &StoreSpans, except: Option<i64>| {
+            let stores = spans.fsyncs.iter().filter(|(store, _)| Some(**store) != except);
             let mut medians: Vec<u64> =
                 stores.filter_map(|(_, all)| all.quantile_ns(0.5)).collect();
             medians.sort_unstable();
             medians.get(medians.len().saturating_sub(1) / 2).copied()
         };
         let before_ns = baseline.and_then(|baseline| median_ns(baseline, None));
-        let slow = self.0.iter().filter_map(|(store, all)| {
+        let slow = self.fsyncs.iter().filter_map(|(store, all)| {
             let references = [all.quantile_ns(0.5), median_ns(self, Some(*store)), before_ns];
             let normal_ns = references.into_iter().flatten().min()?;
             let threshold_ns = threshold_ns(normal_ns);
             let beyond = |ns: u64| all.count_above(ns - 1);
-            has_second_mode(threshold_ns, beyond(threshold_ns), beyond).then(|| {
+            has_second_mode((threshold_ns, TUNING.min_wait_ns), beyond(threshold_ns), beyond).then(|| {
                 let limit_ns = threshold_ns.max(TUNING.min_wait_ns);
                 let [limit, max, normal] = [limit_ns, all.most_ns(), normal_ns].map(write_duration);
                 let (slow, count) = (beyond(limit_ns), all.count());
@@ -120,7 +145,7 @@ mod tests {
         ms.iter().for_each(|ms| all.add(ms * MS));
         let waits =
             (0..).zip(ms).map(|(at, ms)| at * interval_ms * MS..(at * interval_ms + ms) * MS);
-        waits_stand_out(waits.collect(), &all, normal_ns)
+        waits_stand_out(waits.collect(), &all, (normal_ns, 10 * MS))
     }
 
     #[test]
@@ -144,12 +169,12 @@ mod tests {
     #[test]
     fn fsyncs_are_compared_with_their_own_store_and_its_peers() {
         let slow_stores = |stores: [&[(u64, u64)]; 3]| {
-            let mut fsyncs = Fsyncs::default();
+            let mut spans = StoreSpans::default();
             for (store, durations) in (1..).zip(stores) {
-                let all = fsyncs.0.entry(store).or_default();
+                let all = spans.fsyncs.entry(store).or_default();
                 durations.iter().for_each(|(ns, count)| all.add_many(*ns, *count));
             }
-            fsyncs.slow_stores(None)
+            spans.slow_fsyncs(None)
         };
         let (fast, slow) = ((MS / 10, 100), (20 * MS, 100));
         let [found] = &slow_stores([&[fast], &[fast, (50 * MS, 5)], &[fast]])[..] else { panic!() };

@@ -11,7 +11,7 @@ use crate::explain::read::facts::{Facts, ReadKind};
 use crate::explain::read::verdict::Verdict;
 use crate::explain::report::{Budget, Population};
 use crate::explain::totals::cause_totals::CauseTotals;
-use crate::explain::totals::component_test::{Fsyncs, waits_stand_out};
+use crate::explain::totals::component_test::{StoreSpans, waits_stand_out};
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::tail::{Runs, Slowdown};
@@ -121,7 +121,7 @@ pub struct ReadTotals {
     time_range_ns: Option<(u64, u64)>,
     pub(crate) are_writes: bool,
     waits: WaitTotals,
-    pub(crate) fsyncs: Fsyncs,
+    pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<Cause, CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// Whether some reads are from logs, and whether some were tail-sampled.
@@ -142,7 +142,7 @@ pub(crate) struct BaselineTotals {
     /// The durations of each wait state, in the order of [`WaitState::ALL`].
     states: Vec<Sketch>,
     waits: WaitTotals,
-    fsyncs: Fsyncs,
+    store_spans: StoreSpans,
     /// By cause: its excess time per read in nanoseconds, and whether it is a finding.
     pub(crate) causes: BTreeMap<Cause, (f64, bool)>,
 }
@@ -219,12 +219,18 @@ impl ReadTotals {
         let mut causes = std::mem::take(&mut self.causes);
         for (cause, totals) in &mut causes {
             if *cause == Cause::DiskSync {
-                let before = self.baseline.as_ref().map(|baseline| &baseline.fsyncs);
-                totals.evidence = self.fsyncs.slow_stores(before);
+                let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
+                totals.evidence = self.store_spans.slow_fsyncs(before);
             }
             let is_slow = |(state, waits): (WaitState, _)| {
                 let all = self.states.get(state as usize);
-                all.is_some_and(|all| waits_stand_out(waits, all, self.normal_wait_ns(state)))
+                all.is_some_and(|all| {
+                    waits_stand_out(
+                        waits,
+                        all,
+                        (self.normal_wait_ns(state), self.store_spans.noise_ns(*cause)),
+                    )
+                })
             };
             let intervals = std::mem::take(&mut totals.intervals);
             let is_tested = !intervals.is_empty();
@@ -261,7 +267,7 @@ impl ReadTotals {
             limits_ns: self.limits.iter().map(|(kind, limit)| (*kind, limit.last_ns)).collect(),
             states: self.states.clone(),
             waits: self.waits.clone(),
-            fsyncs: self.fsyncs.clone(),
+            store_spans: self.store_spans.clone(),
             causes: self.causes.iter().map(per_read).collect(),
         })
     }
