@@ -112,8 +112,8 @@ pub(crate) struct SlowArgs {
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
-    /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (.txt, .md, .json,
-    /// .folded). For Raft reads, a directory gets one chart per cause.
+    /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (text, Markdown, JSON or
+    /// folded stacks), by extension. For Raft reads, a directory gets one chart per cause.
     #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Score the findings against the injected faults in this file.

@@ -122,7 +122,7 @@ impl Text<'_> {
                 _ => "no slow or failed reads or writes",
             });
         } else if found.is_empty() {
-            report.paragraph("no statistically significant cause of slow reads");
+            report.paragraph("no statistically significant cause");
         }
         findings::blocks(report, found, self.inputs, self.top);
         for (noun, totals) in [("read", reads), ("write", writes)] {
@@ -187,7 +187,7 @@ impl Text<'_> {
 /// One row for each of the first `rows` groups, and one for all others.
 fn group_table(groups: &[(&str, &Group)], noun: &str, rows: usize) -> Table {
     let is_by_cause = groups.iter().all(|(name, group)| {
-        group.slowest.first().is_some_and(|slowest| slowest.verdict.cause.as_str() == *name)
+        group.slowest.first().is_some_and(|slowest| slowest.verdict.label() == *name)
     });
     let mut table = Table::new([
         (if is_by_cause { "cause" } else { "group" }, Left),

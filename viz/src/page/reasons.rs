@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Cause, ReadVerdict, ReadVerdicts, Sketch, attribute, reads};
+use raftlens_tracer::explain::{
+    Cause, ReadVerdict, ReadVerdicts, Sketch, attribute, reads_and_writes,
+};
 use raftlens_tracer::model::{Span, Status, TraceId};
 use raftlens_tracer::reader_view::cause_label;
 use raftlens_tracer::sorting::Order as _;
@@ -104,7 +106,7 @@ fn verdicts_of_reads(
     let reason = |root: usize| {
         let ReadVerdict { verdict, is_tail, .. } = verdicts.get(batch.traces.spans.get(root)?)?;
         Some(Arc::new(Reason {
-            cause: verdict.cause.as_str().to_owned(),
+            cause: verdict.label().to_owned(),
             title: title(verdict.cause),
             sentence: verdict.sentence.clone(),
             evidence: verdict.evidence.clone(),
@@ -112,7 +114,7 @@ fn verdicts_of_reads(
             is_tail: *is_tail,
         }))
     };
-    reads(&assembly).into_iter().map(|root| (root, reason(root))).collect()
+    reads_and_writes(&assembly).into_iter().map(|root| (root, reason(root))).collect()
 }
 
 /// Converts a cause such as `lease_expired` to a title.

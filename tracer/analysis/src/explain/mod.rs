@@ -31,6 +31,7 @@ mod report;
 mod requests;
 mod stream;
 mod totals;
+pub(crate) mod wait_labels;
 
 pub use clocks::{ClockPair, Clocks, Interval};
 pub use confidence::Confidence;

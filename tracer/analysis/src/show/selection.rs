@@ -4,7 +4,9 @@ use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::{Explained, Explainer, Settings, attribute, is_store_work, reads, stored};
+use crate::explain::{
+    Explained, Explainer, Settings, attribute, is_store_work, reads_and_writes, stored,
+};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::redact::Redaction;
 use raftlens_model::view::{Key, SpanView as _};
@@ -137,7 +139,7 @@ fn slow_traces(explained: &Explained, among: &HashSet<TraceId, RandomState>) -> 
         let span = traces.spans.get(*read);
         span.is_some_and(|span| found.contains(&span.trace_id) && verdicts.get(span).is_some())
     };
-    let slow_reads = reads(&assembly).into_iter().filter(is_selected);
+    let slow_reads = reads_and_writes(&assembly).into_iter().filter(is_selected);
     let others = slow_reads
         .filter_map(|read| attribute(&assembly, read))
         .flat_map(|read| read.facts.carrier.into_iter().chain(read.facts.in_front));

@@ -9,9 +9,9 @@ use crate::explain::confidence::Confidence;
 use crate::explain::read::Cause;
 use crate::explain::requests::{Component, Counts, Finding, Novelty, ReasonKind, TUNING};
 use crate::explain::totals::WorseThan;
-use crate::explain::totals::cause_totals::CauseTotals;
+use crate::explain::totals::cause_totals::{CauseKey, CauseTotals};
 use crate::explain::totals::read_totals::ReadTotals;
-use crate::show::reader_view::wait_label;
+use crate::explain::wait_labels::wait_label;
 use raftlens_model::duration::write_duration;
 
 /// Maximum number of further verdicts in the evidence, and of examples.
@@ -20,7 +20,7 @@ const MAX_LISTED: usize = 2;
 /// Returns the findings by descending excess time.
 pub(super) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
     let populations = [("read", reads), ("write", writes)];
-    let mut by_cause: BTreeMap<Cause, Vec<Affected<'_>>> = BTreeMap::new();
+    let mut by_cause: BTreeMap<CauseKey, Vec<Affected<'_>>> = BTreeMap::new();
     for (noun, all) in populations {
         for (cause, totals) in &all.causes {
             by_cause.entry(*cause).or_default().push(Affected { noun, all, totals });
@@ -32,9 +32,13 @@ pub(super) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         .into_iter()
         .filter_map(|(cause, parts)| finding(cause, parts, excess_ns))
         .collect();
-    // A verdict that only says that spans are missing explains less than any other.
+    // A verdict that only says that spans are missing explains less than any other. Many stores
+    // trace their reads in full and their writes as one span.
     findings.sort_by_key(|finding| {
-        (finding.cause == Some(Cause::Unknown), Reverse((finding.excess_ns, finding.affected)))
+        let coarse = finding.cause.filter(|cause| cause.is_coarse());
+        let of_writes = coarse.and_then(|cause| writes.causes.get(&(cause, finding.label)));
+        let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
+        (finding.cause == Some(Cause::Unknown), Reverse((excess_ns, finding.affected)))
     });
     if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
         findings.extend(regression(reads, Population::Reads));
@@ -50,7 +54,11 @@ struct Affected<'a> {
     totals: &'a CauseTotals,
 }
 
-fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
+fn finding(
+    key @ (cause, label): CauseKey,
+    mut parts: Vec<Affected<'_>>,
+    all_excess_ns: f64,
+) -> Option<Finding> {
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
     parts.sort_by_key(|part| Reverse(part.totals.excess_ns));
@@ -68,6 +76,7 @@ fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Op
         format!("also {sentence} ({} of {})", verdict.count, totals.count)
     });
     let mut finding = Finding::from_cause(cause, headline, confidence(cause));
+    finding.label = label;
     finding.waits = totals.main_waits();
     if let Some((state, place)) = finding.waits.first() {
         finding.wait_state = Some(*state);
@@ -78,7 +87,7 @@ fn finding(cause: Cause, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Op
             ..Component::default()
         };
     }
-    finding.novelty = novelty(cause, &parts);
+    finding.novelty = novelty(key, &parts);
     finding.excess_ns = totals.excess_ns;
     finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
     finding.affected = totals.count;
@@ -120,7 +129,7 @@ fn confidence(cause: Cause) -> Confidence {
 
 /// A cause is already present if it is a finding of the baseline too, and costs a request less than
 /// `novelty_ratio` times as much as there.
-fn novelty(cause: Cause, parts: &[Affected<'_>]) -> Option<Novelty> {
+fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
     let (mut now_ns, mut before_ns, mut stood_out) = (0.0, 0.0, None);
     for part in parts {
         let Some(baseline) = &part.all.baseline else { continue };

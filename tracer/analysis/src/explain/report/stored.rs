@@ -14,7 +14,7 @@ use foldhash::fast::RandomState;
 use serde::{Deserialize, Serialize};
 
 use super::{Report, Scope};
-use crate::explain::read::attribution::is_read;
+use crate::explain::read::attribution::{is_read, is_write};
 use crate::explain::stream::explainer::Explained;
 use raftlens_model::redact::Redaction;
 use raftlens_model::stored_verdicts::{StoredVerdict, Verdicts};
@@ -81,7 +81,9 @@ pub(crate) fn store(
                 added.push(text(EVIDENCE, &judged.verdict.evidence.join("\n")));
                 added.extend(judged.is_tail.then(|| text(TAIL, "yes")));
             }
-            None => added.extend(is_read(&*span).then(|| text(CLASS, "normal"))),
+            None => {
+                added.extend((is_read(&*span) || is_write(&*span)).then(|| text(CLASS, "normal")))
+            }
         }
         if let Some(indices) = findings.remove(&span.trace_id) {
             added.push(text(FINDINGS, &indices.join(",")));

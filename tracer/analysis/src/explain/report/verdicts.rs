@@ -52,7 +52,7 @@ impl Explained {
         let verdicts = all.map(|(id, verdict, is_slow)| {
             let is_finding = [&self.reads, &self.writes]
                 .into_iter()
-                .filter_map(|totals| totals.causes.get(&verdict.cause))
+                .filter_map(|totals| totals.causes.get(&(verdict.cause, verdict.label())))
                 .any(|cause| cause.stands_out());
             (*id, ReadVerdict { verdict: verdict.clone(), is_slow: *is_slow, is_tail: !is_finding })
         });

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use crate::explain::read::Cause;
 use crate::explain::totals::read_totals::JudgedRead;
 use crate::explain::totals::tail::{Slowdown, TailTest};
 use crate::explain::totals::wait_totals::Place;
@@ -17,6 +18,9 @@ const MAX_TRACES: usize = 1 << 18;
 const MAX_INTERVALS: usize = 1 << 16;
 /// A wait belongs to a cause if it has this fraction of the time of the cause's main wait.
 const MIN_WAIT_FRACTION: u64 = 5;
+
+/// A cause with its label, which tells a cancellation from other refused requests.
+pub(crate) type CauseKey = (Cause, &'static str);
 
 /// The requests with one cause.
 #[derive(Clone, Debug, Default)]

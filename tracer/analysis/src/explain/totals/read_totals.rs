@@ -10,7 +10,7 @@ use crate::explain::read::attribution::Attribution;
 use crate::explain::read::facts::{Facts, ReadKind};
 use crate::explain::read::verdict::Verdict;
 use crate::explain::report::{Budget, Population};
-use crate::explain::totals::cause_totals::CauseTotals;
+use crate::explain::totals::cause_totals::{CauseKey, CauseTotals};
 use crate::explain::totals::component_test::{StoreSpans, waits_stand_out};
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
@@ -122,7 +122,7 @@ pub struct ReadTotals {
     pub(crate) are_writes: bool,
     waits: WaitTotals,
     pub(crate) store_spans: StoreSpans,
-    pub(crate) causes: BTreeMap<Cause, CauseTotals>,
+    pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// Whether some reads are from logs, and whether some were tail-sampled.
     pub(crate) has_logged: bool,
@@ -144,7 +144,7 @@ pub(crate) struct BaselineTotals {
     waits: WaitTotals,
     store_spans: StoreSpans,
     /// By cause: its excess time per read in nanoseconds, and whether it is a finding.
-    pub(crate) causes: BTreeMap<Cause, (f64, bool)>,
+    pub(crate) causes: BTreeMap<CauseKey, (f64, bool)>,
 }
 
 impl ReadTotals {
@@ -196,7 +196,7 @@ impl ReadTotals {
     ) {
         self.slow.add(&judged.read);
         self.waits.add(&judged.read, true);
-        let cause = self.causes.entry(judged.verdict.cause).or_default();
+        let cause = self.causes.entry((judged.verdict.cause, judged.verdict.label())).or_default();
         cause.add(&judged, judged.read.duration_ns.saturating_sub(median_ns), self.keeps_requests);
         cause.test(&judged, slowdown);
         let keep = self.keep;
@@ -209,7 +209,7 @@ impl ReadTotals {
     /// Marks the causes that persist in `runs` as findings.
     pub(crate) fn add_runs(&mut self, runs: Runs) {
         for cause in runs.persistent_causes() {
-            self.causes.entry(cause).or_default().tail.decide();
+            self.causes.entry((cause, cause.as_str())).or_default().tail.decide();
         }
     }
 
@@ -217,7 +217,7 @@ impl ReadTotals {
     /// tail. Call it once all reads are added.
     pub(crate) fn finish(&mut self) {
         let mut causes = std::mem::take(&mut self.causes);
-        for (cause, totals) in &mut causes {
+        for ((cause, _), totals) in &mut causes {
             if *cause == Cause::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);
@@ -239,8 +239,8 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
-        for (cause, totals) in self.causes.iter().filter(|_| self.group_by == GroupBy::Cause) {
-            if let Some(group) = self.groups.get_mut(cause.as_str()) {
+        for ((_, label), totals) in self.causes.iter().filter(|_| self.group_by == GroupBy::Cause) {
+            if let Some(group) = self.groups.get_mut(*label) {
                 group.is_tail = !totals.stands_out();
             }
         }
@@ -259,7 +259,7 @@ impl ReadTotals {
 
     /// Returns what a later input needs to be compared with this one; `None` without reads.
     pub(crate) fn to_baseline(&self) -> Option<BaselineTotals> {
-        let per_read = |(cause, totals): (&Cause, &CauseTotals)| {
+        let per_read = |(cause, totals): (&CauseKey, &CauseTotals)| {
             (*cause, (totals.excess_ns as f64 / self.count as f64, totals.stands_out()))
         };
         (self.count > 0).then(|| BaselineTotals {
@@ -292,7 +292,7 @@ impl ReadTotals {
     /// Whether a slow read would be reported as one of the slowest of its group.
     pub(crate) fn is_among_slowest(&self, read: &Attribution, verdict: &Verdict) -> bool {
         let group = match self.group_by {
-            GroupBy::Cause => self.groups.get(verdict.cause.as_str()),
+            GroupBy::Cause => self.groups.get(verdict.label()),
             GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
         };
         group.is_none_or(|group| {
@@ -313,7 +313,7 @@ impl ReadTotals {
             value.map_or_else(|| format!("no {name}"), |id| format!("{name} {id}"))
         };
         let name = match self.group_by {
-            GroupBy::Cause => judged.verdict.cause.as_str().to_owned(),
+            GroupBy::Cause => judged.verdict.label().to_owned(),
             GroupBy::Region => numbered("region", facts.region),
             GroupBy::Store => numbered("store", facts.store),
             GroupBy::Mode => facts.mode.as_deref().unwrap_or("failed").to_owned(),
@@ -364,8 +364,10 @@ impl ReadTotals {
 
     /// Returns the retained traces of the findings whose cause is more than a wait state.
     pub(crate) fn traces_with_specific_cause(&self) -> BTreeSet<TraceId> {
-        let specific =
-            self.causes.iter().filter(|(cause, totals)| totals.stands_out() && !cause.is_coarse());
+        let specific = self
+            .causes
+            .iter()
+            .filter(|((cause, _), totals)| totals.stands_out() && !cause.is_coarse());
         specific.flat_map(|(_, totals)| totals.traces.iter().copied()).collect()
     }
 

@@ -9,7 +9,7 @@ use crate::explain::read::attribution::Attribution;
 use crate::explain::read::facts::ReadKind;
 use crate::explain::report::BudgetRow;
 use crate::explain::requests::Component;
-use crate::show::reader_view::wait_label;
+use crate::explain::wait_labels::wait_label;
 use raftlens_model::{ArcStr, WaitState};
 
 /// Maximum number of sums with a place; further places are pooled.

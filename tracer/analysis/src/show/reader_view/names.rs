@@ -1,6 +1,7 @@
 //! Span names and attributes of the reader's view.
 
 use super::builder::text;
+pub use crate::explain::wait_labels::wait_label;
 use crate::explain::{Cause, Facts, MailboxWait, ReadKind, Share, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Value};
@@ -49,32 +50,6 @@ pub fn cause_label(cause: Cause) -> String {
         other => return other.as_str().replace('_', " "),
     };
     label.to_owned()
-}
-
-/// Returns the name of a wait state in reports and span names. It may change between releases;
-/// [`WaitState::as_str`] does not.
-pub fn wait_label(state: WaitState) -> &'static str {
-    match state {
-        WaitState::Mailbox => "mailbox wait",
-        WaitState::PollBatch => "poll batch wait",
-        WaitState::AskLeader => "ReadIndex request in transit",
-        WaitState::HopMailbox => "ReadIndex message queued",
-        WaitState::Quorum => "quorum wait",
-        WaitState::Agreement => "Raft consensus",
-        WaitState::LeaderAnswer => "ReadIndex response in transit",
-        WaitState::ApplyLag => "apply wait",
-        WaitState::HeadOfLine => "head-of-line blocking",
-        WaitState::Answer => "serve read",
-        WaitState::Wake => "caller wakeup",
-        WaitState::Queue => "queue wait",
-        WaitState::RaftLog => "Raft log append",
-        WaitState::Applying => "apply",
-        WaitState::Lock => "lock wait",
-        WaitState::Timestamp => "timestamp wait",
-        WaitState::Client => "send to client",
-        WaitState::NoAnswer => "wait without response",
-        other => other.as_str(),
-    }
 }
 
 /// A normally instantaneous step that lasts at least this long is labelled as off-CPU time.

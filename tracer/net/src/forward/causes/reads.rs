@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::analysis::{Cause, Classified, Found, RESOLVED_AFTER_NS, Verdict, service_of};
 use crate::forward::Ongoing;
-use raftlens_analysis::explain::{ReadVerdicts, attribute, reads};
+use raftlens_analysis::explain::{ReadVerdicts, attribute, reads_and_writes};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 
@@ -16,7 +16,8 @@ const MIN_ONGOING_READS: usize = 3;
 pub(super) fn add(assembly: &Assembly<'_>, verdicts: &ReadVerdicts, found: &mut Found) {
     let traces = assembly.traces();
     let mut common = CauseGroup::default();
-    for read in reads(assembly).into_iter().filter_map(|root| attribute(assembly, root)) {
+    for read in reads_and_writes(assembly).into_iter().filter_map(|root| attribute(assembly, root))
+    {
         let Some(span) = traces.spans.get(read.root) else { continue };
         let judged = verdicts.get(span);
         let verdict = match judged {
@@ -25,7 +26,10 @@ pub(super) fn add(assembly: &Assembly<'_>, verdicts: &ReadVerdicts, found: &mut 
             Some(_) => Verdict::Slow,
         };
         let service = service_of(traces, span);
-        let operation = format!("{service} {} read", read.facts.asked.as_str());
+        let (operation, kind) = match read.facts.is_write() {
+            true => (format!("{service} write"), "write"),
+            false => (format!("{service} {} read", read.facts.asked.as_str()), "read"),
+        };
         let operation = operation.trim_start();
         let classified = found.requests.entry(span.trace_id);
         let classified = classified.or_insert_with(|| Classified {
@@ -39,8 +43,8 @@ pub(super) fn add(assembly: &Assembly<'_>, verdicts: &ReadVerdicts, found: &mut 
         let cause = Cause {
             verdict: verdict.as_str(),
             operation: operation.to_owned(),
-            what: judged.verdict.cause.as_str().to_owned(),
-            kind: "read",
+            what: judged.verdict.label().to_owned(),
+            kind,
             sentence: judged.verdict.sentence.clone(),
             evidence: judged.verdict.evidence.clone(),
             service: service.to_owned(),
