@@ -17,11 +17,13 @@
 //! assert_eq!(masked, "SELECT id FROM users WHERE email = ? LIMIT ?");
 //! ```
 //!
+//! The whole value is replaced, whatever wraps it: `password: Some("x")` becomes `password: REDACTED`.
 //! A secret without such a name or syntax is not found, and neither is personal data.
 
 mod names;
 mod sql;
 mod text;
+mod wrapped;
 
 use std::borrow::Cow;
 

@@ -54,6 +54,14 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
         ("CREATE USER app IDENTIFIED BY '%'", "CREATE USER app"),
         ("UPDATE users SET token = '%' WHERE id = 7", " WHERE id = 7"),
         ("AUTH app %", "AUTH "),
+        (r#"Options { password: Some("%"), port: 5 }"#, "{ password: REDACTED, port: 5 }"),
+        (r#"Object {"password": String("%"), "ttl": 5}"#, r#""ttl": 5}"#),
+        (r#"Login { token: b"%", ttl: 5 }"#, ", ttl: 5 }"),
+        (r#"{"password": ["old", "%"], "ttl": 5}"#, r#""ttl": 5}"#),
+        (r#"{"credentials": {"user": "app", "pin": "%"}, "ttl": 5}"#, r#""ttl": 5}"#),
+        (r#"[("accept", "*/*"), ("x-api-key", "%")]"#, r#"("accept", "*/*")"#),
+        (r#"connect(ApiKey("%"), 5)"#, "), 5)"),
+        ("password=a(b)% dbname=shop", " dbname=shop"),
         ("expired: eyJhbGciOiJIUzI1NiJ9.e30.%.", "expired: "),
     ] {
         let original = template.replace('%', SECRET);
@@ -83,6 +91,8 @@ fn ordinary_text_stays() {
         "SELECT 1 FROM a JOIN b ON a.token = b.token WHERE password = $1 AND secret=?",
         r#"key:"/registry/secrets/default/db" "#,
         "max_tokens=100 status_code=500",
+        "Options { password: None, token: None }",
+        "Token::parse(input) token={{ .Token }}",
     ] {
         assert_eq!(Redaction::SECRETS.text(ordinary), ordinary);
     }
@@ -179,6 +189,27 @@ fn sql_literals_are_masked_on_request() {
     assert_eq!(redacted(masking, "db.query.parameter.0", Value::Int(7)), text("?"));
 }
 
+/// A string in any nesting of the shapes that `#[derive(Debug)]` and the standard library write.
+enum Wrapped {
+    Text(String),
+    In(u8, Box<Wrapped>),
+}
+
+impl std::fmt::Debug for Wrapped {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Wrapped::Text(text) => text.fmt(f),
+            Wrapped::In(0, inner) => Some(inner).fmt(f),
+            Wrapped::In(1, inner) => f.debug_tuple("Zeroizing<String>").field(inner).finish(),
+            Wrapped::In(2, inner) => f.debug_struct("Mutex").field("data", inner).finish(),
+            Wrapped::In(3, inner) => [inner, inner].fmt(f),
+            Wrapped::In(4, inner) => (')', inner).fmt(f),
+            Wrapped::In(5, inner) => f.debug_map().entry(&"current", inner).finish(),
+            Wrapped::In(_, inner) => f.debug_set().entry(inner).finish(),
+        }
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 4_000,
@@ -188,10 +219,35 @@ proptest! {
     })]
 
     #[test]
+    fn debug_output_keeps_no_part_of_a_secret(
+        name in prop::sample::select(vec!["password", "api_key", "token", "client_secret", "credentials"]),
+        punctuation in prop::collection::vec(prop::sample::select(vec![
+            "\"", "'", "\\", "(", ")", "[", "]", "{", "}", ",", " ", "\n", ":", "=", "é",
+        ]), 0..6),
+        wrappers in prop::collection::vec(0..7_u8, 0..4),
+        is_pretty: bool,
+        escapes in 0..3_usize,
+        kept_bytes in prop::option::of(0..200_usize),
+    ) {
+        let secret = Wrapped::Text(format!("Q{}Q", punctuation.join("Q")));
+        let value = wrappers.into_iter().fold(secret, |inner, kind| Wrapped::In(kind, Box::new(inner)));
+        let value = if is_pretty { format!("{value:#?}") } else { format!("{value:?}") };
+        let mut original = format!("Login {{ user: \"app\", {name}: {value}, port: 5432 }}");
+        // The output as a string in other output, and as the recorder truncates it.
+        (0..escapes).for_each(|_| original = format!("{original:?}"));
+        if let Some(length) = kept_bytes.filter(|length| original.is_char_boundary(*length)) {
+            original.truncate(length);
+        }
+        let redacted = Redaction::SECRETS.text(&original);
+        prop_assert!(!redacted.contains('Q'), "{original} -> {redacted}");
+        prop_assert_eq!(redacted.contains("port: 5432"), original.contains("port: 5432"), "{}", &redacted);
+    }
+
+    #[test]
     fn no_sequence_of_fragments_panics(fragments in prop::collection::vec(prop::sample::select(vec![
         "http", "://", ":", "@", "@tcp(", "/", "?", "&", ";", "=", "=>", " ", "\n", "\"", "'", "\\", "[",
         "é", "线", ".", "--", "token", "key", "password", "Cookie", "Bearer", "Basic", "AUTH", "eyJhbGciOi",
-        "identified", "by", "select", "from", "$", "`", "/*", "7", "%3D", "%26",
+        "(", ")", "{", ",", "b", "Some", "Password", "identified", "by", "select", "from", "$", "`", "/*", "7", "%3D", "%26",
     ]), 0..14)) {
         let original = fragments.concat();
         let redacted = Redaction::SECRETS.with_sql_literals().text(&original);

@@ -1,4 +1,5 @@
-//! Finds secrets in free text: URLs, headers, connection strings, JSON and command lines.
+//! Finds secrets in free text: URLs, headers, connection strings, JSON, `Debug` output and command
+//! lines.
 //!
 //! One Aho-Corasick pass (Aho and Corasick, 1975) finds the substrings that every secret has in its
 //! name or syntax. Only the surroundings of a match are parsed, and the search resumes after them, so
@@ -12,6 +13,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
 use super::names::{self, MAX_NAME_BYTES, Secret};
+use super::wrapped;
 
 /// The placeholder for a secret.
 pub(super) const REDACTED: &str = "REDACTED";
@@ -189,6 +191,9 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         return encoded_parameter(text, name);
     }
     let name_end = scan(text, name.end, |byte| !b"\\\"']".contains(byte));
+    if let Some(found) = value_in_tuple(text, &name, name_end) {
+        return Some(found);
+    }
     let separator = after_spaces(name_end);
     let Some(&sign @ (b'=' | b':')) = bytes.get(separator) else {
         return (name_end == name.end && separator > name_end)
@@ -206,6 +211,8 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     if let Some(value) = quoted(text, start) {
         return Some((value, secret));
     }
+    let is_path = start == after_sign && bytes.get(start) == Some(&b':');
+    let wrapped_end = if is_path { None } else { wrapped::end(text, start) };
     // Prose (`invalid token: expired`), a path (`Token::parse`), a host and port, or SQL (`a.token = b.token`).
     let is_random = || {
         let value =
@@ -220,16 +227,23 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         }
         _ => start == after_sign || secret != Secret::Token,
     };
-    if !is_assignment {
+    if !is_assignment && wrapped_end.is_none() {
         return None;
     }
     let end = match secret {
+        // The line goes on with other fields.
+        Secret::Header if wrapped_end.is_some_and(|end| text[start..end].contains('"')) => start,
         Secret::Header if !is_parameter => scan(text, start, |byte| b"\r\n".contains(byte)),
         // A password may contain anything but the separator of its list.
         Secret::Password if previous == Some(b';') => scan(text, start, |byte| *byte == b';'),
         Secret::Password => scan(text, start, |byte| b"&\" \t\r\n".contains(byte)),
         _ => scan(text, start, |byte| b"&;,#)}\"' \t\r\n".contains(byte)),
     };
+    if let Some(wrapped_end) = wrapped_end {
+        // An unquoted secret may only look wrapped: `a(b)c`.
+        let goes_on = bytes[wrapped_end.min(end)..end].iter().any(u8::is_ascii_alphanumeric);
+        return Some((start..if goes_on { end } else { wrapped_end }, secret));
+    }
     let value = &text[start..end];
     let is_short = is_parameter && names::classify_parameter(word, value.len()).is_none();
     // An empty range makes the search skip what was scanned.
@@ -276,30 +290,34 @@ fn value_after_space(text: &str, word: &str, start: usize) -> Option<Found> {
     (!text[value.clone()].starts_with('-')).then_some((value, secret))
 }
 
-/// Returns the content of the quoted string at `start`, which may open a list or be escaped itself.
+/// Returns the content of the quoted string at `start`, which may be the only element of a list.
 fn quoted(text: &str, start: usize) -> Option<Range<usize>> {
-    let bytes = text.as_bytes();
-    let open = start + usize::from(bytes.get(start) == Some(&b'['));
-    let is_escaped = bytes.get(open) == Some(&b'\\');
-    let open = open + usize::from(is_escaped);
-    let quote = *bytes.get(open).filter(|byte| b"\"'".contains(byte))?;
-    let mut end = open + 1;
-    loop {
-        match bytes.get(end..) {
-            Some([b'\\', next, ..]) if is_escaped && *next == quote => break,
-            Some([b'\\', _, ..]) => end += 2,
-            Some([byte, ..]) if *byte != quote => end += 1,
-            _ => break,
-        }
-    }
-    Some(open + 1..end)
+    let is_list = text.as_bytes().get(start) == Some(&b'[');
+    let (content, after) = wrapped::string(text, start + usize::from(is_list))?;
+    (!is_list || text.as_bytes().get(after).is_none_or(|byte| *byte == b']')).then_some(content)
 }
 
-/// Whether a value is a placeholder of a statement or a template, or no value at all.
+/// Finds the secret in a tuple: `Password("x")`, or the header `("authorization", "x")`. The quotes
+/// after the name, if any, end at `after_name`.
+fn value_in_tuple(text: &str, name: &Range<usize>, after_name: usize) -> Option<Found> {
+    let (bytes, word) = (text.as_bytes(), &text[name.clone()]);
+    let before = bytes[..name.start].iter().rev().find(|byte| !b"\\\"'".contains(byte));
+    let start = match bytes.get(after_name)? {
+        b'(' if after_name == name.end && word.starts_with(char::is_uppercase) => after_name + 1,
+        b',' if after_name > name.end && before == Some(&b'(') => after_name + 1,
+        _ => return None,
+    };
+    let secret = names::classify(word)?;
+    let start = scan(text, start, |byte| !byte.is_ascii_whitespace());
+    let value = quoted(text, start).or_else(|| Some(start..wrapped::end(text, start)?))?;
+    Some((value, secret))
+}
+
+/// Whether a value is a placeholder of a statement or a template, already redacted, or no value at all.
 fn is_placeholder(value: &str) -> bool {
-    let value = value.trim_end_matches([',', ')', ';', '}']);
+    let value = value.trim_end_matches([',', ')', ';', '}', ']', '\\']);
     let is_numbered = |digits: &str| digits.bytes().all(|byte| byte.is_ascii_digit());
-    matches!(value, "?" | "%s" | "*" | "null" | "true" | "false")
+    matches!(value, "?" | "%s" | "*" | "null" | "None" | "true" | "false" | REDACTED)
         || value.starts_with('{')
         || value.strip_prefix('$').is_some_and(is_numbered)
 }
