@@ -169,7 +169,8 @@ impl JaegerQuery {
         match self.api {
             Some(Api::V3) => &[Api::V3],
             Some(Api::Legacy) => &[Api::Legacy],
-            None if !self.tags.is_empty() => &[Api::Legacy],
+            // Older servers ignore the tags in v3, and apply the limit before the client can filter.
+            None if !self.tags.is_empty() => &[Api::Legacy, Api::V3],
             None => &[Api::V3, Api::Legacy],
         }
     }
@@ -250,7 +251,7 @@ mod tests {
         let tags =
             [("read.mode".to_owned(), "lease".to_owned()), ("a".to_owned(), "b=c".to_owned())];
         assert_eq!(query.tags, tags);
-        assert_eq!(query.apis(), [Api::Legacy], "v3 has no tags");
+        assert_eq!(query.apis(), [Api::Legacy, Api::V3]);
         assert_eq!(query.url("/api/traces").as_str(), "http://h:1/ui/api/traces");
         let one = parse("http://h:1?traceID=0aB&api=v3").unwrap();
         assert_eq!((one.trace_ids.as_slice(), one.apis()), (&[TraceId(0xab)][..], &[Api::V3][..]));

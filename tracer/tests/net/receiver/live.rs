@@ -100,3 +100,17 @@ fn silence_and_absence_are_told_apart() {
     let error = fetch(&format!("jaeger:http://{free}"), "?service=shop").unwrap_err();
     assert!(matches!(error, LiveError::Unreachable { .. }), "{error}");
 }
+
+#[test]
+fn a_jaeger_with_only_api_v3_is_searched_by_tag() {
+    const TAGGED: &str = r#"{"result":{"resourceSpans":[{"scopeSpans":[{"spans":[{
+        "traceId":"00000000000000000000000000000001","spanId":"0000000000000002","name":"read",
+        "startTimeUnixNano":"5","endTimeUnixNano":"6",
+        "attributes":[{"key":"slow","value":{"boolValue":true}}]}]}]}]}}"#;
+    let (address, asked) = serve(|path| {
+        Some(if path == "/api/v3/traces" { (200, TAGGED) } else { (404, "not found") })
+    });
+    let fetched = fetch(&address, "?service=shop&tags=slow=true").unwrap();
+    assert_eq!((fetched.api, fetched.report.traces.spans.len()), (Api::V3, 1));
+    assert!(asked.lock().unwrap()[1].contains("query.attributes=%7B%22slow%22%3A%22true%22%7D"));
+}

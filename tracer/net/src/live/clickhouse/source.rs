@@ -125,7 +125,7 @@ impl<'a> Source<'a> {
         };
         for [name, value] in found {
             self.caveat(format!(
-                "results may be partial: the server enforces {name}={value}; set request to throw"
+                "results may be partial: the server enforces {name}={value}; set it to throw"
             ));
         }
         Ok(())
