@@ -29,7 +29,7 @@ SEARCHES := mutants:: in_five_hundred_runs
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-jaeger test-openraft test-page
-.PHONY: test-prost test-stores
+.PHONY: test-hosts test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
@@ -42,12 +42,16 @@ test: setup
 	$(TEST) -- $(addprefix --skip ,$(SEARCHES))
 
 ## Run `test`, the long searches, and the tests of the packages outside the workspace.
-test-full: test loom test-openraft test-prost
+test-full: test loom test-hosts test-openraft test-prost
 	$(TEST) --tests -- $(SEARCHES)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
 mutants: setup
 	$(TEST) --test sim mutants::
+
+## Test the flight recorder beside a logger, in axum and on many threads, under AddressSanitizer.
+test-hosts: setup
+	CARGO="$(CARGO)" sh .ci/hosts
 
 ## Test the openraft adapter.
 test-openraft: setup
@@ -144,7 +148,8 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	$(CARGO) fmt --manifest-path tracer/openraft/Cargo.toml --check
+	for package in tracer/host-tests tracer/openraft; do \
+		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(TESTED) --no-deps

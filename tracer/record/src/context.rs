@@ -35,7 +35,8 @@ pub struct TraceContext {
 }
 
 impl TraceContext {
-    /// Whether the span is recorded, so that links to it can be resolved.
+    /// Whether the span is recorded, so that links to it can be resolved. In a trace that continues
+    /// another process's, the flight recorder passes on the caller's flag, and records regardless.
     pub fn is_sampled(self) -> bool {
         self.flags & SAMPLED != 0
     }

@@ -33,7 +33,7 @@
 //! | feature | adds |
 //! |---|---|
 //! | `recorder` | the flight recorder, with dumps in OTLP protobuf; no procedural macros |
-//! | `tower` | layers for axum and tonic that trace requests and propagate `traceparent` |
+//! | `tower` | layers for axum and tonic that trace requests and propagate W3C Trace Context |
 //! | `formats` | dumps in the other file formats; builds the readers and the analysis too |
 //! | `otel` | `init`: recording through `tracing-opentelemetry`, to memory or a file; implies `formats` |
 //! | `otlp`, `otlp-grpc` | export to a collector, over HTTP or gRPC; imply `otel` |
@@ -45,6 +45,8 @@ mod context;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod context_of_span;
 #[cfg(any(feature = "otel", feature = "recorder"))]
+mod fork;
+#[cfg(any(feature = "otel", feature = "recorder"))]
 pub(crate) mod level;
 #[cfg(feature = "otel")]
 pub(crate) mod otel;
@@ -53,10 +55,14 @@ mod otel_ids;
 #[cfg(feature = "recorder")]
 pub mod recorder;
 mod renamed;
+#[cfg(any(feature = "otel", feature = "recorder"))]
+mod resource_variables;
 #[cfg(feature = "simulated")]
 pub mod simulated;
 #[cfg(feature = "tower")]
 pub mod tower;
+#[cfg(any(feature = "otel", feature = "recorder"))]
+mod warn;
 
 #[cfg(any(feature = "recorder", feature = "simulated"))]
 pub use clock::TimeSource;

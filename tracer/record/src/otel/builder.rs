@@ -5,9 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use opentelemetry::trace::TracerProvider as _;
-use opentelemetry::{InstrumentationScope, Key};
+use opentelemetry::{InstrumentationScope, KeyValue, SpanId, TraceId};
 use opentelemetry_sdk::Resource;
-use opentelemetry_sdk::trace::{SdkTracerProvider, TracerProviderBuilder};
+use opentelemetry_sdk::trace::{
+    IdGenerator, RandomIdGenerator, SdkTracerProvider, TracerProviderBuilder,
+};
 use tracing::Subscriber;
 use tracing::level_filters::LevelFilter;
 use tracing_opentelemetry::OpenTelemetryLayer;
@@ -24,6 +26,9 @@ use super::pipeline::{Pipeline, Processor, Sink};
 use super::store::{FileSink, MemoryHandle, Store};
 use super::tracer::TypedTracer;
 use super::typed::TypedLayer;
+use crate::fork;
+use crate::resource_variables::resource_attributes;
+use crate::warn::warn;
 use raftlens_formats::format::Format;
 use raftlens_model::conventions::SERVICE_NAME;
 
@@ -183,7 +188,10 @@ impl Init {
         // Without a sink, do not create spans at all.
         let level = LevelLayer::new(if sinks.is_empty() { LevelFilter::OFF } else { self.level });
         let pipeline = Arc::new(Pipeline::new(sinks));
+        check_sampler();
+        fork::watch();
         let provider = limits(SdkTracerProvider::builder())
+            .with_id_generator(SaltedIds::default())
             .with_resource(resource)
             .with_span_processor(Processor(Arc::clone(&pipeline)))
             .build();
@@ -225,7 +233,11 @@ impl Init {
         let mut sinks = self.local_sinks(resource, memory)?;
         #[cfg(feature = "otlp")]
         if self.exports() {
-            sinks.extend(super::otlp::sink(self.otlp.as_ref(), resource)?);
+            sinks.extend(super::otlp::sink(
+                self.otlp.as_ref(),
+                resource,
+                super::queue::Failures::Printed,
+            )?);
         }
         if sinks.is_empty() && self.needs_destination() {
             return Err(InitError::NoDestination);
@@ -270,22 +282,44 @@ impl Init {
         Ok(sinks)
     }
 
-    /// Builds the resource from `OTEL_RESOURCE_ATTRIBUTES` and the service name. The SDK would let
-    /// that variable override `OTEL_SERVICE_NAME`, contrary to the specification.
+    /// Builds the resource from the environment and the service name. The SDK would not decode the
+    /// values, and would let `OTEL_RESOURCE_ATTRIBUTES` override `OTEL_SERVICE_NAME`.
     pub(super) fn resource(&self) -> Resource {
-        let detected = Resource::builder().build();
-        let by_variable = env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());
-        let by_attribute = || {
-            let name = detected.get(&Key::new(SERVICE_NAME)).map(|value| value.to_string());
-            name.filter(|name| !name.starts_with("unknown_service"))
-        };
-        let name = self
-            .service_name
-            .clone()
-            .or(by_variable)
-            .or_else(by_attribute)
-            .unwrap_or_else(executable_name);
-        Resource::builder().with_service_name(name).build()
+        let attributes = resource_attributes();
+        let in_environment = attributes.iter().rfind(|(key, _)| key == SERVICE_NAME);
+        let name = self.service_name.clone().or_else(|| Some(in_environment?.1.clone()));
+        Resource::builder()
+            .with_attributes(attributes.into_iter().map(|(key, value)| KeyValue::new(key, value)))
+            .with_service_name(name.unwrap_or_else(executable_name))
+            .build()
+    }
+}
+
+/// The SDK's ids, salted: forked children inherit the state of its random number generator.
+#[derive(Debug, Default)]
+struct SaltedIds(RandomIdGenerator);
+
+impl IdGenerator for SaltedIds {
+    fn new_trace_id(&self) -> TraceId {
+        let id = u128::from_be_bytes(self.0.new_trace_id().to_bytes());
+        TraceId::from(id ^ u128::from(fork::salt()))
+    }
+
+    fn new_span_id(&self) -> SpanId {
+        SpanId::from(u64::from_be_bytes(self.0.new_span_id().to_bytes()) ^ fork::salt())
+    }
+}
+
+/// Reports an `OTEL_TRACES_SAMPLER` that the SDK silently replaces by its default.
+fn check_sampler() {
+    const KNOWN: [&str; 3] = ["always_on", "always_off", "traceidratio"];
+    let value = env::var("OTEL_TRACES_SAMPLER").unwrap_or_default();
+    if !value.is_empty() && !KNOWN.contains(&value.strip_prefix("parentbased_").unwrap_or(&value)) {
+        warn(&format!(
+            "OTEL_TRACES_SAMPLER is {value:?}, which is ignored: {} are known, also with the prefix \
+             parentbased_",
+            KNOWN.join(", ")
+        ));
     }
 }
 

@@ -51,6 +51,24 @@ pub(crate) fn continue_from(span: &Span, parent: TraceContext) -> bool {
     span.set_parent(Context::new().with_remote_span_context(span_context(parent, true))).is_ok()
 }
 
+/// Like [`continue_from`], with the `tracestate` that came with the parent.
+#[cfg(feature = "tower")]
+pub(crate) fn continue_with_state(span: &Span, parent: TraceContext, state: &str) {
+    let ids = span_context(parent, true);
+    let state = state.parse().unwrap_or(TraceState::NONE);
+    let parent = SpanContext::new(ids.trace_id(), ids.span_id(), ids.trace_flags(), true, state);
+    // A span that OpenTelemetry does not record has no parent to set.
+    let _ = span.set_parent(Context::new().with_remote_span_context(parent));
+}
+
+/// Returns the trace flags and the `tracestate` of `span`, if OpenTelemetry has it.
+#[cfg(feature = "tower")]
+pub(crate) fn outgoing(span: &Span) -> Option<(u8, Option<String>)> {
+    let flags = context_of(span)?.flags;
+    let state = span.context().span().span_context().trace_state().header();
+    Some((flags, Some(state).filter(|state| !state.is_empty())))
+}
+
 fn span_context(context: TraceContext, is_remote: bool) -> SpanContext {
     SpanContext::new(
         opentelemetry::TraceId::from_bytes(context.trace_id.0.to_be_bytes()),

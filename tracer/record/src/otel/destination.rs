@@ -9,6 +9,7 @@ use super::environment::{self, BatchConfig};
 use super::error::{ExportError, InitError};
 use super::otlp::Protocol;
 use super::pipeline::Sink as _;
+use super::queue::Failures;
 use super::service_queues::ServiceQueues;
 use raftlens_analysis::show::viewer::hide_ambiguous_links;
 use raftlens_model::TraceSet;
@@ -44,7 +45,7 @@ impl Destination {
     /// [`InitError::Otlp`] if nothing can be sent there.
     pub fn find(url: Option<&str>) -> Result<Option<Destination>, InitError> {
         let argument = url.map(|url| (Protocol::Http, url.to_owned()));
-        Ok(ServiceQueues::find(argument)?.map(Destination))
+        Ok(ServiceQueues::find(argument, Failures::Returned)?.map(Destination))
     }
 
     /// Sends the traces, each span under its own service, and blocks until all are delivered. Links

@@ -3,11 +3,10 @@
 //! An invalid value never fails the service. It is reported on stderr, as OpenTelemetry's exporters
 //! for other languages do.
 
-use std::collections::BTreeSet;
 use std::env;
-use std::io::Write as _;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use crate::warn::warn;
 
 const DISABLED: &str = "OTEL_SDK_DISABLED";
 const EXPORTER: &str = "OTEL_TRACES_EXPORTER";
@@ -23,15 +22,6 @@ pub(super) fn process_variable(name: &str) -> Option<String> {
     let value = env::var(name).ok()?;
     let value = value.trim();
     (!value.is_empty()).then(|| value.to_owned())
-}
-
-/// Prints a warning to stderr, once per distinct text.
-pub(super) fn warn(text: &str) {
-    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned()) {
-        // Ignore a closed stderr.
-        let _ = writeln!(std::io::stderr(), "raftlens-tracer: {text}");
-    }
 }
 
 /// Whether telemetry is switched off for the whole process.

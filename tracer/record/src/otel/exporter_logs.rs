@@ -11,7 +11,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use super::environment::warn;
+use crate::warn::warn;
 
 /// The `partial_success` field of an OTLP response.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

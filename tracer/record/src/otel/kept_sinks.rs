@@ -4,7 +4,9 @@ use opentelemetry_sdk::trace::{SpanExporter, SpanProcessor};
 
 use super::span_data::{resource, span_data};
 use crate::recorder::KeptSink;
+use crate::warn::warn;
 use raftlens_model::TraceSet;
+use raftlens_model::redact::Redaction;
 
 /// Sends kept traces to a span processor, such as a batch processor with any exporter.
 ///
@@ -57,17 +59,18 @@ impl<P: SpanProcessor + 'static> KeptSink for ToProcessor<P> {
 }
 
 /// Sends kept traces to a span exporter, batch by batch, on the recorder's own thread. For exporters
-/// that need no async runtime of their own.
+/// that need no async runtime of their own. The first failure is reported on stderr.
 #[derive(Debug)]
 pub struct ToExporter<E> {
     exporter: E,
     has_resource: bool,
+    has_warned: bool,
 }
 
 impl<E: SpanExporter> ToExporter<E> {
     /// A sink that exports through `exporter`.
     pub fn new(exporter: E) -> Self {
-        ToExporter { exporter, has_resource: false }
+        ToExporter { exporter, has_resource: false, has_warned: false }
     }
 }
 
@@ -78,9 +81,12 @@ impl<E: SpanExporter + 'static> KeptSink for ToExporter<E> {
             self.exporter.set_resource(&found.unwrap_or_else(|| resource(&Default::default())));
         }
         let spans = traces.spans.iter().map(span_data).collect();
-        // There is no caller to report to. The exporter may log the error, and the next batch tries
-        // again.
-        let _ = futures_executor::block_on(self.exporter.export(spans));
+        if let Err(error) = futures_executor::block_on(self.exporter.export(spans))
+            && !std::mem::replace(&mut self.has_warned, true)
+        {
+            let error = error.to_string();
+            warn(&format!("kept traces were not exported: {}", Redaction::SECRETS.text(&error)));
+        }
     }
 
     fn flush(&mut self) {

@@ -11,12 +11,13 @@ use opentelemetry_otlp::{
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanExporter as _;
 
-use super::environment::{self, BatchConfig, Exporter, Variables, warn};
+use super::environment::{self, BatchConfig, Exporter, Variables};
 use super::error::InitError;
 use super::link_filter::LinkFilter;
 use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
-use super::queue::ExportQueue;
+use super::queue::{ExportQueue, Failures};
+use crate::warn::warn;
 use raftlens_http::{Certificates, Uri, is_credential, is_loopback, parse_headers};
 use raftlens_model::redact;
 
@@ -50,6 +51,7 @@ pub(super) fn is_off(argument: Option<&(Protocol, String)>) -> bool {
 pub(super) fn sink(
     argument: Option<&(Protocol, String)>,
     resource: &Resource,
+    failures: Failures,
 ) -> Result<Option<Arc<dyn Sink>>, InitError> {
     let variables: Variables<'_> = &environment::process_variable;
     let Some((protocol, endpoint)) = destination(argument, variables) else { return Ok(None) };
@@ -69,9 +71,14 @@ pub(super) fn sink(
     let resource = resource.clone();
     let target = endpoint.clone();
     // Headers and compression are read from the environment by the exporters themselves.
+    if option(variables, "HEADERS").is_some_and(|text| parse_headers(&text).is_err()) {
+        warn(&format!(
+            "{PREFIX}HEADERS has an entry that is ignored: expected name=value,name=value"
+        ));
+    }
     let own = redacted.clone();
     let queue = match protocol {
-        Protocol::Http => ExportQueue::start(own, config, move || {
+        Protocol::Http => ExportQueue::start(own, config, failures, move || {
             let exporter = SpanExporter::builder()
                 .with_http()
                 .with_http_client(CheckedClient::new(certificates, timeout)?)
@@ -84,7 +91,7 @@ pub(super) fn sink(
             Ok(LinkFilter::new(exporter, &resource))
         }),
         #[cfg(feature = "otlp-grpc")]
-        Protocol::Grpc => ExportQueue::start(own, config, move || {
+        Protocol::Grpc => ExportQueue::start(own, config, failures, move || {
             let exporter =
                 super::otlp_grpc::GrpcExporter::new(&target, certificates, timeout, &resource)?;
             Ok(LinkFilter::new(exporter, &resource))

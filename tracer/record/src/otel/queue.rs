@@ -8,10 +8,12 @@ use std::time::{Duration, Instant};
 
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 
-use super::environment::{BatchConfig, warn};
+use super::environment::BatchConfig;
 use super::error::ExportError;
 use super::exporter_logs::{CapturedResponse, LogCapture, PartialSuccess};
 use super::pipeline::Sink;
+use crate::fork::ProcessLocal;
+use crate::warn::warn;
 use raftlens_model::redact::Redaction;
 
 /// The export thread's sleep interval when idle.
@@ -20,12 +22,55 @@ const IDLE: Duration = Duration::from_secs(1);
 const ADVICE: &str = "check that a collector or Jaeger listens there for OTLP over this protocol \
                       (4317 is the usual port for gRPC, 4318 for HTTP)";
 
-#[derive(Debug)]
+/// How failed exports are reported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Failures {
+    /// By the next flush, for which the caller waits anyway.
+    Returned,
+    /// The first one also on stderr, because a service may run for weeks without a flush.
+    Printed,
+}
+
+/// Whether the exporter could be created.
+type Started = Result<(), String>;
+/// The body of an export thread.
+type Run = Arc<dyn Fn(&Shared, &mpsc::Sender<Started>) + Send + Sync>;
+
 pub(super) struct ExportQueue {
     endpoint: String,
     config: BatchConfig,
+    run: Run,
+    worker: ProcessLocal<Worker>,
+}
+
+impl std::fmt::Debug for ExportQueue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "ExportQueue({})", self.endpoint)
+    }
+}
+
+/// An export thread and its queue.
+struct Worker {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+impl Worker {
+    fn spawn(run: &Run) -> (Worker, mpsc::Receiver<Started>) {
+        let (shared, (started, outcome)) = (Arc::new(Shared::default()), mpsc::channel());
+        let spawned = thread::Builder::new().name("raftlens-otlp".to_owned()).spawn({
+            let (run, shared, started) = (Arc::clone(run), Arc::clone(&shared), started.clone());
+            move || {
+                run(&shared, &started);
+                shared.stop();
+            }
+        });
+        if let Err(error) = &spawned {
+            let _ = started.send(Err(format!("no thread could be started: {error}")));
+            shared.stop();
+        }
+        (Worker { shared, thread: Mutex::new(spawned.ok()) }, outcome)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -54,6 +99,13 @@ struct State {
 }
 
 impl Shared {
+    /// Notes that there is no export thread any more. Further spans count as dropped.
+    fn stop(&self) {
+        let mut state = self.lock();
+        (state.is_stopping, state.has_stopped) = (true, true);
+        self.progress.notify_all();
+    }
+
     fn lock(&self) -> MutexGuard<'_, State> {
         // The state is consistent between statements, so poisoning can be ignored.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
@@ -62,45 +114,50 @@ impl Shared {
 
 impl ExportQueue {
     /// Starts the export thread. `make` runs on it, because a blocking HTTP client must not be
-    /// created, used or dropped inside an async runtime, which the caller may be in.
+    /// created, used or dropped inside an async runtime, which the caller may be in. It runs again
+    /// in each forked child.
     pub(super) fn start<E: SpanExporter + 'static>(
         endpoint: String,
         config: BatchConfig,
-        make: impl FnOnce() -> Result<E, String> + Send + 'static,
+        failures: Failures,
+        make: impl FnOnce() -> Result<E, String> + Clone + Send + Sync + 'static,
     ) -> Result<ExportQueue, String> {
-        let shared = Arc::new(Shared::default());
-        let (started, outcome) = mpsc::sync_channel(1);
-        let thread_shared = Arc::clone(&shared);
         let receiver = endpoint.clone();
-        let run = move || {
+        let run: Run = Arc::new(move |shared, started| {
             let captured = CapturedResponse::default();
-            tracing::subscriber::with_default(LogCapture(captured.clone()), || match make() {
-                Ok(exporter) => {
-                    let _ = started.send(Ok(()));
-                    send_all(&thread_shared, config, &exporter, &captured, &receiver);
-                    let _ = exporter.shutdown();
-                }
-                Err(reason) => {
-                    let _ = started.send(Err(reason));
+            tracing::subscriber::with_default(LogCapture(captured.clone()), || {
+                match make.clone()() {
+                    Ok(exporter) => {
+                        let _ = started.send(Ok(()));
+                        send_all(shared, config, &exporter, &captured, &receiver, failures);
+                        let _ = exporter.shutdown();
+                    }
+                    Err(reason) => {
+                        let _ = started.send(Err(reason));
+                    }
                 }
             });
-            thread_shared.lock().has_stopped = true;
-            thread_shared.progress.notify_all();
-        };
-        let thread = thread::Builder::new()
-            .name("raftlens-otlp".to_owned())
-            .spawn(run)
-            .map_err(|error| format!("no thread could be started: {error}"))?;
+        });
+        let (worker, outcome) = Worker::spawn(&run);
         outcome.recv().unwrap_or_else(|_| Err("the exporter panicked".to_owned()))?;
-        Ok(ExportQueue { endpoint, config, shared, thread: Mutex::new(Some(thread)) })
+        Ok(ExportQueue { endpoint, config, run, worker: ProcessLocal::new(worker) })
+    }
+
+    /// Returns the worker of this process. The spans that a child inherits are the parent's to send.
+    fn worker(&self) -> &Worker {
+        self.worker.get(|_| Worker::spawn(&self.run).0)
+    }
+
+    fn shared(&self) -> &Shared {
+        &self.worker().shared
     }
 
     /// Waits until no span is queued or in flight, and reports the losses since the last call.
     fn drain(&self, timeout: Duration) -> Result<(), ExportError> {
         let deadline = Instant::now() + timeout;
-        let mut state = self.shared.lock();
+        let mut state = self.shared().lock();
         state.is_urgent = true;
-        self.shared.work.notify_all();
+        self.shared().work.notify_all();
         while !state.has_stopped && (!state.waiting.is_empty() || state.in_flight > 0) {
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
@@ -108,7 +165,7 @@ impl ExportQueue {
                 let endpoint = self.endpoint.clone();
                 return Err(ExportError::Timeout { endpoint, waited: timeout, spans });
             }
-            let waited = self.shared.progress.wait_timeout(state, left);
+            let waited = self.shared().progress.wait_timeout(state, left);
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         state.is_urgent = false;
@@ -125,7 +182,7 @@ impl ExportQueue {
 
 impl Sink for ExportQueue {
     fn accept(&self, span: SpanData) {
-        let mut state = self.shared.lock();
+        let mut state = self.shared().lock();
         if state.waiting.len() >= self.config.max_queue_size || state.is_stopping {
             state.overflow += 1;
             return;
@@ -133,7 +190,7 @@ impl Sink for ExportQueue {
         state.waiting.push_back(span);
         // The first span starts the batch delay, and a full batch ends it.
         if [1, self.config.max_batch_size].contains(&state.waiting.len()) {
-            self.shared.work.notify_all();
+            self.shared().work.notify_all();
         }
     }
 
@@ -143,9 +200,9 @@ impl Sink for ExportQueue {
 
     fn shutdown(&self, timeout: Duration) -> Result<(), ExportError> {
         let outcome = self.drain(timeout);
-        self.shared.lock().is_stopping = true;
-        self.shared.work.notify_all();
-        let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.shared().lock().is_stopping = true;
+        self.shared().work.notify_all();
+        let thread = self.worker().thread.lock().unwrap_or_else(PoisonError::into_inner).take();
         // After a timeout the thread may hang in a request; the program does not wait for it.
         if let (Some(thread), false) = (thread, matches!(outcome, Err(ExportError::Timeout { .. })))
         {
@@ -155,7 +212,7 @@ impl Sink for ExportQueue {
     }
 
     fn dropped(&self) -> u64 {
-        let state = self.shared.lock();
+        let state = self.shared().lock();
         state.overflow + state.lost
     }
 }
@@ -168,8 +225,9 @@ fn send_all(
     exporter: &impl SpanExporter,
     captured: &CapturedResponse,
     receiver: &str,
+    failures: Failures,
 ) {
-    let mut has_warned = false;
+    let (mut has_warned, mut has_failed) = (false, false);
     while let Some(batch) = next_batch(shared, config) {
         let sent = batch.len() as u64;
         let (lost, reason) = match futures_executor::block_on(exporter.export(batch)) {
@@ -184,7 +242,14 @@ fn send_all(
                 }
                 (response.rejected.min(sent), format!("it {response}"))
             }
-            Err(error) => (sent, format!("{error}; {ADVICE}")),
+            Err(error) => {
+                let reason = format!("{error}; {ADVICE}");
+                if failures == Failures::Printed && !std::mem::replace(&mut has_failed, true) {
+                    let reason = Redaction::SECRETS.text(&reason);
+                    warn(&format!("spans were not delivered to {receiver}: {reason}"));
+                }
+                (sent, reason)
+            }
         };
         let mut state = shared.lock();
         state.in_flight = 0;
@@ -237,10 +302,10 @@ mod tests {
     use super::*;
 
     /// An exporter that signals each batch, then blocks until it is released.
-    #[derive(Debug)]
+    #[derive(Clone, Debug)]
     struct Gate {
         entered: mpsc::Sender<usize>,
-        leave: Mutex<mpsc::Receiver<()>>,
+        leave: Arc<Mutex<mpsc::Receiver<()>>>,
     }
 
     impl SpanExporter for Gate {
@@ -276,8 +341,10 @@ mod tests {
         let BatchConfig { max_queue_size, max_batch_size, .. } = config;
         let (entered, batches) = mpsc::channel();
         let (release, leave) = mpsc::channel();
-        let gate = Gate { entered, leave: Mutex::new(leave) };
-        let queue = ExportQueue::start("http://slow".to_owned(), config, || Ok(gate)).unwrap();
+        let gate = Gate { entered, leave: Arc::new(Mutex::new(leave)) };
+        let queue =
+            ExportQueue::start("http://slow".to_owned(), config, Failures::Returned, || Ok(gate))
+                .unwrap();
         (0..max_batch_size).for_each(|_| queue.accept(span()));
         assert_eq!(batches.recv(), Ok(max_batch_size), "the exporter blocks on the first batch");
         (0..max_queue_size + 10).for_each(|_| queue.accept(span()));
@@ -287,7 +354,11 @@ mod tests {
         assert!(matches!(error, ExportError::Timeout { spans, .. } if spans == waiting), "{error}");
         drop(release);
         queue.shutdown(Duration::from_secs(60)).unwrap();
-        assert_eq!(batches.iter().sum::<usize>(), max_queue_size, "the whole queue was delivered");
+        assert_eq!(
+            batches.try_iter().sum::<usize>(),
+            max_queue_size,
+            "the whole queue was delivered"
+        );
         queue.accept(span());
         assert_eq!(queue.dropped(), 11, "spans are dropped after shutdown");
     }

@@ -1,6 +1,6 @@
 //! One export queue per service, because an OpenTelemetry exporter has a single resource.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use opentelemetry_sdk::trace::SpanData;
@@ -8,7 +8,9 @@ use opentelemetry_sdk::trace::SpanData;
 use super::error::{ExportError, InitError};
 use super::otlp::{self, Protocol};
 use super::pipeline::Sink;
+use super::queue::Failures;
 use super::span_data::{resource, span_data};
+use crate::fork::ForkMutex;
 use raftlens_model::{Resource, Span, TraceSet};
 
 /// Maximum number of services. Spans of further services are exported under the name of the last.
@@ -18,19 +20,25 @@ const MAX_SERVICES: usize = 64;
 #[derive(Debug)]
 pub(super) struct ServiceQueues {
     argument: Option<(Protocol, String)>,
-    queues: Mutex<Vec<(Resource, Arc<dyn Sink>)>>,
+    failures: Failures,
+    queues: ForkMutex<Vec<(Resource, Arc<dyn Sink>)>>,
 }
 
 impl ServiceQueues {
     /// Creates the queues for the endpoint in the argument or the environment, if there is one.
-    pub(super) fn find(argument: Option<(Protocol, String)>) -> Result<Option<Self>, InitError> {
+    pub(super) fn find(
+        argument: Option<(Protocol, String)>,
+        failures: Failures,
+    ) -> Result<Option<Self>, InitError> {
         let first = Resource::default();
-        let Some(sink) = otlp::sink(argument.as_ref(), &resource(&first))? else { return Ok(None) };
-        Ok(Some(ServiceQueues { argument, queues: Mutex::new(vec![(first, sink)]) }))
+        let Some(sink) = otlp::sink(argument.as_ref(), &resource(&first), failures)? else {
+            return Ok(None);
+        };
+        Ok(Some(ServiceQueues { argument, failures, queues: ForkMutex::new(vec![(first, sink)]) }))
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<(Resource, Arc<dyn Sink>)>> {
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queues.lock()
     }
 
     /// Queues spans of `traces`.
@@ -50,7 +58,7 @@ impl ServiceQueues {
             return Some(Arc::clone(queue));
         }
         // The settings worked for the first queue, so this fails only if no thread can be spawned.
-        let queue = otlp::sink(self.argument.as_ref(), &resource(from)).ok()??;
+        let queue = otlp::sink(self.argument.as_ref(), &resource(from), self.failures).ok()??;
         queues.push((from.clone(), Arc::clone(&queue)));
         Some(queue)
     }

@@ -80,7 +80,8 @@ impl InitRecorder {
         let mut sinks = init.local_sinks(&resource, &memory)?;
         #[cfg(feature = "otlp")]
         let viewers = match init.exports() {
-            true => ServiceQueues::find(init.otlp.clone())?.map(Arc::new),
+            true => ServiceQueues::find(init.otlp.clone(), super::queue::Failures::Printed)?
+                .map(Arc::new),
             false => None,
         };
         #[cfg(feature = "otlp")]

@@ -2,16 +2,19 @@
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 
 use crate::clock::TimeSource;
+use crate::fork::ForkMutex;
 use crate::level::LevelSwitch;
+use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::collector::Collector;
+use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, MAX_BLOCKS};
@@ -27,6 +30,7 @@ use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{Limits, Rules};
 use crate::recorder::timer::{Clock, Timer};
 use crate::recorder::{Filter, FlightRecorder, Shared};
+use crate::resource_variables::resource_attributes;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Resource, Value};
 
@@ -108,7 +112,7 @@ impl Builder {
         self.resource(SERVICE_NAME, Value::Str(name.into()))
     }
 
-    /// Sets a resource attribute.
+    /// Sets a resource attribute, overriding `OTEL_RESOURCE_ATTRIBUTES` and `OTEL_SERVICE_NAME`.
     pub fn resource(mut self, key: &str, value: Value) -> Self {
         self.resource.retain(|attribute| &*attribute.key != key);
         self.resource.push(Attribute { key: key.into(), value });
@@ -116,6 +120,8 @@ impl Builder {
     }
 
     /// Keeps a trace if any span named `name`, root or not, takes longer than `limit`.
+    ///
+    /// If no such span has been recorded after a minute, or at a dump or flush, stderr says so once.
     pub fn keep_slower_than(mut self, name: impl Into<String>, limit: Duration) -> Self {
         self.rules.limits.insert(name.into(), limit);
         self
@@ -253,36 +259,51 @@ impl Builder {
             },
         };
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-        let recording = Recording {
-            number,
-            pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
-            mixer: IdMixer::new(key, trace_high),
-            timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
-            rules: self.rules,
-            limits: Limits::new(),
-            quotas: Quotas::new(quota),
-            histograms: Histograms::new(self.bytes / 8),
-            parked: Parked::new(blocks / 8),
-            kept: KeptQueue::new(blocks / 2),
-            counters: Counters::new(),
-            kept_ids: KeptIds::default(),
-            peers: Peers::default(),
-        };
+        let resource = resource_with(self.resource);
         let store = Store::new(self.bytes / 8 * 3);
-        let resource = Resource { attributes: self.resource };
         let collector = Collector::new(store, resource, self.open_after, self.baseline_per_second);
-        let shared = Arc::new(Shared {
-            recording,
+        let shared = Arc::new_cyclic(|shared| Shared {
+            recording: Recording {
+                number,
+                pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
+                collector_thread: CollectorThread::new(self.poll_every, shared.clone()),
+                unsalted_mixer: IdMixer::new(key, trace_high),
+                timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
+                rules: self.rules,
+                limits: Limits::new(),
+                quotas: Quotas::new(quota),
+                histograms: Histograms::new(self.bytes / 8),
+                parked: Parked::new(blocks / 8),
+                kept: KeptQueue::new(blocks / 2),
+                counters: Counters::new(),
+                kept_ids: KeptIds::default(),
+                peers: Peers::default(),
+                #[cfg(feature = "tower")]
+                trace_states: Default::default(),
+            },
             level: LevelSwitch::new(self.level),
             filter: self.filter,
-            collector: Mutex::new(collector),
-            signals: Mutex::default(),
+            collector: ForkMutex::new(collector.clone()),
+            empty_collector: collector,
+            sinks: ForkMutex::default(),
+            dump_requests: ForkMutex::default(),
         });
-        if let Some(interval) = self.poll_every {
-            collect_every(interval, Arc::downgrade(&shared));
-        }
+        shared.recording.collector_thread.start();
         FlightRecorder(shared)
     }
+}
+
+/// Returns the resource of the environment, overridden by the `explicit` attributes.
+fn resource_with(explicit: Vec<Attribute>) -> Resource {
+    let from_environment = resource_attributes().into_iter();
+    let from_environment =
+        from_environment.map(|(key, value)| (key.into(), Value::Str(value.into())));
+    let mut attributes = Vec::new();
+    for (key, value) in from_environment.chain(explicit.into_iter().map(|set| (set.key, set.value)))
+    {
+        set(&mut attributes, key, value);
+    }
+    Resource { attributes }
 }
 
 impl std::fmt::Debug for Builder {
@@ -294,16 +315,3 @@ impl std::fmt::Debug for Builder {
 /// The increment of `splitmix64` (Steele et al., 2014): an odd number close to 2^64 over the golden
 /// ratio.
 const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
-
-/// Spawns a thread that polls until the recorder is dropped. If spawning fails, traces are still
-/// kept, and are collected on demand.
-fn collect_every(interval: Duration, recorder: Weak<Shared>) {
-    let thread = std::thread::Builder::new().name("raftlens-recorder".to_owned());
-    let _ = thread.spawn(move || {
-        loop {
-            std::thread::sleep(interval);
-            let Some(recorder) = recorder.upgrade() else { return };
-            recorder.poll_periodic();
-        }
-    });
-}

@@ -71,6 +71,11 @@ pub(super) fn number(metadata: &'static Metadata<'static>) -> u32 {
     if word >> NUMBER_BITS == address { number_of(word) } else { number_slow(metadata, address) }
 }
 
+/// Returns the number of a callsite, or [`UNKNOWN`] if it has not been registered.
+pub(super) fn registered_number(metadata: &'static Metadata<'static>) -> u32 {
+    probe(std::ptr::from_ref(metadata).addr() as u64).unwrap_or(UNKNOWN)
+}
+
 #[inline(always)]
 fn number_of(word: u64) -> u32 {
     (word & ((1 << NUMBER_BITS) - 1)) as u32
@@ -88,6 +93,11 @@ fn number_slow(metadata: &'static Metadata<'static>, address: u64) -> u32 {
     if let Some(number) = probe(address) {
         return number;
     }
+    let fits_in_slot = address >> (64 - NUMBER_BITS) == 0;
+    // A full registry stays full, so its further callsites need no lock.
+    if fits_in_slot && find(MAX_CALLSITES as u32 - 1).is_some() {
+        return UNKNOWN;
+    }
     let mut count = COUNT.lock().unwrap_or_else(PoisonError::into_inner);
     // Only the lock holder fills slots and assigns numbers.
     if let Some(number) = probe(address) {
@@ -100,7 +110,6 @@ fn number_slow(metadata: &'static Metadata<'static>, address: u64) -> u32 {
     let known = all().find(|(_, callsite)| is_same(*callsite));
     let number =
         known.map_or_else(|| add(&mut count, Callsite::Tracing(metadata)), |known| known.0);
-    let fits_in_slot = address >> (64 - NUMBER_BITS) == 0;
     if number != UNKNOWN && fits_in_slot {
         let free = probe_sequence(address).find(|slot| slot.load(Ordering::Relaxed) == 0);
         if let Some(slot) = free {

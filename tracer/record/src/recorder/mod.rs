@@ -42,6 +42,7 @@
 //! - When a trace is kept, so are its other fragments in this process, such as the handling of a
 //!   response from another node. [`FlightRecorder::keep_traces`] extends that across processes.
 //! - A long-running trace is reported while it is still open, with the stage that it is waiting in.
+//! - A forked child has its own ids, and starts its own collector thread when its first trace ends.
 //!
 //! # When a span ends
 //!
@@ -69,17 +70,18 @@ mod rules;
 mod span_start;
 mod timer;
 mod trace_end;
+#[cfg(feature = "tower")]
+pub(crate) mod trace_states;
 
-use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 
 pub use builder::Builder;
-pub use collect::collector::KeptSink;
 pub use collect::dump::{DumpError, DumpTo};
+pub use collect::sinks::KeptSink;
 pub use counts::RecorderCounts;
 pub use frontend::direct::{ReadContext, SpanGuard, Values};
 pub use frontend::layer::RecorderLayer;
@@ -90,11 +92,14 @@ pub use rules::reasons::{Reason, Reasons};
 pub use rules::shared_ids::KeptCursor;
 
 use self::collect::collector::Collector;
+use self::collect::dump::DumpRequest;
 use self::frontend::lookup::Lookup;
+use self::frontend::tee_ids::IdTable;
 use self::memory::address::SpanRef;
 use self::recording::Recording;
 use self::rules::kept::trace_set;
 use crate::context::TraceContext;
+use crate::fork::ForkMutex;
 use crate::level::LevelSwitch;
 use raftlens_model::{TraceId, TraceSet};
 
@@ -107,28 +112,31 @@ struct Shared {
     recording: Recording,
     level: LevelSwitch,
     filter: Option<Filter>,
-    collector: Mutex<Collector>,
-    /// The dumps registered for signals, each with a flag that its signal sets.
-    signals: Mutex<Vec<(Arc<AtomicBool>, DumpTo)>>,
+    collector: ForkMutex<Collector>,
+    /// The collector of a child that was forked while the parent's was running.
+    empty_collector: Collector,
+    sinks: ForkMutex<Vec<Box<dyn KeptSink>>>,
+    dump_requests: ForkMutex<Vec<Arc<DumpRequest>>>,
 }
 
 type Filter = Box<dyn Fn(&Metadata<'_>) -> bool + Send + Sync>;
 
 impl Shared {
     fn collector(&self) -> MutexGuard<'_, Collector> {
-        // A panic in a sink leaves the stored traces intact.
-        self.collector.lock().unwrap_or_else(PoisonError::into_inner)
+        self.collector.lock_or(|| self.empty_collector.clone())
     }
 
     /// Runs one iteration of the collector thread.
     fn poll_periodic(&self) {
         self.collector().poll_periodic(&self.recording);
-        self.handle_signals();
+        self.write_requested_dumps();
+        self.deliver(false);
     }
 
     fn poll(&self) {
         self.collector().poll(&self.recording, true);
-        self.handle_signals();
+        self.write_requested_dumps();
+        self.deliver(false);
     }
 
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
@@ -188,16 +196,15 @@ impl FlightRecorder {
 
     /// Collects kept traces and flushes all sinks.
     pub fn flush(&self) {
-        let mut collector = self.0.collector();
-        collector.poll(&self.0.recording, true);
-        for sink in &mut collector.sinks {
-            sink.flush();
-        }
+        self.0.collector().poll(&self.0.recording, true);
+        self.0.deliver(true);
+        self.0.recording.limits.warn_of_unmatched(&self.0.recording.rules);
     }
 
     /// Adds a sink that receives the traces kept from now on.
     pub fn add_sink(&self, sink: impl KeptSink) {
-        self.0.collector().sinks.push(Box::new(sink));
+        self.0.sinks.lock().push(Box::new(sink));
+        self.0.collector().has_sinks = true;
     }
 
     /// Returns the cumulative trace and loss counts.
@@ -386,8 +393,12 @@ fn with_recorder<T>(
         if let Some(lookup) = dispatch.downcast_ref::<Lookup>() {
             return Some(act(&lookup.recorder, lookup.find(dispatch, id)?));
         }
-        // Without a lookup, the span id is the address.
-        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, SpanRef::from_id(id)))
+        // Without a lookup, the span id is the address, or a tee's alias of it.
+        let mut address = SpanRef::from_id(id);
+        if address.is_alias() {
+            address = dispatch.downcast_ref::<IdTable>()?.get(id)?.address;
+        }
+        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, address))
     })
     .flatten()
 }

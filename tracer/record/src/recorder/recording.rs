@@ -10,6 +10,7 @@ use tracing::span::Record;
 
 use crate::context::TraceContext;
 use crate::recorder::callsites::{self, UNKNOWN};
+use crate::recorder::collect::thread::CollectorThread;
 use crate::recorder::counts::Counters;
 use crate::recorder::histogram::Histograms;
 use crate::recorder::memory::address::{IdMixer, SpanRef};
@@ -49,9 +50,12 @@ pub(super) struct Recording {
     pub(super) parked: Parked,
     pub(super) kept: KeptQueue,
     pub(super) quotas: Quotas,
-    pub(super) mixer: IdMixer,
+    pub(super) collector_thread: CollectorThread,
+    pub(super) unsalted_mixer: IdMixer,
     pub(super) kept_ids: KeptIds,
     pub(super) peers: Peers,
+    #[cfg(feature = "tower")]
+    pub(super) trace_states: crate::recorder::trace_states::TraceStates,
 }
 
 /// The parent of a new span.
@@ -64,6 +68,11 @@ pub(super) enum Parent {
 }
 
 impl Recording {
+    /// Returns the mapping from addresses to external ids, which differs in each forked child.
+    pub(super) fn mixer(&self) -> IdMixer {
+        self.unsalted_mixer.salted(crate::fork::salt())
+    }
+
     /// Returns the block of an open span and the span's word offset in it.
     #[inline(always)]
     pub(super) fn span(&self, span: SpanRef) -> Option<(&Block, usize)> {

@@ -4,10 +4,11 @@
 //! means the kernel found it stable and synchronized across cores. Elsewhere a tick is a nanosecond
 //! of [`Instant`]. Simulations and tests can inject a clock.
 
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::clock::TimeSource;
+use crate::fork::ForkMutex;
 
 /// The source of ticks.
 pub(super) enum Clock {
@@ -116,7 +117,9 @@ pub(super) struct Timer {
     pub(super) clock: Clock,
     started: Instant,
     first_ticks: u64,
-    scale: Mutex<Scale>,
+    scale: ForkMutex<Scale>,
+    /// The scale of a child that was forked while `scale` was locked.
+    first_scale: Scale,
 }
 
 /// Duration of the initial TSC frequency calibration.
@@ -131,11 +134,17 @@ impl Timer {
         };
         let first_ticks = clock.now();
         let scale = Scale { anchor: anchor(&clock), ns_per_tick };
-        Timer { clock, started: Instant::now(), first_ticks, scale: Mutex::new(scale) }
+        Timer {
+            clock,
+            started: Instant::now(),
+            first_ticks,
+            scale: ForkMutex::new(scale),
+            first_scale: scale,
+        }
     }
 
     pub(super) fn scale(&self) -> Scale {
-        *self.scale.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.scale.lock_or(|| self.first_scale)
     }
 
     /// Recalibrates. The wall clock may have been stepped, and a longer interval gives a more
@@ -149,7 +158,7 @@ impl Timer {
         if is_tsc && elapsed > 20 * CALIBRATION && ticks > 0 {
             scale.ns_per_tick = elapsed.as_nanos() as f64 / ticks as f64;
         }
-        *self.scale.lock().unwrap_or_else(PoisonError::into_inner) = scale;
+        *self.scale.lock_or(|| self.first_scale) = scale;
     }
 }
 

@@ -27,6 +27,7 @@ const MAX_ATTACHED: u64 = 256;
 impl TraceEndHandler for Recording {
     #[inline]
     fn ended(&self, root: u32, state: State) {
+        self.collector_thread.restart_after_fork();
         let block = self.pool.block(root);
         block.set(HEAD_USED, state.next().min(CELLS) as u64);
         let number = thread::with(thread::Thread::number);
@@ -220,7 +221,7 @@ impl Recording {
     /// Keeps the traces that this one, and those attached to it, link to.
     fn keep_linked(&self, root: u32, generation: u64, steps: u32, list: usize) {
         for linked in self.linked_span_ids(root, generation) {
-            let span = self.mixer.address(linked);
+            let span = self.mixer().address(linked);
             if !self.keep_parked(span, steps, list) {
                 self.keep_when_it_ends(span, Reason::Linked);
             }

@@ -21,16 +21,6 @@ use crate::recorder::rules::kept::{KeptTrace, Store, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 
-/// A destination for kept traces, in addition to the recorder's own store.
-pub trait KeptSink: Send + 'static {
-    /// Receives kept traces on the collector thread. It may block: that does not block recording,
-    /// but more data may be dropped for lack of space.
-    fn accept(&mut self, traces: &TraceSet);
-
-    /// Delivers the accepted traces, as far as currently possible.
-    fn flush(&mut self) {}
-}
-
 /// Interval between scans for long-running traces.
 const OPEN_SCAN_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between updates of the thresholds and the baseline sampling rate.
@@ -39,15 +29,25 @@ const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 /// request of a batch cannot displace the ids of other kept traces.
 const MAX_SHARED_LINKS: usize = 16;
 
+/// Maximum number of batches that wait for a blocked sink. Only dumps on panic add any meanwhile.
+const MAX_UNDELIVERED: usize = 64;
+/// The time after which a rule that has matched no span is reported, unless a dump comes first.
+const UNMATCHED_RULE_DELAY: Duration = Duration::from_secs(60);
+
 /// The state of the collector.
+#[derive(Clone)]
 pub(crate) struct Collector {
     pub(crate) store: Store,
-    pub(crate) sinks: Vec<Box<dyn KeptSink>>,
+    pub(crate) has_sinks: bool,
+    /// The collected traces that the sinks have yet to receive.
+    pub(crate) undelivered: Vec<TraceSet>,
     pub(crate) resource: Resource,
     /// The age at which an unfinished trace is reported; `None` for never.
     open_after: Option<Duration>,
     baseline_per_second: u32,
     recent: RecentLatencies,
+    /// The start of recording, until the rules have been checked.
+    unchecked_since: Option<Instant>,
     refilled: Instant,
     open_scanned: Instant,
     updated: Instant,
@@ -65,11 +65,13 @@ impl Collector {
     ) -> Self {
         Collector {
             store,
-            sinks: Vec::new(),
+            has_sinks: false,
+            undelivered: Vec::new(),
             resource,
             open_after,
             baseline_per_second,
             recent: RecentLatencies::default(),
+            unchecked_since: Some(Instant::now()),
             refilled: Instant::now(),
             open_scanned: Instant::now(),
             updated: Instant::now(),
@@ -82,9 +84,12 @@ impl Collector {
     pub(crate) fn poll_periodic(&mut self, recording: &Recording) {
         let scan_open = self.open_scanned.elapsed() >= OPEN_SCAN_INTERVAL;
         self.poll(recording, scan_open);
+        if self.unchecked_since.take_if(|start| start.elapsed() >= UNMATCHED_RULE_DELAY).is_some() {
+            recording.limits.warn_of_unmatched(&recording.rules);
+        }
     }
 
-    /// Refills quotas, updates thresholds if due, and exports kept traces.
+    /// Refills quotas, updates thresholds if due, and collects kept traces.
     pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
         let elapsed = self.refilled.elapsed();
         self.refilled = Instant::now();
@@ -105,9 +110,10 @@ impl Collector {
         if traces.is_empty() {
             return;
         }
-        let set = trace_set(traces.iter(), &self.resource);
-        for sink in &mut self.sinks {
-            sink.accept(&set);
+        if self.undelivered.len() >= MAX_UNDELIVERED {
+            recording.counters.kept_without_room.add_many(traces.len() as u64);
+        } else if self.has_sinks {
+            self.undelivered.push(trace_set(traces.iter(), &self.resource));
         }
         for trace in traces {
             if let Some(root) = trace.spans.first() {
@@ -135,7 +141,7 @@ impl Collector {
 
     fn decoder(recording: &Recording) -> Decoder {
         let now = recording.timer.clock.now();
-        Decoder::new(recording.mixer, recording.timer.scale(), now)
+        Decoder::new(recording.mixer(), recording.timer.scale(), now)
     }
 
     /// Decodes the finished traces that are to be kept, and frees their blocks.

@@ -1,13 +1,20 @@
 //! Dumps the recorder's traces to a file: on demand, on panic, or on a signal.
 
+use std::collections::HashSet;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, PoisonError, TryLockError, Weak};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use crate::fork::try_lock;
 use crate::recorder::collect::collector::Collector;
+use crate::recorder::collect::sinks::is_in_sink;
+use crate::recorder::recording::Recording;
 use crate::recorder::rules::kept::{KeptTrace, trace_set};
+use crate::recorder::timer::Timer;
 use crate::recorder::{FlightRecorder, Shared};
+use crate::warn::warn;
 use raftlens_formats::export::WriteFileError;
 #[cfg(feature = "formats")]
 use raftlens_formats::format::Format;
@@ -71,6 +78,39 @@ impl std::error::Error for DumpError {
 
 /// Timeout for a panicking thread to get the collector's lock, which it may hold itself.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+/// Minimum interval between dumps on panic. A server catches the panics of its handlers, and a full
+/// dump takes tens of milliseconds.
+const PANIC_DUMP_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A dump that a signal or a panic can request from the collector.
+pub(crate) struct DumpRequest {
+    to: DumpTo,
+    is_requested: Arc<AtomicBool>,
+    min_interval: Duration,
+    /// The clock tick from which the next dump may be written.
+    not_before: AtomicU64,
+}
+
+impl DumpRequest {
+    /// Returns whether the caller is to write the dump now, and if so clears the request.
+    fn take(&self, timer: &Timer) -> bool {
+        if !self.is_requested.load(Ordering::Acquire) {
+            return false;
+        }
+        let now = timer.clock.now();
+        let next = now.saturating_add(timer.scale().ticks(self.min_interval));
+        let advance = |not_before| (now >= not_before).then_some(next);
+        self.not_before.fetch_update(Ordering::AcqRel, Ordering::Acquire, advance).is_ok()
+            && self.is_requested.swap(false, Ordering::AcqRel)
+    }
+
+    fn write(&self, traces: &TraceSet) {
+        // There is no caller to return the error to.
+        if let Err(error) = self.to.write(traces) {
+            warn(&format!("a dump was not written: {error}"));
+        }
+    }
+}
 
 impl FlightRecorder {
     /// Writes the traces that were kept, and those that are still open, to a file.
@@ -79,20 +119,33 @@ impl FlightRecorder {
     ///
     /// [`WriteFileError`], which names the file.
     pub fn dump(&self, to: &DumpTo) -> Result<(), WriteFileError> {
-        to.write(&self.0.snapshot())
+        let recording = &self.0.recording;
+        recording.limits.warn_of_unmatched(&recording.rules);
+        let traces = snapshot(&mut self.0.collector(), recording);
+        let written = to.write(&traces);
+        self.0.deliver(false);
+        written
     }
 
-    /// Writes a dump whenever a thread panics, after running the previous panic hook.
+    /// Writes a dump when a thread panics, after running the previous panic hook. The hook runs no
+    /// sink.
+    ///
+    /// There is at most one dump in 10 seconds. The collector writes that of a further panic when
+    /// they have passed, if the process still runs.
     pub fn dump_on_panic(&self, to: DumpTo) {
-        let recorder: Weak<Shared> = Arc::downgrade(&self.0);
+        let request = self.0.add_dump_request(to, Arc::default(), PANIC_DUMP_INTERVAL);
+        let recorder = Arc::downgrade(&self.0);
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             before(panic);
-            if let Some(traces) =
-                recorder.upgrade().and_then(|recorder| recorder.snapshot_with_timeout())
-            {
-                // The program is already panicking, so ignore a write error.
-                let _ = to.write(&traces);
+            // The recorder catches the panic of a sink.
+            let Some(recorder) = recorder.upgrade().filter(|_| !is_in_sink()) else { return };
+            request.is_requested.store(true, Ordering::Release);
+            if request.take(&recorder.recording.timer) {
+                match recorder.snapshot_with_timeout() {
+                    Some(traces) => request.write(&traces),
+                    None => request.is_requested.store(true, Ordering::Release),
+                }
             }
         }));
     }
@@ -105,52 +158,63 @@ impl FlightRecorder {
     /// [`DumpError::Signal`] if the signal cannot be handled.
     #[cfg(unix)]
     pub fn dump_on_signal(&self, signal: i32, to: DumpTo) -> Result<(), DumpError> {
-        let is_raised = Arc::new(std::sync::atomic::AtomicBool::new(false));
+        // signal-hook panics for these.
+        if signal_hook::consts::FORBIDDEN.contains(&signal) {
+            return Err(DumpError::Signal {
+                signal,
+                source: std::io::ErrorKind::Unsupported.into(),
+            });
+        }
+        let is_raised = Arc::default();
         signal_hook::flag::register(signal, Arc::clone(&is_raised))
             .map_err(|source| DumpError::Signal { signal, source })?;
-        self.0.signals.lock().unwrap_or_else(PoisonError::into_inner).push((is_raised, to));
+        self.0.add_dump_request(to, is_raised, Duration::ZERO);
         Ok(())
     }
 }
 
 impl Shared {
-    /// Returns the kept and the open traces.
-    fn snapshot(&self) -> TraceSet {
-        self.collector().poll(&self.recording, true);
-        let open = Collector::open_traces(&self.recording, Duration::ZERO);
-        merge_open(&self.collector(), open)
+    fn add_dump_request(
+        &self,
+        to: DumpTo,
+        is_requested: Arc<AtomicBool>,
+        min_interval: Duration,
+    ) -> Arc<DumpRequest> {
+        let not_before = AtomicU64::new(0);
+        let request = Arc::new(DumpRequest { to, is_requested, min_interval, not_before });
+        self.dump_requests.lock().push(Arc::clone(&request));
+        request
     }
 
-    /// Like `snapshot`, but returns `None` if waiting for the collector times out.
+    /// Takes a [`snapshot`], or returns `None` if waiting for the collector times out.
     fn snapshot_with_timeout(&self) -> Option<TraceSet> {
-        let start = Instant::now();
-        let mut collector = loop {
-            match self.collector.try_lock() {
-                Ok(collector) => break collector,
-                Err(TryLockError::Poisoned(poisoned)) => break poisoned.into_inner(),
-                Err(TryLockError::WouldBlock) if start.elapsed() > LOCK_TIMEOUT => return None,
-                Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_TIMEOUT / 100),
+        let (start, collector) =
+            (Instant::now(), self.collector.get(|| self.empty_collector.clone()));
+        while start.elapsed() <= LOCK_TIMEOUT {
+            if let Some(mut collector) = try_lock(collector) {
+                return Some(snapshot(&mut collector, &self.recording));
             }
-        };
-        collector.poll(&self.recording, true);
-        Some(merge_open(&collector, Collector::open_traces(&self.recording, Duration::ZERO)))
+            std::thread::sleep(LOCK_TIMEOUT / 100);
+        }
+        None
     }
 
-    /// Writes the dumps that signals have requested.
-    pub(crate) fn handle_signals(&self) {
-        let signals = self.signals.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        for (is_raised, to) in signals {
-            if is_raised.swap(false, std::sync::atomic::Ordering::AcqRel) {
-                // There is no caller to report to; the next signal retries.
-                let _ = to.write(&self.snapshot());
-            }
+    /// Writes the dumps that signals and rate-limited panics have requested.
+    pub(crate) fn write_requested_dumps(&self) {
+        let requests = self.dump_requests.lock().clone();
+        for request in requests.iter().filter(|request| request.take(&self.recording.timer)) {
+            let traces = snapshot(&mut self.collector(), &self.recording);
+            request.write(&traces);
         }
     }
 }
 
-/// Merges kept and open traces. A current snapshot replaces an earlier one of the same trace.
-fn merge_open(collector: &Collector, open: Vec<KeptTrace>) -> TraceSet {
+/// Returns the kept and the open traces. An open trace replaces an earlier snapshot of itself.
+fn snapshot(collector: &mut Collector, recording: &Recording) -> TraceSet {
+    collector.poll(recording, true);
+    let open = Collector::open_traces(recording, Duration::ZERO);
     let id_of = |trace: &KeptTrace| trace.spans.first().map(|root| (root.trace_id, root.span_id));
-    let is_open = |trace: &&KeptTrace| !open.iter().any(|open| id_of(open) == id_of(trace));
-    trace_set(collector.store.traces().filter(is_open).chain(&open), &collector.resource)
+    let open_ids: HashSet<_> = open.iter().map(id_of).collect();
+    let finished = collector.store.traces().filter(|trace| !open_ids.contains(&id_of(trace)));
+    trace_set(finished.chain(&open), &collector.resource)
 }

@@ -4,3 +4,5 @@ pub(crate) mod attributes;
 pub(crate) mod collector;
 pub(crate) mod decode;
 pub(crate) mod dump;
+pub(crate) mod sinks;
+pub(crate) mod thread;

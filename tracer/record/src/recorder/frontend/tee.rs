@@ -28,6 +28,12 @@ use crate::recorder::memory::address::{SpanRef, Unrecorded};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
 
+/// The id that stands for the current spans of both sides where they differ. Cloning it, as
+/// `Span::current()` does, creates an alias for that pair.
+fn current_pair_id() -> Id {
+    SpanRef::unrecorded(0, Unrecorded::Alias).id()
+}
+
 /// The recorder and another subscriber; made by [`FlightRecorder::tee`].
 pub struct Tee<S> {
     recorder: FlightRecorder,
@@ -48,6 +54,10 @@ struct OtelState {
 impl FlightRecorder {
     /// Combines the recorder with `other`. Each has its own level and filter.
     ///
+    /// `other` receives what it would receive alone. `Span::current()` is the current span of both
+    /// sides, and has the fields of `other`'s where they differ. A span that only the recorder enables
+    /// is not disabled, so its `or_current()` does not return `other`'s span.
+    ///
     /// If `other` has a layer of `tracing-opentelemetry` 0.34, and with the feature `otel`, the
     /// recorder uses that layer's trace and span ids, `OpenTelemetrySpanExt` reaches the layer, and
     /// [`TraceContext`](crate::TraceContext) acts on both. `Span::current()` then prefers a span that
@@ -67,7 +77,7 @@ impl FlightRecorder {
             other: OtherSubscriber::new(other),
             table: IdTable::default(),
             otel,
-            unrecorded: AtomicU64::new(0),
+            unrecorded: AtomicU64::new(1),
         }
     }
 }
@@ -83,7 +93,42 @@ impl<S: Subscriber> Tee<S> {
     #[inline(always)]
     fn unpaired(&self, id: &Id) -> SpanIds {
         let address = if self.otel.is_some() { SpanRef::NOTHING } else { SpanRef::from_id(id) };
-        SpanIds { address, other: None }
+        if address.is_alias() { self.current_pair() } else { SpanIds { address, other: None } }
+    }
+
+    /// Returns the current span of each side.
+    #[cold]
+    fn current_pair(&self) -> SpanIds {
+        let recorded = thread::with(|thread| self.recorder.0.recording.current(thread));
+        SpanIds {
+            address: recorded.unwrap_or(SpanRef::unrecorded(0, Unrecorded::Filtered)),
+            other: self.other.call(Subscriber::current_span).id().cloned(),
+        }
+    }
+
+    /// Returns a new id with a handle to the current span of each side.
+    fn new_alias(&self) -> Id {
+        let SpanIds { address, other } = self.current_pair();
+        self.recorder.clone_span(&address.id());
+        let other = other.map(|id| self.other.call(|other| other.clone_span(&id)));
+        let id = self.unrecorded_address(Unrecorded::Alias).id();
+        self.table.insert(&id, SpanIds { address, other });
+        id
+    }
+
+    /// Returns the current span where `tracing` sees the recorder's ids.
+    fn current_span_by_address(&self) -> Current {
+        let in_other = (self.table.len() > 0).then(|| self.other.call(Subscriber::current_span));
+        let Some((other, metadata)) = in_other.and_then(Current::into_inner) else {
+            return self.recorder.current_span();
+        };
+        let recorded = thread::with(|thread| self.recorder.0.recording.current(thread));
+        let is_same =
+            |id: &Id| self.table.get(id).is_some_and(|span| span.other.as_ref() == Some(&other));
+        Current::new(
+            recorded.map(SpanRef::id).filter(is_same).unwrap_or_else(current_pair_id),
+            metadata,
+        )
     }
 
     /// Returns the other subscriber if this thread is executing it and `id` is its own.
@@ -163,12 +208,13 @@ impl<S: Subscriber> Subscriber for Tee<S> {
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        let other = self.other.register_callsite(metadata);
-        if self.recorder.wants(metadata) { Interest::always() } else { other }
+        let is_recorded = self.recorder.wants(metadata);
+        let other = self.other.register_callsite(metadata, is_recorded);
+        if is_recorded { Interest::always() } else { other }
     }
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        self.recorder.wants(metadata) || self.other.call(|other| other.enabled(metadata))
+        self.other.enabled(metadata, self.recorder.wants(metadata))
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
@@ -213,7 +259,10 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             return other.record(id, values);
         }
         let span = self.resolve(id);
-        self.recorder.record(&span.address.id(), values);
+        // The fields of an alias are those of the other subscriber's span.
+        if !SpanRef::from_id(id).is_alias() || self.otel.is_some() {
+            self.recorder.record(&span.address.id(), values);
+        }
         if let Some(id) = span.other {
             self.other.call(|other| other.record(&id, values));
         }
@@ -261,7 +310,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             return;
         }
         self.other.call(|other| match parent {
-            // Rebuilding the event would turn its error values into strings.
+            // Rebuilding the event would lose the types of its error values.
             Some(parent) if parent.other.as_ref() != event.parent() => {
                 forward_with_parent(event, parent.other, other);
             }
@@ -301,6 +350,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if let Some(other) = self.owner_of(id) {
             return other.clone_span(id);
         }
+        if self.otel.is_none() && *id == current_pair_id() {
+            return self.new_alias();
+        }
         let span = self.table.clone_handle(id).unwrap_or_else(|| self.unpaired(id));
         if let Some(id) = span.other {
             self.other.call(|other| other.clone_span(&id));
@@ -329,7 +381,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         if let Some(other) = self.other.called() {
             return other.current_span();
         }
-        let Some(otel) = &self.otel else { return self.recorder.current_span() };
+        let Some(otel) = &self.otel else { return self.current_span_by_address() };
         // `Span::current().context()` must give the context to propagate, even inside a span that
         // only the recorder has.
         let in_other = self.other.call(Subscriber::current_span);
@@ -353,6 +405,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         }
         if id == TypeId::of::<FlightRecorder>() {
             return Some(std::ptr::from_ref(&self.recorder).cast());
+        }
+        if id == TypeId::of::<IdTable>() {
+            return Some(std::ptr::from_ref(&self.table).cast());
         }
         let otel = self.otel.as_ref()?;
         if id == TypeId::of::<Lookup>() {

@@ -44,6 +44,45 @@ impl fmt::Debug for Formatted {
     }
 }
 
+/// Maximum length of a copied chain of errors, which may be cyclic.
+const MAX_SOURCES: usize = 64;
+
+/// An owned copy of an error's text and its chain of sources.
+struct CopiedError {
+    display: String,
+    debug: String,
+    source: Option<Box<CopiedError>>,
+}
+
+impl CopiedError {
+    fn new(error: &dyn Error, sources: usize) -> CopiedError {
+        let source = error.source().filter(|_| sources > 0);
+        CopiedError {
+            display: error.to_string(),
+            debug: format!("{error:?}"),
+            source: source.map(|source| Box::new(CopiedError::new(source, sources - 1))),
+        }
+    }
+}
+
+impl fmt::Display for CopiedError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.display)
+    }
+}
+
+impl fmt::Debug for CopiedError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.debug)
+    }
+}
+
+impl Error for CopiedError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        self.source.as_deref().map(|source| source as _)
+    }
+}
+
 impl Visit for Values {
     fn record_u64(&mut self, field: &Field, value: u64) {
         self.set(field, value);
@@ -51,6 +90,18 @@ impl Visit for Values {
 
     fn record_i64(&mut self, field: &Field, value: i64) {
         self.set(field, value);
+    }
+
+    fn record_u128(&mut self, field: &Field, value: u128) {
+        self.set(field, value);
+    }
+
+    fn record_i128(&mut self, field: &Field, value: i128) {
+        self.set(field, value);
+    }
+
+    fn record_bytes(&mut self, field: &Field, value: &[u8]) {
+        self.set(field, Box::<[u8]>::from(value));
     }
 
     fn record_bool(&mut self, field: &Field, value: bool) {
@@ -66,7 +117,7 @@ impl Visit for Values {
     }
 
     fn record_error(&mut self, field: &Field, value: &(dyn Error + 'static)) {
-        self.set(field, tracing::field::debug(Formatted(value.to_string())));
+        self.set(field, Box::new(CopiedError::new(value, MAX_SOURCES)) as Box<dyn Error>);
     }
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {

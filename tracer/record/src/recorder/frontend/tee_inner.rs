@@ -8,10 +8,11 @@
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
+use tracing::callsite::Identifier;
 use tracing::subscriber::Interest;
 use tracing::{Metadata, Subscriber};
 
-use crate::recorder::callsites::{self, MAX_CALLSITES};
+use crate::recorder::callsites::{self, MAX_CALLSITES, UNKNOWN};
 
 const UNREGISTERED: u8 = 0;
 const NEVER: u8 = 1;
@@ -21,6 +22,14 @@ const ALWAYS: u8 = 3;
 thread_local! {
     /// A bitmask of the tees whose other subscriber this thread is executing. Tees may be nested.
     static CALLED: Cell<u64> = const { Cell::new(0) };
+    static ANSWERS: Cell<Option<Answers>> = const { Cell::new(None) };
+}
+
+/// The latest answers of other subscribers to `enabled` on this thread, as bitmasks of their tees.
+struct Answers {
+    callsite: Identifier,
+    asked: u64,
+    enabled: u64,
 }
 
 /// The number of tees created. Beyond 64 they share bits, which matters only if they are nested.
@@ -71,30 +80,68 @@ impl<S: Subscriber> OtherSubscriber<S> {
         &self.subscriber
     }
 
-    /// Whether the other subscriber enables this callsite.
+    /// Answers the question that precedes a span or event: whether the other subscriber or the
+    /// recorder enables it. [`wants`](Self::wants) then reuses the other subscriber's answer.
+    ///
+    /// It must not be asked again: a filter may count its calls, and `tracing-log` gives the target
+    /// of a record only here. The event that follows has the target `log`.
+    pub(crate) fn enabled(&self, metadata: &Metadata<'_>, is_recorded: bool) -> bool {
+        let is_enabled = self.call(|other| other.enabled(metadata));
+        if is_enabled || is_recorded {
+            let callsite = metadata.callsite();
+            let known = ANSWERS.take().filter(|answers| answers.callsite == callsite);
+            let mut answers = known.unwrap_or(Answers { callsite, asked: 0, enabled: 0 });
+            answers.asked |= self.bit;
+            answers.enabled = answers.enabled & !self.bit | if is_enabled { self.bit } else { 0 };
+            ANSWERS.set(Some(answers));
+        }
+        is_enabled || is_recorded
+    }
+
+    /// Whether the other subscriber enables this span or event.
+    #[inline]
     pub(crate) fn wants(&self, metadata: &'static Metadata<'static>) -> bool {
-        match self.interest(metadata).load(Ordering::Relaxed) {
+        match self.interest[callsites::number(metadata) as usize].load(Ordering::Relaxed) {
             NEVER => false,
             ALWAYS => true,
-            _ => self.call(|other| other.enabled(metadata)),
+            _ => self
+                .take_answer(metadata)
+                .unwrap_or_else(|| self.call(|other| other.enabled(metadata))),
         }
     }
 
+    fn take_answer(&self, metadata: &Metadata<'_>) -> Option<bool> {
+        let mut answers = ANSWERS.take()?;
+        let is_known = answers.callsite == metadata.callsite() && answers.asked & self.bit != 0;
+        let answer = is_known.then_some(answers.enabled & self.bit != 0);
+        answers.asked &= !self.bit;
+        ANSWERS.set(Some(answers));
+        answer
+    }
+
     /// Queries and caches the other subscriber's interest.
-    pub(crate) fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
+    pub(crate) fn register_callsite(
+        &self,
+        metadata: &'static Metadata<'static>,
+        is_recorded: bool,
+    ) -> Interest {
         let interest = self.call(|other| other.register_callsite(metadata));
-        let number = if interest.is_never() {
+        // Callsites that neither side enables would exhaust the registry.
+        let number = match is_recorded || !interest.is_never() {
+            true => callsites::number(metadata),
+            false => callsites::registered_number(metadata),
+        };
+        let cached = if interest.is_never() {
             NEVER
         } else if interest.is_always() {
             ALWAYS
         } else {
             SOMETIMES
         };
-        self.interest(metadata).store(number, Ordering::Relaxed);
+        // All callsites beyond the registry's capacity have this number.
+        if number != UNKNOWN {
+            self.interest[number as usize].store(cached, Ordering::Relaxed);
+        }
         interest
-    }
-
-    fn interest(&self, metadata: &'static Metadata<'static>) -> &AtomicU8 {
-        &self.interest[callsites::number(metadata) as usize % MAX_CALLSITES]
     }
 }

@@ -46,6 +46,12 @@ impl SpanRef {
         self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Filtered as usize
     }
 
+    /// Whether this is a tee's second id for a span.
+    #[inline]
+    pub(crate) fn is_alias(self) -> bool {
+        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Alias as usize
+    }
+
     #[inline]
     pub(crate) fn new(generation: u64, block: u32, cell: usize) -> Self {
         SpanRef(
@@ -104,6 +110,8 @@ pub(crate) enum Unrecorded {
     Filtered = 1,
     /// There was no space.
     NoSpace = 2,
+    /// The address is a second id, which a tee maps to a span on each side.
+    Alias = 3,
 }
 
 /// A keyed, invertible hash from addresses to external ids.
@@ -137,6 +145,11 @@ const fn inverse(odd: u64) -> u64 {
 impl IdMixer {
     pub(crate) fn new(key: u64, trace_high: u64) -> Self {
         IdMixer { key, trace_high: trace_high.max(1) }
+    }
+
+    /// Returns a mixer with other ids. A `salt` of zero changes nothing.
+    pub(crate) fn salted(self, salt: u64) -> Self {
+        IdMixer::new(self.key ^ salt, self.trace_high ^ salt.wrapping_mul(FIRST))
     }
 
     /// Returns the span id of an address. One address in 2^64 hashes to the invalid id zero, and

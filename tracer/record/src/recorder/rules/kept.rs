@@ -91,6 +91,7 @@ fn value_bytes(value: &Value) -> usize {
 }
 
 /// The most recently kept traces, bounded in bytes.
+#[derive(Clone)]
 pub(crate) struct Store {
     /// Each trace with the reason that it is charged to, and its size in bytes.
     traces: VecDeque<(Reason, usize, KeptTrace)>,

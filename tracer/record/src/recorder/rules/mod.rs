@@ -14,6 +14,7 @@ use std::time::Duration;
 use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};
 use crate::recorder::timer::Scale;
+use crate::warn::warn;
 
 /// Marks a callsite whose rules have not been resolved yet.
 const UNRESOLVED: u64 = u64::MAX;
@@ -104,6 +105,25 @@ impl Limits {
         self.stages.at(number).store(ticks(limit), Ordering::Relaxed);
     }
 
+    /// Warns of each rule for a span name that has not been recorded.
+    pub(crate) fn warn_of_unmatched(&self, rules: &Rules) {
+        let is_recorded = |name: &str| {
+            callsites::all().any(|(number, callsite)| {
+                callsite.name() == name
+                    && self.fields.at(number).load(Ordering::Relaxed) != UNRESOLVED
+            })
+        };
+        let thresholds = rules.limits.keys().map(|name| ("keep_slower_than", name));
+        let requests = rules.request_spans.iter().map(|name| ("request_span", name));
+        for (rule, name) in thresholds.chain(requests).filter(|(_, name)| !is_recorded(name)) {
+            warn(&format!(
+                "the rule {rule}({name:?}) has matched no span so far. Use the name in the span \
+                 macro, not `otel.name`. A DEBUG span, such as tower-http's, needs \
+                 `.level(LevelFilter::DEBUG)` on the builder"
+            ));
+        }
+    }
+
     /// Returns whether a root span exceeded its fixed threshold, and whether it exceeded its moving
     /// one.
     #[inline(always)]
@@ -123,7 +143,7 @@ impl Limits {
 }
 
 /// Exponentially decaying latency distributions per callsite, halved on each update.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct RecentLatencies {
     /// For each callsite: the totals at the last update, and the decayed distribution.
     by_callsite: HashMap<u32, (Distribution, Distribution)>,

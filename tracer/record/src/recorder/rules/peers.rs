@@ -6,11 +6,12 @@
 //! exponential backoff, a few times only, because an untraced peer never echoes.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Mutex, MutexGuard, TryLockError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use raftlens_model::TraceId;
 
+use crate::fork::try_lock;
 use crate::recorder::rules::shared_ids::{KeptCursor, KeptIds};
 
 /// The first retransmission timeout: above the RTT within a region, and short because the peer
@@ -26,7 +27,7 @@ const MAX_LINKS: usize = 65_536;
 /// The ids of a store in this process and of its peer.
 pub(crate) type Link = (u64, u64);
 
-/// The delivery state of every link.
+/// The delivery state of every link. No thread waits for its lock: a later message carries the ids.
 #[derive(Default)]
 pub(crate) struct Peers(Mutex<HashMap<Link, Peer>>);
 
@@ -45,15 +46,6 @@ struct Unacknowledged {
 }
 
 impl Peers {
-    /// Returns `None` instead of waiting for another thread: a later message carries the ids.
-    fn try_lock(&self) -> Option<MutexGuard<'_, HashMap<Link, Peer>>> {
-        match self.0.try_lock() {
-            Ok(peers) => Some(peers),
-            Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
-            Err(TryLockError::WouldBlock) => None,
-        }
-    }
-
     /// Returns up to `limit` ids for the next message on `link`. `clock` returns the time and
     /// [`FIRST_TIMEOUT`], both in clock ticks.
     pub(crate) fn outgoing(
@@ -63,7 +55,7 @@ impl Peers {
         limit: usize,
         clock: impl FnOnce() -> (u64, u64),
     ) -> Vec<TraceId> {
-        let Some(mut peers) = self.try_lock() else { return Vec::new() };
+        let Some(mut peers) = try_lock(&self.0) else { return Vec::new() };
         // A new peer took no part in old traces.
         let peer = peer_of(&mut peers, link, || kept.cursor_before_latest(limit));
         let mut ids = kept.since(&mut peer.cursor, limit);
@@ -91,7 +83,7 @@ impl Peers {
 
     /// Notes that the peer of `link` has `ids`. Call it before adding them to `kept`.
     pub(crate) fn incoming(&self, kept: &KeptIds, link: Link, ids: &[TraceId]) {
-        let Some(mut peers) = self.try_lock() else { return };
+        let Some(mut peers) = try_lock(&self.0) else { return };
         let peer = peer_of(&mut peers, link, || kept.cursor_before_latest(ids.len()));
         // Duplicates are never echoed, and so never removed.
         if peer.received.len() >= MAX_IDS {

@@ -70,6 +70,9 @@ pub struct Reasons(u64);
 /// Flag: the context of one of the trace's spans was requested, so other traces may link to it.
 /// Shares a word with the reasons.
 pub(crate) const SHARED: u64 = 1 << 32;
+/// Flag: the trace's W3C trace flags are given, in the eight bits from [`TRACE_FLAGS_SHIFT`] on.
+pub(crate) const HAS_TRACE_FLAGS: u64 = 1 << 24;
+pub(crate) const TRACE_FLAGS_SHIFT: u32 = 16;
 /// The bits of that word from this one up count the attached traces.
 pub(crate) const ATTACHED_SHIFT: u32 = 33;
 

@@ -8,10 +8,12 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
+use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use raftlens_model::TraceId;
+
+use crate::fork::ForkMutex;
 
 /// The number of ids retained: 40 seconds at the default quota of one reason.
 const CAPACITY: usize = 4_096;
@@ -28,7 +30,7 @@ pub struct KeptCursor(u64);
 /// The most recent distinct ids of traces that this process or another one has kept.
 #[derive(Default)]
 pub(crate) struct KeptIds {
-    recent: Mutex<Recent>,
+    recent: ForkMutex<Recent>,
     /// The number of ids ever added. It is written under the lock and may be read without it.
     added: AtomicU64,
 }
@@ -42,8 +44,7 @@ struct Recent {
 
 impl KeptIds {
     fn recent(&self) -> MutexGuard<'_, Recent> {
-        // Nothing that can panic happens under the lock.
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.recent.lock()
     }
 
     /// Adds the ids that are new. Ignoring known ones stops an id from echoing between processes.

@@ -97,8 +97,9 @@ struct TextWriter<'a> {
 
 impl fmt::Write for TextWriter<'_> {
     fn write_str(&mut self, piece: &str) -> fmt::Result {
+        // An error would end the formatting sooner, but a `Debug` that unwraps it would panic.
         if self.is_truncated {
-            return Err(fmt::Error);
+            return Ok(());
         }
         let fitting = truncate(piece, self.capacity - self.bytes);
         self.is_truncated = fitting.len() < piece.len();
@@ -114,7 +115,7 @@ impl fmt::Write for TextWriter<'_> {
             word.store(word.load(Ordering::Relaxed) | byte, Ordering::Relaxed);
             self.bytes += 1;
         }
-        if self.is_truncated { Err(fmt::Error) } else { Ok(()) }
+        Ok(())
     }
 }
 

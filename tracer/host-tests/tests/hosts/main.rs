@@ -1,0 +1,5 @@
+//! The flight recorder inside real hosts: beside a logger, in an axum router, and on many threads.
+
+mod logger;
+mod stress;
+mod web;

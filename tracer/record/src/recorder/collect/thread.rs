@@ -1,0 +1,55 @@
+//! The background thread that runs the collector.
+
+use std::sync::Weak;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use crate::fork;
+use crate::recorder::Shared;
+use crate::warn::warn;
+
+/// What is needed to start the thread, also again in a forked child.
+pub(crate) struct CollectorThread {
+    /// The [salt](fork::salt) of the process in which it was last started.
+    process: AtomicU64,
+    /// `None` if the program polls the recorder itself.
+    interval: Option<Duration>,
+    recorder: Weak<Shared>,
+}
+
+impl CollectorThread {
+    pub(crate) fn new(interval: Option<Duration>, recorder: Weak<Shared>) -> Self {
+        CollectorThread { process: AtomicU64::new(fork::salt()), interval, recorder }
+    }
+
+    /// Spawns a thread that polls until the recorder is dropped.
+    pub(crate) fn start(&self) {
+        let Some(interval) = self.interval else { return };
+        let recorder = self.recorder.clone();
+        let thread = std::thread::Builder::new().name("raftlens-recorder".to_owned());
+        let spawned = thread.spawn(move || {
+            loop {
+                std::thread::sleep(interval);
+                let Some(recorder) = recorder.upgrade() else { return };
+                recorder.poll_periodic();
+            }
+        });
+        if let Err(error) = spawned {
+            warn(&format!("cannot start the collector thread: {error}; call `poll` periodically"));
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn restart_after_fork(&self) {
+        if self.process.load(Ordering::Relaxed) != fork::salt() {
+            self.restart();
+        }
+    }
+
+    #[cold]
+    fn restart(&self) {
+        if self.process.swap(fork::salt(), Ordering::Relaxed) != fork::salt() {
+            self.start();
+        }
+    }
+}
