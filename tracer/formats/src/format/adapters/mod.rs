@@ -18,3 +18,5 @@ pub(crate) mod span_text_log;
 pub(crate) mod store_log;
 pub(crate) mod tidb_trace;
 pub(crate) mod tidb_trace_rows;
+pub(crate) mod tracing_forest;
+mod tracing_line;

@@ -1,14 +1,21 @@
-//! Reads the default text log of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`):
+//! Reads the text logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), in the
+//! default, compact and pretty formats:
 //!
 //! ```text
 //! 2026-03-04T09:12:01.245Z  INFO serve{uri=/menu}:load{shop=7}: app: close time.busy=1ms time.idle=1.2s
+//!
+//!   2026-03-04T09:12:01.245Z  INFO app: close, time.busy: 1ms, time.idle: 1.2s
+//!     at src/app.rs:7
+//!     in app::load with shop: 7
+//!     in app::serve with uri: /menu
 //! ```
 //!
 //! These logs have no ids. A span's parent is the next span to close that has the logged names and
 //! fields and started before it. Without timestamps, spans are laid out one after another.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
+use super::tracing_line::{Line, Time, plain, split_process};
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
@@ -16,62 +23,131 @@ use crate::format::parse::chunk::Chunk;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
-use crate::format::time::values::{date_ns, duration_ns};
+use crate::format::time::values::duration_ns;
+use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Span, SpanKind, TraceId, Value};
 
 const CLOSE: &str = " close time.busy=";
-/// Words that may precede the span names: levels and common thread names.
-const PREFIX_WORDS: [&str; 8] =
-    ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "main", "tokio-runtime-worker", "tokio-rt-worker"];
+const PRETTY_CLOSE: &str = " close, time.busy: ";
+/// Common thread names, which may precede the span names.
+const THREAD_NAMES: [&str; 3] = ["main", "tokio-runtime-worker", "tokio-rt-worker"];
+const DAY_NS: u64 = 86_400_000_000_000;
 /// Maximum number of closed spans examined as children of one span. It bounds CPU time on crafted
 /// input.
 const MAX_EXAMINED: usize = 10_000;
 
 /// Returns whether the input has a close event in text form.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
-    !input.is_json()
+    // A prefix or a timestamp may be in brackets.
+    let is_json = input.is_json() && (input.lists == 0 || !input.keys.is_empty());
+    let lines = || input.text.split(|byte| *byte == b'\n').map(plain);
+    let is_pretty = || {
+        lines().any(|line| PrettyClose::parse(&line).is_some())
+            && lines().any(|line| split_process(&line).1.trim_start().starts_with("in "))
+    };
+    !is_json
         && memchr::memmem::find(input.text, b"time.busy").is_some()
-        && input.text.split(|byte| *byte == b'\n').any(|line| Close::parse(&plain(line)).is_some())
-}
-
-/// Returns a line without its ANSI colour sequences.
-fn plain(line: &[u8]) -> String {
-    let text = String::from_utf8_lossy(line);
-    let mut parts = text.split("\x1b[");
-    let first = parts.next().into_iter();
-    first.chain(parts.map(|part| part.split_once('m').map_or(part, |(_, rest)| rest))).collect()
+        && (lines().any(|line| Close::parse(&line).is_some()) || is_pretty())
 }
 
 /// A close event.
 struct Close<'a> {
-    time_ns: Option<u64>,
+    /// The service and the instance that logged it.
+    process: (&'a str, &'a str),
+    time: Option<Time>,
     /// The name and fields of each span from the root to the one that closes.
     scope: Vec<(&'a str, &'a str)>,
+    /// The name of that span.
+    name: &'a str,
     busy_ns: u64,
     idle_ns: u64,
 }
 
 impl<'a> Close<'a> {
     fn parse(line: &'a str) -> Option<Close<'a>> {
-        let (mut head, times) = line.rsplit_once(CLOSE)?;
+        let (head, times) = line.rsplit_once(CLOSE)?;
         let (busy, idle) = times.split_once(" time.idle=")?;
-        let mut time_ns = None;
-        while let Some((word, rest)) = head.trim_start().split_once(' ') {
-            let is_time = word.starts_with(|first: char| first.is_ascii_digit());
-            if is_time {
-                time_ns = time_ns.or_else(|| date_ns(&Value::Str(word.into())));
-            } else if !PREFIX_WORDS.contains(&word) && !word.starts_with("ThreadId(") {
-                break;
-            }
-            head = rest;
+        let line = Line::parse(head);
+        let mut head = line.after_level();
+        while let Some((word, rest)) = head.split_once(' ')
+            && (THREAD_NAMES.contains(&word) || word.starts_with("ThreadId("))
+        {
+            head = rest.trim_start();
         }
+        let scope = scope(head)?;
         Some(Close {
-            time_ns,
-            scope: scope(head.trim_start())?,
+            process: line.process,
+            time: line.time,
+            name: scope.last()?.0,
+            scope,
             busy_ns: duration_ns(busy)?,
             idle_ns: duration_ns(idle.split_whitespace().next()?)?,
         })
     }
+}
+
+/// A close event in the pretty format, whose spans follow on lines of their own.
+struct PrettyClose {
+    time: Option<Time>,
+    target: String,
+    /// The path and the fields of each span, from the one that closes to the root.
+    spans: Vec<(String, String)>,
+    busy_ns: u64,
+    idle_ns: u64,
+}
+
+impl PrettyClose {
+    fn parse(line: &str) -> Option<PrettyClose> {
+        let (head, times) = line.rsplit_once(PRETTY_CLOSE)?;
+        let (busy, idle) = times.split_once(", time.idle: ")?;
+        let line = Line::parse(head);
+        Some(PrettyClose {
+            time: line.time,
+            target: format!("{}::", line.after_level().trim_end_matches(':')),
+            spans: Vec::new(),
+            busy_ns: duration_ns(busy)?,
+            idle_ns: duration_ns(idle)?,
+        })
+    }
+
+    /// Reads a further line, and returns whether it belongs to the event.
+    fn extend(&mut self, text: &str) -> bool {
+        // `--timestamps` adds one to every line.
+        let stamped = text.split_once(' ').filter(|(word, _)| word.ends_with('Z'));
+        let text = stamped.map_or(text, |(_, rest)| rest.trim_start());
+        if let Some(span) = text.strip_prefix("in ") {
+            let (path, fields) = span.split_once(" with ").unwrap_or((span, ""));
+            self.spans.push((path.to_owned(), with_equals_signs(fields)));
+        }
+        ["in ", "at ", "on "].iter().any(|word| text.starts_with(word))
+    }
+
+    fn to_close<'a>(&'a self, process: (&'a str, &'a str)) -> Option<Close<'a>> {
+        // Only the target of the span that closes is known, so ancestors match by their last segment.
+        let last_segment = |path: &'a str| path.rsplit("::").next().unwrap_or(path);
+        let scope = self.spans.iter().rev().map(|(path, fields)| (last_segment(path), &**fields));
+        let path = &self.spans.first()?.0;
+        let name = path.strip_prefix(&self.target).unwrap_or(path);
+        let PrettyClose { time, busy_ns, idle_ns, .. } = *self;
+        Some(Close { process, time, scope: scope.collect(), name, busy_ns, idle_ns })
+    }
+}
+
+/// Rewrites `a: 1, b: "x"` as `a=1 b="x"`.
+fn with_equals_signs(mut text: &str) -> String {
+    let mut rewritten = String::new();
+    while !text.is_empty() {
+        let end = find_outside(text, |_, byte| byte == b',').unwrap_or(text.len());
+        let (part, is_first) = (&text[..end], rewritten.is_empty());
+        match part.trim_start().split_once(": ").filter(|(key, _)| !key.contains(' ')) {
+            Some((key, value)) => {
+                rewritten.extend([if is_first { "" } else { " " }, key, "=", value])
+            }
+            None => rewritten.extend([if is_first { "" } else { "," }, part]),
+        }
+        text = text.get(end + 1..).unwrap_or_default();
+    }
+    rewritten
 }
 
 /// Returns the offset of the first byte outside quotes and brackets that `is_end` accepts.
@@ -142,6 +218,10 @@ pub(crate) struct SpanTextLog {
     parents: Vec<Option<usize>>,
     /// The end of the latest span without a timestamp, in nanoseconds.
     clock_ns: u64,
+    /// The latest time of day, in nanoseconds since the first midnight.
+    latest_ns: u64,
+    /// The unfinished pretty event of each instance, with its service.
+    pretty: BTreeMap<String, (String, PrettyClose)>,
 }
 
 impl Reader for SpanTextLog {
@@ -165,6 +245,9 @@ impl Reader for SpanTextLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
+        while let Some(instance) = self.pretty.keys().next().cloned() {
+            self.end_pretty(&instance, builder);
+        }
         let spans = &mut builder.traces.spans;
         // Parents close later, so they come after their children.
         for (index, parent) in std::mem::take(&mut self.parents).into_iter().enumerate().rev() {
@@ -185,17 +268,52 @@ impl Reader for SpanTextLog {
 impl SpanTextLog {
     fn line(&mut self, line: &[u8], builder: &mut Builder) {
         let line = plain(line);
-        let close = Close::parse(&line);
-        let Some((close, ((name, own_fields), ancestors))) =
-            close.as_ref().and_then(|close| Some((close, close.scope.split_last()?)))
-        else {
-            builder.notices.no_spans += usize::from(!line.trim().is_empty());
-            return;
+        let ((service, instance), text) = split_process(&line);
+        if let Some(pretty) = self.pretty.get_mut(instance) {
+            if pretty.1.extend(text.trim_start()) {
+                return;
+            }
+            self.end_pretty(instance, builder);
+        }
+        if let Some(close) = Close::parse(&line) {
+            self.add(&close, &line, builder);
+        } else if let Some(pretty) = PrettyClose::parse(&line) {
+            self.pretty.insert(instance.to_owned(), (service.to_owned(), pretty));
+        } else {
+            builder.notices.no_spans += usize::from(!text.trim().is_empty());
+        }
+    }
+
+    fn end_pretty(&mut self, instance: &str, builder: &mut Builder) {
+        let Some((service, pretty)) = self.pretty.remove(instance) else { return };
+        match pretty.to_close((&service, instance)) {
+            Some(close) => self.add(&close, &format!("{instance} {:?}", pretty.time), builder),
+            None => builder.notices.no_spans += 1,
+        }
+    }
+
+    /// Returns a timestamp in nanoseconds. A time of day that goes back by half a day has passed
+    /// midnight.
+    fn time_ns(&mut self, time: Time) -> u64 {
+        let of_day_ns = match time {
+            Time::Elapsed(ns) => return ns,
+            Time::OfDay(ns) => ns,
         };
+        let midnight_ns =
+            self.latest_ns.saturating_sub(of_day_ns).saturating_add(DAY_NS / 2) / DAY_NS * DAY_NS;
+        self.latest_ns = midnight_ns.saturating_add(of_day_ns);
+        self.latest_ns
+    }
+
+    /// Adds the span of a close event. Its id is derived from `seed`.
+    fn add(&mut self, close: &Close<'_>, seed: &str, builder: &mut Builder) {
+        let Some(((name, own_fields), ancestors)) = close.scope.split_last() else { return };
+        let (service, instance) = close.process;
         let index = builder.traces.spans.len();
         let length_ns = close.busy_ns.saturating_add(close.idle_ns);
-        let path: String = ancestors.iter().flat_map(|(name, _)| [*name, "\n"]).collect();
-        let start_ns = close.time_ns.map(|end_ns| end_ns.saturating_sub(length_ns));
+        let names = std::iter::once(instance).chain(ancestors.iter().map(|(name, _)| *name));
+        let path: String = names.flat_map(|name| [name, "\n"]).collect();
+        let start_ns = close.time.map(|end| self.time_ns(end).saturating_sub(length_ns).max(1));
         // Durations are logged with three significant digits.
         let earliest_ns = start_ns.unwrap_or(0).saturating_sub(length_ns / 100 + 1_000_000);
         let own_path = format!("{path}{name}\n");
@@ -210,10 +328,17 @@ impl SpanTextLog {
             self.clock_ns = span.end_ns;
             builder.notices.sequential += 1;
         }
-        span.name = builder.interner.text(name);
+        span.name = builder.interner.text(close.name);
         span.kind = SpanKind::Internal;
-        span.span_id = foreign_span_id(&format!("{index} {line}"));
-        span.resource = builder.resource(Vec::new());
+        span.span_id = foreign_span_id(&format!("{index} {seed}"));
+        let process = [(SERVICE_NAME, service), ("service.instance.id", instance)];
+        let process =
+            process.into_iter().filter(|(_, name)| !name.is_empty()).map(|(key, name)| Attribute {
+                key: builder.interner.text(key),
+                value: Value::Str(builder.interner.text(name)),
+            });
+        let process = process.collect();
+        span.resource = builder.resource(process);
         for (key, text) in fields(own_fields) {
             let value =
                 text.parse().map_or_else(|_| Value::Str(builder.interner.text(text)), Value::Int);
@@ -301,6 +426,39 @@ job{id=1}: close time.busy=8ms time.idle=0ns
         assert_eq!(tree(log), ["1 > load, 3000", "1 > save, 4000", "0 > job, 8000"]);
         let spans = read(log.as_bytes()).unwrap().traces.spans;
         assert_eq!((spans[0].start_ns, spans[0].end_ns), (spans[2].start_ns, spans[1].start_ns));
+    }
+
+    #[test]
+    fn processes_behind_a_prefix_keep_their_own_children() {
+        let log = "\
+[pod/a/shop] 23:59:59.990 INFO job{id=1}:load: close time.busy=3ms time.idle=0ns
+[pod/b/shop] 23:59:59.995 INFO job{id=1}: close time.busy=9ms time.idle=0ns
+[pod/a/shop] 00:00:00.005 INFO job{id=1}: close time.busy=20ms time.idle=0ns
+";
+        let traces = read(log.as_bytes()).unwrap().traces;
+        assert_eq!(traces.spans[0].parent_span_id, Some(traces.spans[2].span_id));
+        assert_eq!(traces.spans[2].end_ns - traces.spans[0].end_ns, 15_000_000);
+        assert_eq!(traces.resources[0].service_name(), Some("shop"));
+    }
+
+    #[test]
+    fn the_pretty_format_gives_the_same_tree() {
+        let log = "  2026-05-01T10:00:00.010000Z  INFO app: listening, port: 80
+    at src/main.rs:3
+
+  2026-05-01T10:00:00.030000Z  INFO app::db: close, time.busy: 1ms, time.idle: 9ms
+    at src/db.rs:9 on ThreadId(2)
+    in app::db::Db::get with sql: \"a, b: c\", keys: [1, 2]
+    in app::request with id: 1
+
+  2026-05-01T10:00:00.040000Z  INFO app: close, time.busy: 2ms, time.idle: 38ms
+    at src/main.rs:5
+    in app::request with id: 1, status: 200";
+        let prefixed: String = log.lines().map(|line| format!("shop-1  | {line}\n")).collect();
+        for log in [log, &prefixed] {
+            assert_eq!(tree(log), ["1 > Db::get, 10000", "0 > request, 40000"]);
+            assert_eq!(read(log.as_bytes()).unwrap().traces.spans[0].text("sql"), Some("a, b: c"));
+        }
     }
 
     #[test]

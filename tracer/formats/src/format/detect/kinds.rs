@@ -27,6 +27,7 @@ use crate::format::adapters::span_text_log::{self, SpanTextLog};
 use crate::format::adapters::store_log::StoreLog;
 use crate::format::adapters::tidb_trace::TidbTrace;
 use crate::format::adapters::tidb_trace_rows::TidbTraceRows;
+use crate::format::adapters::tracing_forest::{self, TracingForest};
 use crate::format::adapters::{
     app_map, cpp_spans, field_lines, graphql_tracing, har, logfmt, playwright, printed_spans,
     ruby_spans, span_log, tidb_trace, tidb_trace_rows,
@@ -267,6 +268,13 @@ pub(crate) static KINDS: &[Kind] = &[
         format: Format::OtlpJson,
         recognizes: span_text_log::recognizes,
         reader: |_| Box::new(SpanTextLog::default()),
+    },
+    Kind {
+        id: "tracing-forest",
+        name: "tracing-forest output",
+        format: Format::OtlpJson,
+        recognizes: tracing_forest::recognizes,
+        reader: |_| Box::new(TracingForest::default()),
     },
     Kind {
         id: "tidb-trace-rows",

@@ -99,8 +99,8 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a pretty-printed log of tracing-subscriber",
-        advice: "use its default format or .json(), which log the parents of each span",
+        dialect: "a pretty-printed log of tracing-subscriber without its spans",
+        advice: "keep the `in` lines below each event, which grep removes, or log with .json()",
         recognizes: |input| has_text(input, "close, time.busy: "),
     },
     Unsupported {
