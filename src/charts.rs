@@ -2,6 +2,8 @@
 //!
 //! The chart of a run is drawn from its spans alone; the reference chart only selects the nodes.
 
+use std::fs::File;
+use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
@@ -59,19 +61,54 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
     Chart::from_dot(&bytes, &options).with_context(|| name.to_owned())
 }
 
-/// Whether an input has a DOT file extension.
+/// Whether an input is DOT, by its extension or its first bytes. It consumes nothing, so a named
+/// pipe needs the extension.
 pub(crate) fn is_dot(input: &str) -> bool {
-    let extension = Path::new(input).extension().and_then(|extension| extension.to_str());
-    extension.is_some_and(|extension| {
+    let path = Path::new(input);
+    if input == "-" {
+        return std::io::stdin().lock().fill_buf().is_ok_and(begins_as_dot);
+    }
+    let is_file_of_dot = |file| BufReader::new(file).fill_buf().is_ok_and(begins_as_dot);
+    has_dot_extension(path) || path.is_file() && File::open(path).is_ok_and(is_file_of_dot)
+}
+
+fn has_dot_extension(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| {
         extension.eq_ignore_ascii_case("dot") || extension.eq_ignore_ascii_case("gv")
     })
 }
 
+/// Whether a text begins with `[strict] (graph | digraph) [ID] {`, after comments and directives.
+fn begins_as_dot(bytes: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(bytes).replace("\\\n", "").to_ascii_lowercase();
+    let mut text = text.trim_start_matches('\u{feff}').trim_start();
+    let comments = [("/*", "*/"), ("//", "\n"), ("#", "\n")];
+    while let Some((_, end)) = comments.iter().find(|(start, _)| text.starts_with(start)) {
+        text = text.split_once(end).map_or("", |(_, rest)| rest).trim_start();
+    }
+    let text = text.strip_prefix("strict").unwrap_or(text).trim_start();
+    let Some(text) = text.strip_prefix("di").unwrap_or(text).strip_prefix("graph") else {
+        return false;
+    };
+    let after_name = match text.trim_start().strip_prefix('"') {
+        Some(quoted) => quoted.split_once('"').map_or("", |(_, rest)| rest),
+        None if text.starts_with(char::is_whitespace) => text
+            .trim_start()
+            .trim_start_matches(|letter: char| letter.is_alphanumeric() || letter == '_'),
+        None => text,
+    };
+    after_name.trim_start().starts_with('{')
+}
+
 /// Reads a DOT file as authored, and warns if it contains more than one graph.
 pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGraph> {
-    let path = PathBuf::from(input);
-    let bytes = std::fs::read(&path).with_context(|| format!("cannot open {input}"))?;
-    let options = DotOptions { file: Some(path), include: include.to_vec() };
+    let (file, mut bytes) = ((input != "-").then(|| PathBuf::from(input)), Vec::new());
+    match &file {
+        Some(path) => File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)),
+        None => std::io::stdin().read_to_end(&mut bytes),
+    }
+    .with_context(|| format!("cannot open {input}"))?;
+    let options = DotOptions { file, include: include.to_vec() };
     let graph = FlowGraph::from_dot(&bytes, &options)?;
     if graph.left_out.more_graphs > 0 {
         let more = graph.left_out.more_graphs;
@@ -101,7 +138,7 @@ pub(crate) fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
     for entry in std::fs::read_dir(dir).with_context(|| format!("cannot open {name}"))? {
         paths.push(entry.with_context(|| format!("cannot open {name}"))?.path());
     }
-    paths.retain(|path| is_dot(&path.to_string_lossy()));
+    paths.retain(|path| has_dot_extension(path));
     if paths.is_empty() {
         return Err(Usage(format!("{name}: no .dot or .gv file in this directory")).into());
     }

@@ -1,5 +1,7 @@
 //! Reads traces from a file, a directory, stdin or a backend.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -279,6 +281,9 @@ fn reader(input: &str) -> Result<Box<dyn BufRead + Send>> {
 /// so that the spans of a trace arrive close together.
 pub(crate) struct Inputs {
     open: Vec<Open>,
+    /// The unfinished inputs that have a source, and those that wait for the open file limit.
+    reading: ByTime,
+    waiting: ByTime,
     most_item_bytes: usize,
     has_spans: bool,
     /// `None` for a single input, and after the last batch.
@@ -287,13 +292,15 @@ pub(crate) struct Inputs {
     warnings: Vec<(String, Diagnostic)>,
 }
 
+/// Indices of inputs, each after its `reached_ns`; the earliest is on top.
+type ByTime = BinaryHeap<Reverse<(u64, usize)>>;
+
 struct Open {
     name: String,
     /// `None` while the file waits for the open file limit.
     source: Option<Source>,
     /// Latest span start seen, in nanoseconds since the Unix epoch.
     reached_ns: u64,
-    has_ended: bool,
 }
 
 enum Source {
@@ -390,30 +397,41 @@ impl Inputs {
             let name = source_name(input);
             let mut source = Source::open(input, most_item_bytes, threads.clone())?;
             if !has_many {
-                return Ok(Open { name, source: Some(source), reached_ns: 0, has_ended: false });
+                return Ok(Open { name, source: Some(source), reached_ns: 0 });
             }
             // With many files, read them in order of their first span.
             let first = source.next_batch().transpose().with_context(|| name.clone())?;
             let starts = first.iter().flat_map(|batch| &batch.spans).map(|span| span.start_ns);
             let reached_ns = starts.min().unwrap_or(0);
-            Ok(Open { name: input.clone(), source: None, reached_ns, has_ended: false })
+            Ok(Open { name: input.clone(), source: None, reached_ns })
         };
-        let open = files.iter().map(open).collect::<Result<_>>()?;
+        let open: Vec<Open> = files.iter().map(open).collect::<Result<_>>()?;
+        let all = open.iter().enumerate().map(|(index, input)| Reverse((input.reached_ns, index)));
+        let (waiting, reading) = all.partition(|_| has_many);
         let deduplicator = (files.len() > 1).then(Deduplicator::default);
-        Ok(Inputs { open, most_item_bytes, has_spans: false, deduplicator, warnings: Vec::new() })
+        Ok(Inputs {
+            open,
+            reading,
+            waiting,
+            most_item_bytes,
+            has_spans: false,
+            deduplicator,
+            warnings: Vec::new(),
+        })
+    }
+
+    /// Removes the input to read next from its queue, and returns its index.
+    fn furthest_behind(&mut self) -> Option<usize> {
+        let opens = self.reading.len() < MAX_OPEN && self.waiting.peek() > self.reading.peek();
+        let Reverse((_, index)) = if opens { self.waiting.pop() } else { self.reading.pop() }?;
+        Some(index)
     }
 
     /// Returns the next batch of spans. Fails on a truncated or corrupt input, or if no input has
     /// any spans.
     pub(crate) fn next_batch(&mut self) -> Result<Option<TraceSet>> {
         loop {
-            let opened =
-                self.open.iter().filter(|input| input.source.is_some() && !input.has_ended).count();
-            let may_open = opened < MAX_OPEN;
-            let open = self.open.iter_mut().enumerate();
-            let open =
-                open.filter(|(_, input)| !input.has_ended && (may_open || input.source.is_some()));
-            let Some((index, next)) = open.min_by_key(|(_, input)| input.reached_ns) else {
+            let Some(index) = self.furthest_behind() else {
                 let rest = self.deduplicator.take().map(finish);
                 if let Some(rest) = rest.filter(|rest| !rest.spans.is_empty()) {
                     return Ok(Some(redacted(rest)));
@@ -425,6 +443,7 @@ impl Inputs {
                 let names: Vec<_> = self.open.iter().map(|input| &*input.name).collect();
                 bail!("{}: there is no span in it", source_names(&names));
             };
+            let next = &mut self.open[index];
             let source = match &mut next.source {
                 Some(source) => source,
                 none => none.insert(Source::open(&next.name, self.most_item_bytes, None)?),
@@ -434,6 +453,7 @@ impl Inputs {
                     name_file(&mut batch, &next.name);
                     let starts = batch.spans.iter().map(|span| span.start_ns);
                     next.reached_ns = starts.max().unwrap_or(0).max(next.reached_ns);
+                    self.reading.push(Reverse((next.reached_ns, index)));
                     self.has_spans = true;
                     if let Some(deduplicator) = &mut self.deduplicator {
                         deduplicator.filter(index, &mut batch);
@@ -447,7 +467,6 @@ impl Inputs {
                     return Err(anyhow::Error::new(error).context(next.name.clone()));
                 }
                 None => {
-                    next.has_ended = true;
                     self.warnings.extend(
                         source
                             .diagnostics()

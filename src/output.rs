@@ -74,13 +74,28 @@ pub(crate) fn pretty_json(document: &serde_json::Value) {
     json(format_args!("{document:#}"));
 }
 
-/// Writes a text to standard output, unchanged. If the reader has gone, as with `| head`, exits quietly.
+/// Standard output. If its reader has gone, as with `| head`, a write ends the program quietly.
+pub(crate) struct Stdout;
+
+impl std::io::Write for Stdout {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        std::io::stdout().write(bytes).inspect_err(exit_if_closed)
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        std::io::stdout().flush().inspect_err(exit_if_closed)
+    }
+}
+
+fn exit_if_closed(error: &std::io::Error) {
+    if error.kind() == ErrorKind::BrokenPipe {
+        std::process::exit(0);
+    }
+}
+
+/// Writes a text to [`Stdout`], unchanged.
 pub(crate) fn text(text: &str) {
-    let mut out = std::io::stdout().lock();
-    if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        if error.kind() == ErrorKind::BrokenPipe {
-            std::process::exit(0);
-        }
+    if let Err(error) = Stdout.write_all(text.as_bytes()).and_then(|()| Stdout.flush()) {
         eprintln!("raftlens: standard output: {error}");
         std::process::exit(1);
     }
@@ -101,12 +116,11 @@ pub(crate) fn error_chain(error: &anyhow::Error) -> String {
 /// Writes `content` to `path`, or to standard output for `-`.
 pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
     if path == "-" {
-        let mut out = std::io::stdout().lock();
         // A DOT file is written as it was read, with any control characters that it has.
-        let text = str::from_utf8(content).ok().filter(|_| out.is_terminal());
+        let text = str::from_utf8(content).ok().filter(|_| std::io::stdout().is_terminal());
         let escaped = text.map(terminal::document);
         let content = escaped.as_ref().map_or(content, String::as_bytes);
-        out.write_all(content).and_then(|()| out.flush()).context("standard output")?;
+        Stdout.write_all(content).and_then(|()| Stdout.flush()).context("standard output")?;
         return Ok(());
     }
     write_file(Path::new(path), content)

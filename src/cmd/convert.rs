@@ -1,7 +1,7 @@
 //! `raftlens convert`: converts traces between formats, optionally filtering them.
 
 use std::collections::{BTreeMap, HashSet};
-use std::io::{self, BufWriter};
+use std::io::BufWriter;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -246,7 +246,7 @@ fn target(args: &ConvertArgs) -> Result<Format> {
 
 fn write(traces: &TraceSet, output: &str, target: Format) -> Result<()> {
     if output == "-" {
-        let out = BufWriter::new(io::stdout().lock());
+        let out = BufWriter::new(crate::output::Stdout);
         return format::write(traces, out, target).context("standard output");
     }
     Ok(format::write_file(traces, Path::new(output), target)?)

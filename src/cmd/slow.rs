@@ -265,6 +265,10 @@ fn print(args: &SlowArgs, explained: &Explained, found: &Report, inputs: &[&str]
     let file = args.report_file();
     let text = match args.format() {
         // Stack frame names have no control characters, and stacks must not be truncated.
+        FormatArg::Folded if file.is_none() => {
+            explained.paths.each_stack(&mut |line| output::text(&format!("{line}\n")));
+            return Ok(());
+        }
         FormatArg::Folded => {
             explained.paths.stacks().iter().flat_map(|line| [line, "\n"]).collect()
         }

@@ -13,6 +13,7 @@ mod help;
 mod invariants;
 mod json_fields;
 mod log_reports;
+mod pipes;
 mod planted;
 mod planted_services;
 mod precise;

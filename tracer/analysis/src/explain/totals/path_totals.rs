@@ -208,8 +208,18 @@ impl PathTotals {
     /// Returns the critical paths as folded stacks, if they were kept. Each line has the operations
     /// from the root down, separated by `;`, followed by the self time in microseconds.
     pub fn stacks(&self) -> Vec<String> {
-        let stacks = self.stacks.as_ref();
-        stacks.map_or_else(Vec::new, |stacks| stacks.lines(&|id| self.label(id as usize)))
+        let mut lines = Vec::new();
+        self.each_stack(&mut |line| lines.push(line.to_owned()));
+        lines.sort_unstable();
+        lines
+    }
+
+    /// Calls `emit` with each line of [`stacks`](Self::stacks), without holding them all.
+    #[doc(hidden)]
+    pub fn each_stack(&self, emit: &mut dyn FnMut(&str)) {
+        if let Some(stacks) = &self.stacks {
+            stacks.each_line(&|id| self.label(id as usize), emit);
+        }
     }
 
     /// Ends the stream and builds the request analyzer.

@@ -21,6 +21,8 @@ const TOP: u32 = u32::MAX;
 struct Frame {
     above: u32,
     operation: u32,
+    /// The number of frames in its stack.
+    depth: usize,
     own_ns: u128,
 }
 
@@ -57,12 +59,8 @@ impl Stacks {
                     _ => at = path.root,
                 }
             };
-            let mut depth = 0;
             while let Some(span) = callers.pop() {
-                depth += 1;
-                if depth <= DEPTH_MAX {
-                    above = self.frame(above, operation_of(span));
-                }
+                above = self.frame(above, operation_of(span));
                 known.insert(span, above);
             }
             if let Some(frame) = self.frames.get_mut(above as usize) {
@@ -76,33 +74,45 @@ impl Stacks {
         if let Some(place) = self.places.get(&(above, operation)) {
             return *place;
         }
-        if self.frames.len() >= STACKS_MAX && above != TOP {
+        let depth = self.frames.get(above as usize).map_or(0, |caller| caller.depth) + 1;
+        if depth > DEPTH_MAX || self.frames.len() >= STACKS_MAX && above != TOP {
             return above;
         }
         self.places.insert((above, operation), next);
-        self.frames.push(Frame { above, operation, own_ns: 0 });
+        self.frames.push(Frame { above, operation, depth, own_ns: 0 });
         next
     }
 
-    /// Returns one line per stack: its operations from the root down, separated by `;`, followed by
-    /// its self time in microseconds.
-    pub(crate) fn lines(&self, name_of: &dyn Fn(u32) -> String) -> Vec<String> {
+    /// Calls `emit` with one line per stack: its operations from the root down, separated by `;`,
+    /// followed by its self time in microseconds. The walk is depth-first, by name, and holds one line.
+    pub(crate) fn each_line(&self, name_of: &dyn Fn(u32) -> String, emit: &mut dyn FnMut(&str)) {
         let mut names: HashMap<u32, String, RandomState> = HashMap::default();
-        let mut lines = Vec::new();
-        for frame in self.frames.iter().filter(|frame| frame.own_ns >= 500) {
-            let mut stack = Vec::new();
-            let mut at = Some(frame);
-            while let Some(frame) = at {
-                let name = names.entry(frame.operation).or_insert_with(|| {
-                    name_of(frame.operation).replace(';', ",").replace(char::is_control, " ")
-                });
-                stack.push(name.clone());
-                at = self.frames.get(frame.above as usize);
-            }
-            stack.reverse();
-            lines.push(format!("{} {}", stack.join(";"), (frame.own_ns + 500) / 1_000));
+        let mut callees: HashMap<u32, Vec<u32>, RandomState> = HashMap::default();
+        for (index, frame) in (0..).zip(&self.frames) {
+            callees.entry(frame.above).or_default().push(index);
+            names.entry(frame.operation).or_insert_with(|| {
+                name_of(frame.operation).replace(';', ",").replace(char::is_control, " ")
+            });
         }
-        lines.order();
-        lines
+        let describe = |index: u32| {
+            let frame = &self.frames[index as usize];
+            (&names[&frame.operation], (frame.own_ns + 500) / 1_000)
+        };
+        // Each frame to visit, with the length of its callers' part of the line.
+        let (mut pending, mut line) = (vec![(TOP, 0)], String::new());
+        while let Some((index, length)) = pending.pop() {
+            line.truncate(length);
+            if index != TOP {
+                let (name, own_us) = describe(index);
+                line += name;
+                if own_us > 0 {
+                    emit(&format!("{line} {own_us}"));
+                }
+                line.push(';');
+            }
+            let mut next = callees.remove(&index).unwrap_or_default();
+            next.order_by_key(|callee| describe(*callee));
+            pending.extend(next.into_iter().rev().map(|callee| (callee, line.len())));
+        }
     }
 }

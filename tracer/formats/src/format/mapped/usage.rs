@@ -1,5 +1,8 @@
 //! Finds the mistakes in a caller's mapping: entries that match nothing, or values of the wrong kind.
 
+use std::cmp::Reverse;
+
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Value};
 
 use super::rows::Rows;
@@ -14,6 +17,8 @@ use crate::format::time::values::timestamp;
 
 /// Maximum number of keys that a notice suggests.
 const MAX_KEYS: usize = 12;
+/// Maximum number of records, and of keys, from which they are chosen.
+const SAMPLE: usize = 200;
 
 /// The use of a mapping in the input so far.
 #[derive(Default)]
@@ -25,8 +30,9 @@ pub(super) struct Usage {
 
 #[derive(Default)]
 struct RuleUsage {
-    /// The keys of the first record that the rule applied to.
+    /// The keys of the first records that the rule applied to. A root span has none for its parent.
     keys: Option<Vec<String>>,
+    records: usize,
     fields: PerField<FieldUsage>,
 }
 
@@ -54,9 +60,15 @@ impl Usage {
     /// Records that the rule with this index applied to a record.
     pub(super) fn observe(&mut self, rule: usize, entries: &[Attribute], record: &Resolved<'_>) {
         let usage = &mut self.rules[rule];
-        usage.keys.get_or_insert_with(|| {
-            entries.iter().take(MAX_KEYS).map(|entry| abbreviate(&entry.key)).collect()
-        });
+        usage.records += 1;
+        if usage.records <= SAMPLE {
+            let keys = usage.keys.get_or_insert_default();
+            for key in entries.iter().take(SAMPLE).map(|entry| abbreviate(&entry.key)) {
+                if keys.len() < SAMPLE && !keys.contains(&key) {
+                    keys.push(key);
+                }
+            }
+        }
         for (field, _) in Field::ALL {
             let usage = &mut usage.fields[field];
             match (&*usage, record.get(field)) {
@@ -82,7 +94,8 @@ impl Usage {
                 match &usage.fields[field] {
                     // An input without failures has no status messages.
                     FieldUsage::Missing if field != Field::StatusMessage => {
-                        notices.add(Notice::UnusedMapping { entry, available: keys.clone() });
+                        let available = closest(&keys, &print::sources(&rule.fields[field]));
+                        notices.add(Notice::UnusedMapping { entry, available });
                     }
                     FieldUsage::Invalid(example) => {
                         notices.add(Notice::InvalidMappedValue { entry, example: example.clone() });
@@ -92,6 +105,19 @@ impl Usage {
             }
         }
     }
+}
+
+/// Returns up to [`MAX_KEYS`] keys. Of more, those that share the most character pairs with `wanted`.
+fn closest(keys: &[String], wanted: &str) -> Vec<String> {
+    let (mut keys, wanted) = (keys.to_vec(), wanted.to_ascii_lowercase());
+    if keys.len() > MAX_KEYS {
+        let is_shared = |pair: &&[u8]| memchr::memmem::find(wanted.as_bytes(), pair).is_some();
+        let shared =
+            |key: &String| key.to_ascii_lowercase().as_bytes().windows(2).filter(is_shared).count();
+        keys.order_by_key(|key| Reverse(shared(key)));
+        keys.truncate(MAX_KEYS);
+    }
+    keys
 }
 
 fn is_valid(field: Field, value: &Value) -> bool {

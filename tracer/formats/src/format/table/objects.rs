@@ -1,18 +1,39 @@
 //! Converts table rows to objects, for any column names.
 
-use super::{SEPARATORS, fields};
+use super::{MAX_LINES_ABOVE, SEPARATORS, fields};
 use crate::delimited::row;
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::generic::ColumnFormats;
 use raftlens_model::Value;
 
-/// A table whose first line is the header.
+/// A table with a header. With a mapping, a title may precede it.
 #[derive(Default)]
 pub(crate) struct AnyTable {
     /// The separator and the column names.
     header: Option<(u8, Vec<String>)>,
     formats: ColumnFormats,
+}
+
+/// Splits the first row at the separator that gives the most cells, and returns that too.
+fn widest_row(text: &[u8]) -> Option<(u8, (Vec<String>, usize))> {
+    let rows =
+        SEPARATORS.into_iter().filter_map(|separator| Some((separator, row(text, separator)?)));
+    rows.max_by_key(|(_, (cells, _))| cells.len())
+}
+
+/// Returns the length of the lines above the header, such as `sep=,` or a title. They fill fewer
+/// than half as many cells as the fullest of the first rows.
+fn preamble_bytes(text: &[u8]) -> usize {
+    let mut at = 0;
+    let rows = std::iter::from_fn(|| {
+        let (_, (cells, length)) = widest_row(&text[at..])?;
+        at += length;
+        Some((at - length, cells.iter().filter(|cell| !cell.trim().is_empty()).count()))
+    });
+    let rows: Vec<_> = rows.take(MAX_LINES_ABOVE).collect();
+    let fullest = rows.iter().map(|(_, filled)| *filled).max().unwrap_or(0);
+    rows.iter().find(|(_, filled)| 2 * filled >= fullest).map_or(0, |(begin, _)| *begin)
 }
 
 impl AnyTable {
@@ -26,14 +47,10 @@ impl AnyTable {
     ) -> (usize, Parsed<()>) {
         let mut at = 0;
         if self.header.is_none() {
-            let headers = SEPARATORS
-                .into_iter()
-                .filter_map(|separator| Some((separator, row(text, separator)?)));
-            if let Some((separator, (columns, length))) =
-                headers.max_by_key(|header| header.1.0.len())
-            {
+            let begin = if builder.mapping.is_some() { preamble_bytes(text) } else { 0 };
+            if let Some((separator, (columns, length))) = widest_row(&text[begin..]) {
                 self.formats = ColumnFormats::for_table(separator, &columns);
-                (self.header, at) = (Some((separator, columns)), length);
+                (self.header, at) = (Some((separator, columns)), begin + length);
             }
         }
         let Some((separator, columns)) = &self.header else {
