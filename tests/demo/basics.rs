@@ -180,6 +180,7 @@ fn an_interrupted_demo_leaves_no_files() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn a_data_directory_with_other_files_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");

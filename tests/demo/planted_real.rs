@@ -21,6 +21,7 @@ fn json(arguments: &[&str], folder: &Path) -> Value {
 }
 
 #[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn a_cause_that_is_planted_is_among_those_named() {
     for cause in ["read_index_late", "apply_lag_replica", "epoch_change"] {
         let folder = tempfile::tempdir().unwrap();
@@ -48,6 +49,7 @@ fn a_cause_that_is_planted_is_among_those_named() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn runs_follow_one_another_in_one_process() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = ["sim", "--plant", "none", "--real", "--seeds", "1..2", "-o", "."];
@@ -63,6 +65,7 @@ fn runs_follow_one_another_in_one_process() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn what_cannot_be_planted_for_real_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     for cause in ["engine_snapshot", "deadline,new_leader", "nonsense"] {

@@ -1,7 +1,7 @@
 //! The simulator's speed relative to real time, and the history checker against the search of Wing
 //! and Gong with Lowe's memoization.
 //!
-//! `cargo bench --bench sim --features sim -- [--json] [--quick]` prints a table or JSON lines.
+//! `cargo bench -p raftlens-store --bench sim --features sim -- [--json] [--quick]` prints a table or JSON lines.
 
 // Measures time, prints a table, and stops at the first failure.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)]
