@@ -1,6 +1,6 @@
 //! The built-in reference charts of the read path and related paths, and loading of DOT files.
 //!
-//! The chart of a run is drawn from its spans alone; the reference chart only selects the nodes.
+//! In the chart of a run, spans give every figure, and the reference chart the nodes and notes.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -123,12 +123,13 @@ pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGrap
     Ok(graph)
 }
 
-/// Adds the notes, fields and call order of the built-in chart `name`, if there is one, to `graph`.
-pub(crate) fn annotate(graph: &mut FlowGraph, name: &str) -> Result<()> {
-    if let Some((_, text)) = REFERENCES.iter().chain(&RELATED).find(|(known, _)| *known == name) {
-        graph.annotate_from(&FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?);
+/// Reads the built-in chart or DOT file `name` as authored; `None` for a directory.
+pub(crate) fn reference(name: &str) -> Result<Option<FlowGraph>> {
+    match REFERENCES.iter().chain(&RELATED).find(|(known, _)| *known == name) {
+        Some((_, text)) => Ok(Some(FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?)),
+        None if Path::new(name).is_dir() => Ok(None),
+        None => read_authored(name, &[]).map(Some),
     }
-    Ok(())
 }
 
 /// The DOT files in a directory, sorted by name; not recursive.

@@ -10,6 +10,7 @@
     allow(unused)
 )]
 
+mod analysis;
 mod backend;
 mod byte_size;
 mod charts;

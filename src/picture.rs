@@ -273,6 +273,18 @@ impl FormatArg {
     }
 }
 
+/// Sanitizes a name into a portable file name.
+pub(crate) fn file_name(name: &str) -> String {
+    /// Maximum length of a file name stem, in characters.
+    const MAX_CHARS: usize = 80;
+    let is_plain = |letter: char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
+    let plain: String =
+        name.chars().map(|character| if is_plain(character) { character } else { '_' }).collect();
+    let parts: Vec<&str> = plain.split('_').filter(|part| !part.is_empty()).collect();
+    let short: String = parts.join("_").chars().take(MAX_CHARS).collect();
+    if short.is_empty() { "chart".to_owned() } else { short }
+}
+
 /// Parses `W:H` or a ratio. Beyond 1000:1 a diagram would be illegible.
 fn parse_aspect(text: &str) -> Result<f64, String> {
     let number = |text: &str| text.trim().parse::<f64>().ok().filter(|value| *value > 0.0);
@@ -282,4 +294,16 @@ fn parse_aspect(text: &str) -> Result<f64, String> {
     };
     let ratio = ratio.filter(|ratio| (0.001..=1000.0).contains(ratio));
     ratio.ok_or_else(|| "expected W:H such as 16:9, or a ratio from 0.001 to 1000".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn operations_name_their_files() {
+        assert_eq!(file_name("GET /product/*"), "GET_product");
+        assert_eq!(file_name("../../etc/passwd"), "etc_passwd");
+        assert_eq!(file_name("/"), "chart");
+    }
 }

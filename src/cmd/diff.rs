@@ -6,16 +6,18 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    ComparedPart, Comparison, Explainer, PartChange, Reasons, Settings, clocks, compare_requests,
+    ComparedPart, Comparison, Explained, Finding, PartChange, Reasons, clocks, compare_requests,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
-use raftlens_viz::{DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous, draw};
+use raftlens_viz::{
+    CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
+    draw,
+};
 use serde_json::{Value, json};
 
 use crate::cmd::Usage;
@@ -27,7 +29,7 @@ use crate::picture::PictureArgs;
 use crate::report::Report;
 use crate::slow::findings;
 use crate::two_reads::TwoReads;
-use crate::{charts, overlay};
+use crate::{analysis, charts, overlay};
 
 /// Relative difference up to which two request durations count as equal.
 const SAME_SHARE: f64 = 0.1;
@@ -60,13 +62,18 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
     if draws {
         args.picture.check(false)?;
     }
-    let Read { graphs: [before, after], reads, requests, reasons, are_many } = read(args)?;
+    let Read { graphs: [before, after], reads, requests, reasons, are_many, marked } = read(args)?;
     let title =
         args.picture.title.clone().unwrap_or_else(|| {
             format!("{} to {}", short_name(&args.before), short_name(&args.after))
         });
     let mut difference = diff(&title, &before, &after);
-    if draws {
+    if let Some((runs, finding)) = marked.filter(|_| draws) {
+        let mut options = CallFlowOptions::default();
+        (options.spans.title, options.title) = (title, args.picture.title.clone());
+        let flow = CallFlow::of_difference(&difference.graph, runs.each_ref(), &finding, &options)?;
+        args.picture.write(&flow.graph, Heat::Share, None)?;
+    } else if draws {
         // Keep unchanged nodes in their previous positions.
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;
@@ -117,6 +124,8 @@ struct Read {
     reasons: Reasons,
     /// Whether the inputs have enough requests to be analysed for findings.
     are_many: bool,
+    /// Both runs and the first new finding, which the chart marks.
+    marked: Option<([TraceSet; 2], Finding)>,
 }
 
 fn read(args: &DiffArgs) -> Result<Read> {
@@ -142,6 +151,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
             requests: None,
             reasons: Reasons::default(),
             are_many: false,
+            marked: None,
         });
     }
     let documented = overlay::read_charts(&args.chart)?;
@@ -158,16 +168,21 @@ fn read(args: &DiffArgs) -> Result<Read> {
     let reads = if is_whole { TwoReads::from_traces(&traces) } else { None };
     let requests = if boxes.is_none() { compare(&mut traces, args.root.as_deref()) } else { None };
     let are_many = is_whole && reads.is_none() && requests.is_none();
-    let reasons = if are_many { changes(traces) } else { Reasons::default() };
-    Ok(Read { graphs, reads, requests, reasons, are_many })
+    let (mut reasons, mut marked) = (Reasons::default(), None);
+    if are_many {
+        let [before, after] = explain_both(traces);
+        reasons = after.paths.reasons().clone();
+        let report = after.report();
+        let finding = report.first_finding().cloned();
+        reasons.set_findings(report.findings);
+        marked = before.whole.zip(after.whole).map(<[TraceSet; 2]>::from).zip(finding);
+    }
+    Ok(Read { graphs, reads, requests, reasons, are_many, marked })
 }
 
 /// Finds the changes between two runs, as `raftlens slow --baseline` does.
-fn changes([before, after]: [TraceSet; 2]) -> Reasons {
-    // The traces are already in memory, so the window need not be bounded.
-    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    let [mut baseline, mut explainer] =
-        [(); 2].map(|()| Explainer::new(settings.clone()).with_threads(Threads::available()));
+fn explain_both([before, after]: [TraceSet; 2]) -> [Explained; 2] {
+    let [mut baseline, mut explainer] = [(); 2].map(|()| analysis::explainer());
     baseline.be_baseline();
     baseline.add(before);
     let baseline = baseline.finish();
@@ -175,9 +190,7 @@ fn changes([before, after]: [TraceSet; 2]) -> Reasons {
     explainer.add(after);
     let mut explained = explainer.finish();
     explained.compare_with(&baseline);
-    let mut reasons = explained.paths.reasons().clone();
-    reasons.set_findings(explained.report().findings);
-    reasons
+    [baseline, explained]
 }
 
 /// Compares the inputs as requests, if each has exactly one trace.

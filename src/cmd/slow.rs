@@ -113,7 +113,7 @@ pub(crate) struct SlowArgs {
     #[command(flatten)]
     report: ReportArgs,
     /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (text, Markdown, JSON or
-    /// folded stacks), by extension. For Raft reads, a directory gets one chart per cause.
+    /// folded stacks), by extension. A directory gets one chart per cause.
     #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
     /// Score the findings against the injected faults in this file.
@@ -319,11 +319,11 @@ fn draw(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
         return Ok(());
     };
     if picture::is_picture(path) {
-        return picture::draw(path, explained);
+        return picture::draw(path, explained, inputs);
     }
-    if explained.reads.count() == 0 || explained.has_logs() {
+    if path.extension().is_some() && !path.is_dir() && !path.to_string_lossy().ends_with('/') {
         let message = format!(
-            "-o {}: a directory of charts needs traces of Raft reads; name a picture (.svg, .png, \
+            "-o {}: unknown file extension; name a directory, a picture (.svg, .png, \
              .pdf, .dot, .mmd) or a report (.txt, .md, .json, .folded)",
             path.display()
         );

@@ -1,79 +1,58 @@
-//! Draws one chart per group of slow reads, with edges coloured by latency.
-//!
-//! An input that exceeded the window is read a second time, for the traces of each group's slowest
-//! reads.
+//! `raftlens slow -o DIR/`: one chart per group of slow reads, and one per other finding.
 
 use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::Threads;
-use raftlens_tracer::explain::{Explained, Group};
+use raftlens_tracer::explain::Explained;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_viz::{DrawOptions, FlowGraph, Heat, Options, draw as picture, interactive};
+use raftlens_tracer::view::{Key, SpanView as _};
 
-use crate::input::Inputs;
-use crate::output::{self, note};
-use crate::usage::Usage;
+use super::picture;
+use crate::picture::file_name;
+use crate::report::figures;
 
 /// Maximum number of reads drawn per group, for an input that exceeded the window.
 const MAX_DRAWN: usize = 200;
-/// Maximum number of spans retained across all groups.
-const MAX_SPANS: usize = 200_000;
+/// Maximum number of charts of findings that are no group of reads; `slow` lists as many by default.
+const MAX_FINDINGS: usize = 10;
 
-/// Draws all groups into `directory`.
+/// Draws all groups and findings into `directory`; without any, one chart of the whole input.
 pub(crate) fn draw(directory: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
+    let (groups, findings) = (explained.reads.groups(), explained.report().findings);
+    let limit = if explained.whole.is_some() { usize::MAX } else { MAX_DRAWN };
+    let examples = findings.iter().flat_map(|finding| finding.examples.iter().copied());
+    let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).chain(examples);
+    let (traces, input) = picture::spans(explained, inputs, &wanted.collect())?;
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
-    let groups = explained.reads.groups();
-    let again;
-    let (traces, limit) = match &explained.whole {
-        Some(traces) => (traces, usize::MAX),
-        None => {
-            again = read_again(&groups, inputs)?;
-            (&again, MAX_DRAWN)
-        }
-    };
-    for (name, group) in groups {
+    let path = |name: &str| directory.join(format!("{}.svg", file_name(name)));
+    for (name, group) in &groups {
         let ids: HashSet<TraceId> = group.slowest_traces(limit).into_iter().collect();
         let spans = traces.spans.iter().filter(|span| ids.contains(&span.trace_id));
         let part =
             TraceSet { resources: traces.resources.clone(), spans: spans.cloned().collect() };
-        let title = match group.count.min(ids.len()) {
-            drawn if explained.whole.is_none() && drawn < group.count => {
-                format!("{name}: the slowest {drawn} of {} reads", group.count)
-            }
-            _ => format!("{name}: {} reads", group.count),
+        // An event of a node's log may stand in for a request.
+        if part.spans.iter().all(|span| span.has(Key::LogEvent)) {
+            continue;
+        }
+        let reads = figures::count(group.count, "read");
+        let title = match ids.len() < group.count && explained.whole.is_none() {
+            true => format!("{name}: the slowest {} of {reads}", ids.len()),
+            false => format!("{name}: {reads}"),
         };
-        let options = Options { title, ..Options::default() };
-        let graph = FlowGraph::from_trace(&part, &options).context(name.to_owned())?;
-        let svg = picture(&graph, &DrawOptions { heat: Heat::P99, ..DrawOptions::default() })?;
-        let path = directory.join(format!("{}.svg", name.replace(' ', "_")));
-        output::write_file(&path, interactive(&svg))?;
-        note!("wrote {}", path.display());
+        let own: Vec<_> =
+            findings.iter().filter(|finding| finding.label == *name).cloned().collect();
+        picture::write(&path(name), &part, &own, title)?;
+    }
+    let is_group = |label: &str| groups.iter().any(|(name, _)| *name == label);
+    let others = (1..).zip(&findings).filter(|(_, finding)| !is_group(finding.label));
+    for (rank, finding) in others.take(MAX_FINDINGS) {
+        let name = format!("{rank} {}", finding.label);
+        picture::write(&path(&name), &traces, std::slice::from_ref(finding), input.clone())?;
+    }
+    if groups.is_empty() && findings.is_empty() {
+        picture::write(&path("call_flow"), &traces, &[], input)?;
     }
     Ok(())
-}
-
-/// Rereads the inputs for the spans of the reads to draw.
-fn read_again(groups: &[(&str, &Group)], inputs: &[&str]) -> Result<TraceSet> {
-    if inputs.contains(&"-") {
-        let words = "-o: an input of this length must be a file, since it is read twice";
-        return Err(Usage(words.to_owned()).into());
-    }
-    let ids: HashSet<TraceId> =
-        groups.iter().flat_map(|(_, group)| group.slowest_traces(MAX_DRAWN)).collect();
-    let mut kept = TraceSet::default();
-    let mut open = Inputs::open(inputs, usize::MAX, &Threads::default())?;
-    while let Some(mut batch) = open.next_batch()? {
-        batch.spans.retain(|span| ids.contains(&span.trace_id));
-        if !batch.spans.is_empty() {
-            kept.append(batch);
-        }
-        if kept.spans.len() > MAX_SPANS {
-            note!("-o: only the first {MAX_SPANS} spans are drawn");
-            break;
-        }
-    }
-    Ok(kept)
 }

@@ -1,19 +1,24 @@
-//! `raftlens slow -o why.svg`: a call graph annotated with what changed, by how much and since
-//! when.
+//! `raftlens slow -o why.svg`: the call flow of the input, with its first finding marked.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::Result;
-use raftlens_tracer::explain::{CallsBetween, ChangedPart, Explained, Reason};
-use raftlens_tracer::write_duration;
-use raftlens_viz::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Heat, Provenance};
+use raftlens_tracer::Threads;
+use raftlens_tracer::explain::{Explained, Finding};
+use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::view::{Key, SpanView as _};
+use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 
+use crate::input::Inputs;
+use crate::input_names::short_name;
+use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::usage::Usage;
 
-/// Minimum excess latency for a part to be highlighted, relative to the largest part.
-const PART_MIN: f64 = 0.05;
+/// Maximum number of spans that are read again from an input that exceeded the window.
+const MAX_SPANS: u64 = 200_000;
 
 /// Whether the path is a diagram file instead of a directory.
 pub(crate) fn is_picture(path: &Path) -> bool {
@@ -21,71 +26,79 @@ pub(crate) fn is_picture(path: &Path) -> bool {
     !path.is_dir() && ["svg", "png", "pdf", "dot", "mmd"].contains(&ending)
 }
 
-/// Draws the input's call graph, annotated with its first finding of a change.
-pub(crate) fn draw(path: &Path, explained: &Explained) -> Result<()> {
-    let calls = explained.calls_between();
-    if calls.is_empty() {
-        let message = "-o: the input has no calls between services or operations to draw";
-        return Err(Usage(message.to_owned()).into());
-    }
-    let reason = explained.paths.reasons().reasons.iter().find(|reason| reason.changed.is_some());
-    let graph = graph(&calls, reason);
-    PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)
+/// Draws the call flow of the input.
+pub(crate) fn draw(path: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
+    let findings = explained.report().findings;
+    let examples =
+        findings.iter().flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
+    let (traces, name) = spans(explained, inputs, &examples.copied().collect())?;
+    write(path, &traces, &findings, name)
 }
 
-fn graph(calls: &[CallsBetween], reason: Option<&Reason>) -> FlowGraph {
-    let changed = reason.and_then(|reason| reason.changed.as_ref());
-    let when =
-        changed.and_then(|change| change.when()).map(|when| format!(" {when}")).unwrap_or_default();
-    let title =
-        reason.map_or_else(|| "nothing changed".into(), |reason| format!("{}{when}", reason.what));
-    let mut graph = FlowGraph::new(title);
-    let parts = changed.map_or(&[][..], |change| &change.parts);
-    let total_ns = |part: &ChangedPart| part.more_ns as f64 * part.calls as f64;
-    let max_ns = parts.first().map_or(0.0, total_ns);
-    let parts: Vec<&ChangedPart> =
-        parts.iter().filter(|part| total_ns(part) >= max_ns * PART_MIN).collect();
-    let mut nodes = BTreeMap::new();
-    for name in calls.iter().flat_map(|call| [&call.from, &call.to]) {
-        nodes.entry(name.as_str()).or_insert_with(|| {
-            let is_own = |part: &&&ChangedPart| {
-                part.to.is_none() && (part.service == *name || part.operation == *name)
-            };
-            // A finding without timings applies to its service.
-            let is_reason = reason.is_some_and(|reason| {
-                parts.is_empty() && reason.what.split(' ').next() == Some(name.as_str())
-            });
-            let part = parts.iter().find(is_own);
-            let mut node = FlowNode {
-                identity: name.clone(),
-                title: name.clone(),
-                note: part.map(|part| increase(part)).or(is_reason.then(|| "changed".to_owned())),
-                ..FlowNode::default()
-            };
-            if node.note.is_some() {
-                node.provenance = Provenance::Slower;
-            }
-            graph.add_node(node)
-        });
-    }
-    for call in calls {
-        let (Some(from), Some(to)) = (nodes.get(&*call.from), nodes.get(&*call.to)) else {
-            continue;
-        };
-        let mut edge = FlowEdge::new(EdgeKind::Call);
-        edge.count = call.calls;
-        let transit = parts.iter().find(|part| {
-            part.service == call.from && part.to.as_ref().is_some_and(|to| *to == call.to)
-        });
-        if let Some(transit) = transit {
-            edge.provenance = Provenance::Slower;
-            edge.words.push(format!("{} in transit", increase(transit)));
+/// Writes the call flow of `traces`, which `name` describes.
+pub(super) fn write(
+    path: &Path,
+    traces: &TraceSet,
+    findings: &[Finding],
+    name: String,
+) -> Result<()> {
+    let mut options = CallFlowOptions::default();
+    options.spans.title = name;
+    let flow = CallFlow::new(traces, findings, &options)?;
+    PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)?;
+    note!("wrote {}", path.display());
+    Ok(())
+}
+
+/// Returns the spans to draw, and a name for them. An input that exceeded the window is read again,
+/// for the traces `wanted` and a uniform sample of the others.
+pub(super) fn spans<'a>(
+    explained: &'a Explained,
+    inputs: &[&str],
+    wanted: &HashSet<TraceId>,
+) -> Result<(Cow<'a, TraceSet>, String)> {
+    let mut name = match inputs {
+        [first, _, _, _, ..] => format!("{} and {} more", short_name(first), inputs.len() - 1),
+        few => few.iter().map(|input| short_name(input)).collect::<Vec<_>>().join(", "),
+    };
+    let traces = match &explained.whole {
+        Some(traces) => Cow::Borrowed(traces),
+        None => {
+            let one_in = explained.spans.div_ceil(MAX_SPANS).max(1);
+            name = format!("a sample of {name}");
+            Cow::Owned(read_again(inputs, wanted, one_in)?)
         }
-        graph.add_edge(*from, *to, edge);
+    };
+    if traces.spans.iter().all(|span| span.has(Key::LogEvent)) {
+        let reason = "the input has only events and metrics of nodes, and no request to draw";
+        return Err(Usage(format!("-o: {reason}; -f markdown writes the report")).into());
     }
-    graph
+    Ok((traces, name))
 }
 
-fn increase(part: &ChangedPart) -> String {
-    format!("+{}", write_duration(part.more_ns))
+/// Rereads the inputs for the traces `wanted`, and for one in `one_in` of the others.
+fn read_again(inputs: &[&str], wanted: &HashSet<TraceId>, one_in: u64) -> Result<TraceSet> {
+    if inputs.contains(&"-") {
+        let reason = "an input larger than --window is read twice, so it must be a file";
+        return Err(Usage(format!("-o: {reason}")).into());
+    }
+    // Fibonacci hashing, since some tracers number their traces.
+    let hash =
+        |id: TraceId| ((id.0 ^ (id.0 >> 64)) as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
+    let mut kept = TraceSet::default();
+    let mut open = Inputs::open(inputs, usize::MAX, &Threads::default())?;
+    while let Some(mut batch) = open.next_batch()? {
+        batch.spans.retain(|span| {
+            wanted.contains(&span.trace_id) || hash(span.trace_id).is_multiple_of(one_in)
+        });
+        if !batch.spans.is_empty() {
+            kept.append(batch);
+        }
+        if kept.spans.len() as u64 > 2 * MAX_SPANS {
+            note!("-o: only the first {} spans are drawn", kept.spans.len());
+            break;
+        }
+    }
+    raftlens_tracer::explain::clocks::correct(&mut kept);
+    Ok(kept)
 }

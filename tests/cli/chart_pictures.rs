@@ -1,4 +1,5 @@
-//! Checks that the SVG next to each chart in `dot/` matches what `raftlens` draws now.
+//! Checks that the SVG next to each chart in `dot/`, and the README's call flow, match what
+//! `raftlens` draws now.
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) regenerates
 //! them. Review the diff.
@@ -26,18 +27,43 @@ fn drawn(chart: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+fn assert_is_current(picture: &Path, drawn: &str) {
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write(picture, drawn).unwrap();
+    }
+    let kept = fs::read_to_string(picture).unwrap_or_default();
+    assert!(kept == drawn, "{} differs: UPDATE_GOLDENFILES=1 writes it again", picture.display());
+}
+
+/// The run is that of the README's example, and the simulator repeats it exactly.
+#[test]
+fn the_call_flow_of_the_readme_is_up_to_date() {
+    let folder = tempfile::tempdir().unwrap();
+    let raftlens = |line: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+        let output = command.current_dir(folder.path()).args(line.split(' ')).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
+    };
+    raftlens("sim --inject quorum_network,apply_lag_replica --seeds 1 -o run");
+    let drawn = raftlens("draw run/seed-1.otlp.jsonl");
+    raftlens("slow run/seed-1.otlp.jsonl -o why.svg");
+    let why = fs::read_to_string(folder.path().join("why.svg")).unwrap();
+    assert!(why == drawn, "`slow -o` and `draw` draw different charts");
+    assert!(
+        drawn.contains("function wait finding") && drawn.contains(">quorum_network: "),
+        "{drawn}"
+    );
+    let picture = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/read-path.svg");
+    assert_is_current(&picture, &raftlens("draw run/seed-1.otlp.jsonl --no-script"));
+}
+
 #[test]
 fn committed_svgs_are_up_to_date() {
     let charts = files("dot");
     assert_eq!(charts.len(), 13);
     for chart in &charts {
-        let (picture, drawn) = (chart.with_extension("svg"), drawn(chart));
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            fs::write(&picture, &drawn).unwrap();
-        }
-        let kept = fs::read_to_string(&picture).unwrap_or_default();
-        let name = picture.display();
-        assert!(kept == drawn, "{name} differs: UPDATE_GOLDENFILES=1 writes it again");
+        assert_is_current(&chart.with_extension("svg"), &drawn(chart));
     }
     let of_charts: Vec<PathBuf> = charts.iter().map(|chart| chart.with_extension("svg")).collect();
     assert_eq!(files("svg"), of_charts, "a picture without a chart");

@@ -52,8 +52,10 @@ fn png_and_pdf_are_drawn_from_traces_and_charts() {
 #[test]
 fn heat_is_in_the_colours_and_in_the_legend() {
     let folder = inputs();
-    let plain = run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]));
+    let plain = run_ok(draw(folder.path(), &["trace.json", "--heat", "none"]));
     assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
+    let by_default = run_ok(draw(folder.path(), &["trace.json"]));
+    assert_eq!(by_default, run_ok(draw(folder.path(), &["trace.json", "--heat", "share"])));
     for measure in ["count", "p50", "p99", "share"] {
         let svg = run_ok(draw(folder.path(), &["trace.json", "-f", "svg", "--heat", measure]));
         let svg = String::from_utf8(svg).unwrap();

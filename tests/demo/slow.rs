@@ -69,7 +69,7 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let drawn = raftlens(&["slow", trace, "--threshold", "2ms", "-o", "charts"], folder.path());
     assert!(text(&drawn).contains("cause["));
     let chart = fs::read_to_string(folder.path().join("charts/read_index_late.svg")).unwrap();
-    assert!(chart.contains("heat4"));
+    assert!(chart.contains(">read_index_late: ") && chart.contains(" wait"), "{chart}");
 }
 
 /// Sequential stages of 10, 50, 30 and 10 microseconds.

@@ -27,12 +27,14 @@
 //! call.record(12_300); // nanoseconds
 //! graph.add_edge(propose, inspect, call);
 //! let svg = draw(&graph, &DrawOptions::default())?;
-//! assert!(svg.contains("12.3 / 12.3 µs"));
+//! assert!(svg.contains("12.3 µs"));
 //! # Ok::<(), raftlens_viz::DrawError>(())
 //! ```
 //!
+//! [`CallFlow`] is the chart of traces that the command line draws, with their first finding marked.
+//!
 //! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
-//! diffs and checks it; `layout` assigns coordinates; `output` renders it. `dot` reads and writes
+//! diffs and checks it; `call_flow` adds the report; `layout` assigns coordinates; `output` renders it. `dot` reads and writes
 //! the DOT language, and `page` is the web page of `raftlens view`.
 //!
 //! The crate is independent of Raft and of how spans are recorded.
@@ -51,6 +53,8 @@
 //! Additional classes:
 //!
 //! - `wrong`; `target`, `external` and `wait` for those nodes
+//! - `finding` for the nodes, edges and labels that a [`CallFlow`] marks, and `main` for the edges
+//!   that lead there; `plot` for its latency plot
 //! - `end` for an edge endpoint label
 //! - `faint` for elements that a measured run never executed
 //! - `heat0` to `heat4` ([`Heat`])
@@ -59,12 +63,13 @@
 //!
 //! `data-seen` lists the views that contain an element ([`Presence`]). Every colour is a CSS variable
 //! on `.raftlens-chart` that a page can override: `--ground`, `--ink`, `--quiet`, `--call`,
-//! `--data`, `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so
+//! `--data`, `--finding`, `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so
 //! on for each kind, `--heat0-fill`, `--heat0-line` and so on. Nodes appear in the file, and
 //! receive keyboard focus, in reading order.
 
 #![forbid(unsafe_code)]
 
+mod call_flow;
 mod change;
 mod deprecated;
 mod dot;
@@ -74,6 +79,7 @@ mod layout;
 mod output;
 pub mod page;
 
+pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn};
 #[cfg(feature = "source")]
 pub use change::check;
 pub use change::collapse::{

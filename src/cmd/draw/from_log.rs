@@ -12,7 +12,7 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
-use super::{DrawArgs, HeatArg};
+use super::DrawArgs;
 use crate::output::note;
 use crate::overlay;
 use crate::report::figures;
@@ -43,7 +43,7 @@ pub(super) fn draw(
     let logged = FlowGraph::from_trace(&timings, &Options::default())?;
     let graph = overlay::merged_log(&title, charts, &logged)?;
     report_log_coverage(&graph, &timings);
-    let heat = if args.heat == HeatArg::None { Heat::Share } else { args.heat.into() };
+    let heat = args.heat.map_or(Heat::Share, Heat::from);
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
 }

@@ -39,7 +39,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
     let trace_only_options = [
         ("an input", !args.input().is_empty()),
         ("--trace-id", args.trace_id.is_some()),
-        ("--heat", args.heat != HeatArg::None && args.trace.is_none()),
+        ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
         bail!(Usage(format!(

@@ -14,7 +14,9 @@ use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::{CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous};
+use raftlens_viz::{
+    CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous,
+};
 
 use crate::cmd::Usage;
 use crate::help;
@@ -23,7 +25,7 @@ use crate::input_names::{short_name, source_name};
 use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::report::figures;
-use crate::{charts, overlay, trace_id};
+use crate::{analysis, charts, overlay, trace_id};
 #[cfg(not(feature = "source"))]
 use from_source as source_parts;
 
@@ -105,9 +107,10 @@ pub(crate) struct DrawArgs {
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
     previous: Option<PathBuf>,
-    /// Colour nodes and edges by this measure. Nodes are coloured by self time.
-    #[arg(long, value_name = "MEASURE", default_value = "none", help_heading = help::IN_TRACE)]
-    heat: HeatArg,
+    /// Shade nodes by this measure. The default for a trace is its share of the critical path; p50 and
+    /// p99 are those of self time.
+    #[arg(long, value_name = "MEASURE", help_heading = help::IN_TRACE)]
+    heat: Option<HeatArg>,
     #[command(flatten)]
     picture: PictureArgs,
 }
@@ -138,6 +141,11 @@ impl DrawArgs {
         self.from.as_deref().unwrap_or(&self.input)
     }
 
+    /// Returns the measure that shades `graph`.
+    fn heat(&self, graph: &FlowGraph) -> Heat {
+        self.heat.map_or(if graph.is_report() { Heat::Share } else { Heat::None }, Heat::from)
+    }
+
     /// Reads all inputs, joining logged requests to their spans.
     fn traces(&self) -> Result<TraceSet> {
         let inputs: Vec<&str> =
@@ -165,42 +173,56 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         return draw_dot(args);
     }
     let mut traces = args.traces()?;
-    let trace_id = args.trace_id.as_deref();
-    let trace_id =
-        trace_id.map(|overlay_inputs| trace_id::find(&traces, overlay_inputs)).transpose()?;
+    let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
     if !charts.is_empty()
         && let Some(code) = from_log::draw(args, &charts, &traces, trace_id)?
     {
         return Ok(code);
     }
+    let spans =
+        Options { title: default_title(args), trace_id, root: args.root.clone(), boxes: None };
+    if !charts.is_empty() && !args.picture.is_dir() {
+        return draw_documented(args, &charts, &traces, spans);
+    }
+    let is_selection = trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
+    let findings = analysis::explain(&mut traces, is_selection);
     tell_nodes_apart(&mut traces);
-    let title = args.picture.title.clone().or_else(|| match charts.as_slice() {
-        [chart] => Some(chart.title.clone()),
-        _ => None,
-    });
-    let options = Options {
-        title: title.unwrap_or_else(|| default_title(args)),
-        trace_id,
-        root: args.root.clone(),
-        boxes: (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect()),
-    };
+    let mut options = CallFlowOptions::default();
+    let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
+    options.spans = Options { boxes, ..spans };
+    options.title.clone_from(&args.picture.title);
+    (options.max_nodes, options.max_depth) = (args.max_nodes, args.depth);
+    options.expand.clone_from(&args.expand);
     if args.picture.is_dir() {
-        return operations::draw_each(args, &traces, &options);
+        return operations::draw_each(args, &traces, &findings, &options);
     }
-    let mut graph =
-        FlowGraph::from_trace(&traces, &options).with_context(|| source_name(args.input()))?;
-    if let [name] = &args.chart[..] {
-        charts::annotate(&mut graph, name)?;
-    }
+    write_chart(args, &operations::call_flow(args, &traces, &findings, &options)?)
+}
+
+/// Draws the nodes of documented charts as the traces recorded them.
+fn draw_documented(
+    args: &DrawArgs,
+    charts: &[Chart],
+    traces: &TraceSet,
+    spans: Options,
+) -> Result<ExitCode> {
+    let title = args.picture.title.clone().unwrap_or_else(|| match charts {
+        [chart] => chart.title.clone(),
+        _ => spans.title.clone(),
+    });
+    let boxes = Some(charts.iter().flat_map(charts::node_ids).collect());
+    let options = Options { title, boxes, ..spans };
+    let reference = match &args.chart[..] {
+        [name] => charts::reference(name)?,
+        _ => None,
+    };
+    let graph = match reference {
+        Some(reference) => FlowGraph::from_documented(traces, &reference, &options),
+        None => FlowGraph::from_trace(traces, &options),
+    };
+    let graph = graph.with_context(|| source_name(args.input()))?;
     // An explicit chart is drawn with all of its nodes.
-    let default_max_nodes = if charts.is_empty() { DEFAULT_MAX_NODES } else { usize::MAX };
-    let is_chosen = options.trace_id.is_some() || options.root.is_some() || !charts.is_empty();
-    if is_chosen || graph.node_count() <= args.max_nodes.unwrap_or(default_max_nodes) {
-        return write_chart(args, &collapse(args, graph, default_max_nodes)?);
-    }
-    // A graph this large mixes several operations: draw the largest and list the others.
-    let graph = operations::largest(args, &traces, options)?.unwrap_or(graph);
-    write_chart(args, &collapse(args, graph, default_max_nodes)?)
+    write_chart(args, &collapse(args, graph, usize::MAX)?)
 }
 
 /// Collapses the graph to `--max-nodes`, or `default_max_nodes` by default, and reports what was collapsed.
@@ -223,25 +245,31 @@ pub(crate) fn collapse(
         false => graph.collapsed_until_legible(&options),
     };
     let collapsed = collapsed.map_err(|error| Usage(format!("--expand: {error}")))?;
-    if let Some(options) =
-        collapsed.collapsed_groups().iter().max_by_key(|options| options.members.len())
-    {
-        let retained = collapsed.node_count() - collapsed.collapsed_groups().len();
-        note!(
-            "drew {retained} of {} nodes and collapsed the rest into {} \
-             (--expand {:?} expands one, --max-nodes {} all)",
-            graph.node_count(),
-            figures::count(collapsed.collapsed_groups().len(), "group"),
-            options.name,
-            graph.node_count()
-        );
-    }
+    note_collapsed(&collapsed, graph.node_count());
     Ok(collapsed)
+}
+
+/// Reports what was collapsed of a graph of `node_count` nodes.
+fn note_collapsed(collapsed: &FlowGraph, node_count: usize) {
+    let groups = collapsed.collapsed_groups();
+    let retained = collapsed.node_count() - groups.len();
+    match groups.iter().max_by_key(|group| group.members.len()) {
+        Some(largest) => note!(
+            "drew {retained} of {node_count} nodes and collapsed the rest into {} \
+             (--expand {:?} expands one, --max-nodes {node_count} all)",
+            figures::count(groups.len(), "group"),
+            largest.name
+        ),
+        None if retained < node_count => {
+            note!("drew {retained} of {node_count} nodes (--max-nodes {node_count} draws all)");
+        }
+        None => {}
+    }
 }
 
 fn write_chart(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
     let previous = args.previous.as_deref().map(|path| previous(path, graph)).transpose()?;
-    args.picture.write(graph, args.heat.into(), previous)?;
+    args.picture.write(graph, args.heat(graph), previous)?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -262,7 +290,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
         ("--trace-id", args.trace_id.is_some()),
         ("--root", args.root.is_some()),
         ("--chart", !args.chart.is_empty()),
-        ("--heat", args.heat != HeatArg::None),
+        ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None)),
         ("another input", !args.more.is_empty()),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {

@@ -12,13 +12,7 @@ impl FlowGraph {
     /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph
     /// read from DOT. A node is matched by its attribute `id`, or else by its name.
     pub fn annotate_from(&mut self, reference: &FlowGraph) {
-        let identity = |id: NodeId| {
-            let node = reference.node(id);
-            node.authored
-                .as_ref()
-                .and_then(|authored| value(&authored.attributes, "id"))
-                .unwrap_or(&node.identity)
-        };
+        let identity = |id: NodeId| documented_identity(reference, id);
         let documented: HashMap<&str, NodeId> =
             reference.nodes().map(|(id, _)| (identity(id), id)).collect();
         for id in (0..self.node_count()).map(NodeId::new) {
@@ -49,6 +43,15 @@ impl FlowGraph {
             self.annotations.legend.push("1, 2, 3: call order".to_owned());
         }
     }
+}
+
+/// Returns the identity of a node of a chart read from DOT: its attribute `id`, or else its name.
+pub(crate) fn documented_identity(reference: &FlowGraph, id: NodeId) -> &str {
+    let node = reference.node(id);
+    node.authored
+        .as_ref()
+        .and_then(|authored| value(&authored.attributes, "id"))
+        .unwrap_or(&node.identity)
 }
 
 fn value<'a>(attributes: &'a [DotAttribute], name: &str) -> Option<&'a str> {

@@ -1,10 +1,11 @@
 //! Graph transformations between input and output: collapse, diff, merge, and checking a chart
 //! against code and runs.
 
-mod annotate;
+pub(crate) mod annotate;
 #[cfg(feature = "source")]
 pub mod check;
 pub(crate) mod collapse;
 pub mod diff;
 #[cfg(feature = "source")]
 pub mod merge;
+mod waits;

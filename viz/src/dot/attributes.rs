@@ -6,7 +6,7 @@ use super::syntax::Attributes;
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, Tone,
+    ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
 };
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
@@ -74,7 +74,8 @@ pub(super) fn for_cluster(title: &str, path: &[String]) -> Attributes {
 }
 
 /// A node's attributes: identity, link, and style by kind.
-pub(super) fn for_node(graph: &FlowGraph, node: &FlowNode, source_url: Option<&str>) -> Attributes {
+pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) -> Attributes {
+    let node = graph.node(id);
     let mark = graph.annotations.mark(&node.identity);
     let appearance = mark.map_or(style::effective_node_style(node), style::mark_style);
     let (class, shape, style) = match &node.kind {
@@ -100,7 +101,24 @@ pub(super) fn for_node(graph: &FlowGraph, node: &FlowNode, source_url: Option<&s
     if let Some(link) = source_link(node, source_url) {
         attributes.push(("URL", quoted(&link)));
     }
+    if graph.emphasis.finding_nodes.contains(&id) {
+        accent(&mut attributes);
+    }
     attributes
+}
+
+/// Gives a node or an edge the class and the colours of a finding.
+pub(super) fn accent(attributes: &mut Attributes) {
+    attributes.retain(|(name, _)| *name != "penwidth");
+    for (name, value) in attributes.iter_mut() {
+        match *name {
+            "class" => *value = quoted(&format!("{} finding", value.trim_matches('"'))),
+            "color" => *value = quoted(style::FINDING.stroke.light),
+            "fillcolor" => *value = quoted(style::FINDING.fill.light),
+            _ => {}
+        }
+    }
+    attributes.push(("penwidth", quoted(&style::BOLD_WIDTH.to_string())));
 }
 
 /// Title and measurements, or for a record its title and a row with a port for each field.

@@ -54,8 +54,7 @@ impl Writer<'_> {
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
         for id in &members[parent].nodes {
-            let attributes =
-                attributes::for_node(self.graph, self.graph.node(*id), self.source_url);
+            let attributes = attributes::for_node(self.graph, *id, self.source_url);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
         for index in &members[parent].clusters {
@@ -77,6 +76,9 @@ impl Writer<'_> {
             let from_port = names::port_name(tail, edge.from_port.as_deref());
             let to_port = names::port_name(head, edge.to_port.as_deref());
             let mut attributes = attributes::for_edge(edge, (tail, head), shares[id.index()]);
+            if self.graph.emphasis.finding_edges.contains(&id) {
+                attributes::accent(&mut attributes);
+            }
             let head_label = self.graph.head_label(from, to, edge);
             attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));
             syntax::edge(

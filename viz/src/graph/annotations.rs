@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use crate::graph::emphasis::ReportSummary;
+
 /// Hints that refer to nodes and clusters by name, so they survive selection and collapsing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Annotations {
@@ -20,6 +22,10 @@ pub(crate) struct Annotations {
     pub(crate) legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.
     pub(crate) warnings: Vec<String>,
+    /// The subtitle and plot of a chart that carries a report.
+    pub(crate) report: Option<Box<ReportSummary>>,
+    /// The total duration of the drawn requests, in nanoseconds; zero if it is not known.
+    pub(crate) total_ns: u128,
 }
 
 /// A role that changes the style of a node.

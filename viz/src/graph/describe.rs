@@ -1,7 +1,7 @@
 //! Label and tooltip text for nodes and edges, shared by all output formats.
 
 use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeKind};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::provenance::{Presence, Provenance};
 use crate::graph::text::{has_right_to_left, printable};
 use crate::graph::units;
@@ -23,6 +23,7 @@ pub(crate) fn measurement_line(node: &FlowNode) -> Option<String> {
     }
     let calls = format!("{}×", units::count(node.calls));
     match units::p50_p99(&node.latency) {
+        Some(time) if node.calls == 1 => Some(time),
         Some(times) => Some(format!("{calls} · {times}")),
         None => Some(calls),
     }
@@ -36,6 +37,21 @@ pub(crate) fn edge_label(edge: &FlowEdge) -> Vec<String> {
     }
     lines.push(format!("{}×", units::count(edge.count)));
     lines.extend(units::p50_p99(&edge.latency));
+    lines
+}
+
+/// Like [`edge_label`], without the figures that the edge's head shows: the count of an edge that
+/// brings all its calls, and the latency of a call.
+pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -> Vec<String> {
+    let (edge, head) = (graph.edge(id), graph.node(head));
+    let mut lines: Vec<String> = edge.words.iter().map(|line| truncate(line)).collect();
+    if edge.count > 0 && edge.count != head.calls {
+        lines.push(format!("{}×", units::count(edge.count)));
+    }
+    let is_on_head = edge.kind == EdgeKind::Call && head.calls > 0;
+    if edge.count > 0 && !is_on_head && !graph.timings.untimed_edges.contains(&id) {
+        lines.extend(units::p50_p99(&edge.latency));
+    }
     lines
 }
 
@@ -119,6 +135,9 @@ fn provenance_line(provenance: Provenance, seen: Option<Presence>) -> Option<Str
 fn latency_line(count: u64, verb: &str, latency: &crate::graph::latency::Latency) -> String {
     let frequency = format!("{verb} {}×", units::count(count));
     match (latency.p50_ns(), latency.p99_ns()) {
+        (Some(only), _) if latency.count() == 1 => {
+            format!("{frequency}, {}", units::duration(only))
+        }
         (Some(p50), Some(p99)) => {
             format!("{frequency}, p50 {}, p99 {}", units::duration(p50), units::duration(p99))
         }

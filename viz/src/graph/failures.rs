@@ -19,14 +19,11 @@ pub(crate) fn with_error_rates(graph: &FlowGraph) -> Option<FlowGraph> {
     let mut labelled = graph.clone();
     for (id, node) in graph.nodes() {
         if let Some(line) = format_error_rate(graph.failures(id), node.calls) {
-            let note = &mut labelled.node_mut(id).note;
-            *note = Some(match note.take() {
-                Some(note) => format!("{note}\n{line}"),
-                None => line,
-            });
+            labelled.node_mut(id).add_note(line);
         }
     }
-    for (id, .., edge) in graph.edges() {
+    // The node already shows the rate of an edge that brings all of its calls.
+    for (id, _, _, edge) in graph.edges().filter(|edge| edge.3.count != graph.node(edge.2).calls) {
         if let Some(line) = format_error_rate(graph.edge_failures(id), edge.count) {
             labelled.edge_mut(id).words.push(line);
         }

@@ -15,6 +15,7 @@ pub use crate::graph::cluster::Cluster;
 pub(crate) use crate::graph::cluster::ClusterMembers;
 use crate::graph::collapsed_group::CollapsedGroup;
 pub use crate::graph::edge::{EdgeKind, FlowEdge};
+use crate::graph::emphasis::Emphasis;
 use crate::graph::geometry::Direction;
 pub use crate::graph::node::{FlowNode, NodeKind, Tone};
 use crate::graph::timings::Timings;
@@ -84,6 +85,7 @@ pub struct FlowGraph {
     failures: HashMap<NodeId, u64>,
     edge_failures: HashMap<EdgeId, u64>,
     pub(crate) timings: Timings,
+    pub(crate) emphasis: Emphasis,
     collapsed_groups: Vec<CollapsedGroup>,
     group_index: HashMap<NodeId, usize>,
 }
@@ -292,21 +294,22 @@ impl FlowGraph {
 
     /// Returns the subgraph induced by the nodes that `keep` accepts, in the same order.
     pub fn select(&self, mut keep: impl FnMut(&FlowNode) -> bool) -> FlowGraph {
+        self.subgraph(self.nodes().filter(|(_, node)| keep(node)).map(|(id, _)| id))
+    }
+
+    /// Returns the subgraph induced by `ids`, with its nodes in that order.
+    pub(crate) fn subgraph(&self, ids: impl Iterator<Item = NodeId>) -> FlowGraph {
         let mut selected = self.empty_copy();
         let mut new_ids = vec![None; self.node_count()];
-        for (id, node) in self.nodes() {
-            if keep(node) {
-                let new_id = selected.add_node(node.clone());
-                selected.add_failures(new_id, self.failures(id));
-                selected.timings.merge_node(new_id, &self.timings, id);
-                new_ids[id.index()] = Some(new_id);
-            }
+        for id in ids {
+            let new_id = selected.add_node(self.node(id).clone());
+            selected.merge_node_data(new_id, self, id);
+            new_ids[id.index()] = Some(new_id);
         }
         for (id, from, to, edge) in self.edges() {
             if let (Some(from), Some(to)) = (new_ids[from.index()], new_ids[to.index()]) {
                 let new_id = selected.add_parallel_edge(from, to, edge.clone());
-                selected.add_edge_failures(new_id, self.edge_failures(id));
-                selected.timings.merge_edge(new_id, &self.timings, id);
+                selected.merge_edge_data(new_id, self, id);
             }
         }
         for group in &self.collapsed_groups {
@@ -316,6 +319,20 @@ impl FlowGraph {
         }
         selected.remap_ranks(&new_ids);
         selected
+    }
+
+    /// Adds the failures, timings and emphasis of node `from` in `other` to node `to`.
+    pub(crate) fn merge_node_data(&mut self, to: NodeId, other: &FlowGraph, from: NodeId) {
+        self.add_failures(to, other.failures(from));
+        self.timings.merge_node(to, &other.timings, from);
+        self.emphasis.merge_node(to, &other.emphasis, from);
+    }
+
+    /// Adds the failures, timings and emphasis of edge `from` in `other` to edge `to`.
+    pub(crate) fn merge_edge_data(&mut self, to: EdgeId, other: &FlowGraph, from: EdgeId) {
+        self.add_edge_failures(to, other.edge_failures(from));
+        self.timings.merge_edge(to, &other.timings, from);
+        self.emphasis.merge_edge(to, &other.emphasis, from);
     }
 
     /// Returns a copy with the graph-level data but no nodes or edges.

@@ -24,6 +24,8 @@ pub enum Heat {
 
 /// Minimum ratio between the hottest value and the bottom of the scale.
 const MIN_DYNAMIC_RANGE: f64 = 10.0;
+/// Minimum share of the critical paths that is shaded: less would round to 0%.
+const MIN_SHADED_SHARE: f64 = 0.005;
 /// Steps of the scale.
 pub(crate) const STEPS: usize = 5;
 
@@ -35,8 +37,21 @@ const fn color(light: &'static str, dark: &'static str) -> Color {
     Color { light, dark }
 }
 
-/// Fill and stroke of each step, coolest first. The steps are distinguishable by lightness alone.
-pub(crate) const SCALE: [(Color, Color); STEPS] = [
+/// Returns the fill and stroke of each step, coolest first. The steps are distinguishable by
+/// lightness alone. A chart that carries a report keeps the warm colours for its finding.
+pub(crate) fn scale(graph: &FlowGraph) -> &'static [(Color, Color); STEPS] {
+    if graph.is_report() { &QUIET_SCALE } else { &WARM_SCALE }
+}
+
+const QUIET_SCALE: [(Color, Color); STEPS] = [
+    pair(color("#eef4fa", "#25303c"), color("#7c93a8", "#6b8299")),
+    pair(color("#dde9f5", "#28394b"), color("#7290ad", "#6f8fae")),
+    pair(color("#cbdef0", "#2b425a"), color("#6488ac", "#769cc2")),
+    pair(color("#b9d2ea", "#2e4a68"), color("#557ea6", "#7fa9d4")),
+    pair(color("#a7c6e4", "#315376"), color("#44719d", "#8ab7e6")),
+];
+
+const WARM_SCALE: [(Color, Color); STEPS] = [
     pair(color("#fff8ef", "#2a2620"), color("#d9c7ae", "#6f6350")),
     pair(color("#ffeed7", "#3a2e1f"), color("#e2b070", "#94713f")),
     pair(color("#ffe0bb", "#4a341c"), color("#dc8b39", "#bd8238")),
@@ -47,7 +62,10 @@ pub(crate) const SCALE: [(Color, Color); STEPS] = [
 /// The heat step of every node and edge; `None` if not measured.
 pub(crate) struct HeatMap {
     heat: Heat,
+    pub(crate) scale: &'static [(Color, Color); STEPS],
     is_self_time: bool,
+    /// Whether the values are shares of the critical paths, from 0 to 1.
+    is_path_share: bool,
     nodes: Vec<f64>,
     edges: Vec<f64>,
     min: f64,
@@ -57,11 +75,14 @@ pub(crate) struct HeatMap {
 impl HeatMap {
     pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> HeatMap {
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
-        let node_value = |(id, node): (NodeId, &FlowNode)| {
-            value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency))
+        let is_path_share = heat == Heat::Share && graph.annotations.total_ns > 0;
+        let node_value = |(id, node): (NodeId, &FlowNode)| match is_path_share {
+            true => graph.time_share(id).filter(|share| *share >= MIN_SHADED_SHARE).unwrap_or(0.0),
+            false => value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency)),
         };
         // The callee's colour already shows a call's time, so the edge shows transit time.
         let edge_value = |(id, _, _, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| match edge.kind {
+            _ if is_path_share => 0.0,
             EdgeKind::Call if is_self_time => {
                 graph.transit_time(id).map_or(0.0, |transit| value(heat, edge.count, transit))
             }
@@ -73,7 +94,7 @@ impl HeatMap {
         let measured = nodes.iter().chain(&edges).copied().filter(|value| *value > 0.0);
         // Keep small differences small: the coolest step is well below the hottest value.
         let min = measured.fold(max / MIN_DYNAMIC_RANGE, f64::min);
-        HeatMap { heat, is_self_time, nodes, edges, min, max }
+        HeatMap { heat, scale: scale(graph), is_self_time, is_path_share, nodes, edges, min, max }
     }
 
     pub(crate) fn node_step(&self, index: usize) -> Option<usize> {
@@ -94,9 +115,14 @@ impl HeatMap {
             }
             Heat::P50 => format!("p50, {} to {}", units::duration(min), units::duration(max)),
             Heat::P99 => format!("p99, {} to {}", units::duration(min), units::duration(max)),
+            Heat::Share if self.is_path_share => "share of the critical path".to_owned(),
             Heat::Share => "share of total time".to_owned(),
         };
-        let text = if self.is_self_time { format!("self time: {text}") } else { text };
+        let text = if self.is_self_time && !self.is_path_share {
+            format!("self time: {text}")
+        } else {
+            text
+        };
         (self.max > 0.0).then_some(text)
     }
 

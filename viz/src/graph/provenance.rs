@@ -145,10 +145,11 @@ pub(crate) struct NotExecuted {
 
 impl NotExecuted {
     pub(crate) fn new(graph: &FlowGraph) -> NotExecuted {
-        let mut nodes: Vec<bool> =
-            graph.nodes().map(|(_, provenance)| provenance.calls == 0).collect();
+        let mut nodes: Vec<bool> = graph.nodes().map(|(_, node)| node.calls == 0).collect();
+        // No span records a data edge that is only documented, and a report has edges of its own.
+        let is_recordable = |id| !graph.timings.untimed_edges.contains(&id) && !graph.is_report();
         let mut edges: Vec<bool> =
-            graph.edges().map(|(.., provenance)| provenance.count == 0).collect();
+            graph.edges().map(|(id, .., edge)| edge.count == 0 && is_recordable(id)).collect();
         for (id, from, to, _) in graph.edges() {
             if !edges[id.index()] {
                 nodes[from.index()] = false;
@@ -158,8 +159,8 @@ impl NotExecuted {
         // In a merged graph, the provenance determines what was never executed.
         let never = |provenance: Provenance| provenance.is_dashed();
         if graph.is_merged() {
-            nodes = graph.nodes().map(|(_, provenance)| never(provenance.provenance)).collect();
-            edges = graph.edges().map(|(.., provenance)| never(provenance.provenance)).collect();
+            nodes = graph.nodes().map(|(_, node)| never(node.provenance)).collect();
+            edges = graph.edges().map(|(.., edge)| never(edge.provenance)).collect();
             return NotExecuted { nodes, edges };
         }
         // A chart without measurements is not a run that executed nothing.

@@ -5,7 +5,6 @@
 
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, Tone};
-use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 
 /// The requested font; text is measured with its metrics (those of Arial and Helvetica).
@@ -22,10 +21,22 @@ pub(crate) const TITLE_SIZE: f64 = 12.0;
 pub(crate) const NOTE_SIZE: f64 = 9.5;
 /// Font size of an edge label, in points.
 pub(crate) const EDGE_LABEL_SIZE: f64 = 9.0;
+/// Font size of measurements in a chart of spans, where they are most of the text, in points.
+const MEASUREMENT_SIZE: f64 = 10.5;
 /// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.
 pub(crate) const HEADING_SIZE: f64 = 17.0;
+
+/// Returns the font size of the notes and record fields of `graph`, in points.
+pub(crate) fn note_size(graph: &FlowGraph) -> f64 {
+    if graph.is_from_spans() { MEASUREMENT_SIZE } else { NOTE_SIZE }
+}
+
+/// Returns the font size of the edge labels of `graph`, in points.
+pub(crate) fn edge_label_size(graph: &FlowGraph) -> f64 {
+    if graph.is_from_spans() { MEASUREMENT_SIZE } else { EDGE_LABEL_SIZE }
+}
 
 /// A colour with light-mode and dark-mode variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,6 +107,18 @@ pub(crate) const ERROR: NodeStyle = NodeStyle {
     stroke: color("#c62828", "#ef6b62"),
 };
 
+/// The one accent: the style of the node or edge that a finding names.
+pub(crate) const FINDING: NodeStyle = NodeStyle {
+    class: "finding",
+    name: "finding",
+    fill: color("#ffe8d9", "#4a2410"),
+    stroke: color("#c2410c", "#fb923c"),
+};
+/// Stroke width of a finding and of the main path, in points.
+pub(crate) const BOLD_WIDTH: f64 = 2.6;
+/// Colour of the calls on the main path.
+pub(crate) const MAIN_PATH: Color = color("#33414e", "#cfd8e0");
+
 /// Style of an undocumented node.
 pub(crate) const UNDOCUMENTED: NodeStyle = NodeStyle {
     class: "undocumented",
@@ -126,9 +149,7 @@ pub(crate) fn mark_style(mark: Mark) -> NodeStyle {
     match mark {
         Mark::Target => NodeStyle { class: "target", name: "target", ..UNDOCUMENTED },
         Mark::External => NodeStyle { class: "external", name: "external function", ..FUNCTION },
-        Mark::Wait => {
-            NodeStyle { class: "wait", name: "wait", fill: SCALE[2].0, stroke: SCALE[2].1 }
-        }
+        Mark::Wait => NodeStyle { class: "wait", name: "wait", ..FUNCTION },
     }
 }
 
@@ -136,8 +157,7 @@ pub(crate) fn mark_style(mark: Mark) -> NodeStyle {
 pub(crate) fn mark_variable(mark: Mark) -> &'static str {
     match mark {
         Mark::Target => UNDOCUMENTED.class,
-        Mark::External => FUNCTION.class,
-        Mark::Wait => "heat2",
+        Mark::External | Mark::Wait => FUNCTION.class,
     }
 }
 
@@ -146,7 +166,7 @@ pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
     match mark {
         Mark::Target => ("stroke-width", "2.5"),
         Mark::External => ("stroke-dasharray", "3 3"),
-        Mark::Wait => ("stroke-width", "1.8"),
+        Mark::Wait => ("stroke-width", "1"),
     }
 }
 

@@ -1,15 +1,14 @@
 //! Additional timings of nodes and edges: self time, wait time and transit time.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
-use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
+use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
 /// A wait is drawn if it is at least 1/10 of its node's longest wait, and a transit time if it is
 /// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
-const SIGNIFICANCE_DIVISOR: u128 = 10;
+pub(crate) const SIGNIFICANCE_DIVISOR: u128 = 10;
 
 /// The additional times of a graph made from spans.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +18,16 @@ pub(crate) struct Timings {
     pub(crate) waits: HashMap<NodeId, BTreeMap<String, Latency>>,
     /// Transit times of calls between processes.
     pub(crate) transits: HashMap<EdgeId, Latency>,
+    /// Time on the critical paths of the drawn requests, in nanoseconds.
+    pub(crate) path_ns: HashMap<NodeId, u128>,
+    /// The identities of the wrappers that were collapsed into a node.
+    pub(crate) wrappers: HashMap<NodeId, Vec<String>>,
+    /// The total time from the start of the tail to the start of the head, in nanoseconds.
+    pub(crate) start_offsets_ns: HashMap<EdgeId, u128>,
+    /// Edges of span events. Their time is only the position of the event in its span.
+    pub(crate) untimed_edges: HashSet<EdgeId>,
+    /// Hand-offs from one trace to another.
+    pub(crate) cross_trace_edges: HashSet<EdgeId>,
 }
 
 impl Timings {
@@ -26,6 +35,12 @@ impl Timings {
     pub(crate) fn merge_node(&mut self, to: NodeId, other: &Timings, from: NodeId) {
         if let Some(times) = other.self_times.get(&from) {
             self.self_times.entry(to).or_default().merge(times);
+        }
+        if let Some(path_ns) = other.path_ns.get(&from) {
+            *self.path_ns.entry(to).or_default() += path_ns;
+        }
+        if let Some(wrappers) = other.wrappers.get(&from) {
+            self.wrappers.entry(to).or_default().extend_from_slice(wrappers);
         }
         for (name, times) in other.waits.get(&from).into_iter().flatten() {
             self.waits.entry(to).or_default().entry(name.clone()).or_default().merge(times);
@@ -37,6 +52,11 @@ impl Timings {
         if let Some(times) = other.transits.get(&from) {
             self.transits.entry(to).or_default().merge(times);
         }
+        if let Some(offset_ns) = other.start_offsets_ns.get(&from) {
+            *self.start_offsets_ns.entry(to).or_default() += offset_ns;
+        }
+        self.untimed_edges.extend(other.untimed_edges.contains(&from).then_some(to));
+        self.cross_trace_edges.extend(other.cross_trace_edges.contains(&from).then_some(to));
     }
 }
 
@@ -54,38 +74,16 @@ impl FlowGraph {
         self.timings.transits.get(&id)
     }
 
-    /// Adds a node for each significant wait that spans record in an attribute `wait.NAME_ns`, with an
-    /// edge from the function that records it.
-    pub fn add_wait_nodes(&mut self) {
-        let mut all: Vec<_> = std::mem::take(&mut self.timings.waits).into_iter().collect();
-        all.sort_unstable_by_key(|(id, _)| *id);
-        for (id, waits) in all {
-            let longest_ns = waits.values().map(Latency::sum_ns).max().unwrap_or(0);
-            let is_significant = |(_, times): &(String, Latency)| {
-                times.sum_ns() * SIGNIFICANCE_DIVISOR >= longest_ns
-            };
-            for (name, latency) in waits.into_iter().filter(is_significant) {
-                let waiting = self.node(id);
-                let title = format!("{} wait", name.replace('_', " "));
-                let identity = format!("{title} of {}", waiting.identity);
-                let (owner, calls) = (waiting.owner.clone(), latency.count());
-                self.annotations.marks.insert(identity.clone(), Mark::Wait);
-                let wait = self.add_node(FlowNode {
-                    identity,
-                    title,
-                    owner,
-                    calls,
-                    latency: latency.clone(),
-                    ..FlowNode::default()
-                });
-                self.timings.self_times.insert(wait, latency.clone());
-                self.add_edge(
-                    id,
-                    wait,
-                    FlowEdge { count: calls, latency, ..FlowEdge::new(EdgeKind::Call) },
-                );
-            }
-        }
+    /// Returns a node's share of the critical paths of all drawn requests, from 0 to 1.
+    pub(crate) fn time_share(&self, id: NodeId) -> Option<f64> {
+        let total_ns = self.annotations.total_ns;
+        let path_ns = self.timings.path_ns.get(&id).filter(|_| total_ns > 0)?;
+        Some(*path_ns as f64 / total_ns as f64)
+    }
+
+    /// Whether the latencies of nodes were measured from spans.
+    pub(crate) fn is_from_spans(&self) -> bool {
+        !self.timings.self_times.is_empty() || self.is_report()
     }
 
     /// Returns the graph with significant transit times as edge labels, or `None` if there are
@@ -97,7 +95,7 @@ impl FlowGraph {
                 transit.sum_ns() * SIGNIFICANCE_DIVISOR >= self.edge(*id).latency.sum_ns().max(1);
             if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
                 let graph = labelled.get_or_insert_with(|| self.clone());
-                graph.edge_mut(*id).words.push(format!("transit {times}"));
+                graph.edge_mut(*id).words.extend(["transit".to_owned(), times]);
             }
         }
         labelled

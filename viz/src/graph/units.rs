@@ -19,9 +19,17 @@ pub fn duration(nanoseconds: u64) -> String {
     format!("{} {}", unit.digits(nanoseconds), unit.name)
 }
 
-/// Median and 99th percentile, with one unit for both where that reads well.
+/// Median and 99th percentile, with one unit for both where that reads well. A single duration has
+/// no percentiles, and durations that are all zero have no text.
 pub(crate) fn p50_p99(latency: &Latency) -> Option<String> {
     let (p50, p99) = (latency.p50_ns()?, latency.p99_ns()?);
+    if p99 == 0 {
+        let max_ns = latency.quantile_ns(1.0).filter(|max_ns| *max_ns > 0)?;
+        return Some(format!("max {}", duration(max_ns)));
+    }
+    if latency.count() == 1 {
+        return Some(duration(p99));
+    }
     // Zero takes the unit of the other value.
     if Unit::for_duration(p50).name != Unit::for_duration(p99).name && p50 != 0 {
         return Some(format!("{} / {}", duration(p50), duration(p99)));
@@ -49,7 +57,7 @@ impl Unit {
     /// Formats the value with three significant digits, or as an integer in nanoseconds and above 100.
     fn digits(&self, nanoseconds: u64) -> String {
         let value = nanoseconds as f64 / self.nanoseconds;
-        if self.nanoseconds == 1.0 || value >= 99.95 {
+        if self.nanoseconds == 1.0 || nanoseconds == 0 || value >= 99.95 {
             with_thousands_separators(value.round() as u64)
         } else if value >= 9.995 {
             format!("{value:.1}")
@@ -111,7 +119,12 @@ mod tests {
     fn one_unit_where_both_fit() {
         let mut latency = Latency::new();
         assert_eq!(p50_p99(&latency), None);
-        for duration in [12_000, 12_000, 80_000] {
+        let mut single = Latency::new();
+        single.record(0);
+        assert_eq!(p50_p99(&single), None);
+        latency.record(12_000);
+        assert_eq!(p50_p99(&latency).unwrap(), "12.0 µs");
+        for duration in [12_000, 80_000] {
             latency.record(duration);
         }
         assert_eq!(p50_p99(&latency).unwrap(), "12.0 / 80.0 µs");

@@ -3,13 +3,12 @@
 use thiserror::Error;
 
 use crate::dot;
-use crate::graph::failures;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::layout::{
     self, CallTree, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph,
-    place_to_fit,
 };
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
+use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
 use crate::output::mermaid;
 use crate::output::svg;
@@ -37,7 +36,7 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
         (Engine::Embedded, ChartKind::Flow)
             if graph.direction().is_none() && options.previous.is_none() =>
         {
-            draw_placed(graph, options, &|sized| place_to_fit(&Embedded, sized))
+            draw_placed(graph, options, &place_on_screen)
         }
         (Engine::Embedded, ChartKind::Flow) => draw_with(graph, options, &Embedded),
         (Engine::Embedded, ChartKind::Time) => draw_with(graph, options, &Lanes),
@@ -54,19 +53,16 @@ pub fn draw_with(
     options: &DrawOptions,
     engine: &dyn Layout,
 ) -> Result<String, DrawError> {
-    draw_placed(graph, options, &|sized| engine.place(sized))
+    draw_placed(graph, options, &|_, sized| engine.place(sized))
 }
 
 fn draw_placed(
     graph: &FlowGraph,
     options: &DrawOptions,
-    layout: &dyn Fn(&mut SizedGraph) -> Result<Placed, LayoutError>,
+    layout: &dyn Fn(&FlowGraph, &mut SizedGraph) -> Result<Placed, LayoutError>,
 ) -> Result<String, DrawError> {
     let source_url = options.source_url.as_deref();
-    let with_errors = failures::with_error_rates(graph);
-    let graph = with_errors.as_ref().unwrap_or(graph);
-    let labelled = graph.with_transit_labels();
-    let graph = labelled.as_ref().unwrap_or(graph);
+    let graph = &*graph.labelled();
     if options.format == Format::Dot {
         return Ok(dot::write(graph, source_url));
     }
@@ -82,7 +78,7 @@ fn draw_placed(
         }
         hints.previous = previous.positions(graph, hints.direction);
     }
-    let placed = layout(&mut scene.sized)?;
+    let placed = layout(graph, &mut scene.sized)?;
     Ok(match options.format {
         Format::LayoutJson => layout::layout_json(&scene.sized, &placed, &dot::node_names(graph)),
         Format::Svg | Format::Dot | Format::Mermaid => svg::write(graph, &scene, &placed, options),

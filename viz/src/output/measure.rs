@@ -5,11 +5,12 @@ pub(crate) mod end_labels;
 mod hints;
 pub(crate) mod polygons;
 
+use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    ChartKind, Cluster, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
+    ChartKind, Cluster, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
 };
-use crate::graph::style::{CLUSTER_SIZE, EDGE_LABEL_SIZE, NOTE_SIZE, TITLE_SIZE};
+use crate::graph::style::{self, CLUSTER_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
     Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
@@ -100,18 +101,26 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,
     };
-    for ((_, node), cluster) in graph.nodes().zip(node_clusters) {
+    let note_size = style::note_size(graph);
+    for ((id, node), cluster) in graph.nodes().zip(node_clusters) {
         let (sized, text) = match &node.authored {
             Some(authored) => {
-                let notes = notes(node, max_width);
+                let notes = notes(node, note_size, max_width);
                 let (sized, cells) = cells::authored(authored, &notes);
                 let text =
                     NodeText { title: Vec::new(), notes, fields: Vec::new(), cells: Some(cells) };
                 (sized, text)
             }
             None => {
-                let text = node_text(node, max_width);
-                (sized_node(&text, &node.kind), text)
+                let mut text = node_text(node, note_size, max_width);
+                if graph.emphasis.finding_nodes.contains(&id) {
+                    text.title.iter_mut().for_each(embolden);
+                }
+                let mut sized = sized_node(&text, &node.kind);
+                if graph.annotations.mark(&node.identity) == Some(Mark::Wait) {
+                    sized.size.width += 2.0 * SHAPE_PADDING;
+                }
+                (sized, text)
             }
         };
         scene.sized.boxes.push(SizedNode { cluster, ..sized });
@@ -120,18 +129,29 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
     ports.resize_with(graph.node_count(), Ports::default);
-    for (_, from, to, edge) in graph.edges() {
+    let label_size = style::edge_label_size(graph);
+    for (id, from, to, edge) in graph.edges() {
+        let label = describe::distinct_edge_label(graph, id, to);
         let lines =
-            if duplicates_head_label(graph.node(to), edge) { Vec::new() } else { edge_lines(edge) };
+            label.iter().map(|line| Line::truncated(line, label_size, NODE_TEXT_WIDTH)).collect();
         let (ends, lines) = end_labels::split(graph, (from, to), edge, lines);
         widen_ranks(&mut scene.sized.hints, &ends);
         scene.end_labels.push(ends);
-        let sized = sized_edge(graph, (from, to), edge, &lines);
+        let mut sized = sized_edge(graph, (from, to), edge, &lines);
+        sized.hints = graph.emphasis.routing.get(&id).copied().unwrap_or(sized.hints);
         scene.sized.arrows.push(sized);
         authored_ends(&mut scene, &mut ports, (from, to), edge, &clusters);
         scene.edges.push(lines);
     }
     scene
+}
+
+/// Widens a measured line to its width in bold type.
+pub(crate) fn embolden(line: &mut Line) {
+    /// Arial Bold is this much wider than Arial, on English text.
+    const BOLD_WIDENING: f64 = 1.07;
+    line.width *= BOLD_WIDENING;
+    line.max_width *= BOLD_WIDENING;
 }
 
 /// Widens the rank separation to fit the labels at both ends of an edge.
@@ -176,30 +196,30 @@ fn authored_ends(
 }
 
 /// Returns the measurement and note lines below a node's title.
-fn notes(node: &FlowNode, max_width: f64) -> Vec<Line> {
+fn notes(node: &FlowNode, size: f64, max_width: f64) -> Vec<Line> {
     // Measurements always fit one line; notes may wrap.
     let measured = describe::measurement_line(node);
     let mut lines: Vec<Line> =
-        measured.iter().map(|line| Line::truncated(line, NOTE_SIZE, max_width)).collect();
+        measured.iter().map(|line| Line::truncated(line, size, max_width)).collect();
     for note in node.note.iter().flat_map(|note| note.split('\n')) {
-        lines.extend(wrap(note, NOTE_SIZE, max_width, MAX_NOTE_LINES));
+        lines.extend(wrap(note, size, max_width, MAX_NOTE_LINES));
     }
     lines
 }
 
-fn node_text(node: &FlowNode, max_width: f64) -> NodeText {
+fn node_text(node: &FlowNode, note_size: f64, max_width: f64) -> NodeText {
     let fields = match &node.kind {
         NodeKind::Struct { fields } => fields.as_slice(),
         NodeKind::Function | NodeKind::Variable | NodeKind::Case => &[],
     };
     NodeText {
         title: wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES),
-        notes: notes(node, max_width),
+        notes: notes(node, note_size, max_width),
         cells: None,
         fields: fields
             .iter()
             .take(MAX_FIELDS)
-            .map(|field| Line::truncated(field, NOTE_SIZE, NODE_TEXT_WIDTH))
+            .map(|field| Line::truncated(field, note_size, NODE_TEXT_WIDTH))
             .collect(),
     }
 }
@@ -225,17 +245,6 @@ fn sized_node(text: &NodeText, kind: &NodeKind) -> SizedNode {
         ports: (0..text.fields.len()).map(port).collect(),
         ..SizedNode::default()
     }
-}
-
-/// Whether an edge's label would duplicate its head's, because all calls came by this edge.
-fn duplicates_head_label(callee: &FlowNode, edge: &FlowEdge) -> bool {
-    let is_call = edge.kind == EdgeKind::Call && edge.words.is_empty();
-    is_call && edge.count > 0 && edge.count == callee.calls
-}
-
-fn edge_lines(edge: &FlowEdge) -> Vec<Line> {
-    let label = describe::edge_label(edge);
-    label.iter().map(|line| Line::truncated(line, EDGE_LABEL_SIZE, NODE_TEXT_WIDTH)).collect()
 }
 
 fn sized_edge(

@@ -30,6 +30,14 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         out.push_str(&format!("  {}\n", edge_statement(from, to, edge)));
     }
     write_styles(graph, &mut out);
+    let accent = style::FINDING;
+    for id in &graph.emphasis.finding_nodes {
+        let (fill, stroke) = (accent.fill.light, accent.stroke.light);
+        out.push_str(&format!(
+            "  style b{} fill:{fill},stroke:{stroke},stroke-width:3px\n",
+            id.index()
+        ));
+    }
     for (id, node) in graph.nodes() {
         if let Some(link) = source_link(node, source_url) {
             let tooltip = quoted(&describe::node_tooltip(node).join(", "));

@@ -1,6 +1,7 @@
 //! The laid-out call graph: the nodes, collapsed groups and edges of `raftlens draw`, sized for the
 //! page.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Write as _;
@@ -8,17 +9,21 @@ use std::fmt::Write as _;
 use raftlens_tracer::operation_names::{OperationName, shape};
 use raftlens_tracer::sorting::Order as _;
 
+use super::Page;
 use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
 use super::operations::{Count, EdgeType, Operation, Operations};
 use super::values::truncate;
+use crate::call_flow::{CallFlow, CallFlowOptions};
 use crate::change::collapse::CollapseOptions;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode};
+use crate::graph::heat::Heat;
 use crate::graph::style::TITLE_SIZE;
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
     Embedded, Placed, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, corners,
     place_to_fit_viewport,
 };
+use crate::output::draw::{DrawOptions, draw};
 
 /// Expands as much as fits.
 pub(super) const EXPAND_AUTO: &str = "";
@@ -58,7 +63,8 @@ struct OperationNode {
 
 /// Returns the chart with a service or group expanded; `None` if that does not exist or there is
 /// nothing to draw.
-pub(super) fn chart(operations: &Operations, expand: &str) -> Option<Chart> {
+pub(super) fn chart(page: &Page, expand: &str) -> Option<Chart> {
+    let operations = &page.operations;
     let (nodes, edges) = match expand {
         EXPAND_NONE => services(operations),
         _ => collapsed(operations, expand)?,
@@ -68,7 +74,18 @@ pub(super) fn chart(operations: &Operations, expand: &str) -> Option<Chart> {
     }
     let (mut graph, clusters) = sized(&nodes, &edges);
     let placed = place_to_fit_viewport(&Embedded, &mut graph, VIEWPORT).ok()?;
-    Some(document(expand, &nodes, &clusters, &edges, &placed))
+    let svg = (expand == EXPAND_AUTO && page.live.is_none()).then(|| call_flow(page)).flatten();
+    Some(Chart { svg, ..document(expand, &nodes, &clusters, &edges, &placed) })
+}
+
+/// Draws all spans of the page as `raftlens draw` does.
+fn call_flow(page: &Page) -> Option<String> {
+    let mut traces = Cow::Borrowed(&page.batches.front()?.traces);
+    page.batches.iter().skip(1).for_each(|batch| traces.to_mut().append(batch.traces.clone()));
+    let mut options = CallFlowOptions::default();
+    options.spans.title.clone_from(&page.title);
+    let flow = CallFlow::new(&traces, page.first_finding.as_slice(), &options).ok()?;
+    draw(&flow.graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() }).ok()
 }
 
 type Edges = BTreeMap<(usize, usize, EdgeType), Count>;
@@ -337,6 +354,7 @@ fn document(
         boxes: nodes.collect(),
         clusters: clusters.collect(),
         arrows: edges.collect(),
+        svg: None,
     }
 }
 

@@ -216,6 +216,9 @@ pub(super) struct Chart {
     pub(super) boxes: Vec<ChartNode>,
     pub(super) clusters: Vec<ChartCluster>,
     pub(super) arrows: Vec<ChartEdge>,
+    /// The chart of `raftlens draw`, with the first finding marked; only if nothing is expanded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) svg: Option<String>,
 }
 
 #[derive(Debug, Serialize)]

@@ -118,7 +118,7 @@ fn charts(page: &Page) -> Vec<Chart> {
         services.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).take(MAX_CHARTS);
     let requested =
         [chart::EXPAND_AUTO, chart::EXPAND_ALL, chart::EXPAND_NONE].into_iter().chain(named);
-    requested.filter_map(|open| chart::chart(operations, open)).collect()
+    requested.filter_map(|open| chart::chart(page, open)).collect()
 }
 
 /// Adds as many timelines as fit.

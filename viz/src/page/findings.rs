@@ -30,6 +30,8 @@ pub(super) struct Analysis {
     pub(super) verdicts: ReadVerdicts,
     /// Requests whose root is an orphan span. The page has one row per trace.
     pub(super) orphans: usize,
+    /// The finding that the call flow marks.
+    pub(super) first_finding: Option<Finding>,
 }
 
 /// Analyzes the traces, or those that start in a period, and corrects their clock skew.
@@ -95,6 +97,7 @@ pub(super) fn summarize(explained: &Explained) -> Analysis {
         thresholds: limits,
         verdicts: explained.verdicts(),
         orphans,
+        first_finding: explained.report().first_finding().cloned(),
     }
 }
 

@@ -81,6 +81,8 @@ pub struct Page {
     baseline_stats: Baseline,
     /// Causes of slow requests, strongest first; `None` for reads and for a stream.
     findings: Option<Vec<Finding>>,
+    /// The first finding of the report, which the call flow marks.
+    first_finding: Option<Finding>,
     /// Processes that serve reads; their other activity is not a request.
     stores: Vec<Resource>,
     /// The slow thresholds, as in `raftlens slow`.
@@ -299,6 +301,7 @@ impl Page {
             self.notes.push(note);
         }
         self.thresholds = explained.thresholds;
+        self.first_finding = self.first_finding.take().or(explained.first_finding);
         self.baseline_stats.is_analyzed = true;
         let Some(found) = explained.reasons else { return explained.verdicts };
         self.baseline_stats.slow = Some(found.slow_requests.into_iter().collect());
@@ -389,7 +392,7 @@ impl Page {
     /// The call graph as JSON, with the service `open` expanded: `""` for whatever fits, `*` for
     /// all.
     pub fn chart(&self, open: &str) -> Option<String> {
-        chart::chart(&self.operations, open).map(|chart| json(&chart))
+        chart::chart(self, open).map(|chart| json(&chart))
     }
 
     /// The timeline of one request, by trace ID or ID prefix, as JSON.

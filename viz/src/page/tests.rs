@@ -48,6 +48,16 @@ fn parse(text: &str) -> Json {
 }
 
 #[test]
+fn the_call_flow_is_that_of_draw_with_the_finding_marked() {
+    let mut page = Page::new("shop");
+    page.add(shop(100));
+    let chart = parse(&page.chart("").unwrap());
+    let svg = chart["svg"].as_str().unwrap();
+    assert!(svg.contains("box function finding") && svg.contains("region=eu"), "{svg}");
+    assert!(parse(&page.chart("*").unwrap())["svg"].is_null());
+}
+
+#[test]
 fn slow_requests_are_attributed_to_the_operation_above_baseline() {
     let mut page = Page::new("shop");
     page.add(shop(100));

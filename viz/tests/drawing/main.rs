@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod as_graphviz;
+mod call_flow;
 #[path = "../../benches/layout/corpus/mod.rs"]
 mod corpus;
 mod dot_looks;

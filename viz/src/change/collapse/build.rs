@@ -11,7 +11,7 @@ use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, 
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
-/// A group is detached if its time is below 1/N of the longest node's.
+/// A group has one edge only if its time is below 1/N of the longest node's.
 const DETACH_DIVISOR: u128 = 50;
 
 /// Builds the graph with each group collapsed to one node.
@@ -33,22 +33,28 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
                 collapsed.add_node(group_node)
             }),
         };
-        collapsed.add_failures(new_id, graph.failures(id));
-        collapsed.timings.merge_node(new_id, &graph.timings, id);
+        collapsed.merge_node_data(new_id, graph, id);
         new_ids.push(new_id);
     }
     let totals_ns = totals(graph, groups, &members);
     let is_detached = detached_groups(graph, groups, &totals_ns);
     let hubs = Hubs::new(graph, groups, &is_detached);
+    let anchors = anchor_edges(graph, groups);
+    let mut omits_edges = vec![false; groups.keys.len()];
     for (id, from, to, edge) in graph.edges() {
         let ends = [from, to].map(|end| groups.node_groups[end.index()]);
-        if ends[0] != ends[1] && ends.iter().flatten().any(|group| is_detached[*group]) {
-            continue;
-        }
-        if hubs.omits_edge(groups, from, to) {
-            continue;
-        }
+        let is_minor = ends[0] != ends[1] && ends.iter().flatten().any(|group| is_detached[*group])
+            || hubs.omits_edge(groups, from, to);
         let [from, to] = [from, to].map(|end| new_ids[end.index()]);
+        let is_anchor = |group: &usize| {
+            anchors[*group]
+                .is_some_and(|anchor| anchor.map(|end| new_ids[end.index()]) == [from, to])
+        };
+        if is_minor && !ends.iter().flatten().any(is_anchor) {
+            let is_thinned = |group: &&usize| is_detached[**group] || hubs.is_hub[**group];
+            ends.iter().flatten().filter(is_thinned).for_each(|group| omits_edges[*group] = true);
+            continue;
+        }
         let new_id = match ends {
             [None, None] => collapsed.add_parallel_edge(from, to, edge.clone()),
             [Some(one), Some(other)] if one == other => continue,
@@ -61,8 +67,7 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
                 collapsed.add_edge(from, to, merged)
             }
         };
-        collapsed.add_edge_failures(new_id, graph.edge_failures(id));
-        collapsed.timings.merge_edge(new_id, &graph.timings, id);
+        collapsed.merge_edge_data(new_id, graph, id);
     }
     let group_node = group_nodes.iter().zip(&groups.keys).zip(&members).enumerate();
     for (at, ((new_id, key), members)) in group_node {
@@ -78,8 +83,8 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
         };
         let time = (group.calls > 0 && total_ns > 0)
             .then(|| format!("total {}", units::duration(total_ns)));
-        let omits_edges = is_detached[at] || hubs.is_hub[at];
-        let edges = omits_edges.then(|| "edges omitted".to_owned());
+        collapsed.timings.wrappers.remove(&new_id);
+        let edges = omits_edges[at].then(|| "some edges omitted".to_owned());
         let summaries: Vec<String> = time.into_iter().chain(edges).collect();
         if !summaries.is_empty() {
             collapsed.node_mut(new_id).note = Some(summaries.join(", "));
@@ -91,6 +96,21 @@ pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
         retained_ids.map(|(new_id, group)| group.is_none().then_some(*new_id)).collect();
     collapsed.remap_ranks(&retained_ids);
     collapsed
+}
+
+/// Returns, for each group, the ends of the one edge that is always drawn, so that no group floats
+/// free: its most frequent call from a retained node, or else its most frequent other edge.
+fn anchor_edges(graph: &FlowGraph, groups: &Grouping) -> Vec<Option<[NodeId; 2]>> {
+    let mut best = vec![None; groups.keys.len()];
+    for (_, from, to, edge) in graph.edges() {
+        let [tail, head] = [from, to].map(|end| groups.node_groups[end.index()]);
+        for (group, other, is_incoming) in [(head, tail, true), (tail, head, false)] {
+            let Some(group) = group.filter(|_| tail != head) else { continue };
+            let candidate = ((other.is_none(), is_incoming, edge.count), [from, to]);
+            best[group] = best[group].max(Some(candidate));
+        }
+    }
+    best.into_iter().map(|best| best.map(|(_, ends)| ends)).collect()
 }
 
 /// Returns the total duration of each group, as seen by callers outside it.
@@ -109,7 +129,7 @@ fn totals(graph: &FlowGraph, groups: &Grouping, members: &[Vec<NodeId>]) -> Vec<
     totals.into_iter().map(|ns| u64::try_from(ns).unwrap_or(u64::MAX)).collect()
 }
 
-/// Selects the groups to draw detached, without edges: those with negligible time. Small functions
+/// Selects the groups to draw with one edge only: those with negligible time. Small functions
 /// that everything calls would otherwise clutter the chart. A group that another node depends on
 /// for its connection keeps its edges.
 fn detached_groups(graph: &FlowGraph, groups: &Grouping, totals_ns: &[u64]) -> Vec<bool> {

@@ -22,6 +22,9 @@ const FAILURE_WEIGHT: f64 = 0.25;
 /// Minimum fraction of total time for a group of its own.
 const MIN_GROUP_WEIGHT: f64 = 0.02;
 
+/// Maximum number of nodes that stay on the path to a finding: as many ranks as fit a screen.
+const MAX_PINNED_PATH: usize = 8;
+
 /// Name of the catch-all group for services without their own group.
 pub(super) const OTHER_SERVICES: &str = "other services";
 
@@ -84,6 +87,7 @@ pub(super) fn groups(
     let depths = depths(graph);
     let weights = weights(graph, &depths);
     let is_deep = |at: usize| options.depth_max.is_some_and(|max| depths[at] > max);
+    let is_pinned = pinned_nodes(graph);
     let mut order: Vec<usize> = (0..graph.node_count()).collect();
     // Expanded nodes come first, but leave space for their context.
     order.order_by(|a, b| {
@@ -98,9 +102,13 @@ pub(super) fn groups(
             is_deep(*a).cmp(&is_deep(*b)).then(weights[*b].total_cmp(&weights[*a])).then(a.cmp(b))
         });
     }
+    // The sort is stable, so it keeps the order of the others.
+    let must_stay = |at: &usize| is_pinned[*at] && !is_deep(*at);
+    order.sort_by_key(|at| !must_stay(at));
+    let min_kept = order.iter().filter(|at| must_stay(at)).count().max(1);
     let shallow = order.iter().filter(|at| is_expanded[**at] || !is_deep(**at)).count();
     let expands_others = options.open.iter().any(|name| name == OTHER_SERVICES);
-    let mut kept = max_nodes.min(shallow);
+    let mut kept = max_nodes.min(shallow).max(min_kept);
     let mut max_groups =
         if expands_others { max_nodes - 1 } else { (max_nodes / GROUP_DIVISOR).max(1) };
     loop {
@@ -110,22 +118,40 @@ pub(super) fn groups(
         // A group of one node would only hide its name.
         groups.expand_singletons(|at| !is_deep(at));
         let count = groups.node_count();
-        if kept <= 1 {
+        if kept <= min_kept {
+            if count > max_nodes && max_groups > 1 && min_kept > 1 {
+                max_groups /= 2;
+                continue;
+            }
             return groups;
         }
         if count > max_nodes {
-            kept = kept.saturating_sub(count - max_nodes).max(1);
+            kept = kept.saturating_sub(count - max_nodes).max(min_kept);
         } else if groups.edge_count(graph) <= max_nodes * EDGES_PER_TWO_NODES / 2 {
             return groups;
         } else if max_groups > 1 && !expands_others {
             // Groups with many edges between them are clearer when merged.
             max_groups /= 2;
         } else if kept > max_nodes / 4 && expanded_count == 0 {
-            kept -= kept.div_ceil(8);
+            kept = (kept - kept.div_ceil(8)).max(min_kept);
         } else {
             return groups;
         }
     }
+}
+
+/// Returns whether each node is pinned or among the last nodes of the main path.
+fn pinned_nodes(graph: &FlowGraph) -> Vec<bool> {
+    let mut is_pinned: Vec<bool> =
+        graph.nodes().map(|(id, _)| graph.emphasis.is_pinned(id)).collect();
+    let is_main = graph.main_path();
+    let main_edges = graph.edges().filter(|(id, ..)| is_main[id.index()]);
+    let callers: HashMap<_, _> = main_edges.map(|(_, from, to, _)| (to, from)).collect();
+    for target in &graph.emphasis.finding_nodes {
+        let path = std::iter::successors(Some(target), |at| callers.get(*at));
+        path.take(MAX_PINNED_PATH).for_each(|id| is_pinned[id.index()] = true);
+    }
+    is_pinned
 }
 
 impl Grouping {

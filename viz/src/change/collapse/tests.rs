@@ -120,15 +120,15 @@ fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
 }
 
 #[test]
-fn negligible_groups_are_detached() {
+fn a_negligible_group_keeps_one_edge() {
     let collapsed = folded(&chain_with_helpers(10, 50), CollapseOptions::default());
     let [group] = collapsed.collapsed_groups() else {
         panic!("{:?}", collapsed.collapsed_groups())
     };
     assert_eq!(group.members.len(), 60 - (collapsed.node_count() - 1));
-    assert!(collapsed.edges().all(|(_, from, to, _)| from != group.at && to != group.at));
+    assert_eq!(collapsed.edges().filter(|edge| [edge.1, edge.2].contains(&group.at)).count(), 1);
     let note = collapsed.node(group.at).note.as_deref().unwrap();
-    assert!(note.starts_with("total ") && note.ends_with(", edges omitted"), "{note}");
+    assert!(note.starts_with("total ") && note.ends_with(", some edges omitted"), "{note}");
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn densely_connected_services_stay_legible() {
     };
     let group_members =
         collapsed.edges().filter(|(_, from, to, _)| [from, to].contains(&&group.at)).count();
-    assert_eq!(group_members, 0);
+    assert_eq!(group_members, 1);
     assert!(collapsed.node(group.at).note.as_ref().unwrap().contains("edges omitted"));
-    assert_eq!(collapsed.edge_count(), 10);
+    assert_eq!(collapsed.edge_count(), 11);
 }

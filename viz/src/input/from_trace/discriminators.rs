@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use raftlens_tracer::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use raftlens_tracer::operation_names::shape;
+use raftlens_tracer::view::Key;
 
 use super::node_map::NodeMap;
 use super::scope::Scope;
@@ -113,6 +114,10 @@ impl Discriminators {
 
     /// Returns a span's discriminator.
     pub(super) fn value<'a>(&self, span: &'a Span) -> Option<&'a str> {
+        // The step of a Raft message, in the span convention.
+        if &*span.name == "raft.step" {
+            return span.attribute(Key::MessageType.as_str()).and_then(text);
+        }
         if self.keys.is_empty() {
             return None;
         }

@@ -15,8 +15,15 @@ use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
 /// Adds all edges of the selected spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, node_map: &NodeMap) {
     let coverage = vec![Coverage::default(); traces.spans.len()];
-    let mut builder =
-        EdgeBuilder { coverage, index: HashMap::new(), graph, traces, scope, node_map };
+    let mut builder = EdgeBuilder {
+        coverage,
+        start_offsets_ns: Vec::new(),
+        index: HashMap::new(),
+        graph,
+        traces,
+        scope,
+        node_map,
+    };
     for index in &scope.spans {
         let Some(node_id) = node_map.span_node(*index) else { continue };
         let span = &traces.spans[*index];
@@ -28,6 +35,9 @@ pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, n
             builder.event(*index, position, node_id);
         }
     }
+    let offsets = builder.start_offsets_ns.iter().enumerate();
+    builder.graph.timings.start_offsets_ns =
+        offsets.map(|(at, ns)| (EdgeId::new(at), *ns)).collect();
     times::add(builder.graph, traces, scope, node_map, &builder.coverage);
 }
 
@@ -39,6 +49,8 @@ struct EdgeBuilder<'a> {
     index: HashMap<(NodeId, NodeId, EdgeKey<'a>), EdgeId>,
     /// By span index.
     coverage: Vec<Coverage>,
+    /// By edge index.
+    start_offsets_ns: Vec<u128>,
     traces: &'a TraceSet,
     scope: &'a Scope<'a>,
     node_map: &'a NodeMap,
@@ -60,6 +72,7 @@ impl<'a> EdgeBuilder<'a> {
         self.graph.add_edge_failures(edge, u64::from(span.has_failed()));
         let parent_span = &self.traces.spans[parent];
         self.coverage[parent].add(parent_span, span);
+        self.add_start_offset(edge, span.start_ns.saturating_sub(parent_span.start_ns));
         if let Some(transit_ns) = times::transit_ns(self.traces, parent_span, span) {
             self.graph.timings.transits.entry(edge).or_default().record(transit_ns);
         }
@@ -74,7 +87,19 @@ impl<'a> EdgeBuilder<'a> {
         let Some(from) = self.node_map.span_node(followed) else { return };
         let via = find(&link.attributes, LINK_KIND).and_then(Value::as_str);
         let wait = wait_ns(&self.traces.spans[followed], span);
-        self.record(from, node_id, EdgeKey { via, ..EdgeKey::new(EdgeKind::Data) }, wait);
+        let is_cross_trace = link.trace_id != span.trace_id;
+        let key = EdgeKey { via, ..EdgeKey::new(EdgeKind::Data) };
+        let edge = self.record(from, node_id, key, wait);
+        self.graph.timings.cross_trace_edges.extend(is_cross_trace.then_some(edge));
+        let followed_ns = self.traces.spans[followed].start_ns;
+        self.add_start_offset(edge, span.start_ns.saturating_sub(followed_ns));
+    }
+
+    fn add_start_offset(&mut self, edge: EdgeId, offset_ns: u64) {
+        if self.start_offsets_ns.len() <= edge.index() {
+            self.start_offsets_ns.resize(edge.index() + 1, 0);
+        }
+        self.start_offsets_ns[edge.index()] += u128::from(offset_ns);
     }
 
     /// Adds the edge to an event's node, from the span's function or the node that the event names.
@@ -95,7 +120,10 @@ impl<'a> EdgeBuilder<'a> {
             since_ns = earlier.map_or(since_ns, |at| span.events[at].time_ns);
         }
         let key = EdgeKey { port: event_text(event, PORT), ..EdgeKey::new(edge_kind(event)) };
-        self.record(from, node_id, key, event.time_ns.saturating_sub(since_ns));
+        let offset_ns = event.time_ns.saturating_sub(since_ns);
+        let edge = self.record(from, node_id, key, offset_ns);
+        self.graph.timings.untimed_edges.insert(edge);
+        self.add_start_offset(edge, offset_ns);
     }
 
     /// Records one traversal of an edge, creating the edge if needed.

@@ -20,9 +20,9 @@ use thiserror::Error;
 
 use crate::graph::flow_graph::FlowGraph;
 use discriminators::Discriminators;
-use node_map::NodeMap;
+pub(crate) use node_map::{NodeMap, span_to_node};
 pub use roots::{RootOperation, root_operations};
-use scope::Scope;
+pub(crate) use scope::Scope;
 
 /// Selects the spans to draw.
 #[derive(Clone, Debug, Default)]
@@ -123,12 +123,23 @@ impl FlowGraph {
         is_wanted: impl Fn(&Span) -> bool,
     ) -> Result<FlowGraph, FromTraceError> {
         let scope = Scope::new(traces, options, is_wanted)?;
-        let built = build_graph(traces, options, &scope, &Discriminators::default());
-        let discriminators = Discriminators::find(traces, &scope, &built);
-        if discriminators.is_empty() {
-            return apply_node_filter(built.0, options);
-        }
-        apply_node_filter(build_graph(traces, options, &scope, &discriminators).0, options)
+        apply_node_filter(graph_of_scope(traces, options, &scope).0, options)
+    }
+}
+
+/// Builds the graph of the spans in `scope`, with the discriminators that they need, and the map
+/// from spans to nodes.
+pub(crate) fn graph_of_scope(
+    traces: &TraceSet,
+    options: &Options,
+    scope: &Scope<'_>,
+) -> (FlowGraph, NodeMap) {
+    let built = build_graph(traces, options, scope, &Discriminators::default());
+    let discriminators = Discriminators::find(traces, scope, &built);
+    if discriminators.is_empty() {
+        built
+    } else {
+        build_graph(traces, options, scope, &discriminators)
     }
 }
 
@@ -146,7 +157,10 @@ fn build_graph(
 }
 
 /// Restricts the graph to the requested nodes, if any.
-fn apply_node_filter(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceError> {
+pub(crate) fn apply_node_filter(
+    graph: FlowGraph,
+    options: &Options,
+) -> Result<FlowGraph, FromTraceError> {
     match &options.boxes {
         Some(wanted) => select(&graph, wanted),
         None => Ok(graph),

@@ -17,7 +17,7 @@ use super::scope::Scope;
 use crate::graph::flow_graph::{FlowGraph, FlowNode, NodeId, NodeKind};
 
 /// Maps spans and events to nodes.
-pub(super) struct NodeMap {
+pub(crate) struct NodeMap {
     // By input index; `None` for unselected spans.
     span_node: Vec<Option<NodeId>>,
     // Drawn events only (case, variable and struct), by span index and event index.
@@ -64,7 +64,7 @@ impl NodeMap {
     }
 
     /// Returns the node of a selected span.
-    pub(super) fn span_node(&self, index: usize) -> Option<NodeId> {
+    pub(crate) fn span_node(&self, index: usize) -> Option<NodeId> {
         self.span_node.get(index).copied().flatten()
     }
 
@@ -245,7 +245,12 @@ impl EventKind<'_> {
 }
 
 /// Builds a span's node, without counts. Its discriminator is appended to a shared name.
-fn span_to_node(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowNode {
+pub(crate) fn span_to_node(
+    traces: &TraceSet,
+    span: &Span,
+    identity: &str,
+    shared: Option<&str>,
+) -> FlowNode {
     let service = || {
         let resource = traces.resources.get(span.resource as usize);
         resource.and_then(|resource| resource.service_name()).map(|name| vec![name.to_owned()])

@@ -16,10 +16,10 @@ use raftlens_tracer::view::SpanView as _;
 use super::{FromTraceError, Options, similar_names};
 
 /// The selected spans, and an index of all input spans by ID.
-pub(super) struct Scope<'a> {
+pub(crate) struct Scope<'a> {
     /// Indices of the selected spans by start time, so that the chart does not depend on input
     /// order.
-    pub(super) spans: Vec<usize>,
+    pub(crate) spans: Vec<usize>,
     all: &'a [Span],
     // Stores only indices. The IDs are in the spans, and a million-entry table with IDs would
     // exceed the CPU caches.
@@ -29,7 +29,7 @@ pub(super) struct Scope<'a> {
 
 impl<'a> Scope<'a> {
     /// Picks the spans that `options` asks for.
-    pub(super) fn new(
+    pub(crate) fn new(
         traces: &'a TraceSet,
         options: &Options,
         is_wanted: impl Fn(&Span) -> bool,
@@ -79,7 +79,7 @@ impl<'a> Scope<'a> {
     }
 
     /// The caller of a span, if it is in the input.
-    pub(super) fn parent_of(&self, span: &Span) -> Option<usize> {
+    pub(crate) fn parent_of(&self, span: &Span) -> Option<usize> {
         span.parent_span_id.and_then(|id| self.index_of(span.trace_id, id))
     }
 

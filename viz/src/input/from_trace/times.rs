@@ -155,10 +155,7 @@ mod tests {
             span(5, 1, "later", (9, 10)),
         ]);
         let svg = draw(&graph, &DrawOptions::default()).unwrap();
-        assert!(
-            svg.contains(">transit 300 / 300 ms<") && svg.contains(">transit 40.0 / 40.0 ms<"),
-            "{svg}"
-        );
-        assert_eq!(svg.matches(">transit ").count(), 2);
+        assert!(svg.contains(">300 ms<") && svg.contains(">40.0 ms<"), "{svg}");
+        assert_eq!(svg.matches(">transit<").count(), 2);
     }
 }

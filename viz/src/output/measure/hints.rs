@@ -7,12 +7,16 @@ use crate::layout::{EdgeHints, Hints, Rect, Side, SizedNode, SizedPort};
 
 use super::cells::PlacedCells;
 
+/// Node and rank separation in a chart of spans, in points. Tight gaps keep its text large.
+const REPORT_GAPS: (f64, f64) = (10.0, 26.0);
+
 /// Returns the graph-level hints. The direction defaults to left to right.
 pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
     let Some(authored) = &graph.authored else {
         return Hints {
             direction: graph.direction().unwrap_or_default(),
-            box_gap: graph.annotations.node_gap,
+            box_gap: graph.annotations.node_gap.or(graph.is_report().then_some(REPORT_GAPS.0)),
+            rank_gap: graph.is_from_spans().then_some(REPORT_GAPS.1),
             ..Hints::default()
         };
     };

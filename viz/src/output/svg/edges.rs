@@ -10,7 +10,6 @@ use crate::graph::authored::AuthoredEdge;
 use crate::graph::describe;
 use crate::graph::failures;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId, Tone};
-use crate::graph::heat::SCALE;
 use crate::graph::source_link::{sanitize_link, source_link};
 use crate::graph::style::{self, EDGE_LABEL_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
@@ -36,7 +35,7 @@ pub(super) fn write(
     shading: &Shading,
 ) {
     let shares = style::time_shares(graph);
-    let repeats = graph.repeated_calls();
+    let (repeats, is_main) = (graph.repeated_calls(), graph.main_path());
     for (id, from, to, edge) in graph.edges() {
         let points = &placed.arrows[id.index()].points;
         if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
@@ -45,7 +44,16 @@ pub(super) fn write(
         let heat = shading.heat_map.edge_step(id.index());
         let faint = shading.not_executed.has_edge(id) || repeats[id.index()];
         let extra_classes = classes(edge.tone, edge.provenance, heat, faint);
-        let class = format!("arrow {}{extra_classes}", class(edge.kind));
+        let (is_finding, is_main) =
+            (graph.emphasis.finding_edges.contains(&id), is_main[id.index()]);
+        let emphasis = if is_finding {
+            " finding"
+        } else if is_main {
+            " main"
+        } else {
+            ""
+        };
+        let class = format!("arrow {}{extra_classes}{emphasis}", class(edge.kind));
         let ends = [from, to].map(|end| ids.node(end.index()));
         let count = edge.count.to_string();
         let times = super::latency_attributes(&edge.latency);
@@ -73,7 +81,10 @@ pub(super) fn write(
         }
         out.element("title", &[], &tooltip(graph, edge, (from, to)));
         let color = match heat {
-            Some(step) => SCALE[step].1.light,
+            _ if is_finding => style::FINDING.stroke.light,
+            Some(step) => shading.heat_map.scale[step].1.light,
+            None if is_main && edge.kind == EdgeKind::Call => style::MAIN_PATH.light,
+            None if graph.mutes(edge.provenance) => style::edge_color(edge.kind).light,
             None => style::effective_edge_color(edge).light,
         };
         let dashed = match edge.provenance {
@@ -81,7 +92,12 @@ pub(super) fn write(
             _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
             _ => None,
         };
-        let width = style::effective_edge_width(edge, shares[id.index()]);
+        let width = match (is_finding || is_main, !graph.emphasis.has_main_path()) {
+            (true, _) => style::BOLD_WIDTH,
+            (false, true) => style::effective_edge_width(edge, shares[id.index()]),
+            // Other bold edges would hide the main path.
+            (false, false) => style::effective_edge_width(edge, 0.0),
+        };
         match &edge.authored {
             Some(authored) => authored_line(out, points, authored, color, width),
             None => line(out, points, color, dashed, width),
@@ -229,6 +245,9 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
             None => ("label".to_owned(), style::BACKGROUND.light),
         };
         let (class, style) = match edge.tone {
+            Tone::Plain if graph.emphasis.finding_edges.contains(&id) => {
+                (class + " finding", TextStyle { fill: style::FINDING.stroke.light, ..LABEL_STYLE })
+            }
             Tone::Plain => (class, LABEL_STYLE),
             Tone::Wrong => {
                 (class + " wrong", TextStyle { fill: style::ERROR.stroke.light, ..LABEL_STYLE })
@@ -242,6 +261,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
             let y = rect.y + 1.5 + LABEL_LINE * (row as f64 + 0.8);
             let is_failed = failures::is_failure_line(&line.text, graph.edge_failures(id));
             let style = if is_failed { FAILED_STYLE } else { style };
+            let style = TextStyle { size: style::edge_label_size(graph), ..style };
             out.centered(style, line, Point { x, y });
         }
         out.close("g");

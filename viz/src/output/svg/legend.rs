@@ -5,9 +5,9 @@ use super::markup::{Markup, TextStyle};
 use super::{edges, nodes};
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowEdge, FlowGraph, NodeKind, Omitted, Tone};
-use crate::graph::heat::SCALE;
+use crate::graph::heat::STEPS;
 use crate::graph::provenance::Provenance;
-use crate::graph::style::{self, NODE_STYLES, SECONDARY_TEXT};
+use crate::graph::style::{self, Color, NODE_STYLES, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
 
@@ -36,7 +36,9 @@ enum Sample {
     Mark(Mark),
     Provenance(Provenance),
     Faint,
-    Heat,
+    Heat(&'static [(Color, Color); STEPS]),
+    Finding,
+    MainPath,
     None,
 }
 
@@ -129,7 +131,10 @@ impl Entry {
                 let (style, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", style.class), stroke]);
-                nodes::shape(out, &rect, &NodeKind::Function, style);
+                match mark {
+                    Mark::Wait => nodes::wait_shape(out, &rect, style),
+                    _ => nodes::shape(out, &rect, &NodeKind::Function, style),
+                }
                 out.close("g");
             }
             Sample::Error => {
@@ -166,9 +171,21 @@ impl Entry {
                 edges::line(out, &ends, color, None, style::edge_width(0.0));
                 out.close("g");
             }
-            Sample::Heat => {
-                let side = SAMPLE / SCALE.len() as f64;
-                for (step, (fill, line)) in SCALE.iter().enumerate() {
+            Sample::Finding => {
+                let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
+                out.open("g", &[("class", "accent"), ("stroke-width", "2")]);
+                nodes::shape(out, &rect, &NodeKind::Function, style::FINDING);
+                out.close("g");
+            }
+            Sample::MainPath => {
+                let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
+                out.open("g", &[("class", "arrow call main")]);
+                edges::line(out, &ends, style::MAIN_PATH.light, None, style::BOLD_WIDTH);
+                out.close("g");
+            }
+            Sample::Heat(scale) => {
+                let side = SAMPLE / scale.len() as f64;
+                for (step, (fill, line)) in scale.iter().enumerate() {
                     let x = corner.x + side * step as f64;
                     let rect = Rect { x, y: middle - 6.0, width: side, height: 12.0 };
                     out.open("g", &[("class", &format!("heat{step}"))]);
@@ -193,6 +210,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         );
         return entries;
     }
+    if !graph.emphasis.finding_nodes.is_empty() {
+        entries.push(Entry::new(Sample::Finding, style::FINDING.name));
+    }
     let kinds = [
         NodeKind::Function,
         NodeKind::Case,
@@ -203,7 +223,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         // The fields of a record do not matter here, only that it is one.
         let same =
             |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
-        if graph.nodes().any(|(_, node)| same(&node.kind)) {
+        // A report's plain nodes need no explanation.
+        let is_obvious = graph.is_report() && kind == NodeKind::Function;
+        if !is_obvious && graph.nodes().any(|(_, node)| same(&node.kind)) {
             let caption = match graph.reading {
                 ChartKind::Flow => graph.node_noun.unwrap_or(style.name),
                 ChartKind::Time => timeline_caption(&kind),
@@ -236,19 +258,25 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         };
         entries.push(Entry::new(Sample::Error, caption));
     }
-    if graph.edges().any(|(.., edge)| edge.latency.p50_ns().is_some()) {
+    if graph.main_path().contains(&true) {
+        entries.push(Entry::new(Sample::MainPath, "main path"));
+    } else if graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));
+    }
+    let has_percentiles = graph.edges().any(|(.., edge)| edge.latency.count() > 1)
+        || graph.nodes().any(|(_, node)| node.latency.count() > 1);
+    if has_percentiles {
         entries.push(Entry::new(Sample::None, "n× p50 / p99: calls, latency"));
-    } else if graph.edges().any(|(.., edge)| edge.count > 0) {
+    } else if graph.edges().any(|(.., edge)| edge.count > u64::from(graph.is_from_spans())) {
         entries.push(Entry::new(Sample::None, "n×: calls"));
     }
     if !graph.collapsed_groups().is_empty() {
         entries.push(Entry::new(Sample::None, "n more: collapsed nodes, listed in the tooltip"));
     }
-    entries
-        .extend(shading.heat_map.legend_text().map(|caption| Entry::new(Sample::Heat, &caption)));
-    for provenance in Provenance::ALL_SET {
+    let heat = Sample::Heat(shading.heat_map.scale);
+    entries.extend(shading.heat_map.legend_text().map(|caption| Entry::new(heat, &caption)));
+    for provenance in Provenance::ALL_SET.into_iter().filter(|it| !graph.mutes(*it)) {
         let nodes = graph.nodes().any(|(_, item)| item.provenance == provenance);
         if nodes || graph.edges().any(|(.., item)| item.provenance == provenance) {
             entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));

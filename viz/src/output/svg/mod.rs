@@ -11,6 +11,8 @@ mod ids;
 mod legend;
 mod markup;
 mod nodes;
+mod page_layout;
+mod plot;
 mod stylesheet;
 
 use raftlens_tracer::sorting::Order as _;
@@ -20,33 +22,17 @@ use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::NotExecuted;
-use crate::graph::style::{self, BACKGROUND, CLUSTER_SIZE, HEADING_SIZE, SECONDARY_TEXT, TEXT};
-use crate::graph::text::{Line, wrap};
+use crate::graph::style::{self, BACKGROUND, CLUSTER_SIZE, SECONDARY_TEXT};
+use crate::graph::text::Line;
 use crate::graph::units;
 use crate::layout::{Direction, Placed, Point, Rect, Size};
 use crate::output::draw_options::DrawOptions;
 use crate::output::measure::{CLUSTER_LINE, Scene};
 use ids::Ids;
 use markup::{Markup, TextStyle, number};
+use page_layout::PageLayout;
+pub(crate) use page_layout::{SCREEN, screen_scale};
 
-/// Margin around the chart, in points.
-const MARGIN: f64 = 20.0;
-/// Height reserved for the title, in points.
-const HEADING: f64 = 34.0;
-/// Minimum width, so that the title and legend fit.
-const MIN_WIDTH: f64 = 420.0;
-/// Width that a timeline's title may claim beyond its columns.
-const MAX_HEADING: f64 = 640.0;
-/// Between the title and a legend on the same line.
-const TITLE_LEGEND_GAP: f64 = 36.0;
-/// A portrait chart may be widened to this multiple of its height for that, since screens are
-/// landscape.
-const MAX_WIDENING: f64 = 1.5;
-/// Line height of the title.
-const HEADING_LINE: f64 = 21.0;
-
-const HEADING_STYLE: TextStyle =
-    TextStyle { class: "heading", size: HEADING_SIZE, fill: TEXT.light };
 const CLUSTER_TITLE_STYLE: TextStyle =
     TextStyle { class: "title", size: CLUSTER_SIZE, fill: SECONDARY_TEXT.light };
 
@@ -59,59 +45,6 @@ struct Shading {
 impl Shading {
     fn new(graph: &FlowGraph, heat: Heat) -> Shading {
         Shading { heat_map: HeatMap::new(graph, heat), not_executed: NotExecuted::new(graph) }
-    }
-}
-
-/// The page around the graph: the title above, and the legend beside it if it fits, else below.
-struct PageLayout {
-    heading: Vec<Line>,
-    legend: legend::Legend,
-    legend_at: Point,
-    /// Space above the graph.
-    top: f64,
-    size: Size,
-}
-
-impl PageLayout {
-    fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
-        let min_width = match graph.reading {
-            ChartKind::Flow => MIN_WIDTH,
-            // A timeline with one or two columns is narrower than its text.
-            ChartKind::Time => {
-                Line::new(&graph.title, HEADING_SIZE).max_width.clamp(MIN_WIDTH, MAX_HEADING)
-            }
-        };
-        let inner = placed.size.width.max(min_width);
-        let heading = match (graph.title.is_empty(), graph.reading) {
-            (true, _) => Vec::new(),
-            (false, ChartKind::Flow) => vec![Line::truncated(&graph.title, HEADING_SIZE, inner)],
-            // A timeline's title describes what happened, and may be a full sentence.
-            (false, ChartKind::Time) => wrap(&graph.title, HEADING_SIZE, inner, 3),
-        };
-        let more = HEADING_LINE * heading.len().saturating_sub(1) as f64;
-        let top = MARGIN + if heading.is_empty() { 0.0 } else { HEADING + more };
-        let below = top + placed.size.height;
-        let size =
-            |inner: f64, height: f64| Size { width: inner + 2.0 * MARGIN, height: height + MARGIN };
-        if let ([title], ChartKind::Flow) = (&heading[..], graph.reading) {
-            let from = title.max_width + TITLE_LEGEND_GAP;
-            let legend = legend::Legend::new(graph, shading, f64::MAX);
-            let required_width = from + legend.width();
-            if required_width <= inner.max(placed.size.height * MAX_WIDENING) {
-                let y = legend::row_top(MARGIN + HEADING_SIZE);
-                let legend_at = Point { x: MARGIN + from, y };
-                return PageLayout {
-                    heading,
-                    legend,
-                    legend_at,
-                    top,
-                    size: size(inner.max(required_width), below),
-                };
-            }
-        }
-        let legend = legend::Legend::new(graph, shading, inner);
-        let size = size(inner, below + legend.height());
-        PageLayout { heading, legend, legend_at: Point { x: MARGIN, y: below }, top, size }
     }
 }
 
@@ -142,12 +75,9 @@ pub(crate) fn write(
     open(&mut out, graph, scene, (width, height));
     let background = Rect { x: 0.0, y: 0.0, width, height };
     out.rect("ground", &background, 0.0, &[("fill", BACKGROUND.light)]);
-    for (index, line) in page.heading.iter().enumerate() {
-        let at = Point { x: MARGIN, y: MARGIN + HEADING_SIZE + HEADING_LINE * index as f64 };
-        out.text(HEADING_STYLE, line, at);
-    }
-    let left = number(MARGIN);
-    out.open("g", &[("transform", &format!("translate({left} {})", number(page.top)))]);
+    page.write_heading(&mut out, graph);
+    let (left, top) = (number(page.graph_at.x), number(page.graph_at.y));
+    out.open("g", &[("transform", &format!("translate({left} {top})"))]);
     let crossed = clusters(&mut out, graph, scene, placed);
     let ids = Ids::new(graph);
     // Edges go under nodes, so that no arrowhead covers a border; labels go on top of both.
@@ -158,6 +88,9 @@ pub(crate) fn write(
     }
     edges::write_labels(&mut out, graph, scene, placed);
     out.close("g");
+    if let Some((distribution, area)) = page_layout::distribution(graph).zip(page.plot) {
+        plot::write(&mut out, distribution, &area);
+    }
     page.legend.write(&mut out, page.legend_at);
     out.close("svg");
     out.finish()
@@ -165,12 +98,15 @@ pub(crate) fn write(
 
 /// Writes the root element with the description for screen readers.
 fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f64, f64)) {
-    let (width, height) = (number(width), number(height));
+    // A small report opens enlarged, so that it fills a window.
+    let zoom = if graph.is_report() { screen_scale(Size { width, height }).max(1.0) } else { 1.0 };
+    let view_box = format!("0 0 {} {}", number(width), number(height));
+    let (width, height) = (number(width * zoom), number(height * zoom));
     out.open(
         "svg",
         &[
             ("xmlns", "http://www.w3.org/2000/svg"),
-            ("viewBox", &format!("0 0 {width} {height}")),
+            ("viewBox", &view_box),
             ("width", &width),
             ("height", &height),
             ("role", "graphics-document document"),

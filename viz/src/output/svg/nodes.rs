@@ -6,10 +6,10 @@ use super::Shading;
 use super::authored;
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
+use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::failures;
 use crate::graph::flow_graph::{ChartKind, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
-use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
@@ -20,6 +20,9 @@ use crate::output::measure::{
 
 /// Side of the folded corner of a value.
 const DOG_EAR: f64 = 9.0;
+
+/// Length of the pointed ends of a wait, in points.
+const WAIT_TIP: f64 = 10.0;
 
 /// Offset of the second sheet behind a collapsed group, in points.
 const STACK_OFFSET: f64 = 3.0;
@@ -46,18 +49,28 @@ pub(super) fn write(
         if node.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
-        let (heat, faint) = (shading.heat_map.node_step(index), shading.not_executed.has_node(id));
-        let mut style = style::effective_node_style(node);
+        let is_finding = graph.emphasis.finding_nodes.contains(&id);
+        let heat = shading.heat_map.node_step(index).filter(|_| !is_finding);
+        let faint = shading.not_executed.has_node(id);
+        let mut style = match graph.mutes(node.provenance) {
+            true => style::node_style(&node.kind),
+            false => style::effective_node_style(node),
+        };
         if let Some(step) = heat {
-            style = NodeStyle { fill: SCALE[step].0, stroke: SCALE[step].1, ..style };
+            let (fill, stroke) = shading.heat_map.scale[step];
+            style = NodeStyle { fill, stroke, ..style };
         }
-        let extra_classes = classes(node.tone, node.provenance, heat, faint);
+        let mut extra_classes = classes(node.tone, node.provenance, heat, faint);
         let group = graph.collapsed_group(id);
         let group_class = if group.is_some() { " fold" } else { "" };
         let mark = graph.annotations.mark(&node.identity);
         let marked = mark.map(style::mark_style);
         if let Some(marked) = marked.filter(|_| heat.is_none()) {
             style = NodeStyle { fill: marked.fill, stroke: marked.stroke, ..style };
+        }
+        if is_finding {
+            style = NodeStyle { fill: style::FINDING.fill, stroke: style::FINDING.stroke, ..style };
+            extra_classes.push_str(" finding");
         }
         let marked = marked.map(|marked| format!(" {}", marked.class)).unwrap_or_default();
         let class = format!("box {}{group_class}{marked}{extra_classes}", style.class);
@@ -76,7 +89,11 @@ pub(super) fn write(
         // A link is already focusable.
         attributes.extend(link.is_none().then_some(("tabindex", "0")));
         attributes.extend(faint.then_some(("opacity", "0.45")));
-        attributes.extend(mark.map(style::mark_stroke));
+        let bold = number(style::BOLD_WIDTH);
+        match is_finding {
+            true => attributes.push(("stroke-width", &bold)),
+            false => attributes.extend(mark.map(style::mark_stroke)),
+        }
         if mark.is_none() && node.provenance.is_dashed() {
             attributes.push(("stroke-dasharray", "3 3"));
         }
@@ -88,6 +105,9 @@ pub(super) fn write(
         // Must be the first child, or viewers show no tooltip.
         let mut tooltip = describe::node_tooltip(node);
         tooltip.extend(group.into_iter().flat_map(describe::group_tooltip));
+        let wrappers = graph.timings.wrappers.get(&id).into_iter().flatten();
+        tooltip.extend(wrappers.map(|name| format!("through {}", describe::truncate(name))));
+        tooltip.extend(is_finding.then(|| describe::truncate(&graph.title)));
         out.element("title", &[], &tooltip.join("\n"));
         let description = match node.owner.last() {
             Some(owner) => format!("{} in {}", style.name, describe::truncate(owner)),
@@ -105,8 +125,11 @@ pub(super) fn write(
                         Rect { x: rect.x + STACK_OFFSET, y: rect.y + STACK_OFFSET, ..*rect };
                     shape(out, &shadow, &node.kind, style);
                 }
-                shape(out, rect, &node.kind, style);
-                texts(out, rect, text, node, graph.failures(id), style);
+                match mark {
+                    Some(Mark::Wait) => wait_shape(out, rect, style),
+                    _ => shape(out, rect, &node.kind, style),
+                }
+                texts(out, rect, text, (graph, id), style);
             }
         }
         if link.is_some() {
@@ -184,6 +207,17 @@ pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, style: NodeS
     }
 }
 
+/// Writes the outline of a wait: a hexagon, which no function has.
+pub(super) fn wait_shape(out: &mut Markup, rect: &Rect, style: NodeStyle) {
+    let tip = (rect.height / 2.0).min(WAIT_TIP);
+    let [left, top, right, bottom] = [rect.x, rect.y, rect.right(), rect.bottom()].map(number);
+    let [start, end, middle] = [rect.x + tip, rect.right() - tip, rect.center().y].map(number);
+    let outline =
+        format!("M{left} {middle}L{start} {top}H{end}L{right} {middle}L{end} {bottom}H{start}Z");
+    let colors = [("fill", style.fill.light), ("stroke", style.stroke.light)];
+    out.empty("path", &[("class", "shape"), ("d", &outline), colors[0], colors[1]]);
+}
+
 /// A sheet with a folded corner.
 fn note_shape(out: &mut Markup, rect: &Rect, colors: [(&str, &str); 2]) {
     let fold = DOG_EAR.min(rect.height / 2.0).min(rect.width / 2.0);
@@ -200,31 +234,46 @@ fn texts(
     out: &mut Markup,
     rect: &Rect,
     text: &NodeText,
-    node: &FlowNode,
-    failures: u64,
+    (graph, id): (&FlowGraph, NodeId),
     style: NodeStyle,
 ) {
+    let (node, failures, size) = (graph.node(id), graph.failures(id), style::note_size(graph));
+    let is_finding = graph.emphasis.finding_nodes.contains(&id);
+    let accent = TextStyle { fill: style::FINDING.stroke.light, ..TITLE_STYLE };
+    if is_finding {
+        out.open("g", &[("font-weight", "bold")]);
+    }
     let middle = rect.center().x;
     let mut y = rect.y + PAD_Y;
     for line in &text.title {
         let baseline = Point { x: middle, y: y + TITLE_LINE * 0.78 };
-        out.centered(TITLE_STYLE, line, baseline);
+        out.centered(if is_finding { accent } else { TITLE_STYLE }, line, baseline);
         y += TITLE_LINE;
+    }
+    if is_finding {
+        out.close("g");
     }
     for note in &text.notes {
         let baseline = Point { x: middle, y: y + NOTE_LINE * 0.78 };
         let is_failed = failures::is_failure_line(&note.text, failures);
         let style = if is_failed { FAILED_STYLE } else { NOTE_STYLE };
-        out.centered(style, note, baseline);
+        out.centered(TextStyle { size, ..style }, note, baseline);
         y += NOTE_LINE;
     }
     if matches!(node.kind, NodeKind::Struct { .. }) {
-        fields(out, rect, text, style);
+        // The rules stay thin inside a bold border.
+        if is_finding {
+            out.open("g", &[("stroke-width", "0.6")]);
+        }
+        fields(out, rect, text, TextStyle { size, ..FIELD_STYLE }, style);
+        if is_finding {
+            out.close("g");
+        }
     }
 }
 
 /// The rows of a record, each under a thin rule.
-fn fields(out: &mut Markup, rect: &Rect, text: &NodeText, style: NodeStyle) {
+fn fields(out: &mut Markup, rect: &Rect, text: &NodeText, font: TextStyle, style: NodeStyle) {
     let mut y = rect.y + header_height(text);
     for field in &text.fields {
         let rule = format!("M{} {}H{}", number(rect.x), number(y), number(rect.right()));
@@ -232,9 +281,9 @@ fn fields(out: &mut Markup, rect: &Rect, text: &NodeText, style: NodeStyle) {
         let baseline = Point { x: rect.x + PAD_X, y: y + FIELD_ROW * 0.68 };
         if field.is_right_to_left() {
             // A right-to-left line starts at the right.
-            out.right_aligned(FIELD_STYLE, field, Point { x: rect.right() - PAD_X, ..baseline });
+            out.right_aligned(font, field, Point { x: rect.right() - PAD_X, ..baseline });
         } else {
-            out.text(FIELD_STYLE, field, baseline);
+            out.text(font, field, baseline);
         }
         y += FIELD_ROW;
     }

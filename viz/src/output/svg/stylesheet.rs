@@ -5,11 +5,28 @@
 
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
-use crate::graph::heat::SCALE;
+use crate::graph::heat::{self, STEPS};
 use crate::graph::provenance::Provenance;
 use crate::graph::style::{
     self, BACKGROUND, CLUSTER_FILLS, CLUSTER_LINE, Color, NODE_STYLES, SECONDARY_TEXT, TEXT,
 };
+
+/// The rules of the finding, the main path and the plot. They come last, to override the others.
+const EMPHASIS_RULES: [&str; 9] = [
+    ".arrow.call.main .line{stroke:var(--main)}",
+    ".arrow.call.main .head{fill:var(--main)}",
+    ".box.finding .shape,.accent .shape{fill:var(--finding-fill);stroke:var(--finding)}",
+    ".arrow.finding .line{stroke:var(--finding)}",
+    ".arrow.finding .head,.box.finding .title,.label.finding text{fill:var(--finding)}",
+    ".subheading,.plot text{fill:var(--quiet)}",
+    ".plot .grid{stroke:var(--cluster-line)}",
+    ".plot .others{fill:var(--call)}",
+    ".plot .affected{fill:var(--finding)}",
+];
+
+fn is_emphasized(graph: &FlowGraph) -> bool {
+    graph.is_report() || graph.emphasis.has_main_path()
+}
 
 /// Returns the `<style>` element, with error colours only if the chart needs them.
 pub(super) fn css(graph: &FlowGraph) -> String {
@@ -19,7 +36,7 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         style::provenance_style(*provenance).is_some_and(|style| style.class == style::ERROR.class)
     };
     let has_errors = graph.has_errors() || graph.has_failures() || provenances.iter().any(is_error);
-    let variables = variables(has_errors, &provenances);
+    let variables = variables(graph, has_errors, &provenances);
     let list = |dark: bool| {
         let pick = |color: &Color| if dark { color.dark } else { color.light };
         let entries: Vec<String> =
@@ -36,7 +53,10 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         let (class, name) = (style::mark_style(mark).class, style::mark_variable(mark));
         format!(".{class} .shape{{fill:var(--{name}-fill);stroke:var(--{name}-line)}}")
     });
-    for rule in rules(has_errors).into_iter().chain(marks).chain(override_rules(&provenances)) {
+    let emphasis =
+        EMPHASIS_RULES.iter().filter(|_| is_emphasized(graph)).map(|rule| (*rule).to_owned());
+    let overrides = override_rules(&provenances).into_iter().chain(emphasis);
+    for rule in rules(has_errors).into_iter().chain(marks).chain(overrides) {
         out.push_str(&rule);
         out.push('\n');
     }
@@ -45,7 +65,11 @@ pub(super) fn css(graph: &FlowGraph) -> String {
 }
 
 /// Every colour under the name that a page can override.
-fn variables(has_errors: bool, provenances: &[Provenance]) -> Vec<(String, Color)> {
+fn variables(
+    graph: &FlowGraph,
+    has_errors: bool,
+    provenances: &[Provenance],
+) -> Vec<(String, Color)> {
     let mut all: Vec<(String, Color)> = [
         ("ground", BACKGROUND),
         ("ink", TEXT),
@@ -72,7 +96,13 @@ fn variables(has_errors: bool, provenances: &[Provenance]) -> Vec<(String, Color
             all.push((format!("{}-line", style.class), style.stroke));
         }
     }
-    for (step, (fill, line)) in SCALE.into_iter().enumerate() {
+    if is_emphasized(graph) {
+        let accent = style::FINDING;
+        let colors =
+            [("finding", accent.stroke), ("finding-fill", accent.fill), ("main", style::MAIN_PATH)];
+        all.extend(colors.map(|(name, color)| (name.to_owned(), color)));
+    }
+    for (step, (fill, line)) in heat::scale(graph).iter().copied().enumerate() {
         all.push((format!("heat{step}-fill"), fill));
         all.push((format!("heat{step}-line"), line));
     }
@@ -84,13 +114,14 @@ fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
     let nodes = graph.nodes().map(|(_, item)| item.provenance);
     let mut found: Vec<_> = nodes.chain(graph.edges().map(|(.., item)| item.provenance)).collect();
     found.dedup();
+    found.retain(|provenance| !graph.mutes(*provenance));
     found
 }
 
 /// Returns the heat and provenance rules, which override the colours of kinds.
 fn override_rules(provenances: &[Provenance]) -> Vec<String> {
     let mut names: Vec<(String, String)> =
-        (0..SCALE.len()).map(|step| (format!("heat{step}"), format!("heat{step}"))).collect();
+        (0..STEPS).map(|step| (format!("heat{step}"), format!("heat{step}"))).collect();
     names.push(("undocumented".to_owned(), "undocumented".to_owned()));
     for provenance in Provenance::ALL_SET {
         let style = style::provenance_style(provenance);

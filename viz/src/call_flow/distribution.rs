@@ -1,0 +1,122 @@
+//! Collects the latencies of the calls that a finding affects, and of the others.
+
+use std::collections::HashSet;
+
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::{Finding, Part, Predicate, Test};
+use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
+use raftlens_tracer::view::SpanView as _;
+
+use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
+
+/// Minimum number of calls for a plot; fewer have no distribution.
+const MIN_SAMPLES: usize = 10;
+
+pub(super) fn sample(span: &Span) -> Sample {
+    Sample { start_ns: span.start_ns, duration_ns: span.duration_ns() }
+}
+
+/// Splits samples into two named groups: the others, then the affected ones. Returns `None` if they
+/// are too few.
+pub(super) fn split(
+    title: String,
+    kind: PlotKind,
+    names: [String; 2],
+    samples: impl Iterator<Item = (Sample, bool)>,
+) -> Option<Distribution> {
+    let mut series = names.map(|name| Series { name, samples: Vec::new() });
+    samples.for_each(|(sample, is_affected)| series[usize::from(is_affected)].samples.push(sample));
+    let count: usize = series.iter().map(|series| series.samples.len()).sum();
+    (count >= MIN_SAMPLES).then_some(Distribution { title, kind, series })
+}
+
+/// Names the calls of a finding's component.
+pub(super) fn title(finding: &Finding) -> String {
+    match finding.component.to_string() {
+        name if name.is_empty() => "request latency".to_owned(),
+        name => format!("latency of {name}"),
+    }
+}
+
+/// Returns the distribution of the spans `named`, for a finding that sets some of them apart: by
+/// failure, by an attribute such as an instance or a version, or by time.
+pub(super) fn of_calls(
+    finding: &Finding,
+    assembly: &Assembly<'_>,
+    named: &[usize],
+) -> Option<Distribution> {
+    let spans = &assembly.traces().spans;
+    let is_queue = finding.component.part == Part::Queue;
+    let measure = |at: usize| match assembly.parent(at).filter(|_| is_queue) {
+        Some(producer) => {
+            let duration_ns = spans[at].start_ns.saturating_sub(spans[producer].end_ns);
+            Sample { start_ns: spans[at].start_ns, duration_ns }
+        }
+        None => sample(&spans[at]),
+    };
+    let title =
+        if is_queue { format!("queue wait before {}", finding.component) } else { title(finding) };
+    let by = |kind, names: [&str; 2], is_affected: &dyn Fn(usize) -> bool| {
+        let samples = named.iter().map(|at| (measure(*at), is_affected(*at)));
+        let found = split(title.clone(), kind, names.map(str::to_owned), samples);
+        found.filter(|found| found.series.iter().all(|series| !series.samples.is_empty()))
+    };
+    if finding.is_counted() {
+        return by(PlotKind::OverTime, ["succeeded", "failed"], &|at| spans[at].has_failed());
+    }
+    let by_predicate = finding.predicate.as_ref().and_then(|predicate| {
+        let kind = if finding.window.is_some() { PlotKind::OverTime } else { PlotKind::Histograms };
+        let test = |at: usize| test(predicate, assembly, at);
+        let in_trace: HashSet<TraceId> = (0..spans.len())
+            .filter(|at| test(*at) == Some(true))
+            .map(|at| spans[at].trace_id)
+            .collect();
+        let holds = |at: usize| {
+            let of_callee = || assembly.children(at).iter().find_map(|child| test(*child));
+            test(at).or_else(of_callee).unwrap_or_else(|| in_trace.contains(&spans[at].trace_id))
+        };
+        let names = ["others", &predicate.to_string()];
+        // The same key may have another value on the call than on the request's root.
+        by(kind, names, &holds)
+            .or_else(|| by(kind, names, &|at| in_trace.contains(&spans[at].trace_id)))
+    });
+    let by_window = || {
+        let window = finding.window?;
+        let period = window.since_ns..=window.until_ns.unwrap_or(u64::MAX);
+        let others = if window.until_ns.is_some() { "other times" } else { "before" };
+        by(PlotKind::OverTime, [others, &window.to_string()], &|at| {
+            period.contains(&spans[at].start_ns)
+        })
+    };
+    by_predicate.or_else(by_window)
+}
+
+/// Evaluates a predicate on a span and its resource; `None` if neither has the attribute.
+fn test(predicate: &Predicate, assembly: &Assembly<'_>, at: usize) -> Option<bool> {
+    let traces = assembly.traces();
+    let span = &traces.spans[at];
+    let resource =
+        traces.resources.get(span.resource as usize).map_or(&[][..], |it| &it.attributes);
+    let value = find(&span.attributes, &predicate.key).or_else(|| find(resource, &predicate.key));
+    let number = |value: &Value| match value {
+        Value::Int(number) => Some(*number as f64),
+        Value::Double(number) => Some(*number),
+        _ => value.as_str()?.parse().ok(),
+    };
+    match (&predicate.test, value) {
+        (Test::Equals(text), Some(Value::Str(value))) => Some(**value == **text),
+        (Test::Equals(text), Some(Value::Bool(value))) => Some(value.to_string() == *text),
+        (Test::Equals(text), Some(value)) => Some(number(value)? == text.parse::<f64>().ok()?),
+        (Test::Equals(text), None) if predicate.key == "host" => {
+            span.attributes.iter().find_map(url_authority).map(|authority| authority == text)
+        }
+        (Test::AtLeast(limit), value) => Some(number(value?)? >= *limit),
+        (Test::Below(limit), value) => Some(number(value?)? < *limit),
+        (Test::Equals(_), None) => None,
+    }
+}
+
+/// Returns the host and port of an attribute that is a URL.
+fn url_authority(attribute: &Attribute) -> Option<&str> {
+    attribute.value.as_str()?.split_once("://")?.1.split(['/', '?']).next()
+}

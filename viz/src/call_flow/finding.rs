@@ -1,0 +1,211 @@
+//! Shows a finding in a graph: in the title, and with the accent on the nodes and edges that it names.
+
+use std::collections::{BTreeSet, HashSet};
+
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::{Component, Finding, Part, Pattern};
+use raftlens_tracer::model::{Span, SpanKind, Value};
+use raftlens_tracer::operation_names::is_name_of;
+use raftlens_tracer::reader_view::wait_label;
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::view::SpanView as _;
+
+use super::CallFlowOptions;
+use crate::graph::annotations::Mark;
+use crate::graph::distribution::Distribution;
+use crate::graph::emphasis::ReportSummary;
+use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::graph::units;
+use crate::input::from_trace::{NodeMap, Scope};
+
+/// Maximum number of nodes with the accent; a finding on a whole service names all of its entry points.
+const MAX_MARKED: usize = 3;
+
+/// Whether a finding is about the spans that the user selected.
+pub(super) fn is_about(finding: &Finding, assembly: &Assembly<'_>, scope: &Scope<'_>) -> bool {
+    let known: HashSet<_> = finding.requests.iter().chain(&finding.examples).collect();
+    let spans = &assembly.traces().spans;
+    let is_affected = scope.spans.iter().any(|at| known.contains(&spans[*at].trace_id));
+    is_affected && (finding.is_on_store() || !named_spans(finding, assembly, scope).is_empty())
+}
+
+/// Returns the spans of a finding's component, by start time: those of its operation, or else the
+/// entry points of its service, the calls to its backend, or the roots of its examples.
+pub(super) fn named_spans(
+    finding: &Finding,
+    assembly: &Assembly<'_>,
+    scope: &Scope<'_>,
+) -> Vec<usize> {
+    let traces = assembly.traces();
+    let Component { service, operation, part, callee, .. } = &finding.component;
+    let service_of = |at: usize| {
+        let resource = traces.resources.get(traces.spans[at].resource as usize);
+        resource.and_then(|resource| resource.service_name()).unwrap_or_default()
+    };
+    // The report names the pods of a deployment by their common prefix.
+    let has_exact = traces.resources.iter().any(|it| it.service_name() == Some(service));
+    let is_in_service = |at: usize| {
+        let rest = service_of(at).strip_prefix(service.as_str());
+        rest.is_some_and(|rest| rest.is_empty() || !has_exact && rest.starts_with('-'))
+    };
+    let callees = |at: usize| assembly.children(at).iter().copied();
+    let is_operation = |at: usize| {
+        let span = &traces.spans[at];
+        // A client span that is named only by its method has the name of its server span.
+        let is_named_by_callee = || {
+            span.kind == SpanKind::Client
+                && span.name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b' ')
+                && callees(at).any(|child| is_name_of(operation, &traces.spans[child].name))
+        };
+        is_name_of(operation, &span.operation()) || is_named_by_callee()
+    };
+    let calls_callee = |at: usize| {
+        let callee = callee.as_deref().filter(|_| *part == Part::Transit);
+        callee.is_none_or(|callee| callees(at).any(|child| service_of(child).starts_with(callee)))
+    };
+    let is_entry = |at: usize| assembly.parent(at).is_none_or(|parent| !is_in_service(parent));
+    let rules: [&dyn Fn(usize) -> bool; 4] = [
+        &|at| !operation.is_empty() && is_in_service(at) && is_operation(at) && calls_callee(at),
+        &|at| !service.is_empty() && is_in_service(at) && is_entry(at),
+        &|at| calls_backend(&traces.spans[at], service),
+        &|at| {
+            assembly.parent(at).is_none() && finding.examples.contains(&traces.spans[at].trace_id)
+        },
+    ];
+    let matching = |rule: &&dyn Fn(usize) -> bool| -> Vec<usize> {
+        scope.spans.iter().copied().filter(|at| rule(*at)).collect()
+    };
+    rules.iter().map(matching).find(|spans| !spans.is_empty()).unwrap_or_default()
+}
+
+/// Whether a span calls a backend that the report names like `redis at 10.0.0.7:6379`.
+fn calls_backend(span: &Span, backend: &str) -> bool {
+    let kind = backend.split(' ').next();
+    let keys = ["db.system.name", "db.system", "messaging.system"];
+    keys.iter().filter_map(|key| span.attribute(key)).any(|value| Value::as_str(value) == kind)
+}
+
+/// Marks the nodes of the spans that a finding names. Time between two spans marks their edge too.
+pub(super) fn mark(
+    graph: &mut FlowGraph,
+    finding: &Finding,
+    assembly: &Assembly<'_>,
+    named: &[usize],
+    (scope, nodes): (&Scope<'_>, &NodeMap),
+) {
+    let distinct: BTreeSet<NodeId> = named.iter().filter_map(|at| nodes.span_node(*at)).collect();
+    let mut marked: Vec<NodeId> = distinct.into_iter().collect();
+    marked.order_by_key(|id| std::cmp::Reverse(graph.node(*id).latency.sum_ns()));
+    marked.truncate(MAX_MARKED);
+    let note = match &finding.predicate {
+        Some(predicate) => format!("{}: {predicate}", finding.label),
+        None => finding.label.to_owned(),
+    };
+    let spans = &assembly.traces().spans;
+    let is_culprit = |at: &&usize| {
+        finding.culprits.first() == Some(&spans[**at].trace_id) && assembly.parent(**at).is_none()
+    };
+    match scope.spans.iter().find(is_culprit).and_then(|at| nodes.span_node(*at)) {
+        // All entry points of a stalled service are victims of the one that blocks it.
+        Some(culprit) if finding.pattern == Some(Pattern::Standstill) => {
+            graph.node_mut(culprit).add_note(format!("ran during the {note}"));
+            marked = vec![culprit];
+        }
+        culprit => {
+            marked.iter().for_each(|id| graph.node_mut(*id).add_note(note.clone()));
+            if let Some(culprit) = culprit {
+                let is_lock = finding.pattern == Some(Pattern::HeldLock);
+                let role = if is_lock { "holds the lock" } else { "blocks the others" };
+                graph.node_mut(culprit).add_note(role.to_owned());
+                graph.emphasis.pinned.insert(culprit);
+            }
+        }
+    }
+    let is_marked = |(_, from, to, _): &(_, NodeId, NodeId, _)| match finding.component.part {
+        Part::Transit => marked.contains(from),
+        Part::Queue => marked.contains(to),
+        _ => false,
+    };
+    let edges: Vec<_> = graph.edges().filter(is_marked).map(|(id, _, to, _)| (id, to)).collect();
+    for (id, head) in edges {
+        graph.emphasis.finding_edges.insert(id);
+        graph.emphasis.pinned.insert(head);
+    }
+    graph.emphasis.main_targets.extend(marked.first());
+    graph.emphasis.finding_nodes.extend(marked);
+}
+
+/// Marks the wait that a finding on a Raft store names, in a graph of functions.
+pub(super) fn mark_wait(graph: &mut FlowGraph, finding: &Finding) {
+    let label = finding.wait_state.map(wait_label);
+    let is_wait = |id: &NodeId| {
+        let node = graph.node(*id);
+        graph.annotations.mark(&node.identity) == Some(Mark::Wait) && Some(&*node.title) == label
+    };
+    let ids = || graph.nodes().map(|(id, _)| id);
+    // A wait without a node of its own is part of the first stage, which is the whole read.
+    let found = ids().find(is_wait).or_else(|| ids().find(|id| graph.emphasis.is_pinned(*id)));
+    if let Some(id) = found {
+        mark_store_node(graph, id, finding);
+    }
+}
+
+/// Gives a node the accent, and the cause and place of a finding on a Raft store as its note.
+pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
+    let place = finding.place.as_ref().map(|place| format!(": {place}")).unwrap_or_default();
+    graph.node_mut(id).add_note(format!("{}{place}", finding.label));
+    graph.emphasis.finding_nodes.insert(id);
+    graph.emphasis.main_targets.insert(id);
+}
+
+/// Sets the title and the subtitle. Without a finding, the subtitle says where most of the time goes,
+/// and the main path leads there.
+pub(super) fn describe(
+    graph: &mut FlowGraph,
+    finding: Option<&Finding>,
+    options: &CallFlowOptions,
+    distribution: Option<Distribution>,
+) {
+    let statement = finding.map(|finding| format!("{}: {}", finding.label, finding.headline));
+    let input = Some(options.spans.title.clone()).filter(|title| !title.is_empty());
+    let details = match finding {
+        Some(finding) => details(finding),
+        None => largest_share(graph).into_iter().collect(),
+    };
+    let mut parts = match (&options.title, statement) {
+        (Some(title), statement) => {
+            [title.clone()].into_iter().chain(statement).chain(details).collect()
+        }
+        (None, Some(statement)) => [statement].into_iter().chain(details).chain(input).collect(),
+        (None, None) => [input.unwrap_or_default()].into_iter().chain(details).collect::<Vec<_>>(),
+    };
+    graph.title = parts.remove(0);
+    graph.annotations.report =
+        Some(Box::new(ReportSummary { subtitle: parts.join(" · "), distribution }));
+}
+
+/// Returns the confidence and the size of a finding.
+fn details(finding: &Finding) -> Vec<String> {
+    let mut details = vec![finding.confidence.to_string()];
+    let percent = finding.share * 100.0;
+    if percent >= 0.5 {
+        details.push(match finding.is_counted() {
+            true => format!("{percent:.0}% of requests"),
+            false => format!("explains {percent:.0}% of excess latency"),
+        });
+    }
+    if finding.affected > 0 {
+        let noun = if finding.affected == 1 { "request" } else { "requests" };
+        details.push(format!("affects {} {noun}", units::count(finding.affected)));
+    }
+    details
+}
+
+/// Names the node with the largest share of the time, and makes it the end of the main path.
+fn largest_share(graph: &mut FlowGraph) -> Option<String> {
+    let shares = graph.nodes().filter_map(|(id, _)| Some((id, graph.time_share(id)?)));
+    let (id, _) = shares.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|_| graph.node_count() > 1)?;
+    graph.emphasis.main_targets.insert(id);
+    let name = &graph.node(id).title;
+    Some(format!("largest share of the time: {name}"))
+}

@@ -1,0 +1,280 @@
+//! The call flow that carries a report: the chart of `draw`, `slow -o`, `diff -o` and the page.
+//!
+//! Its title states the first finding, whose node or edge has the one accent colour and is never
+//! collapsed. Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by
+//! its operations (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
+//! latencies that are plotted beside the graph.
+
+mod difference;
+mod distribution;
+mod documented;
+mod finding;
+mod reads;
+mod requests;
+
+use std::collections::HashSet;
+
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::{Finding, Novelty, is_read, is_write};
+use raftlens_tracer::model::{TraceId, TraceSet};
+use thiserror::Error;
+
+use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
+use crate::graph::flow_graph::FlowGraph;
+use crate::input::from_trace::{FromTraceError, Options, RootOperation, Scope, root_operations};
+use reads::ReadFlow;
+use requests::RequestFlow;
+
+/// Selects what a [`CallFlow`] shows.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct CallFlowOptions {
+    /// The spans to draw. Their title names the input; a finding moves it to the subtitle.
+    pub spans: Options,
+    /// Only the requests of this root operation.
+    pub operation: Option<RootOperation>,
+    /// A title that stays in place; a finding is then stated in the subtitle.
+    pub title: Option<String>,
+    /// Maximum number of nodes. By default, as many as are legible on a laptop.
+    pub max_nodes: Option<usize>,
+    /// Maximum call depth of a node, from the chart's entry points.
+    pub max_depth: Option<usize>,
+    /// Names to expand fully: a collapsed group, a service, or a node with its callees.
+    pub expand: Vec<String>,
+}
+
+/// The reason that a [`CallFlow`] cannot be built.
+#[derive(Debug, Error, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallFlowError {
+    /// No span is selected.
+    #[error(transparent)]
+    Spans(#[from] FromTraceError),
+    /// A name to expand matches nothing.
+    #[error(transparent)]
+    Expand(#[from] ExpandError),
+}
+
+/// The part of the selected spans that a [`CallFlow`] draws.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Drawn {
+    /// All of them.
+    All,
+    /// The stages, waits and messages of the Raft reads.
+    Reads,
+    /// The requests of the first `drawn` of these root operations.
+    Operations {
+        /// All root operations.
+        all: Vec<RootOperation>,
+        /// The number of drawn ones.
+        drawn: usize,
+    },
+    /// One long run, with the parentless traces that ran during it below its phases.
+    Run {
+        /// The name of the run.
+        name: String,
+        /// The number of those traces.
+        workers: usize,
+    },
+}
+
+/// A chart of traces that shows their first finding.
+///
+/// ```
+/// use raftlens_tracer::explain::{Explainer, Settings};
+/// use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, Heat, draw};
+///
+/// # let file = include_bytes!("../../../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+/// let traces = raftlens_tracer::format::read(&file[..])?.traces;
+/// let mut explainer = Explainer::new(Settings::default());
+/// explainer.add(traces.clone());
+/// let findings = explainer.finish().report().findings;
+/// let flow = CallFlow::new(&traces, &findings, &CallFlowOptions::default())?;
+/// let svg = draw(&flow.graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() })?;
+/// assert!(svg.contains("of the time"));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CallFlow {
+    /// The graph, collapsed and ready to draw.
+    pub graph: FlowGraph,
+    /// The part of the spans that it shows.
+    pub drawn: Drawn,
+    /// The number of nodes before collapsing.
+    pub full_node_count: usize,
+}
+
+impl CallFlow {
+    /// Builds the call flow of `traces`, and marks the first of `findings` that is about the
+    /// selected spans and that a baseline does not have too.
+    ///
+    /// # Errors
+    /// Fails if `options` selects no span, or a name to expand matches nothing.
+    pub fn new(
+        traces: &TraceSet,
+        findings: &[Finding],
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let operation = options.operation.as_ref();
+        let scope = Scope::new(traces, &options.spans, |span| {
+            operation.is_none_or(|operation| operation.traces.contains(&span.trace_id))
+        })?;
+        let assembly = Assembly::new(traces);
+        let mut reads: Vec<usize> =
+            scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
+        let is_selection = scope.spans.len() < traces.spans.len();
+        let is_shown = |finding: &&Finding| {
+            finding.novelty != Some(Novelty::Preexisting)
+                && (!is_selection || finding::is_about(finding, &assembly, &scope))
+        };
+        let finding = findings.iter().find(is_shown);
+        // A finding that slows only writes is drawn on the writes.
+        if let Some(finding) = finding.filter(|finding| finding.is_on_store()) {
+            let affected: foldhash::HashSet<_> = finding.requests.iter().collect();
+            let is_affected = |at: &usize| affected.contains(&traces.spans[*at].trace_id);
+            let writes: Vec<usize> =
+                scope.spans.iter().copied().filter(|at| is_write(&traces.spans[*at])).collect();
+            if !reads.iter().any(is_affected) && writes.iter().any(is_affected) {
+                reads = writes;
+            }
+        }
+        let mut flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
+        let full_node_count = flow.graph.node_count();
+        if draws_reads(&assembly, &reads, finding, options) {
+            let mut read_flow = ReadFlow::new(&assembly, &reads, finding);
+            // A higher limit asks for the functions between the stages.
+            if options.max_nodes.is_none_or(|max| max <= read_flow.graph.node_count()) {
+                read_flow.describe(finding, options);
+                return Ok(CallFlow {
+                    graph: read_flow.graph,
+                    drawn: Drawn::Reads,
+                    full_node_count,
+                });
+            }
+        }
+        flow.describe(finding, options);
+        let mut drawn = Drawn::All;
+        let is_chosen = is_selection || options.spans.boxes.is_some();
+        if !is_chosen && !flow.fits(finding.is_some(), options.max_nodes) {
+            let affected = &flow.affected_traces;
+            let mut narrowed = narrow(&assembly, affected, finding, options)?;
+            let is_large =
+                narrowed.as_ref().is_none_or(|(flow, _)| !flow.fits(true, options.max_nodes));
+            if let Some(finding) = finding.filter(|_| is_large) {
+                // The clearest example, and what caused it, stand for the others.
+                let shown = finding.examples.first().into_iter().chain(finding.culprits.first());
+                let shown: HashSet<TraceId> =
+                    shown.filter(|id| affected.contains(*id)).copied().collect();
+                if !shown.is_empty() {
+                    narrowed = narrow(&assembly, &shown, Some(finding), options)?.or(narrowed);
+                }
+            }
+            (flow, drawn) = narrowed.unwrap_or((flow, Drawn::All));
+        }
+        let full_node_count = flow.graph.node_count();
+        Ok(CallFlow { graph: collapse(&flow.graph, options)?, drawn, full_node_count })
+    }
+
+    /// Links the node with this identity to `file`, and adds a line to its note.
+    #[doc(hidden)]
+    pub fn link(&mut self, identity: &str, file: String, note: &str) {
+        if let Some(id) = self.graph.find_identity(identity) {
+            let node = self.graph.node_mut(id);
+            (node.file, node.line) = (Some(file), None);
+            node.add_note(note.to_owned());
+        }
+    }
+}
+
+/// Whether the chart is about Raft reads: its finding is, or without one most reads are requests of
+/// their own. Options that name functions need the graph of all functions.
+fn draws_reads(
+    assembly: &Assembly<'_>,
+    reads: &[usize],
+    finding: Option<&Finding>,
+    options: &CallFlowOptions,
+) -> bool {
+    let names_functions =
+        options.spans.boxes.is_some() || options.max_depth.is_some() || !options.expand.is_empty();
+    let spans = &assembly.traces().spans;
+    let is_request = |at: &&usize| {
+        let caller = assembly.parent(**at).map(|parent| &spans[parent]);
+        options.spans.root.is_some() || caller.is_none_or(raftlens_tracer::explain::is_store_span)
+    };
+    let is_about_reads = finding.map_or_else(
+        || reads.iter().filter(is_request).count() * 2 > reads.len(),
+        Finding::is_on_store,
+    );
+    !reads.is_empty() && !names_functions && is_about_reads
+}
+
+/// Restricts a graph that mixes several root operations to those with an `affected` trace or, without
+/// any, to that with the most total time. Returns `None` if that would not remove any.
+fn narrow(
+    assembly: &Assembly<'_>,
+    affected: &HashSet<TraceId>,
+    finding: Option<&Finding>,
+    options: &CallFlowOptions,
+) -> Result<Option<(RequestFlow, Drawn)>, CallFlowError> {
+    let traces = assembly.traces();
+    let mut operations = root_operations(traces);
+    let is_affected = |operation: &RootOperation| !operation.traces.is_disjoint(affected);
+    // An operation without child spans makes no useful chart, however long it took.
+    operations
+        .sort_by_cached_key(|operation| (!is_affected(operation), operation.has_no_child_spans()));
+    let affected = operations.iter().take_while(|operation| is_affected(operation)).count();
+    let drawn = affected.max(1);
+    let Some(first) = operations.first().filter(|_| drawn < operations.len()) else {
+        return Ok(None);
+    };
+    if affected == 0 && first.has_no_child_spans() {
+        return Ok(None);
+    }
+    let mut options = options.clone();
+    if let [only] = &operations[..drawn] {
+        let requests = crate::graph::units::pluralize(only.traces.len(), "request", "requests");
+        options.spans.title = format!("{}: {requests} in {}", only.name, options.spans.title);
+    }
+    let (mut flow, drawn) = match first.with_workers(traces) {
+        Some((run, workers)) => {
+            let scope = Scope::new(&run, &options.spans, |_| true)?;
+            let flow = RequestFlow::new(&Assembly::new(&run), &scope, &options.spans, None)?;
+            (flow, Drawn::Run { name: first.name.clone(), workers })
+        }
+        None => {
+            let ids: foldhash::HashSet<_> =
+                operations[..drawn].iter().flat_map(|operation| &operation.traces).collect();
+            let scope = Scope::new(traces, &options.spans, |span| ids.contains(&span.trace_id))?;
+            let mut flow = RequestFlow::new(assembly, &scope, &options.spans, finding)?;
+            let others = operations.len() - drawn;
+            let others = crate::graph::units::pluralize(
+                others,
+                "other root operation",
+                "other root operations",
+            );
+            flow.graph.annotations.legend.push(format!("not drawn: {others}"));
+            (flow, Drawn::Operations { all: operations, drawn })
+        }
+    };
+    flow.describe(finding, &options);
+    Ok(Some((flow, drawn)))
+}
+
+/// Collapses a graph to the node limit or, without one, until it is legible.
+fn collapse(graph: &FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph, ExpandError> {
+    // An explicit chart is drawn with all of its nodes.
+    let default_max = if options.spans.boxes.is_some() { usize::MAX } else { DEFAULT_MAX_NODES };
+    let limits = CollapseOptions {
+        boxes_max: options.max_nodes.unwrap_or(default_max),
+        depth_max: options.max_depth,
+        open: options.expand.clone(),
+    };
+    let Options { root, trace_id, boxes, .. } = &options.spans;
+    if options.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
+        return graph.collapsed(&limits);
+    }
+    let connected = |graph: &FlowGraph| requests::without_isolated_nodes(graph, &options.expand);
+    Ok(connected(&connected(graph).collapsed_until_legible(&limits)?))
+}

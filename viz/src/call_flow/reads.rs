@@ -1,0 +1,480 @@
+//! The call flow of Raft reads: their stages, the waits between the stages, and their messages.
+//!
+//! Functions between two stages are contracted span by span, so the counts on edges are exact. Waits
+//! come from the same attribution as the report's budget. A wait that lies between two stages is
+//! passed by every read that takes that hand-off, also by one that lost no time there, so a
+//! hand-off is one chain of nodes with one count. The reads of all stores share their nodes.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::{Attribution, Cause, Finding, WaitState, attribute, is_read};
+use raftlens_tracer::model::{Span, TraceId};
+use raftlens_tracer::reader_view::wait_label;
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::view::{Key, SpanView as _};
+
+use super::requests::in_time_order;
+use super::{CallFlowOptions, distribution, finding};
+use crate::graph::annotations::Mark;
+use crate::graph::distribution::{Distribution, PlotKind};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use crate::graph::latency::Latency;
+use crate::graph::units;
+use crate::input::from_trace::span_to_node;
+
+/// The span names of stages: TiKV's, and those of the span convention.
+const STAGES: [&str; 9] = [
+    "route",
+    "propose",
+    "inspect",
+    "read_local",
+    "read_index",
+    "apply_reads",
+    "raft.read_index",
+    "raft.apply_wait",
+    "raft.storage_read",
+];
+/// The waits that are drawn whenever they occur.
+const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
+/// Minimum share of the time for any other wait. Each adds a rank, which makes all text smaller.
+const MIN_WAIT_SHARE: f64 = 0.05;
+/// The waits before `propose`.
+const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
+/// The waits for a confirmed and applied read index, in their order.
+const FOR_READ_INDEX: [WaitState; 7] = [
+    WaitState::AskLeader,
+    WaitState::HopMailbox,
+    WaitState::Quorum,
+    WaitState::LeaderAnswer,
+    WaitState::ApplyLag,
+    WaitState::Install,
+    WaitState::HeadOfLine,
+];
+/// The cluster of the steps.
+const MESSAGES: &str = "Raft messages";
+/// An edge is rare if it brings less than 1/N of a message's steps.
+const RARE_DIVISOR: u64 = 20;
+/// Maximum number of distinct messages and logged operations; a faulty input may have any number.
+const MAX_KINDS: usize = 8;
+/// Maximum number of stores in the record of background work.
+const MAX_STORES: usize = 7;
+
+/// Whether a span is a read or one of its stages.
+pub(super) fn is_stage(span: &Span) -> bool {
+    is_read(span) || STAGES.contains(&&*span.name)
+}
+
+/// The graph of Raft reads.
+pub(super) struct ReadFlow {
+    pub(super) graph: FlowGraph,
+    distribution: Option<Distribution>,
+}
+
+impl ReadFlow {
+    /// Builds the graph of the reads with these root spans, with the wait of `finding` marked.
+    pub(super) fn new(
+        assembly: &Assembly<'_>,
+        roots: &[usize],
+        finding: Option<&Finding>,
+    ) -> ReadFlow {
+        let reads: Vec<Attribution> =
+            roots.iter().filter_map(|root| attribute(assembly, *root)).collect();
+        let affected: HashSet<_> = finding.iter().flat_map(|finding| &finding.requests).collect();
+        let state = finding.and_then(|finding| marked_state(&reads, finding.wait_state, &affected));
+        let mut builder = Builder::new(assembly, &reads, state);
+        reads.iter().for_each(|read| builder.add_read(read));
+        builder.add_legend();
+        builder.drop_rare_message_edges();
+        let Builder { mut graph, state_nodes, .. } = builder;
+        if let Some(finding) = finding.filter(|_| graph.node_count() > 0) {
+            // Without a wait state, the finding is about the whole read.
+            let id = state.and_then(|state| state_nodes.get(&state)).copied().unwrap_or_default();
+            finding::mark_store_node(&mut graph, id, finding);
+            add_blocking_work(&mut graph, assembly, id, finding);
+        }
+        let spans = &assembly.traces().spans;
+        let samples = reads.iter().map(|read| {
+            (distribution::sample(&spans[read.root]), affected.contains(&read.trace_id))
+        });
+        let is_logged = reads.iter().any(|read| read.facts.logged.is_some());
+        let title = match reads.iter().all(|read| is_read(&spans[read.root])) {
+            _ if is_logged => "latency of the logged requests",
+            true => "read latency",
+            false => "write latency",
+        };
+        let others = if affected.is_empty() { "all" } else { "others" };
+        let names = [others, finding.map_or("", |finding| finding.label)].map(str::to_owned);
+        let distribution =
+            distribution::split(title.to_owned(), PlotKind::OverTime, names, samples);
+        ReadFlow { graph: in_time_order(&graph), distribution }
+    }
+
+    /// Sets the title, the subtitle and the plot.
+    pub(super) fn describe(&mut self, finding: Option<&Finding>, options: &CallFlowOptions) {
+        finding::describe(&mut self.graph, finding, options, self.distribution.take());
+    }
+}
+
+/// Returns the wait state to mark: the one that the finding names or, if these reads never entered
+/// it, the one in which the `affected` reads spent the most time.
+fn marked_state(
+    reads: &[Attribution],
+    named: Option<WaitState>,
+    affected: &HashSet<&TraceId>,
+) -> Option<WaitState> {
+    let mut totals_ns: BTreeMap<WaitState, u128> = BTreeMap::new();
+    for read in reads.iter().filter(|read| affected.is_empty() || affected.contains(&read.trace_id))
+    {
+        for share in &read.shares {
+            *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
+        }
+    }
+    let largest = || totals_ns.iter().max_by_key(|(_, ns)| **ns).map(|(state, _)| *state);
+    named.filter(|state| totals_ns.contains_key(state)).or_else(largest)
+}
+
+/// The drawn stages of one read, by span name.
+#[derive(Default)]
+struct Stages<'a> {
+    nodes: HashMap<&'a str, NodeId>,
+    /// The stage that started last, other than a message.
+    last: Option<(u64, NodeId)>,
+}
+
+struct Builder<'a> {
+    assembly: &'a Assembly<'a>,
+    graph: FlowGraph,
+    /// The wait states that get a node.
+    drawn: HashSet<WaitState>,
+    /// The node that holds the time of each wait state.
+    state_nodes: BTreeMap<WaitState, NodeId>,
+    /// The time of wait states without a node, in nanoseconds.
+    undrawn_ns: u128,
+    /// Stages, messages and logged operations, by name.
+    named: HashMap<(&'a str, Option<&'a str>), NodeId>,
+    /// The number of messages and logged operations among them.
+    kinds: usize,
+}
+
+impl<'a> Builder<'a> {
+    fn new(assembly: &'a Assembly<'a>, reads: &[Attribution], marked: Option<WaitState>) -> Self {
+        let mut graph = FlowGraph::new("");
+        let mut totals_ns: BTreeMap<WaitState, u128> = BTreeMap::new();
+        for share in reads.iter().flat_map(|read| &read.shares) {
+            *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
+        }
+        let total_ns: u128 = totals_ns.values().sum();
+        graph.annotations.total_ns = total_ns;
+        let is_drawn = |(state, ns): &(WaitState, u128)| {
+            MAIN_WAITS.contains(state)
+                || marked == Some(*state)
+                || *ns as f64 >= total_ns as f64 * MIN_WAIT_SHARE
+        };
+        let drawn = totals_ns.into_iter().filter(is_drawn).map(|(state, _)| state).collect();
+        let (state_nodes, named) = (BTreeMap::new(), HashMap::new());
+        Builder { assembly, graph, drawn, state_nodes, undrawn_ns: 0, named, kinds: 0 }
+    }
+
+    fn add_read(&mut self, read: &Attribution) {
+        let spans = &self.assembly.traces().spans;
+        let root = self.add_span(&spans[read.root]);
+        let mut left: BTreeMap<WaitState, u64> =
+            read.by_state().filter(|(_, ns)| *ns > 0).collect();
+        let stages = match read.facts.logged {
+            Some(_) => Stages::default(),
+            None => self.add_stages(read, root, &mut left),
+        };
+        let stage = |name: &str| stages.nodes.get(name).copied();
+        let last = stages.last.map_or(root, |(_, id)| id);
+        if let Some(attempt) = stage("raft.read_index") {
+            let states = [WaitState::Mailbox].into_iter().chain(FOR_READ_INDEX.into_iter().take(4));
+            self.add_chain(attempt, states, read, &mut left);
+        }
+        let mut states: Vec<WaitState> = left.keys().copied().collect();
+        states.order_by_key(|state| read.shares.iter().position(|share| share.state == *state));
+        for state in states {
+            let ns = left[&state];
+            let own = match state {
+                WaitState::LocalReader => Some(root),
+                WaitState::Propose => stage("propose"),
+                WaitState::Answer => stage("apply_reads").or(stage("raft.read_index")),
+                WaitState::ApplyLag => stage("raft.apply_wait"),
+                WaitState::EngineRead => stage("raft.storage_read"),
+                _ => None,
+            };
+            match own {
+                Some(id) => self.add_time(id, state, ns),
+                None if self.drawn.contains(&state) => {
+                    let is_of_root = matches!(
+                        state,
+                        WaitState::Unattributed | WaitState::Backoff | WaitState::Wake
+                    );
+                    let from = stage("raft.read_index").unwrap_or(last);
+                    let wait = self.add_wait(state, ns, Vec::new());
+                    let offset_ns = read.shares.iter().find(|share| share.state == state);
+                    let offset_ns = offset_ns.map_or(0, |share| share.from_ns - read.start_ns);
+                    self.connect(
+                        if is_of_root { root } else { from },
+                        wait,
+                        EdgeKind::Data,
+                        offset_ns,
+                    );
+                }
+                None => self.undrawn_ns += u128::from(ns),
+            }
+        }
+        self.graph.emphasis.main_targets.extend(stage("apply_reads"));
+    }
+
+    /// Adds the stages and messages that a read caused, each below the nearest one that led to it,
+    /// and removes the waits between them from `left`.
+    fn add_stages(
+        &mut self,
+        read: &Attribution,
+        root: NodeId,
+        left: &mut BTreeMap<WaitState, u64>,
+    ) -> Stages<'a> {
+        let assembly = self.assembly;
+        let spans = &assembly.traces().spans;
+        let mut stages = Stages::default();
+        let mut seen = HashSet::from([read.root]);
+        // By start time, so that `read_index` precedes what follows from it. Each entry has its
+        // start, its span, the nearest drawn node, and the kind of the edge from there.
+        let mut open = std::collections::BTreeSet::from([(0, read.root, root, EdgeKind::Call)]);
+        while let Some((_, at, mut from, mut kind)) = open.pop_first() {
+            let span = &spans[at];
+            let is_step = matches!(&*span.name, "step" | "raft.step") && span.has(Key::MessageType);
+            let is_from_propose = stages.nodes.get("propose") == Some(&from);
+            // Functions of raft-rs, of the lease and of a whole batch have the names of stages too.
+            let is_drawn = match &*span.name {
+                "inspect" | "read_index" | "read_local" => is_from_propose || from == root,
+                "apply_reads" => span.has(Key::AppliedIndex),
+                name => is_step || STAGES.contains(&name),
+            };
+            if at != read.root && is_drawn {
+                let id = self.add_span(span);
+                let policy =
+                    ["read_index", "read_local"].iter().find_map(|name| stages.nodes.get(name));
+                let requester = policy.or(stages.nodes.get("propose")).copied();
+                match &*span.name {
+                    "propose" => {
+                        from = self.add_chain(from, BEFORE_PROPOSE.into_iter(), read, left)
+                    }
+                    "apply_reads" => {
+                        from = self.add_chain(
+                            requester.unwrap_or(from),
+                            FOR_READ_INDEX.into_iter(),
+                            read,
+                            left,
+                        );
+                    }
+                    _ if is_step && is_from_propose => from = requester.unwrap_or(from),
+                    _ => {}
+                }
+                let kind_of_edge = if is_step { EdgeKind::Data } else { kind };
+                // Messages come after the waits that they end.
+                let offset_ns = if is_step { read.duration_ns } else { 0 };
+                let offset_ns =
+                    offset_ns.saturating_add(span.start_ns.saturating_sub(read.start_ns));
+                self.connect(from, id, kind_of_edge, offset_ns);
+                if !is_step {
+                    stages.nodes.insert(&span.name, id);
+                    stages.last = stages.last.max(Some((span.start_ns, id)));
+                }
+                (from, kind) = (id, EdgeKind::Call);
+            }
+            let called = assembly.children(at).iter().map(|child| (*child, kind));
+            let followers = assembly.followers(at).iter().map(|link| (link.to, EdgeKind::Data));
+            for (next, kind) in called.chain(followers) {
+                if spans[next].trace_id == read.trace_id && seen.insert(next) {
+                    // Clock skew must not put a message before the stage that sent it.
+                    let start_ns = if kind == EdgeKind::Data {
+                        spans[next].start_ns.max(span.end_ns)
+                    } else {
+                        spans[next].start_ns
+                    };
+                    open.insert((start_ns, next, from, kind));
+                }
+            }
+        }
+        stages
+    }
+
+    /// Adds the drawn ones of `states` after `from`, and returns the last node of that chain.
+    fn add_chain(
+        &mut self,
+        mut from: NodeId,
+        states: impl Iterator<Item = WaitState>,
+        read: &Attribution,
+        left: &mut BTreeMap<WaitState, u64>,
+    ) -> NodeId {
+        let owner = self.graph.node(from).owner.clone();
+        for state in states {
+            let is_passed = match state {
+                WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
+                    read.facts.asked_leader()
+                }
+                WaitState::Quorum => {
+                    read.facts.error.is_none() && read.facts.mode.as_deref() != Some("read_local")
+                }
+                _ => true,
+            };
+            if self.drawn.contains(&state) && (is_passed || left.contains_key(&state)) {
+                let owner =
+                    if BEFORE_PROPOSE.contains(&state) { Vec::new() } else { owner.clone() };
+                let wait = self.add_wait(state, left.remove(&state).unwrap_or(0), owner);
+                self.connect(from, wait, EdgeKind::Data, 0);
+                from = wait;
+            }
+        }
+        from
+    }
+
+    /// Counts a read, a stage or a message in its node.
+    fn add_span(&mut self, span: &'a Span) -> NodeId {
+        let function = span.text(raftlens_tracer::conventions::FUNCTION);
+        let message = span.text(Key::MessageType.as_str()).filter(|_| !is_stage(span));
+        let is_varied = message.is_some() || span.has(Key::LogRequest);
+        let mut key = (function.unwrap_or(&span.name), message);
+        if is_varied && !self.named.contains_key(&key) {
+            self.kinds += 1;
+            if self.kinds > MAX_KINDS {
+                key = message.map_or(("other requests", None), |_| (key.0, Some("other messages")));
+            }
+        }
+        let id = *self.named.entry(key).or_insert_with(|| {
+            let mut node = span_to_node(self.assembly.traces(), span, key.0, None);
+            if span.attribute(raftlens_tracer::conventions::OWNER).is_none() {
+                node.owner.clear();
+            }
+            if function.is_some() {
+                node.title = span.name.to_string();
+            }
+            if let Some(message) = key.1 {
+                (node.identity, node.title) = (format!("{} {message}", key.0), message.to_owned());
+                node.owner = vec![MESSAGES.to_owned()];
+            }
+            self.graph.add_node(node)
+        });
+        let node = self.graph.node_mut(id);
+        node.calls += 1;
+        node.latency.record(span.duration_ns());
+        self.graph.add_failures(id, u64::from(span.has_failed()));
+        id
+    }
+
+    /// Counts a wait of `ns` nanoseconds in the node of its state.
+    fn add_wait(&mut self, state: WaitState, ns: u64, owner: Vec<String>) -> NodeId {
+        let title = wait_label(state);
+        let id = *self.named.entry((title, Some(""))).or_insert_with(|| {
+            let identity = format!("{title} of a read");
+            self.graph.annotations.marks.insert(identity.clone(), Mark::Wait);
+            self.graph.add_node(FlowNode {
+                identity,
+                title: title.to_owned(),
+                owner,
+                ..FlowNode::default()
+            })
+        });
+        let node = self.graph.node_mut(id);
+        node.calls += 1;
+        node.latency.record(ns);
+        self.add_time(id, state, ns);
+        id
+    }
+
+    fn add_time(&mut self, id: NodeId, state: WaitState, ns: u64) {
+        self.state_nodes.entry(state).or_insert(id);
+        *self.graph.timings.path_ns.entry(id).or_default() += u128::from(ns);
+    }
+
+    /// Counts one traversal of an edge whose head starts `offset_ns` nanoseconds into the read.
+    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, offset_ns: u64) {
+        let id = self.graph.add_edge(from, to, FlowEdge { count: 1, ..FlowEdge::new(kind) });
+        *self.graph.timings.start_offsets_ns.entry(id).or_default() += u128::from(offset_ns);
+    }
+
+    /// Removes the edges that bring few of a message's steps, such as retries, and notes them in the
+    /// legend. They would tangle the exchange that nearly every read has.
+    fn drop_rare_message_edges(&mut self) {
+        let all = &self.graph;
+        let mut graph = all.empty_copy();
+        for (id, node) in all.nodes() {
+            let new_id = graph.add_node(node.clone());
+            graph.merge_node_data(new_id, all, id);
+        }
+        let mut dropped = 0;
+        for (id, from, to, edge) in all.edges() {
+            let head = all.node(to);
+            let is_rare = edge.count * RARE_DIVISOR < head.calls || from == to;
+            if is_rare && head.owner == [MESSAGES] {
+                dropped += edge.count;
+            } else {
+                let new_id = graph.add_parallel_edge(from, to, edge.clone());
+                graph.merge_edge_data(new_id, all, id);
+            }
+        }
+        if dropped > 0 {
+            let count = units::count(dropped);
+            graph.annotations.legend.push(format!("not drawn: rare message edges, {count}×"));
+        }
+        self.graph = graph;
+    }
+
+    fn add_legend(&mut self) {
+        let percent =
+            self.undrawn_ns as f64 / self.graph.annotations.total_ns.max(1) as f64 * 100.0;
+        if percent >= 0.5 {
+            self.graph
+                .annotations
+                .legend
+                .push(format!("not drawn: shorter waits, {percent:.0}% of the time"));
+        }
+    }
+}
+
+/// Adds the work of other traces that a finding's cause refers to, with its latency on each store,
+/// and an edge to the wait that it prolongs.
+fn add_blocking_work(
+    graph: &mut FlowGraph,
+    assembly: &Assembly<'_>,
+    wait: NodeId,
+    finding: &Finding,
+) {
+    let (name, title) = match finding.cause {
+        Some(Cause::DiskSync) => ("raft.persist", "raft.persist (fsync)"),
+        Some(Cause::ApplyLagLeader | Cause::ApplyLagReplica) => ("raft.apply", "raft.apply"),
+        _ => return,
+    };
+    let mut by_store: BTreeMap<i64, Latency> = BTreeMap::new();
+    for span in assembly.traces().spans.iter().filter(|span| &*span.name == name) {
+        if let Some(store) = span.number(Key::Store) {
+            by_store.entry(store).or_default().record(span.duration_ns());
+        }
+    }
+    let mut stores: Vec<(i64, Latency)> = by_store.into_iter().collect();
+    stores.order_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_ns()));
+    let field = |(store, latency): &(i64, Latency)| {
+        Some(format!(
+            "store {store}: {}× · {}",
+            units::count(latency.count()),
+            units::p50_p99(latency)?
+        ))
+    };
+    let fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
+    if fields.is_empty() {
+        return;
+    }
+    let kind = NodeKind::Struct { fields };
+    let work = graph.add_node(FlowNode {
+        identity: name.to_owned(),
+        title: title.to_owned(),
+        kind,
+        ..FlowNode::default()
+    });
+    let edge = FlowEdge { words: vec!["blocks".to_owned()], ..FlowEdge::new(EdgeKind::Data) };
+    let edge = graph.add_edge(work, wait, edge);
+    graph.emphasis.finding_nodes.insert(work);
+    graph.emphasis.finding_edges.insert(edge);
+}
