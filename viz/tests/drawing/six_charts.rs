@@ -1,6 +1,4 @@
 //! Layout of the six read-path charts: nothing overlaps, and they read left to right.
-//!
-//! With `CHARTS_OUT=DIR`, each is also written there as SVG, DOT and layout JSON for inspection.
 
 #![allow(
     clippy::unwrap_used,
@@ -9,9 +7,7 @@
 )]
 
 use crate::fixtures::{CHARTS, chart};
-use raftlens_viz::{
-    DrawOptions, Embedded, Engine, FlowGraph, Format, Graphviz, draw, layout_violations,
-};
+use raftlens_viz::{DrawOptions, Embedded, FlowGraph, Format, Graphviz, draw, layout_violations};
 use raftlens_viz::{Layout, LayoutError, Placed, SizedGraph, sized};
 
 /// The entry node of each chart. It must be left of every node that it reaches.
@@ -120,24 +116,6 @@ fn installed_dot_also_lays_out_the_charts() {
                 return;
             }
             Err(error) => panic!("{name}: {error}"),
-        }
-    }
-}
-
-#[test]
-fn write_charts_for_inspection() {
-    let Some(out) = std::env::var_os("CHARTS_OUT").map(std::path::PathBuf::from) else { return };
-    for name in CHARTS {
-        for (engine, suffix) in [(Engine::Embedded, ""), (Engine::Dot, ".dot-layout")] {
-            let write = |format: Format, extension: &str, measured: bool| {
-                let options = DrawOptions { format, engine, ..DrawOptions::default() };
-                let text = draw(&chart(name, measured), &options).unwrap();
-                std::fs::write(out.join(format!("{name}{suffix}.{extension}")), text).unwrap();
-            };
-            write(Format::Svg, "svg", true);
-            write(Format::Svg, "plain.svg", false);
-            write(Format::LayoutJson, "json", true);
-            write(Format::Dot, "dot", true);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Builds the proper layered graph of a component: each edge becomes a chain of links (segments)
+//! Builds the proper layered graph of a component: each edge becomes a chain of segments
 //! between adjacent ranks.
 //!
 //! Step 5 of the layered layout. An edge gets a dummy node in each rank that it crosses,
@@ -72,7 +72,7 @@ pub(crate) struct Layers {
     /// Items of each rank, in their order across.
     pub(crate) ranks: Vec<Vec<u32>>,
     pub(crate) segments: Vec<Segment>,
-    /// Links of each item towards earlier ranks, and towards later ones.
+    /// Segments of each item towards earlier ranks, and towards later ones.
     pub(crate) segments_in: Vec<Vec<u32>>,
     pub(crate) segments_out: Vec<Vec<u32>>,
     /// Items of each edge, from the earlier rank to the later; empty for a flat edge.

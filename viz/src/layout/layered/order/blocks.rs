@@ -24,7 +24,7 @@ pub(crate) struct BlockItems {
     /// Start offset of each rank of each block, followed by the total length.
     starts: Vec<u32>,
     list: Vec<u32>,
-    /// For each item, whether a link leaves its block towards earlier ranks, and towards later
+    /// For each item, whether a segment leaves its block towards earlier ranks, and towards later
     /// ranks.
     has_outside_segment: Vec<[bool; 2]>,
 }
@@ -52,7 +52,7 @@ impl BlockItems {
         self.list[at]
     }
 
-    /// Whether that item's links leave its block, towards earlier ranks and towards later ones.
+    /// Whether that item's segments leave its block, towards earlier ranks and towards later ones.
     pub(crate) fn has_outside_segment(&self, at: usize) -> [bool; 2] {
         self.has_outside_segment[at]
     }

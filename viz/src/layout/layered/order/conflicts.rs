@@ -1,6 +1,6 @@
-//! Finds the items with a link that crosses another link or cuts through a cluster.
+//! Finds the items with a segment that crosses another segment or cuts through a cluster.
 //!
-//! Used by `sift` for pruning: moving a block without such a link cannot reduce the cost, and in
+//! Used by `sift` for pruning: moving a block without such a segment cannot reduce the cost, and in
 //! most charts most blocks have none.
 
 use crate::layout::layered::component::Component;
@@ -11,7 +11,7 @@ use crate::layout::layered::order::crossings::{RankGaps, sort_key};
 #[derive(Debug, Default)]
 pub(crate) struct Conflicts {
     items: Vec<bool>,
-    /// Clusters that contain such an item or are cut by a link.
+    /// Clusters that contain such an item or are cut by a segment.
     clusters: Vec<bool>,
     ends: Vec<(u32, u32, u32)>,
 }
@@ -46,7 +46,7 @@ impl Conflicts {
         }
     }
 
-    /// Marks the ends of links that cross another one of the same gap.
+    /// Marks the ends of segments that cross another one of the same gap.
     fn crossings(&mut self, layers: &Layers, positions: &[u32], segments: &[u32]) {
         let mut ends = std::mem::take(&mut self.ends);
         ends.clear();
@@ -56,7 +56,7 @@ impl Conflicts {
             (at(0), at(1), *id)
         }));
         ends.sort_unstable();
-        // Prefix maximum of the endpoints of earlier links, then suffix minimum of later ones.
+        // Prefix maximum of the endpoints of earlier segments, then suffix minimum of later ones.
         let mut prefix_max = 0;
         for group in ends.chunk_by(|a, b| a.0 == b.0) {
             for (_, end, segment) in group {

@@ -1,4 +1,4 @@
-//! Crossing counting: the cost of an ordering, in link crossings and links that cut through a
+//! Crossing counting: the cost of an ordering, in segment crossings and segments that cut through a
 //! cluster.
 //!
 //! This is the objective that `order` minimizes.
@@ -14,30 +14,30 @@ use crate::layout::layered::order::search::LARGE_GRAPH_ITEMS;
 /// as a bundle.
 pub(crate) const CROSSING_COST: u64 = 4;
 const BUNDLED_CROSSING_COST: u64 = 1;
-/// Cost of a link through an unrelated cluster, which must be routed around it. It equals a few
+/// Cost of a segment through an unrelated cluster, which must be routed around it. It equals a few
 /// crossings: forbidding cuts would keep the search from reaching better orderings beyond them.
 pub(crate) const CUT_COST: u64 = 6 * CROSSING_COST;
 
-/// Maximum number of link pairs for which pairwise comparison is faster than sorting.
+/// Maximum number of segment pairs for which pairwise comparison is faster than sorting.
 const FEW_PAIRS: usize = 16;
 
 /// The contents of the gaps between ranks, which do not depend on the ordering.
 #[derive(Debug)]
 pub(crate) struct RankGaps {
-    /// Links in the gap after each rank.
+    /// Segments in the gap after each rank.
     pub(crate) segments: Vec<Vec<u32>>,
     /// Clusters that span the gap after each rank, with one of their items on either side.
     pub(crate) barriers: Vec<Vec<ClusterBarrier>>,
     /// An item of each cluster in each of its ranks.
     pub(crate) members: Vec<Vec<u32>>,
-    /// Opposite endpoints of each item's links towards earlier and later ranks, in flat lists.
+    /// Opposite endpoints of each item's segments towards earlier and later ranks, in flat lists.
     neighbours: [Vec<Neighbour>; 2],
     offsets: [Vec<u32>; 2],
     /// Whether crossing costs depend on the edges; in a large graph they are uniform.
     is_weighted: bool,
 }
 
-/// The opposite endpoint of a link.
+/// The opposite endpoint of a segment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Neighbour {
     pub(crate) item: u32,
@@ -94,7 +94,7 @@ impl RankGaps {
         RankGaps { segments, barriers, members, neighbours: neighbour, offsets: first, is_weighted }
     }
 
-    /// Returns the opposite endpoints of an item's outgoing or incoming links.
+    /// Returns the opposite endpoints of an item's outgoing or incoming segments.
     pub(crate) fn neighbours(&self, item: u32, is_out: bool) -> &[Neighbour] {
         let (side, item) = (usize::from(is_out), item as usize);
         &self.neighbours[side]
@@ -110,7 +110,7 @@ impl RankGaps {
         }
     }
 
-    /// Returns the gain from swapping two items whose links have these opposite endpoints.
+    /// Returns the gain from swapping two items whose segments have these opposite endpoints.
     pub(crate) fn pair_gain(
         &self,
         positions: &[u32],
@@ -143,7 +143,7 @@ impl RankGaps {
         inversions(scratch)
     }
 
-    /// Whether to compute the cost by comparing every pair of links.
+    /// Whether to compute the cost by comparing every pair of segments.
     pub(crate) fn use_pairwise(&self, pairs: usize) -> bool {
         self.is_weighted || pairs <= FEW_PAIRS
     }
@@ -221,7 +221,7 @@ impl CrossingCounter {
             (at(0), at(1), segment.edge_ends)
         }));
         self.ends.sort_unstable();
-        // Few links: comparing all pairs is faster than any tree.
+        // Few segments: comparing all pairs is faster than any tree.
         if self.gaps.is_weighted || self.ends.len() <= 24 {
             let mut sum = 0;
             for (index, (a, b, edge_ends)) in self.ends.iter().enumerate() {
@@ -260,9 +260,9 @@ impl CrossingCounter {
         sum * CROSSING_COST
     }
 
-    /// Counts the links after `rank` that cut through an unrelated cluster.
+    /// Counts the segments after `rank` that cut through an unrelated cluster.
     ///
-    /// Clusters have the same order on both sides, so a link's cuts are the difference between the
+    /// Clusters have the same order on both sides, so a segment's cuts are the difference between the
     /// numbers of clusters before its two endpoints, excluding its own. No cluster has to be
     /// visited.
     fn cuts(
@@ -326,7 +326,7 @@ pub(crate) fn members(component: &Component, layers: &Layers) -> Vec<Vec<u32>> {
     members
 }
 
-/// Returns a link endpoint's sort key: the item's position, then the attachment point on the item.
+/// Returns a segment endpoint's sort key: the item's position, then the attachment point on the item.
 pub(crate) fn sort_key(positions: &[u32], item: u32, key: u8) -> u32 {
     positions[item as usize] * 64 + u32::from(key)
 }

@@ -70,7 +70,7 @@ impl Sifter<'_> {
                     let [one, other] = [one, other].map(|at| items.item(at));
                     let one = MovingItem { item: one, block: a, cluster: first.cluster };
                     let other = MovingItem { item: other, block: b, cluster: second.cluster };
-                    // Links that continue in parallel cross as before.
+                    // Segments that continue in parallel cross as before.
                     if first_outside[1] || second_outside[1] {
                         gain += self.pair_gain(layers, positions, [one, other], true);
                     }
@@ -110,7 +110,7 @@ impl Sifter<'_> {
         }
     }
 
-    /// Returns the gain on one side from swapping two items, unless both links continue within
+    /// Returns the gain on one side from swapping two items, unless both segments continue within
     /// their blocks.
     fn side_gain(&mut self, positions: &[u32], pair: [u32; 2], is_out: bool) -> i64 {
         let [a, b] = pair.map(|item| self.gaps.neighbours(item, is_out));
@@ -121,7 +121,7 @@ impl Sifter<'_> {
         self.gaps.swap_gain(positions, [a, b], &mut self.scratch)
     }
 
-    /// Returns the crossings of two items' links on one side, minus those after swapping their
+    /// Returns the crossings of two items' segments on one side, minus those after swapping their
     /// blocks.
     fn pair_gain(
         &mut self,

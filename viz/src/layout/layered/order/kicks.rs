@@ -122,7 +122,7 @@ impl Sifter<'_> {
             .collect()
     }
 
-    /// The blocks whose links cross those of a block, with their lists, and the clusters around them.
+    /// The blocks whose segments cross those of a block, with their lists and their clusters.
     fn crossing_blocks(
         &mut self,
         layers: &Layers,

@@ -140,7 +140,7 @@ fn reorder_after_reroute(
 ) -> u64 {
     /// Maximum excess over the best cost for which a full reordering is tried: two crossings.
     const MAX_EXCESS: u64 = 2 * CROSSING_COST;
-    // Rebuilding the layers costs as much as a few visits to every link.
+    // Rebuilding the layers costs as much as a few visits to every segment.
     *work += 30 * (other.segments.len() + other.items.len()) as u64;
     let mut search = Search::new(component, other);
     let mut keys = relative_positions(best);

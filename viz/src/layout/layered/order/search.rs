@@ -18,7 +18,7 @@ use crate::layout::layered::order::sort_keys::{
 };
 use crate::layout::layered::order::transpose::Transposer;
 
-/// Work budget of one search, in link visits.
+/// Work budget of one search, in segment visits.
 const WORK_BUDGET: u64 = 500_000;
 /// Item count above which a graph is large.
 pub(crate) const LARGE_GRAPH_ITEMS: usize = 1_000;

@@ -144,14 +144,14 @@ impl<'a> Transposer<'a> {
         }
     }
 
-    /// Returns the crossings of two items' links on one side, minus those after a swap.
+    /// Returns the crossings of two items' segments on one side, minus those after a swap.
     fn pair_gain(&mut self, positions: &[u32], pair: [u32; 2], is_out: bool) -> i64 {
         let [a, b] = pair.map(|item| self.gaps.neighbours(item, is_out));
         self.work += (a.len() + b.len()) as u64;
         self.gaps.swap_gain(positions, [a, b], &mut self.scratch)
     }
 
-    /// Returns the gain from moving `item` to the other side of `cluster`. A link avoids a cut if
+    /// Returns the gain from moving `item` to the other side of `cluster`. A segment avoids a cut if
     /// it stays on one side in all ranks that the cluster spans.
     fn cut_gain(
         &self,

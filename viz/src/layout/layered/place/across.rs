@@ -31,7 +31,7 @@ pub(crate) struct Across {
 }
 
 impl Across {
-    /// Returns the total `across` distance of all links.
+    /// Returns the total `across` distance of all segments.
     pub(crate) fn across_length(&self, layers: &Layers, offsets: &[[f64; 2]]) -> f64 {
         let length = |(segment, offset): (&Segment, &[f64; 2])| {
             let [from, to] = [0, 1].map(|end| self.items[segment.ends[end] as usize] + offset[end]);
@@ -228,7 +228,7 @@ impl Constraints<'_> {
         }
     }
 
-    /// Returns a link's cost per point of `across` distance. Longer edges are kept straighter.
+    /// Returns a segment's cost per point of `across` distance. Longer edges are kept straighter.
     fn weight(&self, edge: usize, ends: [u32; 2]) -> i64 {
         let nodes = ends.iter().filter(|end| self.layers.is_node(**end)).count();
         let straightness = match nodes {

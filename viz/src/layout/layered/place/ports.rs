@@ -16,7 +16,7 @@ const MAX_SPACING: f64 = 7.0;
 /// Fraction of a side that edges may attach to.
 const USABLE_FRACTION: f64 = 0.72;
 
-/// Returns each link's `across` offsets from the centres of its two items.
+/// Returns each segment's `across` offsets from the centres of its two items.
 pub(crate) fn offsets(component: &Component, ranking: &Ranking, layers: &Layers) -> Vec<[f64; 2]> {
     let positions = layers.positions();
     let mut offsets = vec![[0.0; 2]; layers.segments.len()];
@@ -50,7 +50,7 @@ pub(crate) fn offsets(component: &Component, ranking: &Ranking, layers: &Layers)
     offsets
 }
 
-/// Returns the port of the link's edge at the link's `near` endpoint.
+/// Returns the port of the segment's edge at the segment's `near` endpoint.
 fn port_at(
     component: &Component,
     ranking: &Ranking,

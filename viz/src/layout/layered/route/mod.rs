@@ -359,7 +359,7 @@ impl Scene<'_> {
     }
 
     /// Makes a route orthogonal. It changes `across` position in the gaps between ranks, with one
-    /// track per link.
+    /// track per segment.
     fn orthogonal(&self, points: &[Point], tracks: &[f64], index: usize) -> Vec<Point> {
         let chain = &self.layers.chains[index];
         let (Some(start), Some(end)) = (points.first(), points.last()) else { return Vec::new() };
@@ -382,7 +382,7 @@ impl Scene<'_> {
         route
     }
 
-    /// Assigns each link a track, spread over its gap. Links that go furthest up come first, so
+    /// Assigns each segment a track, spread over its gap. Segments that go furthest up come first, so
     /// that few cross twice.
     fn tracks(&self) -> Vec<f64> {
         let mut tracks = vec![0.0; self.layers.segments.len()];
