@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
+use raftlens_viz::sequence::{self, Sequence};
 use raftlens_viz::{
     Direction, DrawOptions, Engine, FlowGraph, Format, Heat, Previous, draw, interactive,
 };
@@ -21,7 +22,7 @@ pub(crate) struct PictureArgs {
     pub(crate) output: String,
     /// Output format, if the extension does not select it.
     #[arg(short, long, help_heading = help::OUTPUT)]
-    format: Option<FormatArg>,
+    pub(crate) format: Option<FormatArg>,
     /// Layout engine.
     #[arg(long, default_value = "embedded", help_heading = help::APPEARANCE)]
     layout: LayoutArg,
@@ -46,8 +47,9 @@ pub(crate) struct PictureArgs {
     scale: Option<f64>,
 }
 
+/// The file format of a diagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum FormatArg {
+pub(crate) enum FormatArg {
     Svg,
     Png,
     Pdf,
@@ -191,6 +193,27 @@ impl PictureArgs {
             }
         };
         output::write(output, &bytes)
+    }
+
+    /// Like [`PictureArgs::check`], for a sequence diagram.
+    pub(crate) fn check_sequence(&self) -> Result<()> {
+        if matches!(self.format_of(&self.output)?, FormatArg::Dot | FormatArg::LayoutJson) {
+            bail!(Usage("a sequence diagram is written as .svg, .png, .pdf or .mmd".into()));
+        }
+        self.check(false)
+    }
+
+    /// Writes a sequence diagram in the selected format.
+    pub(crate) fn write_sequence(&self, mut diagram: Sequence) -> Result<()> {
+        if let Some(title) = &self.title {
+            diagram.title.clone_from(title);
+        }
+        let bytes = match self.format_of(&self.output)? {
+            FormatArg::Mermaid => sequence::mermaid(&diagram).into_bytes(),
+            format if format.is_binary() => self.render(&sequence::svg(&diagram), format)?,
+            _ => sequence::svg(&diagram).into_bytes(),
+        };
+        output::write(&self.output, &bytes)
     }
 
     /// Renders an SVG as PNG or PDF.

@@ -86,7 +86,7 @@
 //! does not fit the buffers is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
 pub use raftlens_analysis::explain;
-pub use raftlens_analysis::show::{reader_view, selection, viewer};
+pub use raftlens_analysis::show::{reader_view, selection, sequence, viewer};
 pub use raftlens_formats::{format, logs};
 pub use raftlens_model as model;
 pub use raftlens_model::duration::{parse_duration, write_duration};

@@ -120,3 +120,4 @@ pub use output::legible::fitted_font_size;
 pub use output::picture::pdf;
 #[cfg(feature = "png")]
 pub use output::picture::{Picture, PictureError, PictureFonts, PictureOptions, png};
+pub use output::sequence;

@@ -18,6 +18,7 @@ use raftlens_tracer::explain::{
 };
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
+use raftlens_tracer::sequence::Sequence;
 use serde_json::{Value, json};
 
 use crate::backend::is_live;
@@ -25,6 +26,7 @@ use crate::help;
 use crate::input::read_to_explain;
 use crate::input_names::source_names;
 use crate::output;
+use crate::picture::{self, PictureArgs};
 use crate::report::{Report, ReportArgs};
 use crate::slow::warnings;
 use crate::trace_id;
@@ -42,7 +44,11 @@ pub(crate) struct ExplainArgs {
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
-    /// Output format. `markdown` is for tickets and pull requests.
+    /// Also draw the request as a sequence diagram: .svg, .png, .pdf or .mmd (Mermaid).
+    #[arg(short, long, value_name = "FILE", help_heading = help::OUTPUT)]
+    output: Option<String>,
+    /// Output format. `markdown` is for tickets and pull requests; the others after `json` print the
+    /// diagram instead of the report.
     #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
     format: FormatArg,
     #[command(flatten)]
@@ -54,9 +60,30 @@ enum FormatArg {
     Text,
     Markdown,
     Json,
+    Svg,
+    Png,
+    Pdf,
+    #[value(alias = "mmd")]
+    Mermaid,
 }
 
 impl ExplainArgs {
+    /// Returns where and how to write the sequence diagram, if one is wanted.
+    fn picture(&self) -> Result<Option<PictureArgs>> {
+        let format = match self.format {
+            FormatArg::Text | FormatArg::Markdown | FormatArg::Json => None,
+            FormatArg::Svg => Some(picture::FormatArg::Svg),
+            FormatArg::Png => Some(picture::FormatArg::Png),
+            FormatArg::Pdf => Some(picture::FormatArg::Pdf),
+            FormatArg::Mermaid => Some(picture::FormatArg::Mermaid),
+        };
+        let Some(output) = self.output.as_deref().or(format.map(|_| "-")) else { return Ok(None) };
+        let mut picture = PictureArgs::to(output);
+        picture.format = format;
+        picture.check_sequence()?;
+        Ok(Some(picture))
+    }
+
     /// Splits the arguments into an optional trace ID and the inputs. A file name may look like an
     /// ID, so the last argument is tried first.
     fn parse(&self) -> (Option<&str>, &[String]) {
@@ -81,6 +108,7 @@ impl ExplainArgs {
 
 pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     args.report.select(args.format == FormatArg::Markdown);
+    let picture = args.picture()?;
     let (asked, inputs) = args.parse();
     let mut traces = read_to_explain(inputs, asked)?;
     let asked = asked.map(|asked| trace_id::find(&traces, asked)).transpose()?;
@@ -117,6 +145,12 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     let requests = Requests::new(&assembly, assembly.roots().filter(is_own).filter(is_request));
     if stories.is_empty() && requests.longest().is_none() {
         bail!("{}: there is no trace {trace_id}", source_names(inputs));
+    }
+    if let Some((picture, diagram)) = picture.zip(Sequence::from_trace(&traces, trace_id)) {
+        picture.write_sequence(diagram)?;
+        if picture.output == "-" {
+            return Ok(ExitCode::SUCCESS);
+        }
     }
     if args.json || args.format == FormatArg::Json {
         output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));

@@ -8,4 +8,5 @@ pub(crate) mod measure;
 pub(crate) mod mermaid;
 #[cfg(feature = "png")]
 pub(crate) mod picture;
+pub mod sequence;
 pub(crate) mod svg;

@@ -48,6 +48,7 @@ pub use read::attribution::{
 pub use read::attribution::{is_read, is_store_span, is_write};
 pub use read::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use read::verdict::{self, Verdict, judge};
+pub(crate) use read::{Activity, ActivityKind, MessageKind, Role, Stages};
 pub use read::{
     Capability, Cause, Coverage, EngineUse, Leaders, SpanMapping, SpanMappingError, Surroundings,
 };
@@ -55,6 +56,7 @@ pub(crate) use report::stored;
 pub use report::{Budget, BudgetRow, Population, Report, Scope};
 #[doc(hidden)]
 pub use report::{ReadVerdict, ReadVerdicts};
+pub(crate) use requests::operation_of;
 pub use requests::{
     CallsBetween, Changed, ChangedPart, ComparedPart, Comparison, Component, Counts, Filter,
     Finding, FindingTable, Latency, Novelty, Part, PartChange, Pattern, Predicate, Reason,

@@ -3,4 +3,5 @@
 
 pub mod reader_view;
 pub mod selection;
+pub mod sequence;
 pub mod viewer;

@@ -12,6 +12,8 @@ use crate::graph::style::PRIMARY_FAMILY;
 /// A subset of Liberation Sans (Latin, Greek, Cyrillic) with the metrics used for measurement. It
 /// makes text render on machines without fonts, and identically everywhere.
 static BUNDLED_FONT: &[u8] = include_bytes!("../../../fonts/RaftlensSans.ttf");
+/// The same subset in bold.
+static BUNDLED_BOLD: &[u8] = include_bytes!("../../../fonts/RaftlensSans-Bold.ttf");
 /// Its family name, which differs from the original's as the licence requires.
 const BUNDLED_FAMILY: &str = "Raftlens Sans";
 
@@ -44,6 +46,7 @@ impl PictureFonts {
             fonts.load_fonts_dir(dir);
         }
         drop_styled_faces(&mut fonts);
+        fonts.load_font_data(BUNDLED_BOLD.to_vec());
         // This is every element's last fallback, and the system's default may name a missing
         // family.
         fonts.set_sans_serif_family(BUNDLED_FAMILY);
@@ -60,16 +63,21 @@ impl PictureFonts {
                 Some(FontFamily::Named(name)) => Some(name.as_str()),
                 _ => None,
             };
-            // Only the regular face is built in.
-            let is_regular = font.style() == FontStyle::Normal && font.weight() < 600;
+            // No italic face is built in.
+            let is_upright = font.style() == FontStyle::Normal;
             let wanted = match &family {
                 Some(family) => Some(family.as_str()),
-                None if first == Some(PRIMARY_FAMILY) && is_regular => Some(BUNDLED_FAMILY),
+                None if first == Some(PRIMARY_FAMILY) && is_upright => Some(BUNDLED_FAMILY),
                 None => None,
             };
             let found = wanted.and_then(|name| {
                 let families = [fontdb::Family::Name(name)];
-                fonts.query(&fontdb::Query { families: &families, ..fontdb::Query::default() })
+                let weight = fontdb::Weight(font.weight());
+                fonts.query(&fontdb::Query {
+                    families: &families,
+                    weight,
+                    ..fontdb::Query::default()
+                })
             });
             found.or_else(|| default_selector(font, fonts))
         })
@@ -78,8 +86,8 @@ impl PictureFonts {
 
 /// Removes bold and italic faces from families that have a regular one.
 ///
-/// A missing glyph is taken from the first face that has it, which may be bold, whereas charts use
-/// only regular text.
+/// A missing glyph is taken from the first face that has it, which may be bold, whereas most text
+/// is regular.
 fn drop_styled_faces(fonts: &mut fontdb::Database) {
     let is_regular = |face: &fontdb::FaceInfo| {
         (face.weight, face.style) == (fontdb::Weight::NORMAL, fontdb::Style::Normal)

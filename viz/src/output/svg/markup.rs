@@ -15,38 +15,43 @@ pub(super) struct TextStyle {
 }
 
 /// An SVG file that is being written.
-pub(super) struct Markup {
+pub(in crate::output) struct Markup {
     out: String,
     depth: usize,
 }
 
 impl Markup {
-    pub(super) fn new() -> Self {
+    pub(in crate::output) fn new() -> Self {
         Markup { out: String::new(), depth: 0 }
     }
 
     /// Opens an element that holds others.
-    pub(super) fn open(&mut self, name: &str, attributes: &[(&str, &str)]) {
+    pub(in crate::output) fn open(&mut self, name: &str, attributes: &[(&str, &str)]) {
         self.start(name, attributes);
         self.out.push_str(">\n");
         self.depth += 1;
     }
 
     /// Closes the element opened last.
-    pub(super) fn close(&mut self, name: &str) {
+    pub(in crate::output) fn close(&mut self, name: &str) {
         self.depth -= 1;
         self.indent();
         self.end(name);
     }
 
     /// An element with nothing in it.
-    pub(super) fn empty(&mut self, name: &str, attributes: &[(&str, &str)]) {
+    pub(in crate::output) fn empty(&mut self, name: &str, attributes: &[(&str, &str)]) {
         self.start(name, attributes);
         self.out.push_str("/>\n");
     }
 
     /// An element with a text in it; line breaks in the text stay.
-    pub(super) fn element(&mut self, name: &str, attributes: &[(&str, &str)], text: &str) {
+    pub(in crate::output) fn element(
+        &mut self,
+        name: &str,
+        attributes: &[(&str, &str)],
+        text: &str,
+    ) {
         self.start(name, attributes);
         self.out.push('>');
         for (index, line) in text.split('\n').enumerate() {
@@ -59,12 +64,18 @@ impl Markup {
     }
 
     /// Lines that are already markup.
-    pub(super) fn raw(&mut self, markup: &str) {
+    pub(in crate::output) fn raw(&mut self, markup: &str) {
         self.out.push_str(markup);
     }
 
     /// A rectangle with round corners.
-    pub(super) fn rect(&mut self, class: &str, rect: &Rect, radius: f64, style: &[(&str, &str)]) {
+    pub(in crate::output) fn rect(
+        &mut self,
+        class: &str,
+        rect: &Rect,
+        radius: f64,
+        style: &[(&str, &str)],
+    ) {
         let sides = [rect.x, rect.y, rect.width, rect.height, radius].map(number);
         let names = ["x", "y", "width", "height", "rx"];
         let mut attributes = vec![("class", class)];
@@ -124,7 +135,7 @@ impl Markup {
     }
 
     /// The finished file.
-    pub(super) fn finish(self) -> String {
+    pub(in crate::output) fn finish(self) -> String {
         self.out
     }
 
@@ -182,7 +193,7 @@ fn push_escaped(out: &mut String, text: &str) {
 }
 
 /// A coordinate with at most two decimals, and none where they are zero.
-pub(super) fn number(value: f64) -> String {
+pub(in crate::output) fn number(value: f64) -> String {
     // Above this, a float cannot represent hundredths. Non-finite values are written unchanged.
     const MAX: f64 = 1e13;
     if value.is_nan() || value.abs() >= MAX {

@@ -9,7 +9,7 @@ mod authored;
 mod edges;
 mod ids;
 mod legend;
-mod markup;
+pub(super) mod markup;
 mod nodes;
 mod page_layout;
 mod plot;

@@ -275,6 +275,12 @@ impl Logs {
         last.peer.as_ref()
     }
 
+    /// Returns the leader at the start of a logged request, if its log was read.
+    pub(crate) fn leader_of(&self, request: &crate::explain::Attribution) -> Option<&NodeName> {
+        let node = self.node(&request.facts.logged.as_ref()?.node)?;
+        Some(&self.member(self.leader_at(node, request.start_ns)?)?.name)
+    }
+
     /// Returns a warning for each node that logged more events than are kept.
     pub fn warnings(&self) -> Vec<String> {
         self.nodes.iter().filter_map(NodeLog::overflow_warning).collect()

@@ -23,5 +23,8 @@ pub use coverage::{Capability, Coverage};
 pub use engine::EngineUse;
 pub(crate) use evidence::RETRIED;
 pub use mapping::{SpanMapping, SpanMappingError};
+pub(crate) use node_activity::{Activity, ActivityKind};
+pub(crate) use roles::{MessageKind, Role};
+pub(crate) use stages::Stages;
 pub(crate) use surroundings::SpanContext;
 pub use surroundings::{Leaders, Surroundings};

@@ -63,7 +63,7 @@ pub struct Surroundings {
     has_steps: bool,
     pub(in crate::explain) spans: SpanContext,
     /// The events in the nodes' logs.
-    pub(in crate::explain) logs: Logs,
+    pub(crate) logs: Logs,
     /// The waits of reads from logs.
     waits: WaitsOfNodes,
 }

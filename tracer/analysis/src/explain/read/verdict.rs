@@ -202,6 +202,17 @@ pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
     Verdict { cause, state, state_ns, sentence, evidence }
 }
 
+/// Returns the read as [`judge`] sees it, with any wait in the socket, and the activity that
+/// blocked it.
+pub(crate) fn blocker<'a>(
+    read: &Attribution,
+    context: &'a ReadBaseline,
+) -> (Attribution, Option<&'a Activity>) {
+    let read = context.around.spans.with_socket_wait(read).unwrap_or_else(|| read.clone());
+    let activity = read.largest().and_then(|(state, _)| blocking_activity(&read, state, context));
+    (read, activity)
+}
+
 /// Finds an activity, on a node that the read depended on, that explains its time in `state`.
 fn blocking_activity<'a>(
     read: &Attribution,

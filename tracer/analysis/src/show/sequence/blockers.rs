@@ -1,0 +1,353 @@
+//! Marks the cause of a slow read, and draws the work of other traces that blocked it.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use super::model::{ActivationKind, Emphasis, Label, MessageKind, length, overlap};
+use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
+use super::wording::{timed, trace};
+use crate::explain::logged::NodeName;
+use crate::explain::verdict::median;
+use crate::explain::{
+    Ack, Activity, ActivityKind, Cause, MailboxWait, Role, ThreadActivity, Verdict, WaitState,
+};
+use crate::show::reader_view::cause_label;
+use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::{ArcStr, TraceSet};
+
+/// Maximum number of intervals of one kind and store that are compared with a read.
+const MAX_COMPARED: usize = 2_000;
+/// More intervals of one kind and store than this share one label.
+const MAX_LABELLED: usize = 3;
+
+/// The intervals of one kind of work on one store, by end time.
+#[derive(Debug, Default)]
+struct Intervals {
+    all: Vec<Range<u64>>,
+    p50_ns: u64,
+}
+
+/// An index of what the nodes did outside of requests, built once for any number of diagrams.
+#[derive(Debug, Default)]
+pub struct NodeWork {
+    /// By role, store and, for a heartbeat RPC, the voter.
+    spans: HashMap<(Role, i64, Option<i64>), Intervals>,
+    /// The events in logs, by node and line.
+    events: HashMap<(NodeName, i64), (ArcStr, Range<u64>)>,
+}
+
+impl NodeWork {
+    /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
+    pub fn new(traces: &TraceSet) -> NodeWork {
+        let mut work = NodeWork::default();
+        for span in &traces.spans {
+            let mut time_ns = span.start_ns..span.end_ns.max(span.start_ns);
+            if span.has(Key::LogEvent) {
+                let node = NodeName::from_resource(traces.resources.get(span.resource as usize));
+                let line = span.number(Key::LogLine).unwrap_or(0);
+                work.events.insert((node, line), (span.name.clone(), time_ns));
+                continue;
+            }
+            let Some(role) = Role::from_span(span) else { continue };
+            let mut voter = None;
+            match role {
+                Role::Persist | Role::Apply => {}
+                Role::Heartbeat => voter = span.number(Key::MessageFrom),
+                Role::Stall => {
+                    let lag_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
+                    time_ns = span.start_ns.saturating_sub(lag_ns)..span.start_ns;
+                }
+                _ => continue,
+            }
+            if let Some(store) = span.number(Key::Store) {
+                work.spans.entry((role, store, voter)).or_default().all.push(time_ns);
+            }
+        }
+        for intervals in work.spans.values_mut() {
+            intervals.all.order_by_key(|time_ns| (time_ns.end, time_ns.start));
+            intervals.p50_ns = median(intervals.all.iter().map(length).collect()).unwrap_or(0);
+        }
+        work
+    }
+
+    /// Returns the name and the interval of the event in a line of a log.
+    pub(super) fn event(&self, node: &NodeName, line: i64) -> Option<&(ArcStr, Range<u64>)> {
+        self.events.get(&(node.clone(), line))
+    }
+
+    fn during(&self, key: (Role, i64, Option<i64>), time_ns: &Range<u64>) -> Vec<Range<u64>> {
+        let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
+        let later = all[all.partition_point(|it| it.end <= time_ns.start)..].iter();
+        later.take(MAX_COMPARED).filter(|it| it.start < time_ns.end).cloned().collect()
+    }
+
+    /// Returns when a message that was ready at the start of `time_ns`, and arrived at its end, left
+    /// `store`: after an fsync that covers most of that time, or else at once.
+    pub(super) fn persisted_by(&self, store: i64, time_ns: Range<u64>) -> u64 {
+        let fsyncs = self.during((Role::Persist, store, None), &time_ns).into_iter();
+        let mut blocking = fsyncs.filter(|it| overlap(it, &time_ns) > length(&time_ns) / 2);
+        blocking.find(|it| it.end <= time_ns.end).map_or(time_ns.start, |it| it.end)
+    }
+}
+
+/// Marks the cause. `named` are the stores that the verdict names, and `activity` is what it found
+/// on one of them.
+pub(super) fn draw(
+    stores: &mut Stores<'_>,
+    verdict: &Verdict,
+    named: &[i64],
+    activity: Option<&Activity>,
+    work: &NodeWork,
+) {
+    let place = named.first().copied().or(stores.read.facts.store);
+    match (verdict.cause, place) {
+        (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => mark_messages(stores, named, work),
+        (Cause::DiskSync, Some(store)) => draw_spans(stores, (Role::Persist, store), work),
+        (Cause::ApplyLagLeader | Cause::ApplyLagReplica, Some(store)) => {
+            draw_spans(stores, (Role::Apply, store), work);
+        }
+        (Cause::RuntimeStall, Some(store))
+            if activity.is_some_and(|found| found.kind == ActivityKind::Stall) =>
+        {
+            draw_spans(stores, (Role::Stall, store), work);
+        }
+        _ => {}
+    }
+    let is_marked = |stores: &Stores<'_>| stores.sequence.finding_intervals().next().is_some();
+    if let Some(activity) = activity.filter(|_| !is_marked(stores)) {
+        draw_activity(stores, activity);
+    }
+    if let Some(store) = place.filter(|_| !is_marked(stores)) {
+        draw_thread(stores, verdict.cause, store);
+    }
+    if let (Cause::QuorumVoter, Some(voter), false) = (verdict.cause, place, is_marked(stores)) {
+        mark_voter(stores, voter);
+    }
+    if !is_marked(stores) {
+        mark_wait(stores, verdict);
+    }
+    queue_behind_blockers(stores);
+}
+
+/// Draws the spans of one role that blocked the read on a store.
+fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWork) {
+    let Some(lifeline) = stores.lifeline_of(store) else { return };
+    let (sequence, key) = (&mut stores.sequence, (role, store, None));
+    let window = match role {
+        Role::Apply => stores.read.longest_interval(WaitState::ApplyLag),
+        _ => None,
+    };
+    let window = window.unwrap_or(sequence.time_ns.clone());
+    let mut found = work.during(key, &window);
+    let total_ns = found.iter().map(|it| overlap(it, &window)).fold(0, u64::saturating_add);
+    if total_ns < length(&window) / 4 {
+        return;
+    }
+    // Ordinary work around the slow spans would only clutter the diagram.
+    let longest_ns = found.iter().map(|it| overlap(it, &window)).max().unwrap_or(0);
+    found.retain(|it| overlap(it, &window) >= longest_ns / 5);
+    let (name, owner) = match role {
+        Role::Persist => ("fsync", "Raft log append of another request"),
+        Role::Apply => ("apply", "entries of earlier writes"),
+        _ => ("stall", "the Raft loop did not run"),
+    };
+    let p50_ns = work.spans.get(&key).map_or(0, |intervals| intervals.p50_ns);
+    let p50 = (role != Role::Stall && p50_ns < longest_ns / 2)
+        .then(|| format!("p50 {}", write_duration(p50_ns)));
+    for (at, time_ns) in found.iter().enumerate() {
+        let details = [owner.to_owned()].into_iter().chain(p50.clone()).filter(|_| at == 0);
+        let label = match found.len() {
+            ..=MAX_LABELLED => timed(name, time_ns).with(details),
+            _ if at != found.len() / 2 => Label::default(),
+            count => {
+                let total = write_duration(total_ns);
+                Label::new(format!("{name} ×{count}, {total} in total")).with([owner.to_owned()])
+            }
+        };
+        let bar = sequence.activate(lifeline, time_ns.clone(), ActivationKind::Concurrent);
+        (bar.emphasis, bar.label) = (Emphasis::Finding, label);
+    }
+}
+
+/// Draws an activity that the analysis inferred.
+fn draw_activity(stores: &mut Stores<'_>, activity: &Activity) {
+    let Some(lifeline) = stores.lifeline_of(activity.store) else { return };
+    let time_ns = activity.start_ns..activity.end_ns;
+    let name = match &activity.kind {
+        ActivityKind::Persist => "fsync",
+        ActivityKind::Apply => "apply",
+        ActivityKind::Blocked(span) => span,
+        _ => "stall",
+    };
+    let label = timed(name, &time_ns).with(["no Raft message was handled".to_owned()]);
+    let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+    (bar.emphasis, bar.label) = (Emphasis::Finding, label);
+}
+
+/// Draws what the Raft thread of `store` did while the read or its messages were queued there, for
+/// stores that record this as attributes of the wait.
+fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
+    let Some(lifeline) = stores.lifeline_of(store) else { return };
+    let (read, facts) = (stores.read, &stores.read.facts);
+    let mut waits: Vec<(&MailboxWait, u64)> = Vec::new();
+    let end_of = |state| read.longest_interval(state).map(|wait| wait.end);
+    waits.extend(facts.stay.as_ref().zip(end_of(WaitState::Mailbox)));
+    for wait in &facts.hop_stays {
+        let hops = read.shares.iter().filter(|share| share.state == WaitState::HopMailbox);
+        let share = hops.min_by_key(|share| wait.wait_ns.abs_diff(share.to_ns - share.from_ns));
+        waits.extend(share.map(|share| (wait, share.to_ns)));
+    }
+    waits.extend(facts.acks.iter().flat_map(|ack| ack_waits(ack, read.quorum_from_ns())));
+    let on_disk = facts.apply_disk_ns.map(|disk_ns| MailboxWait {
+        store: facts.store,
+        wait_ns: disk_ns,
+        disk_ns: Some(disk_ns),
+        poller_ns: Some(0),
+        ..MailboxWait::default()
+    });
+    let applying = [WaitState::ApplyLag, WaitState::HeadOfLine, WaitState::Answer];
+    let applied_ns = applying.into_iter().filter_map(|state| read.longest_interval(state));
+    let applied_ns = applied_ns.max_by_key(length).map(|wait| wait.end);
+    waits.extend(on_disk.as_ref().zip(applied_ns));
+    waits.order_by_key(|(wait, _)| std::cmp::Reverse(wait.wait_ns));
+    let mut drawn: Vec<Range<u64>> = Vec::new();
+    for (wait, end_ns) in waits.into_iter().filter(|(wait, _)| wait.store == Some(store)) {
+        let (activity, ns) = wait.largest();
+        let (name, detail) = match (cause, activity, wait.region) {
+            (Cause::DiskSync, ThreadActivity::Disk, _) => {
+                ("fsync", "blocks the Raft thread".to_owned())
+            }
+            (Cause::PollerBusy | Cause::QuorumVoter, ThreadActivity::Poller, region) => {
+                let with = region.map(|region| format!("with region {region}"));
+                ("Raft thread busy", with.unwrap_or("with other regions".to_owned()))
+            }
+            (Cause::RuntimeStall | Cause::QuorumVoter, ThreadActivity::Nobody, _) => {
+                ("Raft thread off-CPU", String::new())
+            }
+            _ => continue,
+        };
+        let time_ns = end_ns.saturating_sub(ns)..end_ns;
+        let is_new = drawn.iter().all(|other| overlap(other, &time_ns) < ns / 2);
+        if is_new && drawn.len() < MAX_LABELLED && stores.sequence.covers(&time_ns, LABEL_DIVISOR) {
+            let label = timed(name, &time_ns).with([detail]);
+            drawn.push(time_ns.clone());
+            let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+            (bar.emphasis, bar.label) = (Emphasis::Finding, label);
+        }
+    }
+}
+
+/// Returns the waits of a heartbeat round trip that began at `round_ns`, each with its end.
+fn ack_waits(ack: &Ack, round_ns: Option<u64>) -> impl Iterator<Item = (&MailboxWait, u64)> {
+    let after = |start_ns: Option<u64>, wait: &Option<MailboxWait>| {
+        Some(start_ns?.saturating_add(wait.as_ref()?.wait_ns))
+    };
+    let waits = [
+        (&ack.kept_by_leader, after(round_ns, &ack.kept_by_leader)),
+        (&ack.at_voter, ack.asked_ns),
+        (&ack.kept_by_voter, after(ack.asked_ns, &ack.kept_by_voter)),
+        (&ack.at_leader, Some(ack.at_ns)),
+    ];
+    waits.into_iter().filter_map(|(wait, end_ns)| wait.as_ref().zip(end_ns))
+}
+
+/// Marks the slow or lost messages between the named stores.
+fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
+    let ends: Vec<usize> = named.iter().filter_map(|id| stores.lifeline_of(*id)).collect();
+    let window = stores.sequence.time_ns.clone();
+    let mut is_marked = false;
+    for message in &mut stores.sequence.messages {
+        let is_on_link = ends.iter().all(|end| [message.from, message.to].contains(end));
+        let is_slow = overlap(&message.time_ns, &window) >= length(&window) / 5;
+        let is_lost = message.kind == MessageKind::Lost;
+        if is_on_link && (is_slow || is_lost) {
+            message.emphasis = Emphasis::Finding;
+            is_marked |= is_slow;
+        }
+    }
+    let (&[first, second], false) = (named, is_marked) else { return };
+    let Some(wait) = stores.read.longest_interval(WaitState::Quorum) else { return };
+    // The round that confirmed the read is in another trace.
+    let is_leader = |id| stores.lifeline_of(id) == stores.leader;
+    let (leader, voter) = if is_leader(second) { (second, first) } else { (first, second) };
+    let Some(ends) = stores.lifeline_of(leader).zip(stores.lifeline_of(voter)) else { return };
+    let rpcs = work.during((Role::Heartbeat, leader, Some(voter)), &wait).into_iter();
+    let time_ns = rpcs.max_by_key(|rpc| overlap(rpc, &wait)).unwrap_or(wait);
+    let middle_ns = time_ns.start + length(&time_ns) / 2;
+    let sequence = &mut stores.sequence;
+    let out = sequence.send(ends, time_ns.start..middle_ns, MessageKind::Request);
+    (out.emphasis, out.label) = (Emphasis::Finding, timed("heartbeat round trip", &time_ns));
+    let back = sequence.send((ends.1, ends.0), middle_ns..time_ns.end, MessageKind::Request);
+    (back.emphasis, back.label) = (Emphasis::Finding, Label::new("ack"));
+    sequence
+        .notes
+        .push("Only the round trip was measured; it is drawn in equal halves.".to_owned());
+}
+
+/// Marks the longest interval on a voter, or else its ack.
+fn mark_voter(stores: &mut Stores<'_>, voter: i64) {
+    let Some(lifeline) = stores.lifeline_of(voter).filter(|at| *at != stores.home) else { return };
+    let sequence = &mut stores.sequence;
+    let bars = sequence.activations.iter_mut().filter(|bar| bar.lifeline == lifeline);
+    let bars = bars.map(|bar| (length(&bar.time_ns), &mut bar.emphasis));
+    let acks = sequence.messages.iter_mut().filter(|message| message.from == lifeline);
+    let acks = acks.map(|ack| (length(&ack.time_ns), &mut ack.emphasis));
+    if let Some((_, emphasis)) = bars.chain(acks).max_by_key(|(ns, _)| *ns) {
+        *emphasis = Emphasis::Finding;
+    }
+}
+
+/// Marks the read's own longest wait in the state of the verdict.
+fn mark_wait(stores: &mut Stores<'_>, verdict: &Verdict) {
+    let (read, facts) = (stores.read, &stores.read.facts);
+    let Some(state) = verdict.state else { return };
+    let waits = intervals(read).into_iter().enumerate();
+    let waits = waits.filter(|(_, share)| describe(share.state, read) == describe(state, read));
+    // The waits are the first activations.
+    let longest = waits.max_by_key(|(_, share)| share.to_ns - share.from_ns);
+    let Some(bar) = longest.and_then(|(at, _)| stores.sequence.activations.get_mut(at)) else {
+        return;
+    };
+    let details = match (verdict.cause, facts.engine) {
+        (Cause::Engine | Cause::EngineBlocks | Cause::EngineTombstones, Some(used)) => {
+            used.evidence()
+        }
+        (Cause::HeadOfLine, _) => {
+            facts.in_front.map(|(id, _)| format!("behind {}", trace(id))).into_iter().collect()
+        }
+        (Cause::ApplyLagLeader | Cause::ApplyLagReplica, _) => bar.label.details.clone(),
+        (Cause::EngineSnapshot, _) => Vec::new(),
+        (cause, _) => vec![cause_label(cause)],
+    };
+    bar.label = timed(describe(state, read).1, &bar.time_ns).with(details);
+    bar.emphasis = Emphasis::Finding;
+}
+
+/// A message to a blocked store waits in its socket, which looks like transit time. Draws that part
+/// as queueing.
+fn queue_behind_blockers(stores: &mut Stores<'_>) {
+    let sequence = &mut stores.sequence;
+    let mut queued = Vec::new();
+    for message in &mut sequence.messages {
+        let transit_ns = message.time_ns.clone();
+        let blocks = |bar: &&super::Activation| {
+            (bar.lifeline, bar.kind) == (message.to, ActivationKind::Concurrent)
+                && overlap(&bar.time_ns, &transit_ns) > length(&transit_ns) / 2
+        };
+        let Some(bar) = sequence.activations.iter().find(blocks) else { continue };
+        // Only a slow message has its transit time in its label.
+        let time = format!(" {} in transit", write_duration(length(&transit_ns)));
+        if let Some(name) = message.label.text.strip_suffix(&time) {
+            message.label.text = name.to_owned();
+            message.time_ns.end = bar.time_ns.start.max(transit_ns.start);
+            queued.push((message.to, message.time_ns.end..transit_ns.end, message.emphasis));
+        }
+    }
+    for (lifeline, time_ns, emphasis) in queued {
+        let label = timed("queued", &time_ns);
+        let bar = sequence.activate(lifeline, time_ns, ActivationKind::Queued);
+        (bar.emphasis, bar.label) = (emphasis, label);
+    }
+}

@@ -1,0 +1,184 @@
+//! Finds the calls between services in the spans of one request.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+
+use crate::explain::{CriticalPath, operation_of};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::operation_names::shape;
+use raftlens_model::{Span, SpanKind};
+
+/// The attributes that name the peer of a client span, in the semantic conventions, best first.
+const PEER_KEYS: [&str; 7] = [
+    "peer.service",
+    "db.system.name",
+    "db.system",
+    "messaging.system",
+    "server.address",
+    "net.peer.name",
+    "http.host",
+];
+
+/// A call from one service to another, or the request itself.
+pub(super) struct Call<'a> {
+    /// The call during which it was made; the request is its own parent.
+    pub(super) parent: usize,
+    pub(super) children: Vec<usize>,
+    pub(super) callee: &'a str,
+    /// The caller's span, if it has one.
+    pub(super) client: Option<usize>,
+    /// The callee's span. For an uninstrumented backend it is the client span.
+    pub(super) server: usize,
+    pub(super) is_backend: bool,
+    /// Critical-path time, including that of nested calls, in nanoseconds.
+    pub(super) path_ns: u64,
+}
+
+/// The calls of a request, parents before children.
+pub(super) struct Calls<'a> {
+    pub(super) assembly: &'a Assembly<'a>,
+    pub(super) all: Vec<Call<'a>>,
+    /// The request's spans, parents before children.
+    pub(super) spans: Vec<usize>,
+    /// The call in whose callee each span ran.
+    within: HashMap<usize, usize, RandomState>,
+    /// The call that each client or server span stands for.
+    ends: HashMap<usize, usize, RandomState>,
+}
+
+impl<'a> Calls<'a> {
+    pub(super) fn new(assembly: &'a Assembly<'a>, root: usize) -> Calls<'a> {
+        let (within, ends) = (HashMap::default(), HashMap::default());
+        let mut calls = Calls { assembly, all: Vec::new(), spans: vec![root], within, ends };
+        calls.add(0, calls.service(root), None, root);
+        let mut next = 0;
+        while let Some(at) = calls.spans.get(next).copied() {
+            next += 1;
+            let call = calls.within(at).unwrap_or(0);
+            // What a client span starts, such as a DNS lookup, runs in the caller.
+            let is_backend = calls.all[call].is_backend && calls.all[call].server == at;
+            let call = if is_backend { calls.all[call].parent } else { call };
+            let linked = assembly.followers(at).iter().map(|link| link.to);
+            let linked = linked.filter(|to| {
+                assembly.is_handed_over(*to) && calls.span(*to).trace_id == calls.span(at).trace_id
+            });
+            let children: Vec<usize> =
+                assembly.children(at).iter().copied().chain(linked).collect();
+            for child in children {
+                if !calls.within.contains_key(&child) {
+                    calls.visit((at, call), child);
+                }
+            }
+        }
+        calls
+    }
+
+    fn visit(&mut self, (parent, call): (usize, usize), at: usize) {
+        self.spans.push(at);
+        let service = self.service(at);
+        if service != self.service(parent) {
+            let is_client = matches!(self.span(parent).kind, SpanKind::Client | SpanKind::Producer);
+            let is_free = is_client && !self.ends.contains_key(&parent);
+            self.add(call, service, is_free.then_some(parent), at);
+        } else if self.is_backend_call(at) {
+            let span = self.span(at);
+            let peer = PEER_KEYS.iter().find_map(|key| span.text(key)).filter(|it| *it != service);
+            self.add(call, peer.unwrap_or("external"), Some(at), at);
+        } else {
+            self.within.insert(at, call);
+        }
+    }
+
+    /// Whether a span calls something that recorded no span.
+    fn is_backend_call(&self, at: usize) -> bool {
+        let is_local = |child: &usize| {
+            self.service(*child) == self.service(at)
+                && !matches!(self.span(*child).kind, SpanKind::Client | SpanKind::Server)
+        };
+        self.span(at).kind == SpanKind::Client && self.assembly.children(at).iter().all(is_local)
+    }
+
+    fn add(&mut self, parent: usize, callee: &'a str, client: Option<usize>, server: usize) {
+        let (at, is_backend) = (self.all.len(), client == Some(server));
+        if let Some(parent) = self.all.get_mut(parent) {
+            parent.children.push(at);
+        }
+        let children = Vec::new();
+        self.all.push(Call { parent, children, callee, client, server, is_backend, path_ns: 0 });
+        self.within.insert(server, at);
+        self.ends.extend(client.into_iter().chain([server]).map(|span| (span, at)));
+    }
+
+    /// Adds the time of `path` to the calls that it passes through.
+    pub(super) fn measure(&mut self, path: &CriticalPath) {
+        for step in &path.steps {
+            if let Some(call) = self.of(step.span).or(self.within(step.span)) {
+                self.all[call].path_ns += step.duration_ns();
+            }
+        }
+        for at in (1..self.all.len()).rev() {
+            let Call { parent, path_ns, .. } = self.all[at];
+            self.all[parent].path_ns += path_ns;
+        }
+    }
+
+    pub(super) fn span(&self, at: usize) -> &'a Span {
+        &self.assembly.traces().spans[at]
+    }
+
+    pub(super) fn service(&self, at: usize) -> &'a str {
+        let resource = self.assembly.traces().resources.get(self.span(at).resource as usize);
+        resource.and_then(|resource| resource.service_name()).unwrap_or("service")
+    }
+
+    pub(super) fn operation(&self, at: usize) -> String {
+        operation_of(self.assembly, at).to_string()
+    }
+
+    /// Returns the operation of a span without the IDs in its name.
+    pub(super) fn shape(&self, at: usize) -> String {
+        let name = self.operation(at);
+        shape(&name).unwrap_or(name)
+    }
+
+    pub(super) fn time_ns(&self, at: usize) -> Range<u64> {
+        let span = self.span(at);
+        span.start_ns..span.end_ns.max(span.start_ns)
+    }
+
+    /// Returns the time of a call as its caller saw it.
+    pub(super) fn outer_ns(&self, call: usize) -> Range<u64> {
+        self.time_ns(self.all[call].client.unwrap_or(self.all[call].server))
+    }
+
+    /// Returns the call in whose callee a span ran.
+    pub(super) fn within(&self, span: usize) -> Option<usize> {
+        self.within.get(&span).copied()
+    }
+
+    /// Returns the call of which a span is the client or the server span.
+    pub(super) fn of(&self, span: usize) -> Option<usize> {
+        self.ends.get(&span).copied()
+    }
+
+    /// Returns the call that a span stands for, looking through wrappers with one child.
+    pub(super) fn below(&self, span: usize) -> Option<usize> {
+        let only_child = |at: &usize| match self.assembly.children(*at) {
+            [child] => Some(*child),
+            _ => None,
+        };
+        std::iter::successors(Some(span), only_child).find_map(|at| self.of(at))
+    }
+
+    /// Whether the self time of a span is the transit time of a call.
+    pub(super) fn is_transit(&self, span: usize) -> bool {
+        self.of(span).is_some_and(|call| self.all[call].server != span)
+    }
+
+    /// Iterates from a call up to, and without, the request.
+    pub(super) fn ancestors(&self, call: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(call), |at| Some(self.all[*at].parent)).take_while(|at| *at != 0)
+    }
+}

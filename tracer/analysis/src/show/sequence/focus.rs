@@ -1,0 +1,131 @@
+//! Locates a finding in the spans of one request.
+
+use std::collections::{HashMap, HashSet};
+
+use super::calls::Calls;
+use super::wording::capitalized;
+use crate::explain::{CriticalPath, Finding, Part, Pattern, ReasonKind, TimeReason, time_reasons};
+use raftlens_model::operation_names::is_name_of;
+use raftlens_model::view::SpanView as _;
+
+/// The part of a request that is drawn as the cause.
+#[derive(Default)]
+pub(super) struct Focus {
+    pub(super) title: String,
+    pub(super) pattern: Option<Pattern>,
+    /// The span that the finding is about.
+    pub(super) span: Option<usize>,
+    /// The spans whose self time is the cause.
+    pub(super) self_times: HashSet<usize>,
+    /// The calls that are the cause as a whole.
+    pub(super) calls: HashSet<usize>,
+    /// The calls whose transit or queue time is the cause.
+    pub(super) transits: HashSet<usize>,
+    /// Facts for the label of the cause.
+    pub(super) details: Vec<String>,
+}
+
+impl Focus {
+    /// Locates `finding`, or else the largest reason that the request shows by itself.
+    pub(super) fn new(calls: &Calls<'_>, path: &CriticalPath, finding: Option<&Finding>) -> Focus {
+        let reasons = time_reasons(calls.assembly, path.root);
+        let is_known = |reason: &&TimeReason| calls.within(reason.span).is_some();
+        let mut reasons = reasons.iter().filter(is_known);
+        let own = match finding.map(|finding| finding.pattern) {
+            None => reasons.next(),
+            Some(None) => None,
+            Some(Some(pattern)) => reasons.find(|it| it.kind == ReasonKind::Pattern(pattern)),
+        };
+        let mut focus = Focus::default();
+        if let Some(reason) = own {
+            focus.span = Some(reason.span);
+            focus.title = format!("{}: {}", capitalized(reason.label()), reason.sentence);
+            if let ReasonKind::Pattern(pattern) = reason.kind {
+                focus.pattern = Some(pattern);
+            } else {
+                focus.title.clone_from(&reason.sentence);
+            }
+        }
+        if let Some(finding) = finding {
+            if own.is_none() || finding.kind != own.map_or(finding.kind, |reason| reason.kind) {
+                focus.title = format!("{}: {}", capitalized(finding.label), finding.headline);
+            }
+            focus.span = focus.span.or_else(|| span_of(calls, path, finding));
+            focus.pattern = finding.pattern;
+            focus.details.extend(finding.predicate.as_ref().map(ToString::to_string));
+        }
+        if let Some(span) = focus.span {
+            let has_failed = finding.is_some_and(|it| it.kind == ReasonKind::Failures);
+            let part = finding.map(|finding| finding.component.part);
+            focus.mark(calls, span, has_failed, part == Some(Part::Queue));
+        }
+        focus
+    }
+
+    fn mark(&mut self, calls: &Calls<'_>, span: usize, has_failed: bool, is_queue: bool) {
+        let assembly = calls.assembly;
+        let siblings = assembly.parent(span).map_or(&[][..], |parent| assembly.children(parent));
+        let name = calls.shape(span);
+        let same = siblings.iter().copied().filter(|at| calls.shape(*at) == name);
+        let whole: Vec<usize> = match self.pattern {
+            Some(Pattern::RepeatedCalls) => same.collect(),
+            Some(Pattern::Retries) => same.filter(|at| calls.span(*at).has_failed()).collect(),
+            Some(Pattern::CallsInSequence) => assembly.children(span).to_vec(),
+            Some(Pattern::OneSlowOfMany) => vec![span],
+            _ if has_failed => vec![span],
+            _ => Vec::new(),
+        };
+        for at in &whole {
+            match calls.below(*at) {
+                Some(call) => self.calls.insert(call),
+                None => self.self_times.insert(*at),
+            };
+        }
+        if !whole.is_empty() {
+            return;
+        }
+        let is_queue = is_queue || self.pattern == Some(Pattern::Queue);
+        match calls.of(span).filter(|call| *call != 0 && (is_queue || calls.is_transit(span))) {
+            Some(call) => self.transits.insert(call),
+            None => self.self_times.insert(span),
+        };
+    }
+
+    /// Returns the call that must be drawn for the cause to be visible.
+    pub(super) fn call(&self, calls: &Calls<'_>) -> Option<usize> {
+        let call = self.calls.iter().chain(&self.transits).copied().min();
+        call.or_else(|| self.self_times.iter().filter_map(|span| calls.within(*span)).min())
+    }
+}
+
+/// Returns the span of the finding's component with the most critical-path time. A finding about a
+/// whole request or service points at the longest self time within it.
+fn span_of(calls: &Calls<'_>, path: &CriticalPath, finding: &Finding) -> Option<usize> {
+    let component = &finding.component;
+    let times: HashMap<usize, u64> = path.by_span().into_iter().collect();
+    let time = |at: &usize| (times.get(at).copied().unwrap_or(0), calls.span(*at).duration_ns());
+    let is_in_service = |at: &usize| {
+        let backend = calls.of(*at).map(|call| &calls.all[call]).filter(|call| call.is_backend);
+        calls.service(*at) == component.service
+            || backend.is_some_and(|call| component.service.starts_with(call.callee))
+    };
+    let is_operation = |at: &usize| {
+        let name = calls.operation(*at);
+        name == component.operation || is_name_of(&component.operation, &name)
+    };
+    let in_service = || calls.spans.iter().copied().filter(is_in_service);
+    let matching = || in_service().filter(is_operation);
+    if finding.kind == ReasonKind::Failures {
+        let has_failed = |at: &usize| calls.span(*at).has_failed();
+        let any = || calls.spans.iter().copied().rfind(has_failed);
+        return matching().rfind(has_failed).or_else(any);
+    }
+    let longest = || calls.spans.iter().copied().max_by_key(time);
+    match component.part {
+        Part::Request => longest(),
+        Part::Transit => matching().filter(|at| calls.is_transit(*at)).max_by_key(time),
+        _ => matching().max_by_key(time),
+    }
+    .or_else(|| in_service().max_by_key(time))
+    .or_else(longest)
+}

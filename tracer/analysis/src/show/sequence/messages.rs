@@ -1,0 +1,216 @@
+//! Draws the Raft messages of a read.
+//!
+//! Only the receiver records a message, as a `step` span. Its arrival is the start of that span less
+//! the mailbox wait. It was sent when the step that caused it ended, plus any recorded delay on the
+//! sender. A Raft loop sends its messages after it has persisted its entries, so a message also
+//! waits for an fsync that starts right after its cause.
+
+use std::ops::Range;
+
+use super::blockers::NodeWork;
+use super::model::{ActivationKind, Emphasis, Label, MessageKind, length};
+use super::raft::{LABEL_DIVISOR, Stores};
+use super::wording::timed;
+use crate::explain::{Attribution, MessageKind as RaftMessage, Stages, WaitState};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::{ArcStr, Span};
+
+/// Maximum number of messages drawn: two rounds of a follower read with five voters.
+const MAX_MESSAGES: usize = 20;
+
+/// A message, as its receiver recorded it.
+pub(super) struct Step {
+    pub(super) from: i64,
+    pub(super) to: i64,
+    kind: Option<RaftMessage>,
+    name: ArcStr,
+    arrived_ns: u64,
+    handled_ns: Range<u64>,
+    /// The delay on the sender, if it was recorded.
+    kept_ns: Option<u64>,
+}
+
+impl Step {
+    fn new(span: &Span, kind: Option<RaftMessage>) -> Option<Step> {
+        let queued_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
+        Some(Step {
+            from: span.number(Key::MessageFrom)?,
+            to: span.number(Key::Store)?,
+            kind,
+            name: span.attribute(Key::MessageType.as_str())?.as_str()?.into(),
+            arrived_ns: span.start_ns.saturating_sub(queued_ns),
+            handled_ns: span.start_ns..span.end_ns.max(span.start_ns),
+            kept_ns: span.nanoseconds(Key::MessageKept),
+        })
+    }
+
+    fn is_ack(&self) -> bool {
+        self.kind == Some(RaftMessage::HeartbeatResponse)
+    }
+}
+
+/// Returns the messages of a read by the time they were handled. A batched read has the heartbeat
+/// round of its batch leader.
+pub(super) fn steps(assembly: &Assembly<'_>, read: &Attribution) -> Vec<Step> {
+    let own = Stages::new(assembly, read.root);
+    let stages = own.batch_leader(assembly).map_or(own, |leader| Stages::new(assembly, leader));
+    let steps = stages.steps.iter().filter_map(|step| Step::new(step.span, step.message));
+    steps.filter(|step| step.from != step.to).collect()
+}
+
+pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
+    let read = stores.read;
+    if steps.len() > MAX_MESSAGES {
+        let omitted = steps.len() - MAX_MESSAGES;
+        stores.sequence.notes.push(format!("Not drawn: {omitted} later messages."));
+    }
+    let steps = &steps[..steps.len().min(MAX_MESSAGES)];
+    let deciding = deciding_ack(read, steps);
+    for step in steps {
+        let ends = stores.lifeline_of(step.from).zip(stores.lifeline_of(step.to));
+        let Some(ends) = ends else { continue };
+        let caused_ns = caused_ns(read, steps, step, deciding);
+        let sent_ns = match step.kept_ns {
+            Some(kept_ns) => caused_ns.saturating_add(kept_ns),
+            None => work.persisted_by(step.from, caused_ns..step.arrived_ns),
+        };
+        let transit_ns = sent_ns.min(step.arrived_ns)..step.arrived_ns;
+        let is_needed = is_needed(step, deciding, read);
+        let emphasis = if is_needed { Emphasis::Critical } else { Emphasis::Context };
+        let is_slow = stores.sequence.covers(&transit_ns, LABEL_DIVISOR);
+        let label = label(step, deciding, read, is_slow.then_some(&transit_ns));
+        let message = stores.sequence.send(ends, transit_ns, MessageKind::Request);
+        (message.emphasis, message.label) = (emphasis, label);
+        let handling = format!("{} handler", name_of(step));
+        let queued = (ActivationKind::Queued, "queued", step.arrived_ns..step.handled_ns.start);
+        let handled = (ActivationKind::Work, &*handling, step.handled_ns.clone());
+        for (kind, name, time_ns) in [queued, handled] {
+            if stores.sequence.covers(&time_ns, LABEL_DIVISOR) {
+                let label = timed(name, &time_ns);
+                let bar = stores.sequence.activate(ends.1, time_ns, kind);
+                (bar.emphasis, bar.label) = (emphasis, label);
+            }
+        }
+    }
+    draw_unrecorded(stores, steps);
+}
+
+/// Returns the ack that completed the quorum: the last one before the quorum wait ended.
+fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
+    let end_ns = read.longest_interval(WaitState::Quorum)?.end;
+    let mut voters: Vec<i64> = steps.iter().filter(|it| it.is_ack()).map(|it| it.from).collect();
+    voters.sort_unstable();
+    voters.dedup();
+    let in_time = steps.iter().filter(|step| step.is_ack() && step.handled_ns.start <= end_ns);
+    // The leader counts itself, so it needs the acks of half of the others.
+    in_time.take(voters.len().div_ceil(2)).last()
+}
+
+fn is_needed(step: &Step, deciding: Option<&Step>, read: &Attribution) -> bool {
+    match (step.kind, deciding) {
+        (Some(RaftMessage::Heartbeat), Some(ack)) => {
+            step.to == ack.from && step.arrived_ns <= ack.arrived_ns
+        }
+        (Some(RaftMessage::HeartbeatResponse), Some(ack)) => std::ptr::eq(step, ack),
+        _ => step.arrived_ns <= read.end_ns(),
+    }
+}
+
+/// Returns when the sender of `step` was ready to send it.
+fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&Step>) -> u64 {
+    let earlier =
+        |cause: &&Step| cause.to == step.from && cause.handled_ns.start <= step.arrived_ns;
+    let last_of = |kind| steps.iter().filter(earlier).rfind(|cause| cause.kind == Some(kind));
+    let cause = match step.kind {
+        Some(RaftMessage::ReadIndex) => None,
+        Some(RaftMessage::Heartbeat) => last_of(RaftMessage::ReadIndex),
+        Some(RaftMessage::HeartbeatResponse) => last_of(RaftMessage::Heartbeat),
+        Some(RaftMessage::ReadIndexResponse) => {
+            deciding.filter(earlier).or_else(|| last_of(RaftMessage::ReadIndex))
+        }
+        _ => steps.iter().filter(earlier).rfind(|cause| cause.from == step.to),
+    };
+    match cause {
+        // A delay on the sender is measured from the start of the step.
+        Some(cause) if step.kept_ns.is_some() && step.is_ack() => cause.handled_ns.start,
+        Some(cause) => cause.handled_ns.end,
+        None if step.is_ack() => step.arrived_ns,
+        None => attempt_start_ns(read, step.arrived_ns),
+    }
+}
+
+/// Returns the start of the last ReadIndex attempt before `at_ns`.
+fn attempt_start_ns(read: &Attribution, at_ns: u64) -> u64 {
+    use WaitState::{AskLeader, HopMailbox, LeaderAnswer, NoAnswer, Quorum};
+    let is_attempt =
+        |state| matches!(state, AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer);
+    let attempts = read.shares.chunk_by(|a, b| is_attempt(a.state) && is_attempt(b.state));
+    let firsts = attempts.filter_map(<[_]>::first).filter(|share| is_attempt(share.state));
+    firsts.map(|share| share.from_ns).rfind(|ns| *ns <= at_ns).unwrap_or(at_ns)
+}
+
+fn name_of(step: &Step) -> &str {
+    match step.kind {
+        Some(RaftMessage::Heartbeat) => "heartbeat",
+        Some(RaftMessage::HeartbeatResponse) => "ack",
+        Some(RaftMessage::ReadIndex) => "ReadIndex",
+        Some(RaftMessage::ReadIndexResponse) => "ReadIndex response",
+        _ => &step.name,
+    }
+}
+
+/// Names a message. `slow_ns` is its transit time, if that is worth stating.
+fn label(
+    step: &Step,
+    deciding: Option<&Step>,
+    read: &Attribution,
+    slow_ns: Option<&Range<u64>>,
+) -> Label {
+    let mut text = name_of(step).to_owned();
+    if let Some(transit_ns) = slow_ns {
+        text += &format!(" {} in transit", write_duration(length(transit_ns)));
+    }
+    let remark = match (deciding.filter(|_| step.is_ack()), read.facts.read_index) {
+        (Some(ack), _) if std::ptr::eq(step, ack) => "completes the quorum".to_owned(),
+        (Some(ack), _) if step.handled_ns.start >= ack.handled_ns.start => {
+            let late = write_duration(step.handled_ns.start - ack.handled_ns.start);
+            format!("{late} after the quorum, not needed")
+        }
+        (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
+            format!("read index {index}")
+        }
+        _ => return Label::new(text),
+    };
+    match slow_ns {
+        Some(_) => Label::new(text).with([remark]),
+        None => Label::new(format!("{text}: {remark}")),
+    }
+}
+
+/// Draws the ReadIndex request of a follower if no leader recorded it.
+fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
+    let (read, home) = (stores.read, stores.home);
+    let Some(leader) = stores.leader.filter(|leader| *leader != home) else { return };
+    if steps.iter().any(|step| step.kind == Some(RaftMessage::ReadIndex)) {
+        return;
+    }
+    let waits = [WaitState::Quorum, WaitState::AskLeader, WaitState::NoAnswer];
+    let wait = waits.into_iter().filter_map(|state| Some((state, read.longest_interval(state)?)));
+    let Some((state, wait)) = wait.max_by_key(|(_, wait)| length(wait)) else { return };
+    let sequence = &mut stores.sequence;
+    let sent_ns = wait.start..wait.start;
+    if state == WaitState::Quorum {
+        sequence.send((home, leader), sent_ns, MessageKind::Request).label =
+            Label::new("ReadIndex");
+        sequence.notes.push("The leader recorded no span for this read.".to_owned());
+    } else {
+        sequence.send((home, leader), sent_ns, MessageKind::Lost).label =
+            Label::new("ReadIndex, never handled");
+    }
+    if state != WaitState::NoAnswer && !steps.iter().any(|it| Some(it.to) == read.facts.store) {
+        sequence.send((leader, home), wait.end..wait.end, MessageKind::Request).label =
+            Label::new("ReadIndex response");
+    }
+}

@@ -1,0 +1,218 @@
+//! The content of a sequence diagram, without coordinates.
+
+use std::ops::Range;
+
+use raftlens_model::sorting::Order as _;
+
+/// One request as a sequence diagram. All times are in nanoseconds since the Unix epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Sequence {
+    /// The finding, in one sentence.
+    pub title: String,
+    /// Facts that identify the request, such as its operation and trace ID.
+    pub subtitle: Vec<String>,
+    /// The start and end of the request. Concurrent work and late acks may lie outside.
+    pub time_ns: Range<u64>,
+    /// The stores or services, from left to right.
+    pub lifelines: Vec<Lifeline>,
+    /// What each of them did.
+    pub activations: Vec<Activation>,
+    /// What they sent to each other. Of two messages sent at one time, the cause comes first.
+    pub messages: Vec<Message>,
+    /// Repeated calls.
+    pub loops: Vec<Loop>,
+    /// What was inferred or omitted.
+    pub notes: Vec<String>,
+}
+
+/// A store, a service or a client.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Lifeline {
+    /// Its name, such as `store 1`.
+    pub name: String,
+    /// Its part in the request, such as `leader`; may be empty.
+    pub role: String,
+}
+
+/// How much an element matters to the latency.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Emphasis {
+    /// The request did not wait for it.
+    Context,
+    /// It is on the critical path.
+    #[default]
+    Critical,
+    /// It is the cause.
+    Finding,
+}
+
+/// The text beside an element.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Label {
+    /// Its name and duration; empty for an element without a label.
+    pub text: String,
+    /// Supporting facts, one line each.
+    pub details: Vec<String>,
+}
+
+/// What a lifeline did during an [`Activation`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum ActivationKind {
+    /// The request waited for something else.
+    Wait,
+    /// The request ran.
+    Work,
+    /// Work of another trace, such as an fsync, or a stall.
+    Concurrent,
+    /// A message had arrived, and was not yet handled.
+    Queued,
+}
+
+/// An interval on a lifeline.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Activation {
+    /// An index into [`Sequence::lifelines`].
+    pub lifeline: usize,
+    /// Its start and end.
+    pub time_ns: Range<u64>,
+    /// What happened.
+    pub kind: ActivationKind,
+    /// How much it matters.
+    pub emphasis: Emphasis,
+    /// Its text.
+    pub label: Label,
+}
+
+/// The kind of a [`Message`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum MessageKind {
+    /// A call or a one-way message.
+    Request,
+    /// The response to a call.
+    Response,
+    /// A message whose arrival was not recorded.
+    Lost,
+}
+
+/// A message between two lifelines.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Message {
+    /// The sender, as an index into [`Sequence::lifelines`].
+    pub from: usize,
+    /// The receiver.
+    pub to: usize,
+    /// When it was sent and when it arrived.
+    pub time_ns: Range<u64>,
+    /// Its kind.
+    pub kind: MessageKind,
+    /// How much it matters.
+    pub emphasis: Emphasis,
+    /// Its text.
+    pub label: Label,
+}
+
+/// Repeated calls, drawn as the first request and the last response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Loop {
+    /// The first request, as an index into [`Sequence::messages`].
+    pub first: usize,
+    /// The last response.
+    pub last: usize,
+    /// The count and the order, such as `40 sequential calls`.
+    pub text: String,
+}
+
+impl Label {
+    pub(super) fn new(text: impl Into<String>) -> Label {
+        Label { text: text.into(), details: Vec::new() }
+    }
+
+    pub(super) fn with(mut self, details: impl IntoIterator<Item = String>) -> Label {
+        self.details.extend(details.into_iter().filter(|line| !line.is_empty()));
+        self
+    }
+}
+
+impl Sequence {
+    /// Returns the index of the lifeline with this name, adding it if it is new.
+    pub(super) fn lifeline(&mut self, name: &str) -> usize {
+        self.lifelines.iter().position(|known| known.name == name).unwrap_or_else(|| {
+            self.lifelines.push(Lifeline { name: name.to_owned(), role: String::new() });
+            self.lifelines.len() - 1
+        })
+    }
+
+    pub(super) fn activate(
+        &mut self,
+        lifeline: usize,
+        time_ns: Range<u64>,
+        kind: ActivationKind,
+    ) -> &mut Activation {
+        let (time_ns, at) = (ordered(time_ns), self.activations.len());
+        let (emphasis, label) = (Emphasis::Critical, Label::default());
+        self.activations.push(Activation { lifeline, time_ns, kind, emphasis, label });
+        &mut self.activations[at]
+    }
+
+    pub(super) fn send(
+        &mut self,
+        (from, to): (usize, usize),
+        time_ns: Range<u64>,
+        kind: MessageKind,
+    ) -> &mut Message {
+        let (time_ns, at) = (ordered(time_ns), self.messages.len());
+        let (emphasis, label) = (Emphasis::Critical, Label::default());
+        self.messages.push(Message { from, to, time_ns, kind, emphasis, label });
+        &mut self.messages[at]
+    }
+
+    /// Returns the duration of the request, in nanoseconds.
+    pub fn duration_ns(&self) -> u64 {
+        length(&self.time_ns)
+    }
+
+    /// Whether `time_ns` covers at least 1/`divisor` of the request.
+    pub(super) fn covers(&self, time_ns: &Range<u64>, divisor: u64) -> bool {
+        overlap(time_ns, &self.time_ns).saturating_mul(divisor) >= self.duration_ns().max(1)
+    }
+
+    /// Iterates over the intervals of the elements that show the cause.
+    pub fn finding_intervals(&self) -> impl Iterator<Item = &Range<u64>> {
+        let bars = self.activations.iter().map(|bar| (bar.emphasis, &bar.time_ns));
+        let arrows = self.messages.iter().map(|message| (message.emphasis, &message.time_ns));
+        bars.chain(arrows).filter(|(emphasis, _)| *emphasis == Emphasis::Finding).map(|it| it.1)
+    }
+
+    /// Returns the time of the request that the cause covers, in nanoseconds.
+    pub(super) fn finding_ns(&self) -> u64 {
+        let mut intervals: Vec<&Range<u64>> = self.finding_intervals().collect();
+        intervals.order_by_key(|interval| interval.start);
+        let (mut now, mut sum) = (self.time_ns.start, 0);
+        for interval in intervals {
+            sum += overlap(interval, &(now..self.time_ns.end));
+            now = now.max(interval.end);
+        }
+        sum
+    }
+}
+
+/// Clock skew can put an end before its start.
+fn ordered(time_ns: Range<u64>) -> Range<u64> {
+    time_ns.start.min(time_ns.end)..time_ns.end
+}
+
+pub(super) fn length(time_ns: &Range<u64>) -> u64 {
+    time_ns.end.saturating_sub(time_ns.start)
+}
+
+pub(super) fn overlap(first: &Range<u64>, second: &Range<u64>) -> u64 {
+    first.end.min(second.end).saturating_sub(first.start.max(second.start))
+}

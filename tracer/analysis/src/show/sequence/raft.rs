@@ -1,0 +1,221 @@
+//! Draws a Raft read: the stores that took part, and the waits on the one that served it.
+
+use super::blockers::{self, NodeWork};
+use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
+use super::wording::{capitalized, named_stores, timed, trace, verdict_title};
+use super::{MAX_LIFELINES, messages};
+use crate::explain::verdict::{ReadBaseline, blocker};
+use crate::explain::{Attribution, Cause, ReadKind, Share, Verdict, WaitState};
+use crate::show::reader_view::wait_label;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+
+/// An interval gets a label if it is at least 1/N of the read.
+pub(super) const LABEL_DIVISOR: u64 = 12;
+
+/// The diagram of a read under construction.
+pub(super) struct Stores<'a> {
+    pub(super) sequence: Sequence,
+    pub(super) read: &'a Attribution,
+    /// The store of each lifeline; `None` for the client, and where no ID was recorded.
+    pub(super) ids: Vec<Option<i64>>,
+    /// The lifeline of the store that served the read.
+    pub(super) home: usize,
+    /// The lifeline of the leader, if it is known.
+    pub(super) leader: Option<usize>,
+}
+
+impl Stores<'_> {
+    pub(super) fn lifeline_of(&self, store: i64) -> Option<usize> {
+        self.ids.iter().position(|id| *id == Some(store))
+    }
+
+    fn add(&mut self, store: Option<i64>, fallback: &str, role: &str) -> usize {
+        let name = store.map_or_else(|| fallback.to_owned(), |id| format!("store {id}"));
+        let at = self.sequence.lifeline(&name);
+        if at == self.ids.len() {
+            self.ids.push(store);
+            role.clone_into(&mut self.sequence.lifelines[at].role);
+        }
+        at
+    }
+}
+
+pub(super) fn draw(
+    assembly: &Assembly<'_>,
+    (read, verdict): (&Attribution, &Verdict),
+    baseline: &ReadBaseline,
+    work: &NodeWork,
+) -> Sequence {
+    let (read, activity) = blocker(read, baseline);
+    let (read, facts) = (&read, &read.facts);
+    let steps = messages::steps(assembly, read);
+    let named = named_stores(&verdict.sentence);
+    let sequence = Sequence { time_ns: read.start_ns..read.end_ns(), ..Sequence::default() };
+    let mut stores = Stores { sequence, read, ids: Vec::new(), home: 0, leader: None };
+    let ends = steps.iter().flat_map(|step| [step.from, step.to]);
+    let acks = facts.acks.iter().map(|ack| ack.store);
+    let others: Vec<i64> = named.iter().copied().chain(ends).chain(acks).collect();
+    let client = add_lifelines(&mut stores, others, verdict.cause, baseline);
+    draw_waits(&mut stores);
+    if let Some(client) = client {
+        let ends = (client, stores.home);
+        stores.sequence.send(ends, read.start_ns..read.start_ns, MessageKind::Request).label =
+            Label::new("read");
+    }
+    messages::draw(&mut stores, &steps, work);
+    blockers::draw(&mut stores, verdict, &named, activity, work);
+    let Stores { mut sequence, home, .. } = stores;
+    if let Some(client) = client {
+        let time_ns = read.end_ns()..read.end_ns();
+        sequence.send((home, client), time_ns, MessageKind::Response).label =
+            Label::new(facts.error.as_deref().unwrap_or("response"));
+    }
+    let times = (sequence.finding_ns(), read.duration_ns);
+    let what = if facts.asked == ReadKind::Scan { "scan" } else { "read" };
+    sequence.title =
+        verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
+    let p50 = baseline.answered_ns.get(&facts.asked).filter(|ns| **ns != read.duration_ns);
+    let mode = facts.mode.as_deref().map(|mode| format!(" ({mode})")).unwrap_or_default();
+    let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
+    sequence.subtitle = vec![verdict.cause.as_str().to_owned(), format!("{what}{place}{mode}")];
+    sequence.subtitle.extend(p50.map(|ns| format!("p50 {}", write_duration(*ns))));
+    sequence.subtitle.push(trace(read.trace_id));
+    sequence
+}
+
+/// Adds the lifelines, with the leader between its followers so that few arrows cross one. Returns
+/// that of the client, which is drawn if it adds information.
+fn add_lifelines(
+    stores: &mut Stores<'_>,
+    mut others: Vec<i64>,
+    cause: Cause,
+    baseline: &ReadBaseline,
+) -> Option<usize> {
+    let (read, facts) = (stores.read, &stores.read.facts);
+    let is_election = matches!(cause, Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader);
+    let around = facts.region.map(|region| baseline.around.leaders(region, read.end_ns()));
+    let (before, after) = around.map_or((None, None), |leaders| (leaders.before, leaders.after));
+    let has_changed = is_election && before != after;
+    let leader = match facts.asked_leader() {
+        true => facts.leader.or(before.filter(|id| Some(*id) != facts.store)),
+        false => facts.store,
+    };
+    others.extend([before, after].into_iter().flatten().filter(|_| has_changed));
+    others.retain(|id| Some(*id) != facts.store && Some(*id) != leader);
+    let mut voters: Vec<i64> = Vec::new();
+    for id in others {
+        if !voters.contains(&id) {
+            voters.push(id);
+        }
+    }
+    // The client, the serving store and the leader are always drawn.
+    let max_voters = MAX_LIFELINES - 3;
+    if voters.len() > max_voters {
+        let omitted = voters.len() - max_voters;
+        stores.sequence.notes.push(format!("Not drawn: {omitted} more voters."));
+        voters.truncate(max_voters);
+    }
+    voters.sort_unstable();
+    let role = |id: Option<i64>| match id {
+        Some(_) if has_changed && id == after => "new leader",
+        Some(_) if has_changed && id == before => "old leader",
+        _ if id == facts.store && facts.asked_leader() => facts.role.as_deref().unwrap_or_default(),
+        _ if id == facts.store && facts.role.is_none() && facts.mode.is_none() => "",
+        _ if id == leader => "leader",
+        _ => "follower",
+    };
+    let has_socket_wait = read.shares.first().is_some_and(|it| it.state == WaitState::Queue);
+    let is_alone = voters.is_empty() && !facts.asked_leader();
+    let client = (has_socket_wait || is_alone || facts.error.is_some())
+        .then(|| stores.add(None, "client", ""));
+    let left = if client.is_some() || facts.asked_leader() { 0 } else { voters.len() / 2 };
+    for id in &voters[..left] {
+        stores.add(Some(*id), "", role(Some(*id)));
+    }
+    let serves = if facts.error.is_some() { "received the read" } else { "serves the read" };
+    let home_role = format!("{}, {serves}", role(facts.store));
+    stores.home = stores.add(facts.store, "store", home_role.trim_start_matches(", "));
+    stores.leader = match facts.asked_leader() {
+        true if leader.is_none() && cause == Cause::NoLeader => None,
+        true => Some(stores.add(leader, "leader", leader.map_or("", |id| role(Some(id))))),
+        false => Some(stores.home),
+    };
+    for id in &voters[left..] {
+        stores.add(Some(*id), "", role(Some(*id)));
+    }
+    client
+}
+
+/// Returns how the serving store spends a wait state, and its name there. Where the time of a
+/// ReadIndex request goes is shown by its messages, so its states are one wait.
+pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind, &'static str) {
+    use WaitState as State;
+    match state {
+        State::AskLeader | State::HopMailbox | State::LeaderAnswer | State::Quorum
+            if read.facts.asked_leader() =>
+        {
+            (ActivationKind::Wait, "ReadIndex wait")
+        }
+        State::Mailbox | State::PollBatch => (ActivationKind::Queued, wait_label(state)),
+        State::Queue => (ActivationKind::Queued, "socket wait"),
+        State::EngineRead => (ActivationKind::Work, "storage read"),
+        State::NoAnswer => (ActivationKind::Wait, "no response for"),
+        State::LocalReader
+        | State::EngineSnapshot
+        | State::Propose
+        | State::Answer
+        | State::Applying
+        | State::Wake => (ActivationKind::Work, wait_label(state)),
+        _ => (ActivationKind::Wait, wait_label(state)),
+    }
+}
+
+/// Returns the intervals of a read, merging neighbours that [`describe`] does not tell apart.
+pub(super) fn intervals(read: &Attribution) -> Vec<Share> {
+    let mut merged: Vec<Share> = Vec::new();
+    for share in &read.shares {
+        match merged.last_mut() {
+            Some(last) if describe(last.state, read) == describe(share.state, read) => {
+                last.to_ns = share.to_ns;
+            }
+            _ => merged.push(*share),
+        }
+    }
+    merged
+}
+
+/// Maximum number of labelled waits; a read that was retried more often repeats itself.
+const MAX_LABELS: usize = 8;
+
+/// Draws the waits of the read on the store that served it.
+fn draw_waits(stores: &mut Stores<'_>) {
+    let (read, facts) = (stores.read, &stores.read.facts);
+    let mut labels = 0;
+    for Share { state, from_ns, to_ns } in intervals(read) {
+        let ((kind, name), time_ns) = (describe(state, read), from_ns..to_ns);
+        let is_stage = matches!(state, WaitState::EngineRead | WaitState::Quorum);
+        let is_labelled = is_stage || stores.sequence.covers(&time_ns, LABEL_DIVISOR);
+        let mut label = Label::default();
+        if is_labelled && length(&time_ns) > 0 && labels < MAX_LABELS {
+            labels += 1;
+            let indices = facts.read_index.zip(facts.applied_index);
+            let detail = match (state, indices) {
+                (WaitState::ApplyLag, Some((index, applied))) if applied < index => {
+                    Some(format!("applied index {applied}, read index {index}"))
+                }
+                (WaitState::Quorum, _) if facts.batch > 1 => {
+                    Some(format!("one round for {} reads", facts.batch))
+                }
+                _ => None,
+            };
+            label = timed(name, &time_ns).with(detail);
+        }
+        // An unlabelled dotted line would only be a gap.
+        let kind = match kind {
+            ActivationKind::Queued if label.text.is_empty() => ActivationKind::Wait,
+            kind => kind,
+        };
+        stores.sequence.activate(stores.home, time_ns, kind).label = label;
+    }
+}
