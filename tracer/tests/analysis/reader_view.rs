@@ -120,8 +120,8 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     assert_eq!((service(&view, last), ends), ("store-2", 1), "who decided ends last, alone");
     assert_eq!(&*last.name, "ack completed the quorum");
     let other = parts.iter().find(|span| service(&view, span) == "store-3").unwrap();
-    assert_eq!(&*other.name, "ack not needed");
-    assert_eq!(other.duration_ns(), 1_000, "no time of the read went there");
+    assert_eq!(&*other.name, "slower ack, not needed");
+    assert_eq!(other.duration_ns() + 1_000, last.duration_ns(), "both followers look slow");
     let below =
         |bar: &Span| of_trace().filter(|child| child.parent_span_id == Some(bar.span_id)).count();
     assert!(below(last) > 0);

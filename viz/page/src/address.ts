@@ -45,6 +45,8 @@ export interface View {
   recorded: boolean;
   /** Whether concurrent requests are shown, in a lane per process. */
   lanes: boolean;
+  /** Whether a request is shown as a sequence diagram instead of a waterfall. */
+  sequence: boolean;
   /** The attribute of the breakdown; "" for the default. */
   by: string;
   /** What the selection is compared with; `null` for all other requests. */
@@ -62,6 +64,7 @@ export const START: View = {
   beside: "",
   recorded: false,
   lanes: false,
+  sequence: false,
   by: "",
   against: null,
 };
@@ -84,6 +87,7 @@ export function writeAddress(view: View): string {
   put("beside", view.beside);
   put("recorded", view.recorded ? "1" : "");
   put("lanes", view.lanes ? "1" : "");
+  put("sequence", view.sequence ? "1" : "");
   put("by", view.by);
   if (view.against) {
     put("against", "1");
@@ -117,6 +121,7 @@ export function readAddress(text: string): View {
     beside: word("beside"),
     recorded: words.has("recorded"),
     lanes: words.has("lanes"),
+    sequence: words.has("sequence"),
     by: word("by"),
     against: words.has("against") ? readSelection(word, "against-") : null,
   };

@@ -197,6 +197,8 @@ export interface Chart {
   boxes: ChartBox[];
   clusters: ChartCluster[];
   arrows: ChartArrow[];
+  /** The chart as `raftlens draw` writes it; a live page has none. */
+  svg?: string;
 }
 
 export interface ChartBox {
@@ -242,6 +244,8 @@ export interface Timeline extends Bars {
   recorded?: Bars;
   verdict: Verdict | null;
   lanes: Lane[];
+  /** A file has it only for the slowest requests and the examples. */
+  sequence?: { title: string; svg: string; mermaid: string };
 }
 
 /** What one process served while the request ran. */

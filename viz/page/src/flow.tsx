@@ -1,8 +1,10 @@
 /** The call-flow chart: where the time of the selected requests went. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
+import { isEverything } from "./address.ts";
 import type { Chart, ChartBox } from "./data.ts";
 import { condition } from "./filter.ts";
+import { Picture } from "./picture.tsx";
 import { type Share, shares } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { count, counted, duration, percent, plain } from "./units.ts";
@@ -27,6 +29,7 @@ export function Flow({ store }: { store: Store }) {
   const { data, work, view } = store;
   const [chart, setChart] = useState<Chart | null>(null);
   const [find, setFind] = useState("");
+  const [isExploring, setExploring] = useState(false);
   const version = data?.version;
   useEffect(() => {
     let isWanted = true;
@@ -39,6 +42,19 @@ export function Flow({ store }: { store: Store }) {
     };
   }, [store, view.open, version]);
   if (!data || !work || !chart) return <p class="nothing">Drawing…</p>;
+  if (chart.svg && !isExploring && isEverything(view.selection)) {
+    return (
+      <section class="flow" aria-label="Call flow">
+        <div class="tools">
+          <span class="detail">All requests; select some to see where their time went</span>
+          <button type="button" onClick={() => setExploring(true)}>
+            Zoom and search
+          </button>
+        </div>
+        <Picture title="Call flow of all requests" name="call-flow" svg={chart.svg} />
+      </section>
+    );
+  }
   const { rows, words } = store.subject();
   const taken = shares(data, work, rows);
   const total = taken.reduce((sum, share) => sum + share.ns, 0);

@@ -32,6 +32,7 @@ export function Headline({ store }: { store: Store }) {
             Open example
           </button>
         )}
+        {answer.example !== null && <Why store={store} row={answer.example} />}
         {answer.rows.length > 0 && (
           <button
             type="button"
@@ -82,6 +83,7 @@ export function Headline({ store }: { store: Store }) {
       >
         Open example
       </button>
+      <Why store={store} row={row} />
       <button
         type="button"
         class="select"
@@ -90,6 +92,16 @@ export function Headline({ store }: { store: Store }) {
         Select {counted(first.rows.length, "request")}
       </button>
     </Banner>
+  );
+}
+
+/** Opens an example as a sequence diagram. */
+function Why({ store, row }: { store: Store; row: number }) {
+  const request = store.data?.rows.id[row] ?? "";
+  return (
+    <button type="button" onClick={() => store.go({ request, beside: "", sequence: true })}>
+      Draw example
+    </button>
   );
 }
 

@@ -5,6 +5,7 @@ import { COLORS, colorClass } from "./colors.ts";
 import type { Answer, Overview, Timeline, Verdict } from "./data.ts";
 import { inShownZone, moment } from "./moments.ts";
 import { Names } from "./names.ts";
+import { Picture } from "./picture.tsx";
 import { rowsOf } from "./selection.ts";
 import { Copied } from "./span.tsx";
 import type { Store } from "./store.ts";
@@ -82,6 +83,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
     isFirst ? store.close({ request: view.beside, beside: "" }) : store.close({ beside: "" });
   const limit_ns = data?.rows.slow[row] ? limitOf(data, row) : null;
   const finding = data?.answers?.find((it) => it.example === row || rowsOf(data, it.word).has(row));
+  const diagram = view.sequence ? timeline?.sequence : undefined;
   return (
     <article>
       <header>
@@ -96,7 +98,17 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
           trace <Copied text={timeline?.id ?? id} />
         </span>
         <span class="tools">
-          {timeline?.recorded && (
+          {timeline?.sequence && (
+            <button
+              type="button"
+              aria-pressed={view.sequence}
+              title="Show the messages between services or stores, and what blocked the request"
+              onClick={() => store.go({ sequence: !view.sequence })}
+            >
+              Sequence diagram
+            </button>
+          )}
+          {timeline?.recorded && !diagram && (
             <button
               type="button"
               aria-pressed={view.recorded}
@@ -106,7 +118,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
               Recorded spans
             </button>
           )}
-          {timeline && timeline.lanes.length > 0 && (
+          {timeline && timeline.lanes.length > 0 && !diagram && (
             <button
               type="button"
               aria-pressed={view.lanes}
@@ -129,7 +141,8 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
             : "The spans of this request were evicted."}
         </p>
       )}
-      {timeline && (
+      {timeline && diagram && <Picture name={`trace-${timeline.id}`} {...diagram} />}
+      {timeline && !diagram && (
         <>
           {data && <Reason data={data} finding={finding} verdict={timeline.verdict} />}
           <Waits timeline={timeline} longest={longest} colors={colors} />

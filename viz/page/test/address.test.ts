@@ -17,6 +17,7 @@ test("an address gives back what was looked at", () => {
     request: "abc",
     beside: "def",
     recorded: true,
+    sequence: true,
     lanes: true,
     by: "region",
     against: { ...EVERYTHING, find: "a=b" },

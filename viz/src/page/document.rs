@@ -265,6 +265,16 @@ pub(super) struct Timeline<'a> {
     pub(super) waits: Vec<(&'static str, i64, i64)>,
     pub(super) verdict: Option<Verdict<'a>>,
     pub(super) lanes: Vec<Lane>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) sequence: Option<Diagram>,
+}
+
+/// The sequence diagram of a request, as `raftlens explain -o` writes it.
+#[derive(Debug, Serialize)]
+pub(super) struct Diagram {
+    pub(super) title: String,
+    pub(super) svg: String,
+    pub(super) mermaid: String,
 }
 
 #[derive(Debug, Serialize)]

@@ -18,7 +18,7 @@ use raftlens_tracer::sorting::Order as _;
 use super::document::{Chart, ChunkIndex, Timeline};
 use super::overview::{MAX_ROWS, Rows};
 use super::requests::Request;
-use super::timeline::timeline;
+use super::timeline::{diagram, timeline};
 use super::{Page, chart, search};
 
 /// The page's HTML without data. When served, it fetches the data.
@@ -29,6 +29,8 @@ const DATA_PLACEHOLDER: &str = "<!--parts-->";
 const TITLE: &str = "<title>raftlens</title>";
 /// Number of timelines per compressed chunk.
 const TIMELINES_PER_CHUNK: usize = 32;
+/// Number of chunks whose requests have a sequence diagram; the examples of findings always do.
+const DIAGRAM_CHUNKS: usize = 4;
 /// Fraction of the size budget for rows and their time breakdown.
 const ROWS_SHARE: f64 = 0.5;
 /// Fraction of the size budget for the search index.
@@ -134,7 +136,13 @@ fn timelines(
         let found = chunk.iter().filter_map(|request| {
             // Lanes would crowd out other requests.
             let has_lanes = request.reason.is_some();
-            Some((rows.id(request), timeline(page, request, MAX_SPANS, has_lanes)?))
+            let mut found = timeline(page, request, MAX_SPANS, has_lanes)?;
+            let findings = page.findings.iter().flatten();
+            let mut examples = findings.filter_map(|finding| finding.examples.first());
+            if number < DIAGRAM_CHUNKS || examples.any(|id| *id == request.trace_id) {
+                found.sequence = diagram(page, request);
+            }
+            Some((rows.id(request), found))
         });
         let found: BTreeMap<String, Timeline<'_>> = found.collect();
         let name = format!("timelines-{number}");

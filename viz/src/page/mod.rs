@@ -38,12 +38,14 @@ mod waterfall;
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use foldhash::HashSet;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
 use raftlens_tracer::explain::{Explained, Finding, Novelty, ReadVerdicts, clocks};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
+use raftlens_tracer::sequence::Background;
 use raftlens_tracer::view::Key;
 use serde::Serialize;
 
@@ -249,10 +251,12 @@ impl Page {
         let number = self.first_batch + self.batches.len();
         let first = self.requests.len();
         // A logged node event is not a request, but may explain a slow one.
+        let background = OnceLock::new();
         if !Logs::from_traces(&traces).is_empty() {
+            background.get_or_init(|| Background::new(&Assembly::new(&traces)));
             traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }
-        let mut batch = Batch::new(traces);
+        let mut batch = Batch { background, ..Batch::new(traces) };
         let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
         requests::drop_sub_requests(&mut found, verdicts);
         self.requests.extend(found);
@@ -397,8 +401,10 @@ impl Page {
 
     /// The timeline of one request, by trace ID or ID prefix, as JSON.
     pub fn timeline(&self, id: &str) -> Option<String> {
-        timeline::timeline(self, self.find(id)?, timeline::MAX_SPANS, true)
-            .map(|timeline| json(&timeline))
+        let request = self.find(id)?;
+        let mut found = timeline::timeline(self, request, timeline::MAX_SPANS, true)?;
+        found.sequence = timeline::diagram(self, request);
+        Some(json(&found))
     }
 
     /// Exports the page as one file of at most `max_bytes`, as far as its requests allow. Slow

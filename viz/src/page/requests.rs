@@ -1,6 +1,6 @@
 //! Finds the requests in a set of spans and computes the time breakdown of each.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
@@ -8,6 +8,7 @@ use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::explain::ReadVerdicts;
 use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
+use raftlens_tracer::sequence::Background;
 
 use super::operations::Operations;
 use super::reasons::Reason;
@@ -28,6 +29,8 @@ pub(super) struct Batch {
     pub(super) traces: TraceSet,
     /// The span indices of each trace.
     pub(super) span_indices: HashMap<TraceId, Vec<u32>>,
+    /// The context of its sequence diagrams, collected when the first is drawn.
+    pub(super) background: OnceLock<Background>,
 }
 
 /// One request: a trace, seen from the span that its client waited for.
@@ -75,7 +78,11 @@ impl Batch {
         for (at, span) in (0..).zip(&traces.spans) {
             indices.entry(span.trace_id).or_default().push(at);
         }
-        Batch { traces, span_indices: indices }
+        Batch { traces, span_indices: indices, background: OnceLock::new() }
+    }
+
+    pub(super) fn background(&self) -> &Background {
+        self.background.get_or_init(|| Background::new(&Assembly::new(&self.traces)))
     }
 
     /// Drops all other traces. Returns a map from the old to the new index of each retained span.

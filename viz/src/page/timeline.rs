@@ -9,14 +9,15 @@ use foldhash::{HashMap, HashSet};
 use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::explain::{ReasonKind, WaitState, attribute, time_reasons};
-use raftlens_tracer::model::{Link, Span, TraceSet, Value};
+use raftlens_tracer::model::{Link, Span, TraceId, TraceSet, Value};
 use raftlens_tracer::reader_view::{reader_view, wait_label};
 
 use super::Page;
-use super::document::{Timeline, Verdict, Waterfall};
+use super::document::{Diagram, Timeline, Verdict, Waterfall};
 use super::lanes::lanes;
 use super::requests::{Batch, Request};
 use super::waterfall::{LinkSource, waterfall};
+use crate::sequence;
 
 /// Maximum spans of a request sent to the browser at once.
 pub(super) const MAX_SPANS: usize = 50_000;
@@ -30,7 +31,7 @@ pub(super) fn timeline<'a>(
     has_lanes: bool,
 ) -> Option<Timeline<'a>> {
     let batch = page.batch(request.batch).filter(|_| request.is_kept)?;
-    let (traces, root) = with_linked(batch, request)?;
+    let (traces, root) = with_linked(batch, request, [])?;
     let assembly = Assembly::new(&traces);
     let follows = |at: usize| {
         let hand_overs = assembly.follows(at).iter();
@@ -77,7 +78,20 @@ pub(super) fn timeline<'a>(
             .collect(),
         verdict,
         lanes: if has_lanes { lanes(page, request) } else { Vec::new() },
+        sequence: None,
     })
+}
+
+/// Returns the sequence diagram of `request`; `None` if its spans were not retained.
+pub(super) fn diagram(page: &Page, request: &Request) -> Option<Diagram> {
+    let batch = page.batch(request.batch).filter(|_| request.is_kept)?;
+    let (id, findings) = (request.trace_id, page.findings.as_deref().unwrap_or_default());
+    let culprits = findings.iter().flat_map(|found| found.examples.iter().zip(&found.culprits));
+    let culprit = culprits.filter(|(example, _)| **example == id).map(|(_, culprit)| *culprit);
+    let (traces, _) = with_linked(batch, request, culprit)?;
+    let drawn = batch.background().draw(&Assembly::new(&traces), id, findings, |_| None)?;
+    let (svg, mermaid) = (sequence::svg(&drawn), sequence::mermaid(&drawn));
+    Some(Diagram { title: drawn.title, svg, mermaid })
 }
 
 /// Returns the time attributable to call patterns, such as N+1 calls.
@@ -118,9 +132,14 @@ fn wait_waterfall(recorded: &Assembly<'_>, request: &Request, root: usize) -> Op
     Some(waterfall(&assembly, request, root, MAX_SPANS, &follows))
 }
 
-/// Returns the spans of a request and its linked traces, and the index of its root.
-fn with_linked(batch: &Batch, request: &Request) -> Option<(TraceSet, usize)> {
+/// Returns the spans of a request and of its linked and `other` traces, and the index of its root.
+fn with_linked(
+    batch: &Batch,
+    request: &Request,
+    other: impl IntoIterator<Item = TraceId>,
+) -> Option<(TraceSet, usize)> {
     let mut wanted = vec![request.trace_id];
+    wanted.extend(other.into_iter().find(|id| *id != request.trace_id));
     let mut seen: HashSet<_> = wanted.iter().copied().collect();
     for link in batch.spans_of(request.trace_id).flat_map(|span| &span.links) {
         if seen.insert(link.trace_id) {

@@ -16,8 +16,9 @@ pub(super) const WIDTH: f64 = 1400.0;
 pub(super) const AXIS_X: f64 = 100.0;
 /// The margin on either side.
 pub(super) const MARGIN: f64 = 36.0;
-/// The least height of the whole request, however many rows its messages take.
+/// The least and the greatest height of the whole request, without the rows that its messages add.
 const MIN_TIME_HEIGHT: f64 = 220.0;
+const MAX_TIME_HEIGHT: f64 = 400.0;
 /// The least drop of an arrow, and the least distance to the next one without a label.
 const ARROW_DROP: f64 = 3.0;
 const ARROW_GAP: f64 = 10.0;
@@ -87,7 +88,7 @@ impl<'a> TimeAxis<'a> {
         moments.dedup();
         let mut axis = TimeAxis { sequence, moments, ys: Vec::new() };
         let distances = axis.distances();
-        let (mut low, mut high) = (MIN_TIME_HEIGHT, height.max(MIN_TIME_HEIGHT));
+        let (mut low, mut high) = (MIN_TIME_HEIGHT, MAX_TIME_HEIGHT);
         for _ in 0..12 {
             let scale = (low + high) / 2.0;
             match axis.solve(&distances, scale, 0.0).last().is_some_and(|last| *last > height) {

@@ -58,11 +58,12 @@ impl Font {
 /// Returns `sequence` as an SVG document, 1400 pixels wide.
 pub fn svg(sequence: &Sequence) -> String {
     let text_width = WIDTH - 2.0 * MARGIN - 30.0;
+    let title = sequence.title.replace(" <-> ", " ↔ ").replace(" -> ", " → ");
     let mut title_font = Font::bold(TITLE_SIZE, INK);
-    if title_font.wrap(&sequence.title, text_width, 2).len() > 1 {
+    if title_font.wrap(&title, text_width, 2).len() > 1 {
         title_font.size = 22.0;
     }
-    let title = title_font.wrap(&sequence.title, text_width, 2);
+    let title = title_font.wrap(&title, text_width, 2);
     let subtitle_y = 38.0 + title.len() as f64 * title_font.size * 1.2 + 4.0;
     let has_roles = sequence.lifelines.iter().any(|lifeline| !lifeline.role.is_empty());
     let top = subtitle_y + if has_roles { 70.0 } else { 52.0 };

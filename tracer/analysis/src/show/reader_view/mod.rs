@@ -119,6 +119,8 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         // Use the end time, because viewers sort events by timestamp.
         let events = enclose(recorded, spans, span.end_ns);
         let verdict = verdict.map(|(verdict, is_slow)| ReadVerdict { verdict, is_slow });
+        let timed_out = read::with_leader(read, verdict.as_ref(), &usual);
+        let read = timed_out.as_ref().unwrap_or(read);
         let root = read::root(span, read, verdict.as_ref(), events);
         let cause = verdict.map(|judged| judged.verdict.cause);
         read::draw(&mut TraceBuilder::begin(&mut services, root, read.facts.store), read, cause);

@@ -18,7 +18,10 @@ pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
     };
     let why = cause.map(|cause| format!(": {}", cause_label(cause))).unwrap_or_default();
     match (&facts.mode, &facts.error, &facts.waits_in) {
-        (_, Some(_), _) => format!("{what} failed{why}"),
+        (_, Some(_), _) => match facts.leader.filter(|_| facts.asked_leader()) {
+            Some(leader) => format!("{what} failed{why} (leader: store {leader})"),
+            None => format!("{what} failed{why}"),
+        },
         (Some(mode), None, _) => format!("{what}{why} ({mode})"),
         (None, None, Some(_)) => format!("{what}{why} (in flight)"),
         (None, None, None) => format!("{what}{why}"),

@@ -3,6 +3,7 @@
 use super::builder::{Bar, TraceBuilder, US, text};
 use super::names;
 use super::round;
+use crate::explain::verdict::ReadBaseline;
 use crate::explain::{Attribution, Cause, MailboxWait, Share, ThreadActivity, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::stored_verdicts;
@@ -16,6 +17,24 @@ const SEQUENTIAL_LAYOUT: (&str, &str) =
 pub(super) struct ReadVerdict {
     pub(super) verdict: Verdict,
     pub(super) is_slow: bool,
+}
+
+/// Returns a follower's read whose ReadIndex timed out, with the leader that it never reached: the one
+/// that served the reads before it.
+pub(super) fn with_leader(
+    read: &Attribution,
+    judged: Option<&ReadVerdict>,
+    baseline: &ReadBaseline,
+) -> Option<Attribution> {
+    let facts = &read.facts;
+    let is_timeout = matches!(judged?.verdict.cause, Cause::ReadIndexLate | Cause::QuorumSlow);
+    if !is_timeout || facts.error.is_none() || facts.leader.is_some() || !facts.asked_leader() {
+        return None;
+    }
+    let leader = baseline.around.leaders(facts.region?, read.end_ns()).before;
+    let mut read = read.clone();
+    read.facts.leader = leader.filter(|leader| Some(*leader) != facts.store);
+    Some(read)
 }
 
 /// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
@@ -84,7 +103,11 @@ pub(super) fn draw(builder: &mut TraceBuilder<'_, '_>, read: &Attribution, cause
         // Children must not end after their parent.
         let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
         match share.state {
-            WaitState::Quorum => round::draw(builder, drawn, read, within),
+            WaitState::Quorum => {
+                let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
+                let is_cause = cause.is_some_and(|cause| voters.contains(&cause));
+                round::draw(builder, drawn, read, within, is_cause);
+            }
             WaitState::Mailbox | WaitState::HopMailbox => {
                 draw_mailbox_wait(builder, drawn, stay, within)
             }

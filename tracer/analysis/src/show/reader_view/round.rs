@@ -9,11 +9,13 @@ use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
 
 /// Draws the activity of the leader and the voters from `from` until the quorum was reached.
+/// `is_cause` is set if the voters or their links made the read slow.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     read: &Attribution,
     (from, to): (u64, u64),
+    is_cause: bool,
 ) {
     // Keep each voter's first acknowledgement; a slow round is retried.
     let mut acks: Vec<&Ack> = Vec::new();
@@ -33,6 +35,8 @@ pub(super) fn draw(
         let (names, until) = match at.cmp(&deciding) {
             Ordering::Less => ("earlier ack", ack.at_ns.min(before_ns)),
             Ordering::Equal => ("ack completed the quorum", decided_ns),
+            // Had this voter been fast, the read would have been fast too.
+            Ordering::Greater if is_cause => ("slower ack, not needed", before_ns),
             // Only a marker: viewers count a bar's duration as time that the read spent on that
             // store.
             Ordering::Greater => ("ack not needed", from.saturating_add(US)),

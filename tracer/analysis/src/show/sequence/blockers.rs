@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::model::{ActivationKind, Emphasis, Label, MessageKind, length, overlap};
+use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind, length, overlap};
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
 use crate::explain::logged::NodeName;
@@ -12,10 +12,10 @@ use crate::explain::{
     Ack, Activity, ActivityKind, Cause, MailboxWait, Role, ThreadActivity, Verdict, WaitState,
 };
 use crate::show::reader_view::cause_label;
+use raftlens_model::TraceSet;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanView as _};
-use raftlens_model::{ArcStr, TraceSet};
 
 /// Maximum number of intervals of one kind and store that are compared with a read.
 const MAX_COMPARED: usize = 2_000;
@@ -31,23 +31,23 @@ struct Intervals {
 
 /// An index of what the nodes did outside of requests, built once for any number of diagrams.
 #[derive(Debug, Default)]
-pub struct NodeWork {
+pub(super) struct NodeWork {
     /// By role, store and, for a heartbeat RPC, the voter.
     spans: HashMap<(Role, i64, Option<i64>), Intervals>,
     /// The events in logs, by node and line.
-    events: HashMap<(NodeName, i64), (ArcStr, Range<u64>)>,
+    events: HashMap<(NodeName, i64), Range<u64>>,
 }
 
 impl NodeWork {
     /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
-    pub fn new(traces: &TraceSet) -> NodeWork {
+    pub(super) fn new(traces: &TraceSet) -> NodeWork {
         let mut work = NodeWork::default();
         for span in &traces.spans {
             let mut time_ns = span.start_ns..span.end_ns.max(span.start_ns);
             if span.has(Key::LogEvent) {
                 let node = NodeName::from_resource(traces.resources.get(span.resource as usize));
                 let line = span.number(Key::LogLine).unwrap_or(0);
-                work.events.insert((node, line), (span.name.clone(), time_ns));
+                work.events.insert((node, line), time_ns);
                 continue;
             }
             let Some(role) = Role::from_span(span) else { continue };
@@ -72,8 +72,8 @@ impl NodeWork {
         work
     }
 
-    /// Returns the name and the interval of the event in a line of a log.
-    pub(super) fn event(&self, node: &NodeName, line: i64) -> Option<&(ArcStr, Range<u64>)> {
+    /// Returns the interval of the event in a line of a log.
+    pub(super) fn event(&self, node: &NodeName, line: i64) -> Option<&Range<u64>> {
         self.events.get(&(node.clone(), line))
     }
 
@@ -257,17 +257,18 @@ fn ack_waits(ack: &Ack, round_ns: Option<u64>) -> impl Iterator<Item = (&Mailbox
 fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
     let ends: Vec<usize> = named.iter().filter_map(|id| stores.lifeline_of(*id)).collect();
     let window = stores.sequence.time_ns.clone();
-    let mut is_marked = false;
-    for message in &mut stores.sequence.messages {
-        let is_on_link = ends.iter().all(|end| [message.from, message.to].contains(end));
+    let is_cause = |message: &Message| {
         let is_slow = overlap(&message.time_ns, &window) >= length(&window) / 5;
-        let is_lost = message.kind == MessageKind::Lost;
-        if is_on_link && (is_slow || is_lost) {
-            message.emphasis = Emphasis::Finding;
-            is_marked |= is_slow;
-        }
+        ends.iter().all(|end| [message.from, message.to].contains(end))
+            && (is_slow || message.kind == MessageKind::Lost)
+    };
+    // A message that the read did not wait for is marked only if no other is slow.
+    let messages = &mut stores.sequence.messages;
+    let highest = messages.iter().filter(|it| is_cause(it)).map(|it| it.emphasis).max();
+    for message in messages.iter_mut().filter(|it| is_cause(it) && Some(it.emphasis) == highest) {
+        message.emphasis = Emphasis::Finding;
     }
-    let (&[first, second], false) = (named, is_marked) else { return };
+    let (&[first, second], None) = (named, highest) else { return };
     let Some(wait) = stores.read.longest_interval(WaitState::Quorum) else { return };
     // The round that confirmed the read is in another trace.
     let is_leader = |id| stores.lifeline_of(id) == stores.leader;

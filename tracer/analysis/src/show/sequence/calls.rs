@@ -20,6 +20,7 @@ const PEER_KEYS: [&str; 7] = [
     "net.peer.name",
     "http.host",
 ];
+const URL_KEYS: [&str; 2] = ["url.full", "http.url"];
 
 /// A call from one service to another, or the request itself.
 pub(super) struct Call<'a> {
@@ -82,22 +83,29 @@ impl<'a> Calls<'a> {
             let is_client = matches!(self.span(parent).kind, SpanKind::Client | SpanKind::Producer);
             let is_free = is_client && !self.ends.contains_key(&parent);
             self.add(call, service, is_free.then_some(parent), at);
-        } else if self.is_backend_call(at) {
-            let span = self.span(at);
-            let peer = PEER_KEYS.iter().find_map(|key| span.text(key)).filter(|it| *it != service);
-            self.add(call, peer.unwrap_or("external"), Some(at), at);
+        } else if let Some(backend) = self.backend(at) {
+            self.add(call, backend, Some(at), at);
         } else {
             self.within.insert(at, call);
         }
     }
 
-    /// Whether a span calls something that recorded no span.
-    fn is_backend_call(&self, at: usize) -> bool {
+    /// Returns the peer of a client span whose callee recorded no span.
+    fn backend(&self, at: usize) -> Option<&'a str> {
         let is_local = |child: &usize| {
             self.service(*child) == self.service(at)
                 && !matches!(self.span(*child).kind, SpanKind::Client | SpanKind::Server)
         };
-        self.span(at).kind == SpanKind::Client && self.assembly.children(at).iter().all(is_local)
+        let span = self.span(at);
+        if span.kind != SpanKind::Client || !self.assembly.children(at).iter().all(is_local) {
+            return None;
+        }
+        let host = || {
+            let (_, rest) = URL_KEYS.iter().find_map(|key| span.text(key))?.split_once("://")?;
+            rest.split(['/', '?']).next()?.rsplit('@').next()
+        };
+        let peer = PEER_KEYS.iter().find_map(|key| span.text(key)).or_else(host);
+        peer.filter(|peer| *peer != self.service(at))
     }
 
     fn add(&mut self, parent: usize, callee: &'a str, client: Option<usize>, server: usize) {

@@ -4,13 +4,12 @@
 
 use std::ops::Range;
 
-use super::MAX_LIFELINES;
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence, length, overlap};
 use super::raft::LABEL_DIVISOR;
 use super::wording::{find_name, timed, trace, verdict_title};
-use crate::explain::logged::Evidence;
-use crate::explain::verdict::ReadBaseline;
+use super::{Background, MAX_LIFELINES};
+use crate::explain::logged::{Diagnosis, Evidence, Logs};
 use crate::explain::{Attribution, Cause, Logged, Verdict, WaitState};
 use crate::show::reader_view::{cause_label, wait_label};
 use raftlens_model::assemble::Assembly;
@@ -24,8 +23,7 @@ pub(super) fn draw(
     assembly: &Assembly<'_>,
     (request, verdict): (&Attribution, &Verdict),
     entry: &Logged,
-    baseline: &ReadBaseline,
-    work: &NodeWork,
+    Background { baseline, work }: &Background,
 ) -> Sequence {
     let (logs, facts) = (&baseline.around.logs, &request.facts);
     let diagnosis = logs.diagnose(request);
@@ -40,12 +38,7 @@ pub(super) fn draw(
     let home =
         sequence.lifeline(if entry.node.name.is_empty() { "node" } else { &entry.node.name });
     let leader = logs.leader_of(request).map(|node| sequence.lifeline(&node.name));
-    let cited = evidence.iter().filter(|line| line.line > 0).map(|line| &line.node);
-    for node in cited.chain(logs.nodes()).filter(|node| !node.name.is_empty()) {
-        if sequence.lifelines.len() < MAX_LIFELINES - 1 {
-            sequence.lifeline(&node.name);
-        }
-    }
+    add_nodes(&mut sequence, evidence, logs);
     for (at, lifeline) in sequence.lifelines.iter_mut().enumerate().skip(home) {
         let role = leader.map(|leader| if leader == at { "leader" } else { "follower" });
         let serves = (at == home && !is_event).then_some("serves the request");
@@ -56,10 +49,14 @@ pub(super) fn draw(
         sequence.send((client, home), time_ns, MessageKind::Request).label = Label::new(operation);
     }
     let longest = draw_waits(&mut sequence, request, home, is_event.then_some(operation));
-    let place = named_lifelines(&sequence, &verdict.sentence, home).first().copied();
+    let named = named_lifelines(&sequence, &verdict.sentence, home);
+    let place = named.first().copied();
     let is_network = matches!(verdict.cause, Cause::QuorumNetwork | Cause::Network);
     if let Some(leader) = leader.filter(|_| !is_event) {
-        draw_round(&mut sequence, request, (home, leader), is_network);
+        // The slow link is that of the request, unless the verdict names two other nodes.
+        let voter = named.iter().copied().find(|node| *node != leader && *node != home);
+        let link = is_network.then(|| voter.filter(|_| !named.contains(&home)));
+        draw_round(&mut sequence, request, (home, leader), link);
     }
     let is_own = |line: &&Evidence| line.node.name == entry.node.name && line.line == entry.line;
     let events: Vec<&Evidence> = evidence.iter().filter(|line| !is_own(line)).collect();
@@ -86,9 +83,57 @@ pub(super) fn draw(
     sequence.subtitle = vec![
         format!("{}{}", verdict.cause.as_str(), confidence.unwrap_or_default()),
         format!("{} {operation} on {}", entry.store, entry.node.name),
-        evidence.first().map_or_else(|| trace(request.trace_id), Evidence::location),
+        evidence.first().map_or_else(|| trace(request.trace_id), location),
     ];
     sequence
+}
+
+/// Draws a finding without a request: the cited events, over the time that they span.
+pub(super) fn draw_diagnosis(diagnosis: &Diagnosis, background: &Background) -> Sequence {
+    let Background { baseline, work } = background;
+    let lines: Vec<&Evidence> = diagnosis.evidence.iter().take(MAX_EVENTS).collect();
+    let times = || lines.iter().filter(|line| line.line > 0).map(|line| time_of(line, work));
+    let start_ns = times().map(|time_ns| time_ns.start).min().unwrap_or(0);
+    let time_ns = start_ns..times().map(|time_ns| time_ns.end).max().unwrap_or(0);
+    let mut sequence = Sequence { time_ns, ..Sequence::default() };
+    add_nodes(&mut sequence, &diagnosis.evidence, &baseline.around.logs);
+    let place = named_lifelines(&sequence, &diagnosis.summary, 0).first().copied();
+    draw_events(&mut sequence, &lines, place, work);
+    if sequence.finding_intervals().next().is_none() {
+        let window = sequence.time_ns.clone();
+        let measured = lines.iter().filter(|line| line.line == 0).map(|line| line.text.clone());
+        let lifeline = place.unwrap_or(0);
+        if sequence.lifelines.is_empty() {
+            sequence.lifeline("node");
+        }
+        draw_inferred(&mut sequence, (lifeline, window), diagnosis.cause, measured.collect());
+    }
+    sequence.title.clone_from(&diagnosis.summary);
+    sequence.subtitle = vec![
+        format!("{} ({})", diagnosis.cause.as_str(), diagnosis.confidence),
+        "events of the nodes; no slow request was logged".to_owned(),
+    ];
+    sequence
+}
+
+/// Adds a lifeline for each node, the cited ones first.
+fn add_nodes(sequence: &mut Sequence, evidence: &[Evidence], logs: &Logs) {
+    let cited = evidence.iter().filter(|line| line.line > 0).map(|line| &line.node);
+    for node in cited.chain(logs.nodes()).filter(|node| !node.name.is_empty()) {
+        if sequence.lifelines.len() < MAX_LIFELINES - 1 {
+            sequence.lifeline(&node.name);
+        }
+    }
+}
+
+fn time_of(line: &Evidence, work: &NodeWork) -> Range<u64> {
+    work.event(&line.node, line.line).cloned().unwrap_or(line.time_ns..line.time_ns)
+}
+
+/// Returns the file name and the line. A diagram is shared, and a directory adds nothing to it.
+fn location(line: &Evidence) -> String {
+    let location = line.location();
+    location.rsplit(['/', '\\']).next().unwrap_or_default().to_owned()
 }
 
 /// Returns the nodes that `sentence` names, in its order.
@@ -119,7 +164,7 @@ fn draw_waits(
             WaitState::Applying | WaitState::Planning => {
                 (ActivationKind::Work, wait_label(share.state))
             }
-            WaitState::Unattributed => (ActivationKind::Wait, event.unwrap_or("not itemized")),
+            WaitState::Unattributed => (ActivationKind::Wait, event.unwrap_or("waited")),
             state => (ActivationKind::Wait, wait_label(state)),
         };
         let is_labelled = sequence.covers(&time_ns, LABEL_DIVISOR);
@@ -140,43 +185,55 @@ fn draw_waits(
     longest.map(|(_, at)| at)
 }
 
-/// Draws the messages that the longest wait for a quorum implies.
+/// Draws the messages that the longest wait for a quorum implies. `slow_link` is set if the network
+/// is the cause, with the voter if the slow link is not that between the request's node and the leader.
 fn draw_round(
     sequence: &mut Sequence,
     request: &Attribution,
     (home, leader): (usize, usize),
-    is_network: bool,
+    slow_link: Option<Option<usize>>,
 ) {
     let waits = [WaitState::Quorum, WaitState::Agreement].map(|it| request.longest_interval(it));
     let Some(wait) = waits.into_iter().flatten().max_by_key(length) else { return };
     let is_write = request.facts.logged.as_ref().is_some_and(|entry| entry.is_write);
-    let (peers, names) = match (home == leader, is_write) {
-        (false, false) => (leader..leader + 1, ["ReadIndex", "ReadIndex response"]),
-        (false, true) => (leader..leader + 1, ["proposal", "commit"]),
-        (true, _) if !is_network => return,
-        (true, false) => (home + 1..sequence.lifelines.len(), ["heartbeat", "ack"]),
-        (true, true) => (home + 1..sequence.lifelines.len(), ["append", "ack"]),
+    let (forward, round) = match is_write {
+        true => (["proposal", "commit"], ["append", "ack"]),
+        false => (["ReadIndex", "ReadIndex response"], ["heartbeat", "ack"]),
     };
-    let middle_ns = wait.start + length(&wait) / 2;
-    let (there_ns, back_ns) =
-        if is_network { (middle_ns, middle_ns) } else { (wait.start, wait.end) };
-    let emphasis = if is_network { Emphasis::Finding } else { Emphasis::Critical };
-    for (at, peer) in peers.enumerate() {
-        let label = |label: Label| if at == 0 { label } else { Label::default() };
-        let out = sequence.send((home, peer), wait.start..there_ns, MessageKind::Request);
-        out.emphasis = emphasis;
-        out.label = label(match is_network {
-            true => timed(&format!("{} round trip", names[0]), &wait),
-            false => Label::new(names[0]),
-        });
-        if request.facts.error.is_none() {
-            let back = sequence.send((peer, home), back_ns..wait.end, MessageKind::Request);
-            (back.emphasis, back.label) = (emphasis, label(Label::new(names[1])));
-        }
+    // The ends, the names and whether it is slow, for each round trip.
+    let mut trips = Vec::new();
+    if home != leader {
+        trips.push(((home, leader), forward, slow_link == Some(None)));
     }
-    sequence
-        .notes
-        .push("Logs record no messages: the arrows between nodes are inferred.".to_owned());
+    match slow_link {
+        Some(Some(voter)) => trips.push(((leader, voter), round, true)),
+        Some(None) if home == leader && home + 1 < sequence.lifelines.len() => {
+            trips.push(((leader, home + 1), round, true));
+        }
+        _ => {}
+    }
+    let middle_ns = wait.start + length(&wait) / 2;
+    let emphasis = |is_slow| if is_slow { Emphasis::Finding } else { Emphasis::Critical };
+    for (ends, [name, _], is_slow) in trips.iter().copied() {
+        let time_ns = wait.start..if is_slow { middle_ns } else { wait.start };
+        let message = sequence.send(ends, time_ns, MessageKind::Request);
+        message.emphasis = emphasis(is_slow);
+        message.label = match is_slow {
+            true => Label::new(name).with([timed("round trip up to", &wait).text]),
+            false => Label::new(name),
+        };
+    }
+    let responses = trips.iter().rev().filter(|_| request.facts.error.is_none());
+    for ((from, to), [_, name], is_slow) in responses.copied() {
+        let time_ns = if is_slow { middle_ns } else { wait.end }..wait.end;
+        let message = sequence.send((to, from), time_ns, MessageKind::Request);
+        (message.emphasis, message.label) = (emphasis(is_slow), Label::new(name));
+    }
+    if !trips.is_empty() {
+        sequence
+            .notes
+            .push("Logs record no messages: the arrows between nodes are inferred.".into());
+    }
 }
 
 /// Draws the cited lines of the logs. Those of the node `place` are the cause.
@@ -191,8 +248,7 @@ fn draw_events(
     for line in lines.iter().filter(|line| line.line > 0).take(MAX_EVENTS) {
         let is_node = |node: &super::Lifeline| node.name == *line.node.name;
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
-        let event = work.event(&line.node, line.line).map(|(_, time_ns)| time_ns.clone());
-        let time_ns: Range<u64> = event.unwrap_or(line.time_ns..line.time_ns);
+        let time_ns = time_of(line, work);
         let when = if time_ns.end < window.start {
             format!(", {} earlier", write_duration(window.start - time_ns.end))
         } else if time_ns.start > window.end {
@@ -200,10 +256,12 @@ fn draw_events(
         } else {
             String::new()
         };
-        let is_cause = !is_marked && place == Some(lifeline) && overlap(&time_ns, &window) > 0;
+        let is_cause = !is_marked
+            && place == Some(lifeline)
+            && (overlap(&time_ns, &window) > 0 || window == time_ns);
         is_marked |= is_cause;
         let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        bar.label = Label::new(&line.text).with([format!("{}{when}", line.location())]);
+        bar.label = Label::new(&line.text).with([format!("{}{when}", location(line))]);
         bar.emphasis = if is_cause { Emphasis::Finding } else { Emphasis::Context };
     }
 }
@@ -220,14 +278,33 @@ fn mark(
     match place.filter(|place| wait.lifeline == home && *place != home) {
         Some(place) => {
             let time_ns = wait.time_ns.clone();
-            let bar = sequence.activate(place, time_ns, ActivationKind::Concurrent);
-            let inferred = "its start and end were not logged".to_owned();
-            bar.label = Label::new(cause_label(cause)).with(details).with([inferred]);
-            bar.emphasis = Emphasis::Finding;
+            draw_inferred(sequence, (place, time_ns), cause, details);
         }
         None => {
             wait.label.details.extend([cause_label(cause)].into_iter().chain(details));
             wait.emphasis = Emphasis::Finding;
         }
     }
+}
+
+/// Draws a cause over an interval that it explains, although its own start and end were not logged.
+fn draw_inferred(
+    sequence: &mut Sequence,
+    (lifeline, mut time_ns): (usize, Range<u64>),
+    cause: Cause,
+    details: Vec<String>,
+) {
+    let mut name = cause_label(cause);
+    if cause == Cause::LeaderChange && sequence.lifelines[lifeline].role.starts_with("leader") {
+        // The cited events are those of the election, and the last of them ends it.
+        let events = sequence.activations.iter().filter(|it| it.kind == ActivationKind::Concurrent);
+        let elected_ns =
+            events.map(|event| event.time_ns.end).filter(|ns| time_ns.contains(ns)).max();
+        time_ns.end = elected_ns.unwrap_or(time_ns.end);
+        "leader lost".clone_into(&mut name);
+        sequence.lifelines[lifeline].role.insert_str(0, "old ");
+    }
+    let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+    bar.label = Label::new(name).with(details).with(["its duration was not logged".to_owned()]);
+    bar.emphasis = Emphasis::Finding;
 }

@@ -10,8 +10,8 @@ use std::ops::Range;
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, length};
 use super::raft::{LABEL_DIVISOR, Stores};
-use super::wording::timed;
-use crate::explain::{Attribution, MessageKind as RaftMessage, Stages, WaitState};
+use super::wording::{counted, timed};
+use crate::explain::{Attribution, Facts, MessageKind as RaftMessage, Stages, WaitState};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::{Key, SpanView as _};
@@ -19,6 +19,8 @@ use raftlens_model::{ArcStr, Span};
 
 /// Maximum number of messages drawn: two rounds of a follower read with five voters.
 const MAX_MESSAGES: usize = 20;
+/// Maximum number of messages among which those are chosen.
+const MAX_COMPARED: usize = 200;
 
 /// A message, as its receiver recorded it.
 pub(super) struct Step {
@@ -33,10 +35,18 @@ pub(super) struct Step {
 }
 
 impl Step {
-    fn new(span: &Span, kind: Option<RaftMessage>) -> Option<Step> {
+    /// Without `message.from_store`, the sender follows from the kind of message.
+    fn new(span: &Span, kind: Option<RaftMessage>, facts: &Facts) -> Option<Step> {
+        let implied = match kind {
+            Some(RaftMessage::Heartbeat | RaftMessage::ReadIndexResponse) => {
+                facts.leader.or(facts.store)
+            }
+            Some(RaftMessage::ReadIndex) => facts.store,
+            _ => None,
+        };
         let queued_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
         Some(Step {
-            from: span.number(Key::MessageFrom)?,
+            from: span.number(Key::MessageFrom).or(implied)?,
             to: span.number(Key::Store)?,
             kind,
             name: span.attribute(Key::MessageType.as_str())?.as_str()?.into(),
@@ -56,19 +66,23 @@ impl Step {
 pub(super) fn steps(assembly: &Assembly<'_>, read: &Attribution) -> Vec<Step> {
     let own = Stages::new(assembly, read.root);
     let stages = own.batch_leader(assembly).map_or(own, |leader| Stages::new(assembly, leader));
-    let steps = stages.steps.iter().filter_map(|step| Step::new(step.span, step.message));
+    let steps =
+        stages.steps.iter().filter_map(|step| Step::new(step.span, step.message, &read.facts));
     steps.filter(|step| step.from != step.to).collect()
 }
 
 pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
     let read = stores.read;
-    if steps.len() > MAX_MESSAGES {
-        let omitted = steps.len() - MAX_MESSAGES;
-        stores.sequence.notes.push(format!("Not drawn: {omitted} later messages."));
-    }
-    let steps = &steps[..steps.len().min(MAX_MESSAGES)];
+    let all = steps.len();
+    let steps = &steps[..all.min(MAX_COMPARED)];
     let deciding = deciding_ack(read, steps);
-    for step in steps {
+    let drawn = steps.iter().filter(|step| !is_repetition(step, steps, deciding));
+    let drawn: Vec<&Step> = drawn.take(MAX_MESSAGES).collect();
+    if drawn.len() < all {
+        let omitted = counted(all - drawn.len(), "more message");
+        stores.sequence.notes.push(format!("Not drawn: {omitted}."));
+    }
+    for step in drawn {
         let ends = stores.lifeline_of(step.from).zip(stores.lifeline_of(step.to));
         let Some(ends) = ends else { continue };
         let caused_ns = caused_ns(read, steps, step, deciding);
@@ -108,6 +122,21 @@ fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
     in_time.take(voters.len().div_ceil(2)).last()
 }
 
+/// Whether a heartbeat or an ack repeats another to the same voter. Of those, the deciding round
+/// trip is drawn, or else the first.
+fn is_repetition(step: &Step, steps: &[Step], deciding: Option<&Step>) -> bool {
+    if !step.is_ack() && step.kind != Some(RaftMessage::Heartbeat) {
+        return false;
+    }
+    let mut same =
+        steps.iter().filter(|it| (it.kind, it.from, it.to) == (step.kind, step.from, step.to));
+    let drawn = match deciding {
+        Some(ack) if step.is_ack() && step.from == ack.from => Some(ack),
+        _ => same.next(),
+    };
+    drawn.is_some_and(|drawn| !std::ptr::eq(drawn, step))
+}
+
 fn is_needed(step: &Step, deciding: Option<&Step>, read: &Attribution) -> bool {
     match (step.kind, deciding) {
         (Some(RaftMessage::Heartbeat), Some(ack)) => {
@@ -126,7 +155,14 @@ fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&
     let cause = match step.kind {
         Some(RaftMessage::ReadIndex) => None,
         Some(RaftMessage::Heartbeat) => last_of(RaftMessage::ReadIndex),
-        Some(RaftMessage::HeartbeatResponse) => last_of(RaftMessage::Heartbeat),
+        Some(RaftMessage::HeartbeatResponse) => {
+            // A voter acks its heartbeats in order.
+            let acks = steps.iter().filter(|other| other.is_ack() && other.from == step.from);
+            let number = acks.take_while(|other| !std::ptr::eq(*other, step)).count();
+            let mut heartbeats =
+                steps.iter().filter(earlier).filter(|it| it.kind == Some(RaftMessage::Heartbeat));
+            heartbeats.nth(number).or_else(|| last_of(RaftMessage::Heartbeat))
+        }
         Some(RaftMessage::ReadIndexResponse) => {
             deciding.filter(earlier).or_else(|| last_of(RaftMessage::ReadIndex))
         }
@@ -179,7 +215,7 @@ fn label(
             format!("{late} after the quorum, not needed")
         }
         (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
-            format!("read index {index}")
+            format!("index {index}")
         }
         _ => return Label::new(text),
     };

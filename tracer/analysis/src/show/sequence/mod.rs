@@ -20,17 +20,16 @@ mod raft;
 mod request;
 mod wording;
 
-use crate::explain::logged::Logs;
+use crate::explain::logged::{Diagnosis, Logs};
 use crate::explain::verdict::ReadBaseline;
 use crate::explain::{
     Attribution, Explainer, Finding, Settings, Verdict, attribute, clocks, judge, reads,
     request_path,
 };
+use blockers::NodeWork;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{TraceId, TraceSet};
 
-#[doc(hidden)]
-pub use blockers::NodeWork;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
@@ -43,64 +42,73 @@ impl Sequence {
     ///
     /// The other traces supply the baseline, the findings and the work that blocked this one.
     pub fn from_trace(traces: &TraceSet, id: TraceId) -> Option<Sequence> {
-        let mut traces = traces.clone();
-        clocks::correct(&mut traces);
-        let assembly = Assembly::new(&traces);
-        let all: Vec<Attribution> =
-            reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-        let baseline = ReadBaseline::from_reads(&all)
-            .with_spans(&assembly)
-            .with_logs(Logs::from_traces(&traces));
-        let is_own = |root: &usize| traces.spans.get(*root).is_some_and(|span| span.trace_id == id);
-        let requests = assembly.roots().filter(is_own);
-        let request =
-            requests.map(|root| (request_path(&assembly, root).0.duration_ns(), root)).max();
-        let read =
-            all.iter().filter(|read| read.trace_id == id).max_by_key(|read| read.duration_ns);
-        let request_ns = request.map_or(0, |(ns, _)| ns);
-        if let Some(read) = read.filter(|read| Sequence::is_about_read(read, request_ns)) {
-            let (verdict, work) = (judge(read, &baseline), NodeWork::new(&traces));
-            return Some(Sequence::from_read(&assembly, (read, &verdict), &baseline, &work));
-        }
-        let (_, root) = request?;
         let mut explainer =
             Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
         explainer.keep_requests();
         explainer.add(traces.clone());
         let explained = explainer.finish();
-        let mut findings = explained.paths.reasons().findings.iter();
-        let finding = findings.find(|it| it.examples.contains(&id) || it.requests.contains(&id));
-        Some(Sequence::from_request(&assembly, root, finding))
+        let mut traces = traces.clone();
+        clocks::correct(&mut traces);
+        let assembly = Assembly::new(&traces);
+        let findings = &explained.paths.reasons().findings;
+        Background::new(&assembly).draw(&assembly, id, findings, |_| None)
+    }
+}
+
+/// What the diagrams of an input need from its other traces. It is built once for all of them.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Background {
+    baseline: ReadBaseline,
+    work: NodeWork,
+}
+
+impl Background {
+    /// Collects it from traces whose clocks are corrected.
+    pub fn new(assembly: &Assembly<'_>) -> Background {
+        let all: Vec<Attribution> =
+            reads(assembly).into_iter().filter_map(|root| attribute(assembly, root)).collect();
+        let logs = Logs::from_traces(assembly.traces());
+        let baseline = ReadBaseline::from_reads(&all).with_spans(assembly).with_logs(logs);
+        Background::with_baseline(assembly.traces(), baseline)
     }
 
-    /// Whether a trace whose request took `request_ns` is best shown by the read within it: the read
-    /// failed, or took at least a third of that time.
-    #[doc(hidden)]
-    pub fn is_about_read(read: &Attribution, request_ns: u64) -> bool {
-        read.facts.error.is_some() || read.duration_ns >= request_ns / 3
+    /// Like [`Background::new`], if the baseline of the reads is already known.
+    pub fn with_baseline(traces: &TraceSet, baseline: ReadBaseline) -> Background {
+        Background { baseline, work: NodeWork::new(traces) }
     }
 
-    /// Returns the diagram of a Raft read or a logged request.
-    #[doc(hidden)]
-    pub fn from_read(
+    /// Returns the diagram of the longest request of a trace, with the first of `findings` that it is
+    /// part of. A Raft read within it is drawn instead if it failed or took a third of the time;
+    /// `verdict_of` returns the report's verdict on that.
+    pub fn draw(
+        &self,
         assembly: &Assembly<'_>,
-        (read, verdict): (&Attribution, &Verdict),
-        baseline: &ReadBaseline,
-        work: &NodeWork,
-    ) -> Sequence {
-        match &read.facts.logged {
-            Some(entry) => logged::draw(assembly, (read, verdict), entry, baseline, work),
-            None => raft::draw(assembly, (read, verdict), baseline, work),
+        id: TraceId,
+        findings: &[Finding],
+        verdict_of: impl Fn(&Attribution) -> Option<Verdict>,
+    ) -> Option<Sequence> {
+        let is_own = |at: &usize| assembly.traces().spans[*at].trace_id == id;
+        let timed = |root: usize| (request_path(assembly, root).0.duration_ns(), root);
+        let request = assembly.roots().filter(is_own).map(timed).max();
+        let own = reads(assembly).into_iter().filter(is_own);
+        let read = own.filter_map(|root| attribute(assembly, root)).max_by_key(|it| it.duration_ns);
+        let least_ns = request.map_or(0, |(ns, _)| ns / 3);
+        if let Some(read) = read.filter(|it| it.facts.error.is_some() || it.duration_ns >= least_ns)
+        {
+            let verdict = verdict_of(&read).unwrap_or_else(|| judge(&read, &self.baseline));
+            return Some(match &read.facts.logged {
+                Some(entry) => logged::draw(assembly, (&read, &verdict), entry, self),
+                None => raft::draw(assembly, (&read, &verdict), self),
+            });
         }
+        let finding =
+            findings.iter().find(|it| it.examples.contains(&id) || it.requests.contains(&id));
+        Some(request::draw(assembly, request?.1, finding))
     }
 
-    /// Returns the diagram of the request with the root span `root`, which is part of `finding`.
-    #[doc(hidden)]
-    pub fn from_request(
-        assembly: &Assembly<'_>,
-        root: usize,
-        finding: Option<&Finding>,
-    ) -> Sequence {
-        request::draw(assembly, root, finding)
+    /// Returns the diagram of a finding that rests on logged events, without a slow request.
+    pub fn draw_events(&self, diagnosis: &Diagnosis) -> Sequence {
+        logged::draw_diagnosis(diagnosis, self)
     }
 }

@@ -1,9 +1,8 @@
 //! Draws a Raft read: the stores that took part, and the waits on the one that served it.
 
-use super::blockers::{self, NodeWork};
 use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
 use super::wording::{capitalized, named_stores, timed, trace, verdict_title};
-use super::{MAX_LIFELINES, messages};
+use super::{Background, MAX_LIFELINES, blockers, messages};
 use crate::explain::verdict::{ReadBaseline, blocker};
 use crate::explain::{Attribution, Cause, ReadKind, Share, Verdict, WaitState};
 use crate::show::reader_view::wait_label;
@@ -44,8 +43,7 @@ impl Stores<'_> {
 pub(super) fn draw(
     assembly: &Assembly<'_>,
     (read, verdict): (&Attribution, &Verdict),
-    baseline: &ReadBaseline,
-    work: &NodeWork,
+    Background { baseline, work }: &Background,
 ) -> Sequence {
     let (read, activity) = blocker(read, baseline);
     let (read, facts) = (&read, &read.facts);

@@ -24,6 +24,8 @@ use raftlens_model::{SpanKind, TraceId};
 
 /// Maximum number of groups: each takes two arrows, and about 24 fit a screen.
 const MAX_GROUPS: usize = 10;
+/// A call of less than 1/N of the request is drawn only while the diagram is at most half full.
+const SHORT_DIVISOR: u64 = 50;
 /// Maximum number of calls on the way to the cause; the middle of a longer chain is skipped.
 const MAX_DEPTH: usize = 4;
 /// The calls of a larger group are too thin to tell apart, and are drawn as one bar.
@@ -75,6 +77,9 @@ pub(super) fn draw(assembly: &Assembly<'_>, root: usize, finding: Option<&Findin
     let groups = drawing.choose();
     drawing.draw_groups(&groups);
     drawing.draw_self_times(&path);
+    if let Some(stall) = finding.filter(|it| it.pattern == Some(Pattern::Standstill)) {
+        drawing.draw_stall(&stall.component.service);
+    }
     drawing.note_omitted();
     let id = drawing.calls.span(root).trace_id;
     let example =
@@ -90,11 +95,10 @@ pub(super) fn draw(assembly: &Assembly<'_>, root: usize, finding: Option<&Findin
         false => focus.title,
     };
     let outcome = if calls.span(root).has_failed() { "failed after" } else { "took" };
-    sequence.subtitle = vec![format!("{request} {outcome} {took}")];
-    sequence.subtitle.extend(finding.map(|finding| {
-        let affected = counted(finding.affected as usize, "request");
-        format!("{}, {affected} affected", finding.confidence)
-    }));
+    let example = finding.filter(|finding| finding.affected > 1).map(|finding| {
+        format!("one of {} such requests ({}): ", finding.affected, finding.confidence)
+    });
+    sequence.subtitle = vec![format!("{}{request} {outcome} {took}", example.unwrap_or_default())];
     sequence.subtitle.push(trace(id));
     sequence
 }
@@ -112,9 +116,16 @@ impl Drawing<'_> {
         let mut candidates = vec![Some(Group { calls: vec![0], caller: None, skipped: 0 })];
         let mut queue = BinaryHeap::from([(true, 0, 0, Reverse(0))]);
         let (mut chosen, mut services) = (Vec::new(), HashSet::new());
-        while let Some((.., Reverse(at))) = queue.pop().filter(|_| chosen.len() <= MAX_GROUPS) {
+        while let Some((is_cause, path_ns, longest_ns, Reverse(at))) =
+            queue.pop().filter(|_| chosen.len() <= MAX_GROUPS)
+        {
             let Some(group) = candidates[at].take() else { continue };
             let callee = calls.all[group.calls[0]].callee;
+            // Short calls are context for the cause, which should not drown in them.
+            let is_short = longest_ns.max(path_ns) < self.sequence.duration_ns() / SHORT_DIVISOR;
+            if is_short && !is_cause && chosen.len() > MAX_GROUPS / 2 {
+                continue;
+            }
             // One lifeline is left for the client or a culprit.
             if !services.contains(callee) && services.len() + 1 >= MAX_LIFELINES {
                 continue;
@@ -183,12 +194,12 @@ impl Drawing<'_> {
         let mut order: Vec<usize> = (0..groups.len()).collect();
         order.order_by_key(|at| (*at > 0, self.calls.outer_ns(groups[*at].calls[0]).start, *at));
         let mut lifelines = vec![0; groups.len()];
-        for at in &order {
+        // Databases go last, so that the calls between services cross no lifeline.
+        let is_backend = |at: &&usize| self.calls.all[groups[**at].calls[0]].is_backend;
+        let (backends, services): (Vec<&usize>, Vec<&usize>) = order.iter().partition(is_backend);
+        for at in services.into_iter().chain(backends) {
             let call = &self.calls.all[groups[*at].calls[0]];
             lifelines[*at] = self.sequence.lifeline(call.callee);
-            if call.is_backend {
-                "not instrumented".clone_into(&mut self.sequence.lifelines[lifelines[*at]].role);
-            }
             self.lifelines.extend(groups[*at].calls.iter().map(|call| (*call, lifelines[*at])));
         }
         let ends = |at: usize| {
@@ -346,8 +357,19 @@ impl Drawing<'_> {
             let call = self.calls.within(step.span).filter(|call| !self.focus.calls.contains(call));
             is_local && !self.calls.is_transit(step.span) && call.is_some()
         };
-        let mut steps: Vec<&Step> = path.steps.iter().filter(is_drawn).collect();
-        let is_cause = |step: &Step| self.focus.self_times.contains(&step.span);
+        let mut steps: Vec<Step> = path.steps.iter().filter(is_drawn).copied().collect();
+        // A wait between two log events is only a part of its span's self time.
+        let waiting =
+            self.focus.span.filter(|_| self.focus.pattern == Some(Pattern::BetweenMessages));
+        let gap = waiting.and_then(|span| Some((span, self.calls.span(span).longest_gap()?)));
+        let gap = gap.map(|(span, gap)| (span, gap.from_ns..gap.to_ns));
+        if let Some((span, gap_ns)) = &gap {
+            steps = steps.into_iter().flat_map(|step| split(step, *span, gap_ns)).collect();
+        }
+        let is_cause = |step: &Step| {
+            self.focus.self_times.contains(&step.span)
+                && gap.as_ref().is_none_or(|(_, gap_ns)| gap_ns.contains(&step.from_ns))
+        };
         steps.order_by_key(|step| (Reverse(step.duration_ns()), step.from_ns));
         let causes = || steps.iter().filter(|step| is_cause(step));
         let least_ns = causes().next().map_or(0, |step| step.duration_ns() / 5);
@@ -394,8 +416,8 @@ impl Drawing<'_> {
             .filter(|it| !matches!(it, Pattern::RepeatedCalls | Pattern::Retries));
         let (name, detail) = match (wait, self.step_name(step)) {
             (Some(pattern), _) => (pattern.label().to_owned(), format!("in {operation}")),
-            (None, name) if name == operation => (name, String::new()),
-            (None, name) => (name, format!("in {operation}")),
+            (None, name) if name == "self time" => (operation, name),
+            (None, name) => (name, String::new()),
         };
         let parts = if count > 1 { format!(" in {count} parts") } else { String::new() };
         let gap = self.calls.span(step.span).longest_gap().filter(|gap| {
@@ -405,6 +427,30 @@ impl Drawing<'_> {
             .with([detail])
             .with(gap.map(|gap| gap.words()))
             .with(self.details(step.span))
+    }
+
+    /// A message to a paused process looks like transit time. Moves the accent to that process.
+    fn draw_stall(&mut self, service: &str) {
+        let sequence = &mut self.sequence;
+        let Some(lifeline) = sequence.lifelines.iter().position(|it| it.name == service) else {
+            return;
+        };
+        let marked = sequence.messages.iter_mut().filter(|it| it.emphasis == Emphasis::Finding);
+        let Some(message) =
+            marked.filter(|it| it.to == lifeline).max_by_key(|it| length(&it.time_ns))
+        else {
+            return;
+        };
+        let time_ns = message.time_ns.clone();
+        message.time_ns.end = time_ns.start;
+        message.emphasis = Emphasis::Critical;
+        message.label = match message.kind {
+            MessageKind::Response => Label::new("response"),
+            _ => Label::new(message.label.details.first().cloned().unwrap_or_default()),
+        };
+        let label = timed("stall", &time_ns).with([format!("{service} handled no message")]);
+        let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+        (bar.emphasis, bar.label) = (Emphasis::Finding, label);
     }
 
     fn note_omitted(&mut self) {
@@ -446,4 +492,14 @@ impl Drawing<'_> {
         let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
         (bar.emphasis, bar.label) = (Emphasis::Finding, label);
     }
+}
+
+/// Splits a step of `span` at both ends of `time_ns`.
+fn split(step: Step, span: usize, time_ns: &Range<u64>) -> impl Iterator<Item = Step> + use<> {
+    let cut =
+        |ns: u64| if step.span == span { ns.clamp(step.from_ns, step.to_ns) } else { step.to_ns };
+    let (start_ns, end_ns) = (cut(time_ns.start), cut(time_ns.end));
+    let parts = [(step.from_ns, start_ns), (start_ns, end_ns), (end_ns, step.to_ns)];
+    let parts = parts.into_iter().filter(|(from_ns, to_ns)| from_ns < to_ns);
+    parts.map(move |(from_ns, to_ns)| Step { from_ns, to_ns, ..step })
 }
