@@ -19,6 +19,7 @@ mod planted_services;
 mod precise;
 mod questions;
 mod reports;
+mod sequence;
 mod sim;
 mod tempo;
 mod views;

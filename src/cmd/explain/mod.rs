@@ -38,7 +38,7 @@ use request::Requests;
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
     /// Traces or logs, and a trace ID or its first digits. The ID may come first or last. Without one,
-    /// the slowest trace is explained and the next slowest are listed.
+    /// the example of the first finding is explained, or else the slowest trace.
     #[arg(required = true, num_args = 1.., value_names = ["INPUT", "TRACE_ID"])]
     words: Vec<String>,
     /// Print the results as JSON.
@@ -47,7 +47,7 @@ pub(crate) struct ExplainArgs {
     /// Also draw the request as a sequence diagram: .svg, .png, .pdf or .mmd (Mermaid).
     #[arg(short, long, value_name = "FILE", help_heading = help::OUTPUT)]
     output: Option<String>,
-    /// Output format. `markdown` is for tickets and pull requests; the others after `json` print the
+    /// Output format. `markdown` is for tickets and pull requests; a picture format prints the
     /// diagram instead of the report.
     #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
     format: FormatArg,

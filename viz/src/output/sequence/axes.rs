@@ -50,7 +50,7 @@ pub(super) fn columns(sequence: &Sequence) -> Vec<f64> {
     let total: f64 = spaces.iter().sum();
     // Spare width goes between the lifelines first, up to a length at which arrows are easy to follow.
     let spare = (available - total).max(0.0);
-    let inner = (spare / count.saturating_sub(1).max(1) as f64).min(220.0);
+    let inner = (spare / count.saturating_sub(1).max(1) as f64).min(300.0);
     let outer = (spare - inner * count.saturating_sub(1) as f64) / 2.0;
     let scale = (available / total).min(1.0);
     let mut x = AXIS_X + outer - inner;

@@ -67,17 +67,10 @@ impl Scene {
         let [top, bottom] = axis.bar(bar);
         let height =
             (bottom - top).max(if bar.label.text.is_empty() { MIN_BAR_HEIGHT } else { 7.0 });
-        let beside = |kinds: &[ActivationKind]| {
-            sequence.activations.iter().any(|other| {
-                let [other_top, other_bottom] = axis.bar(other);
-                other.lifeline == bar.lifeline
-                    && kinds.contains(&other.kind)
-                    && other_bottom.min(top + height) - other_top.max(top) > MIN_BAR_HEIGHT
-            })
-        };
-        let own = [ActivationKind::Wait, ActivationKind::Work];
         let (offset, width) = match bar.kind {
-            ActivationKind::Concurrent if beside(&own) => (BAR_WIDTH + 3.0, BAR_WIDTH),
+            ActivationKind::Concurrent if has_two_lanes(sequence, axis, bar.lifeline) => {
+                (BAR_WIDTH + 3.0, BAR_WIDTH)
+            }
             ActivationKind::Queued if bar.emphasis != Emphasis::Finding => {
                 (-BAR_WIDTH / 2.0 - 7.0, 2.0)
             }
@@ -88,7 +81,7 @@ impl Scene {
 
     /// Returns the x at which an arrow touches one side of a lifeline or of its bars.
     fn edge(&self, sequence: &Sequence, lifeline: usize, y: f64, is_right: bool) -> f64 {
-        self.outline(sequence, lifeline, [y - 0.5, y + 0.5], is_right)
+        self.outline(sequence, lifeline, [y - 4.0, y + 4.0], is_right)
             + if is_right { 1.5 } else { -1.5 }
     }
 
@@ -214,6 +207,20 @@ impl Scene {
         }
         candidates
     }
+}
+
+/// Whether the work of other traces on a lifeline overlaps its own bars, and so goes beside them.
+fn has_two_lanes(sequence: &Sequence, axis: &TimeAxis<'_>, lifeline: usize) -> bool {
+    let extents = |kinds: &'static [ActivationKind]| {
+        let bars = sequence.activations.iter();
+        bars.filter(move |bar| bar.lifeline == lifeline && kinds.contains(&bar.kind))
+            .map(|bar| axis.bar(bar))
+    };
+    extents(&[ActivationKind::Concurrent]).any(|[top, bottom]| {
+        let bottom = bottom.max(top + 2.0 * MIN_BAR_HEIGHT);
+        let mut own = extents(&[ActivationKind::Wait, ActivationKind::Work]);
+        own.any(|[own_top, own_bottom]| own_bottom.min(bottom) - own_top.max(top) > MIN_BAR_HEIGHT)
+    })
 }
 
 /// Chooses the marks of the time axis: the ends of the request, of the cause, and of the other long

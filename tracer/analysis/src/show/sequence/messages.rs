@@ -215,7 +215,8 @@ fn label(
             format!("{late} after the quorum, not needed")
         }
         (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
-            format!("index {index}")
+            let is_lease = read.facts.mode.as_deref() == Some("replica_lease");
+            format!("index {index}{}", if is_lease { ", by lease" } else { "" })
         }
         _ => return Label::new(text),
     };
@@ -225,11 +226,18 @@ fn label(
     }
 }
 
-/// Draws the ReadIndex request of a follower if no leader recorded it.
+/// Draws the ReadIndex request of a follower and its response, if their receivers recorded none.
 fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
     let (read, home) = (stores.read, stores.home);
     let Some(leader) = stores.leader.filter(|leader| *leader != home) else { return };
-    if steps.iter().any(|step| step.kind == Some(RaftMessage::ReadIndex)) {
+    let has = |kind| steps.iter().any(|step| step.kind == Some(kind));
+    if has(RaftMessage::ReadIndex) {
+        let response = read.longest_interval(WaitState::LeaderAnswer);
+        if let Some(wait) = response.filter(|_| !has(RaftMessage::ReadIndexResponse)) {
+            let message =
+                stores.sequence.send((leader, home), wait.start..wait.start, MessageKind::Lost);
+            message.label = Label::new("ReadIndex response, never handled");
+        }
         return;
     }
     let waits = [WaitState::Quorum, WaitState::AskLeader, WaitState::NoAnswer];
