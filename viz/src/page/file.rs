@@ -29,8 +29,8 @@ const DATA_PLACEHOLDER: &str = "<!--parts-->";
 const TITLE: &str = "<title>raftlens</title>";
 /// Number of timelines per compressed chunk.
 const TIMELINES_PER_CHUNK: usize = 32;
-/// Number of chunks whose requests have a sequence diagram; the examples of findings always do.
-const DIAGRAM_CHUNKS: usize = 4;
+/// Number of chunks whose slow requests have a sequence diagram; the examples of findings always do.
+const DIAGRAM_CHUNKS: usize = 12;
 /// Fraction of the size budget for rows and their time breakdown.
 const ROWS_SHARE: f64 = 0.5;
 /// Fraction of the size budget for the search index.
@@ -139,7 +139,7 @@ fn timelines(
             let mut found = timeline(page, request, MAX_SPANS, has_lanes)?;
             let findings = page.findings.iter().flatten();
             let mut examples = findings.filter_map(|finding| finding.examples.first());
-            if number < DIAGRAM_CHUNKS || examples.any(|id| *id == request.trace_id) {
+            if number < DIAGRAM_CHUNKS && has_lanes || examples.any(|id| *id == request.trace_id) {
                 found.sequence = diagram(page, request);
             }
             Some((rows.id(request), found))

@@ -203,13 +203,15 @@ pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
 }
 
 /// Returns the read as [`judge`] sees it, with any wait in the socket, and the activity that
-/// blocked it.
+/// blocked it in `state`.
 pub(crate) fn blocker<'a>(
     read: &Attribution,
+    state: Option<WaitState>,
     context: &'a ReadBaseline,
 ) -> (Attribution, Option<&'a Activity>) {
-    let read = context.around.spans.with_socket_wait(read).unwrap_or_else(|| read.clone());
-    let activity = read.largest().and_then(|(state, _)| blocking_activity(&read, state, context));
+    let read = context.split_write(read.clone());
+    let read = context.around.spans.with_socket_wait(&read).unwrap_or(read);
+    let activity = state.and_then(|state| blocking_activity(&read, state, context));
     (read, activity)
 }
 

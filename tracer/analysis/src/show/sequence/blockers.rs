@@ -129,14 +129,43 @@ pub(super) fn draw(
         mark_wait(stores, verdict);
     }
     queue_behind_blockers(stores);
+    connect_follower(stores, place);
+}
+
+/// Returns the longest wait for a quorum.
+fn quorum_wait(stores: &Stores<'_>) -> Option<Range<u64>> {
+    let waits =
+        [WaitState::Quorum, WaitState::Agreement].map(|it| stores.read.longest_interval(it));
+    waits.into_iter().flatten().max_by_key(length)
+}
+
+/// Returns the name of the message that asks a voter for its ack.
+fn round_name(stores: &Stores<'_>) -> &'static str {
+    if stores.read.facts.is_write() { "append" } else { "heartbeat" }
+}
+
+/// Draws the round trip to a follower that the verdict names, if no span recorded it.
+fn connect_follower(stores: &mut Stores<'_>, place: Option<i64>) {
+    let follower = place.and_then(|store| stores.lifeline_of(store));
+    let Some((leader, follower)) = stores.leader.zip(follower) else { return };
+    let is_connected =
+        stores.sequence.messages.iter().any(|it| [it.from, it.to].contains(&follower));
+    let wait =
+        quorum_wait(stores).filter(|_| !is_connected && ![leader, stores.home].contains(&follower));
+    let (Some(Range { start, end }), name) = (wait, round_name(stores)) else { return };
+    let sequence = &mut stores.sequence;
+    sequence.send((leader, follower), start..start, MessageKind::Request).label = Label::new(name);
+    sequence.send((follower, leader), end..end, MessageKind::Request).label = Label::new("ack");
+    sequence.notes.push(format!("The {name} and its ack were not recorded, and are inferred."));
 }
 
 /// Draws the spans of one role that blocked the read on a store.
 fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWork) {
     let Some(lifeline) = stores.lifeline_of(store) else { return };
     let (sequence, key) = (&mut stores.sequence, (role, store, None));
+    let is_write = stores.read.facts.is_write();
     let window = match role {
-        Role::Apply => stores.read.longest_interval(WaitState::ApplyLag),
+        Role::Apply if !is_write => stores.read.longest_interval(WaitState::ApplyLag),
         _ => None,
     };
     let window = window.unwrap_or(sequence.time_ns.clone());
@@ -149,6 +178,8 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
     let longest_ns = found.iter().map(|it| overlap(it, &window)).max().unwrap_or(0);
     found.retain(|it| overlap(it, &window) >= longest_ns / 5);
     let (name, owner) = match role {
+        Role::Persist if is_write => ("fsync", "Raft log append"),
+        Role::Apply if is_write => ("apply", "committed entries"),
         Role::Persist => ("fsync", "Raft log append of another request"),
         Role::Apply => ("apply", "entries of earlier writes"),
         _ => ("stall", "the Raft loop did not run"),
@@ -269,17 +300,19 @@ fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
         message.emphasis = Emphasis::Finding;
     }
     let (&[first, second], None) = (named, highest) else { return };
-    let Some(wait) = stores.read.longest_interval(WaitState::Quorum) else { return };
+    let Some(wait) = quorum_wait(stores) else { return };
     // The round that confirmed the read is in another trace.
     let is_leader = |id| stores.lifeline_of(id) == stores.leader;
     let (leader, voter) = if is_leader(second) { (second, first) } else { (first, second) };
     let Some(ends) = stores.lifeline_of(leader).zip(stores.lifeline_of(voter)) else { return };
     let rpcs = work.during((Role::Heartbeat, leader, Some(voter)), &wait).into_iter();
-    let time_ns = rpcs.max_by_key(|rpc| overlap(rpc, &wait)).unwrap_or(wait);
+    let rpcs = rpcs.filter(|rpc| overlap(rpc, &wait) > length(&wait) / 2);
+    let rpc = rpcs.max_by_key(|rpc| overlap(rpc, &wait)).filter(|_| !stores.read.facts.is_write());
+    let (time_ns, name) = (rpc.unwrap_or(wait), format!("{} round trip", round_name(stores)));
     let middle_ns = time_ns.start + length(&time_ns) / 2;
     let sequence = &mut stores.sequence;
     let out = sequence.send(ends, time_ns.start..middle_ns, MessageKind::Request);
-    (out.emphasis, out.label) = (Emphasis::Finding, timed("heartbeat round trip", &time_ns));
+    (out.emphasis, out.label) = (Emphasis::Finding, timed(&name, &time_ns));
     let back = sequence.send((ends.1, ends.0), middle_ns..time_ns.end, MessageKind::Request);
     (back.emphasis, back.label) = (Emphasis::Finding, Label::new("ack"));
     sequence

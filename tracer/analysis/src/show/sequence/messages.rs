@@ -1,4 +1,4 @@
-//! Draws the Raft messages of a read.
+//! Draws the Raft messages of a read or write.
 //!
 //! Only the receiver records a message, as a `step` span. Its arrival is the start of that span less
 //! the mailbox wait. It was sent when the step that caused it ended, plus any recorded delay on the
@@ -37,6 +37,20 @@ pub(super) struct Step {
 impl Step {
     /// Without `message.from_store`, the sender follows from the kind of message.
     fn new(span: &Span, kind: Option<RaftMessage>, facts: &Facts) -> Option<Step> {
+        let name = match kind {
+            Some(RaftMessage::Heartbeat) => "heartbeat",
+            Some(RaftMessage::Append) => "append",
+            Some(RaftMessage::HeartbeatResponse | RaftMessage::AppendResponse) => "ack",
+            Some(RaftMessage::ReadIndex) => "ReadIndex",
+            Some(RaftMessage::ReadIndexResponse) => "ReadIndex response",
+            None => span.text(Key::MessageType.as_str())?,
+        };
+        // An append round confirms a write as a heartbeat round confirms a read.
+        let kind = kind.map(|kind| match kind {
+            RaftMessage::Append => RaftMessage::Heartbeat,
+            RaftMessage::AppendResponse => RaftMessage::HeartbeatResponse,
+            kind => kind,
+        });
         let implied = match kind {
             Some(RaftMessage::Heartbeat | RaftMessage::ReadIndexResponse) => {
                 facts.leader.or(facts.store)
@@ -49,7 +63,7 @@ impl Step {
             from: span.number(Key::MessageFrom).or(implied)?,
             to: span.number(Key::Store)?,
             kind,
-            name: span.attribute(Key::MessageType.as_str())?.as_str()?.into(),
+            name: name.into(),
             arrived_ns: span.start_ns.saturating_sub(queued_ns),
             handled_ns: span.start_ns..span.end_ns.max(span.start_ns),
             kept_ns: span.nanoseconds(Key::MessageKept),
@@ -97,7 +111,7 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
         let label = label(step, deciding, read, is_slow.then_some(&transit_ns));
         let message = stores.sequence.send(ends, transit_ns, MessageKind::Request);
         (message.emphasis, message.label) = (emphasis, label);
-        let handling = format!("{} handler", name_of(step));
+        let handling = format!("{} handler", step.name);
         let queued = (ActivationKind::Queued, "queued", step.arrived_ns..step.handled_ns.start);
         let handled = (ActivationKind::Work, &*handling, step.handled_ns.clone());
         for (kind, name, time_ns) in [queued, handled] {
@@ -113,7 +127,7 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
 
 /// Returns the ack that completed the quorum: the last one before the quorum wait ended.
 fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
-    let end_ns = read.longest_interval(WaitState::Quorum)?.end;
+    let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
     let mut voters: Vec<i64> = steps.iter().filter(|it| it.is_ack()).map(|it| it.from).collect();
     voters.sort_unstable();
     voters.dedup();
@@ -179,22 +193,13 @@ fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&
 
 /// Returns the start of the last ReadIndex attempt before `at_ns`.
 fn attempt_start_ns(read: &Attribution, at_ns: u64) -> u64 {
-    use WaitState::{AskLeader, HopMailbox, LeaderAnswer, NoAnswer, Quorum};
-    let is_attempt =
-        |state| matches!(state, AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer);
+    use WaitState::{AskLeader, HopMailbox, LeaderAnswer, NoAnswer, Quorum, RaftLog};
+    let is_attempt = |state| {
+        matches!(state, AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer | RaftLog)
+    };
     let attempts = read.shares.chunk_by(|a, b| is_attempt(a.state) && is_attempt(b.state));
     let firsts = attempts.filter_map(<[_]>::first).filter(|share| is_attempt(share.state));
     firsts.map(|share| share.from_ns).rfind(|ns| *ns <= at_ns).unwrap_or(at_ns)
-}
-
-fn name_of(step: &Step) -> &str {
-    match step.kind {
-        Some(RaftMessage::Heartbeat) => "heartbeat",
-        Some(RaftMessage::HeartbeatResponse) => "ack",
-        Some(RaftMessage::ReadIndex) => "ReadIndex",
-        Some(RaftMessage::ReadIndexResponse) => "ReadIndex response",
-        _ => &step.name,
-    }
 }
 
 /// Names a message. `slow_ns` is its transit time, if that is worth stating.
@@ -204,7 +209,7 @@ fn label(
     read: &Attribution,
     slow_ns: Option<&Range<u64>>,
 ) -> Label {
-    let mut text = name_of(step).to_owned();
+    let mut text = step.name.to_string();
     if let Some(transit_ns) = slow_ns {
         text += &format!(" {} in transit", write_duration(length(transit_ns)));
     }
@@ -229,7 +234,10 @@ fn label(
 /// Draws the ReadIndex request of a follower and its response, if their receivers recorded none.
 fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
     let (read, home) = (stores.read, stores.home);
-    let Some(leader) = stores.leader.filter(|leader| *leader != home) else { return };
+    let Some(leader) = stores.leader.filter(|leader| *leader != home && !read.facts.is_write())
+    else {
+        return;
+    };
     let has = |kind| steps.iter().any(|step| step.kind == Some(kind));
     if has(RaftMessage::ReadIndex) {
         let response = read.longest_interval(WaitState::LeaderAnswer);

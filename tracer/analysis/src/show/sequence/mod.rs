@@ -6,7 +6,7 @@
 //!
 //! | input | files |
 //! |---|---|
-//! | a Raft read with spans | `raft.rs` its waits, `messages.rs` its messages, `blockers.rs` the cause |
+//! | a Raft read or write with spans | `raft.rs` its waits, `messages.rs` its messages, `blockers.rs` the cause |
 //! | a request in a store's log | `logged.rs` |
 //! | a request of any service | `calls.rs` finds its calls, `focus.rs` the cause, `request.rs` draws both |
 
@@ -23,7 +23,7 @@ mod wording;
 use crate::explain::logged::{Diagnosis, Logs};
 use crate::explain::verdict::ReadBaseline;
 use crate::explain::{
-    Attribution, Explainer, Finding, Settings, Verdict, attribute, clocks, judge, reads,
+    Attribution, Explainer, Finding, Settings, Verdict, attribute, clocks, judge, reads_and_writes,
     request_path,
 };
 use blockers::NodeWork;
@@ -66,8 +66,10 @@ pub struct Background {
 impl Background {
     /// Collects it from traces whose clocks are corrected.
     pub fn new(assembly: &Assembly<'_>) -> Background {
-        let all: Vec<Attribution> =
-            reads(assembly).into_iter().filter_map(|root| attribute(assembly, root)).collect();
+        let all: Vec<Attribution> = reads_and_writes(assembly)
+            .into_iter()
+            .filter_map(|root| attribute(assembly, root))
+            .collect();
         let logs = Logs::from_traces(assembly.traces());
         let baseline = ReadBaseline::from_reads(&all).with_spans(assembly).with_logs(logs);
         Background::with_baseline(assembly.traces(), baseline)
@@ -79,7 +81,7 @@ impl Background {
     }
 
     /// Returns the diagram of the longest request of a trace, with the first of `findings` that it is
-    /// part of. A Raft read within it is drawn instead if it failed or took a third of the time;
+    /// part of. A Raft read or write within it is drawn instead if it failed or took a third of the time;
     /// `verdict_of` returns the report's verdict on that.
     pub fn draw(
         &self,
@@ -91,7 +93,10 @@ impl Background {
         let is_own = |at: &usize| assembly.traces().spans[*at].trace_id == id;
         let timed = |root: usize| (request_path(assembly, root).0.duration_ns(), root);
         let request = assembly.roots().filter(is_own).map(timed).max();
-        let own = reads(assembly).into_iter().filter(is_own);
+        // A root span that links to the work which answered it counts as handed over.
+        let request =
+            request.or_else(|| assembly.tops().iter().copied().filter(is_own).map(timed).max());
+        let own = reads_and_writes(assembly).into_iter().filter(is_own);
         let read = own.filter_map(|root| attribute(assembly, root)).max_by_key(|it| it.duration_ns);
         let least_ns = request.map_or(0, |(ns, _)| ns / 3);
         if let Some(read) = read.filter(|it| it.facts.error.is_some() || it.duration_ns >= least_ns)

@@ -1,4 +1,4 @@
-//! Draws a Raft read: the stores that took part, and the waits on the one that served it.
+//! Draws a Raft read or write: the stores that took part, and the waits on the one that served it.
 
 use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
 use super::wording::{capitalized, named_stores, timed, trace, verdict_title};
@@ -45,7 +45,7 @@ pub(super) fn draw(
     (read, verdict): (&Attribution, &Verdict),
     Background { baseline, work }: &Background,
 ) -> Sequence {
-    let (read, activity) = blocker(read, baseline);
+    let (read, activity) = blocker(read, verdict.state, baseline);
     let (read, facts) = (&read, &read.facts);
     let steps = messages::steps(assembly, read);
     let named = named_stores(&verdict.sentence);
@@ -59,7 +59,7 @@ pub(super) fn draw(
     if let Some(client) = client {
         let ends = (client, stores.home);
         stores.sequence.send(ends, read.start_ns..read.start_ns, MessageKind::Request).label =
-            Label::new("read");
+            Label::new(noun(read));
     }
     messages::draw(&mut stores, &steps, work);
     blockers::draw(&mut stores, verdict, &named, activity, work);
@@ -70,16 +70,32 @@ pub(super) fn draw(
             Label::new(facts.error.as_deref().unwrap_or("response"));
     }
     let times = (sequence.finding_ns(), read.duration_ns);
-    let what = if facts.asked == ReadKind::Scan { "scan" } else { "read" };
+    let what = noun(read);
     sequence.title =
         verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
-    let p50 = baseline.answered_ns.get(&facts.asked).filter(|ns| **ns != read.duration_ns);
-    let mode = facts.mode.as_deref().map(|mode| format!(" ({mode})")).unwrap_or_default();
+    let p50 = baseline
+        .answered_ns
+        .get(&facts.asked)
+        .filter(|ns| **ns != read.duration_ns && !facts.is_write());
+    let mode = facts
+        .mode
+        .as_deref()
+        .filter(|mode| *mode != what)
+        .map(|mode| format!(" ({mode})"))
+        .unwrap_or_default();
     let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
-    sequence.subtitle = vec![verdict.cause.as_str().to_owned(), format!("{what}{place}{mode}")];
+    sequence.subtitle = vec![verdict.label().to_owned(), format!("{what}{place}{mode}")];
     sequence.subtitle.extend(p50.map(|ns| format!("p50 {}", write_duration(*ns))));
     sequence.subtitle.push(trace(read.trace_id));
     sequence
+}
+
+fn noun(read: &Attribution) -> &'static str {
+    match read.facts.asked {
+        _ if read.facts.is_write() => "write",
+        ReadKind::Scan => "scan",
+        _ => "read",
+    }
 }
 
 /// Adds the lifelines, with the leader between its followers so that few arrows cross one. Returns
@@ -131,8 +147,8 @@ fn add_lifelines(
     for id in &voters[..left] {
         stores.add(Some(*id), "", role(Some(*id)));
     }
-    let serves = if facts.error.is_some() { "received the read" } else { "serves the read" };
-    let home_role = format!("{}, {serves}", role(facts.store));
+    let serves = if facts.error.is_some() { "received" } else { "serves" };
+    let home_role = format!("{}, {serves} the {}", role(facts.store), noun(read));
     stores.home = stores.add(facts.store, "store", home_role.trim_start_matches(", "));
     stores.leader = match facts.asked_leader() {
         true if leader.is_none() && cause == Cause::NoLeader => None,
@@ -149,7 +165,17 @@ fn add_lifelines(
 /// ReadIndex request goes is shown by its messages, so its states are one wait.
 pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind, &'static str) {
     use WaitState as State;
+    // A write without child spans is one wait.
+    let is_bare = read.facts.is_write() && read.facts.role.is_none();
+    if is_bare && !matches!(state, State::Queue | State::NoAnswer) {
+        return (ActivationKind::Wait, "commit and apply");
+    }
     match state {
+        State::Mailbox if read.facts.is_write() => (ActivationKind::Queued, "proposal queue"),
+        State::RaftLog | State::Quorum if read.facts.is_write() => {
+            (ActivationKind::Wait, "commit wait")
+        }
+        State::Applying => (ActivationKind::Wait, wait_label(State::ApplyLag)),
         State::AskLeader | State::HopMailbox | State::LeaderAnswer | State::Quorum
             if read.facts.asked_leader() =>
         {
@@ -163,7 +189,6 @@ pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind,
         | State::EngineSnapshot
         | State::Propose
         | State::Answer
-        | State::Applying
         | State::Wake => (ActivationKind::Work, wait_label(state)),
         _ => (ActivationKind::Wait, wait_label(state)),
     }
