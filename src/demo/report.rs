@@ -74,14 +74,19 @@ impl Table {
         let path = |name: &str| out.join(name).display().to_string();
         let mut next = report::Table::new([("", Left), ("", Left), ("", Left)]);
         next.row([
-            "page",
-            &path(results::PAGE),
-            "heatmap, causes and waterfalls; open it in a browser",
+            "diagram",
+            &path(results::SLOW_READ),
+            "why one read was slow, message by message",
         ]);
         next.row([
             "chart",
             &path("read_path.svg"),
             "call flow of a read; click a stage for its chart",
+        ]);
+        next.row([
+            "page",
+            &path(results::PAGE),
+            "heatmap, causes and waterfalls; open it in a browser",
         ]);
         next.row(["Jaeger", &path(results::SLOW_READS), "the slow reads; Search > Upload"]);
         report.heading("open next:").table(next).blank();

@@ -12,12 +12,15 @@ use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
+use raftlens_viz::sequence::{self, Sequence};
 
 use crate::output::MAX_PAGE_BYTES;
 use crate::{output, redaction};
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
+/// File name of the sequence diagram of the first finding.
+pub(crate) const SLOW_READ: &str = "slow_read.svg";
 /// File name of the recorded spans.
 pub(crate) const TRACES: &str = "traces.otlp.jsonl";
 /// File name of the slow reads, in the reader view.
@@ -38,6 +41,11 @@ pub(crate) fn write(
     let path = out.join(PAGE);
     output::write_file(&path, &page.file(MAX_PAGE_BYTES).context("cannot export the page")?)?;
     let mut written = vec![path];
+    if let Some(diagram) = Sequence::from_first_finding(traces) {
+        let path = out.join(SLOW_READ);
+        output::write_file(&path, sequence::svg(&diagram))?;
+        written.push(path);
+    }
     written.extend(super::charts::write(traces, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.

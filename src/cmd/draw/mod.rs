@@ -4,6 +4,7 @@ mod from_log;
 #[cfg_attr(not(feature = "source"), path = "without_source.rs")]
 mod from_source;
 mod operations;
+mod sequence;
 #[cfg(feature = "source")]
 pub(crate) mod source_parts;
 
@@ -82,6 +83,10 @@ pub(crate) struct DrawArgs {
     /// Draw only this trace; the first digits of its id are enough.
     #[arg(long, value_name = "HEX", help_heading = help::IN_TRACE)]
     trace_id: Option<String>,
+    /// Draw one request as a sequence diagram. It is that of --trace-id, or else the example of the
+    /// first finding.
+    #[arg(long, conflicts_with_all = ["source", "trace", "chart", "root", "previous"], help_heading = help::IN_TRACE)]
+    sequence: bool,
     /// Draw only what starts at spans with this name, or at this function.
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::IN_BOTH)]
     root: Option<String>,
@@ -157,6 +162,9 @@ impl DrawArgs {
 }
 
 pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
+    if args.sequence {
+        return sequence::draw(args);
+    }
     args.picture.check(args.previous.is_some())?;
     if !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some()) {
         return draw_merged(args);

@@ -3,7 +3,7 @@
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    Explainer, Finding, ReasonKind, Reasons, Settings, TimeReason, time_reasons,
+    Explained, Explainer, Finding, ReasonKind, Reasons, Settings, TimeReason, time_reasons,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
 
@@ -13,20 +13,23 @@ use crate::report::{Report, is_verbose};
 /// The attributes that hold a SQL statement, in the current and the earlier semantic conventions.
 const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 
+/// Analyzes `traces` as `raftlens slow` does.
+pub(super) fn analyze(traces: TraceSet) -> Explained {
+    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
+    let mut explainer = Explainer::new(settings).with_threads(Threads::available());
+    explainer.keep_requests();
+    explainer.add(traces);
+    explainer.finish()
+}
+
 /// The analysis of the whole input. One trace cannot show a regression, a stall or a lock holder.
 pub(super) struct Context<'a> {
-    found: Reasons,
+    found: &'a Reasons,
     inputs: Vec<&'a str>,
 }
 
 impl<'a> Context<'a> {
-    /// Analyzes the traces of `inputs` as `raftlens slow` does.
-    pub(super) fn new(traces: TraceSet, inputs: &'a [String]) -> Self {
-        let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-        let mut explainer = Explainer::new(settings).with_threads(Threads::available());
-        explainer.keep_requests();
-        explainer.add(traces);
-        let found = std::mem::take(explainer.finish().paths.reasons_mut());
+    pub(super) fn new(found: &'a Reasons, inputs: &'a [String]) -> Self {
         Context { found, inputs: inputs.iter().map(String::as_str).collect() }
     }
 

@@ -12,13 +12,13 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::logged::Diagnosis;
 use raftlens_tracer::explain::{
-    Attribution, ReadVerdicts, Verdict, WaitState, attribute, clocks, critical_path, is_store_work,
-    judge, logged::Logs, reads, verdict::ReadBaseline,
+    Attribution, Verdict, WaitState, clocks, critical_path, is_store_work, judge,
 };
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sequence::Sequence;
+use raftlens_tracer::sequence::{Background, Example};
 use serde_json::{Value, json};
 
 use crate::backend::is_live;
@@ -68,6 +68,10 @@ enum FormatArg {
 }
 
 impl ExplainArgs {
+    fn is_json(&self) -> bool {
+        self.json || self.format == FormatArg::Json
+    }
+
     /// Returns where and how to write the sequence diagram, if one is wanted.
     fn picture(&self) -> Result<Option<PictureArgs>> {
         let format = match self.format {
@@ -116,27 +120,36 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     let asked = asked.map(|id| joined.get(&id).copied().unwrap_or(id));
     let clocks = clocks::correct(&mut traces);
     let assembly = Assembly::new(&traces);
-    let all: Vec<_> =
-        reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let mut others = Vec::new();
+    let background = Background::new(&assembly);
+    let all = &background.requests.all;
+    let explained = findings::analyze(traces.clone());
+    let (found, verdicts) = (explained.report(), explained.verdicts());
+    let (mut others, mut is_slowest) = (Vec::new(), true);
     let trace_id = match asked {
         Some(id) => id,
         None => {
-            others = others::by_duration(&assembly, &all);
+            others = others::by_duration(&assembly, all);
+            let example = match Example::first(&explained, &found) {
+                Some(Example::Events(diagnosis)) if !args.is_json() => {
+                    return explain_events(&diagnosis, &background, picture);
+                }
+                Some(Example::Trace(id)) => others.iter().position(|other| other.id == id),
+                _ => None,
+            };
             if others.is_empty() {
                 bail!("{}: there is no trace in it", source_names(inputs));
             }
-            others.remove(0).id
+            is_slowest = example.is_none_or(|at| at == 0);
+            others.remove(example.unwrap_or(0)).id
         }
     };
-    let usual =
-        ReadBaseline::from_reads(&all).with_spans(&assembly).with_logs(Logs::from_traces(&traces));
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
-    let verdicts =
-        if own.is_empty() { ReadVerdicts::default() } else { ReadVerdicts::new(traces.clone()) };
     let verdict = |read: &Attribution| {
         let judged = traces.spans.get(read.root).and_then(|span| verdicts.get(span));
-        judged.map_or_else(|| judge(read, &usual), |judged| judged.verdict.clone())
+        judged.map_or_else(
+            || judge(read, background.requests.baseline(read)),
+            |judged| judged.verdict.clone(),
+        )
     };
     let stories: Vec<_> = own.iter().map(|read| (*read, verdict(read))).collect();
     let spans = &traces.spans;
@@ -146,26 +159,55 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     if stories.is_empty() && requests.longest().is_none() {
         bail!("{}: there is no trace {trace_id}", source_names(inputs));
     }
-    if let Some((picture, diagram)) = picture.zip(Sequence::from_trace(&traces, trace_id)) {
+    if let Some(picture) = picture
+        && let Some(diagram) = background.draw(&assembly, trace_id, &found.findings, &verdicts)
+    {
         picture.write_sequence(diagram)?;
         if picture.output == "-" {
             return Ok(ExitCode::SUCCESS);
         }
     }
-    if args.json || args.format == FormatArg::Json {
+    if args.is_json() {
         output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));
         return Ok(ExitCode::SUCCESS);
     }
     let mut report = Report::new();
     if requests.longest().is_some() {
-        requests.render(&mut report, &Context::new(traces.clone(), inputs));
+        requests.render(&mut report, &Context::new(explained.paths.reasons(), inputs));
     }
     for story @ (read, _) in &stories {
+        let usual = background.requests.baseline(read);
         let p50_ns = usual.answered_ns.get(&read.facts.asked).copied().filter(|_| all.len() > 1);
         read::render(&mut report, &assembly, story, p50_ns);
     }
     warnings::clock_skew(&mut report, &clocks);
-    others::render(&mut report, &others);
+    others::render(&mut report, &others, is_slowest);
+    report.print();
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Explains a finding that rests on the events of nodes, whose logs have no slow request.
+fn explain_events(
+    diagnosis: &Diagnosis,
+    background: &Background,
+    picture: Option<PictureArgs>,
+) -> Result<ExitCode> {
+    if let Some(picture) = picture {
+        picture.write_sequence(background.draw_events(diagnosis))?;
+        if picture.output == "-" {
+            return Ok(ExitCode::SUCCESS);
+        }
+    }
+    let mut report = Report::new();
+    report.summary(["no slow request was logged".to_owned()]);
+    report.finding(format!("cause[{}]", diagnosis.cause.as_str()), &diagnosis.summary);
+    for line in &diagnosis.evidence {
+        report.item(line.to_string());
+    }
+    report.blank();
+    for help in &diagnosis.help {
+        report.help(help);
+    }
     report.print();
     Ok(ExitCode::SUCCESS)
 }

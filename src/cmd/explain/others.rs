@@ -1,4 +1,4 @@
-//! Picks the slowest trace when no ID is given, and lists the others.
+//! Ranks the traces by duration, and lists the slowest when no ID is given.
 
 use std::collections::HashMap;
 
@@ -51,14 +51,20 @@ pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec
     all
 }
 
-/// Lists the traces that were not explained.
-pub(super) fn render(report: &mut Report, others: &[Listed]) {
+/// Lists the traces that were not explained. `is_slowest` is set if the explained one was slower.
+pub(super) fn render(report: &mut Report, others: &[Listed], is_slowest: bool) {
     let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
     for Listed { id, name, duration_ns } in others.iter().take(LISTED) {
         table.row([&short_id(*id), &duration(*duration_ns), name]);
     }
     if !others.is_empty() {
-        report.heading(format!("this was the slowest of {} traces; next:", others.len() + 1));
+        let traces = others.len() + 1;
+        report.heading(match is_slowest {
+            true => format!("this was the slowest of {traces} traces; next:"),
+            false => {
+                format!("this was an example of the first finding; the slowest of {traces} traces:")
+            }
+        });
         report.table(table);
     }
 }

@@ -30,8 +30,9 @@ pub(super) fn render(
         None => {
             let region = facts.region.map(|region| format!(" of region {region}"));
             let store = facts.store.map(|store| format!(" on store {store}"));
-            let mode = mode.map(|mode| format!(" ({mode})"));
-            ["read".to_owned()].into_iter().chain(region).chain(store).chain(mode).collect()
+            let noun = if facts.is_write() { "write" } else { "read" };
+            let mode = mode.filter(|mode| *mode != noun).map(|mode| format!(" ({mode})"));
+            [noun.to_owned()].into_iter().chain(region).chain(store).chain(mode).collect()
         }
     };
     // A log has only slow requests, so its median is no baseline.
@@ -43,12 +44,12 @@ pub(super) fn render(
     };
     let id = format!("trace {}", short_id(read.trace_id));
     report.summary([id, what, write_duration(read.duration_ns) + &p50, time]);
-    report.finding(format!("cause[{}]", verdict.cause.as_str()), &verdict.sentence);
+    report.finding(format!("cause[{}]", verdict.label()), &verdict.sentence);
     for line in &verdict.evidence {
         report.item(line);
     }
     report.blank().table(waits(assembly, read));
-    if is_verbose() && facts.logged.is_none() {
+    if is_verbose() && facts.logged.is_none() && !facts.is_write() {
         let mut table = Table::new([("", Left), ("", Left)]);
         for (key, value) in answers(read) {
             table.row([label(key), &value]);
@@ -79,7 +80,7 @@ fn waits(assembly: &Assembly<'_>, read: &Attribution) -> Table {
         return recorded();
     };
     // Its name has a cause that was found without the rest of the input.
-    view.spans[at].name = "read".into();
+    view.spans[at].name = if read.facts.is_write() { "write" } else { "read" }.into();
     tree::table(&Assembly::new(&view), at, view.spans[at].end_ns)
 }
 

@@ -256,7 +256,7 @@ impl Page {
             background.get_or_init(|| Background::new(&Assembly::new(&traces)));
             traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }
-        let mut batch = Batch { background, ..Batch::new(traces) };
+        let mut batch = Batch::new(traces);
         let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
         requests::drop_sub_requests(&mut found, verdicts);
         self.requests.extend(found);
@@ -284,7 +284,7 @@ impl Page {
                 live.slow += self.baseline_stats.reclassify(&mut self.requests, &self.operations);
             }
         }
-        self.batches.push_back(batch);
+        self.batches.push_back(Batch { background, verdicts: verdicts.clone(), ..batch });
     }
 
     /// Runs the `raftlens slow` analysis on the traces.

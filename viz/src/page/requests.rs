@@ -31,6 +31,8 @@ pub(super) struct Batch {
     pub(super) span_indices: HashMap<TraceId, Vec<u32>>,
     /// The context of its sequence diagrams, collected when the first is drawn.
     pub(super) background: OnceLock<Background>,
+    /// The verdicts on its slow Raft requests.
+    pub(super) verdicts: ReadVerdicts,
 }
 
 /// One request: a trace, seen from the span that its client waited for.
@@ -78,7 +80,8 @@ impl Batch {
         for (at, span) in (0..).zip(&traces.spans) {
             indices.entry(span.trace_id).or_default().push(at);
         }
-        Batch { traces, span_indices: indices, background: OnceLock::new() }
+        let (background, verdicts) = Default::default();
+        Batch { traces, span_indices: indices, background, verdicts }
     }
 
     pub(super) fn background(&self) -> &Background {

@@ -89,7 +89,7 @@ pub(super) fn diagram(page: &Page, request: &Request) -> Option<Diagram> {
     let culprits = findings.iter().flat_map(|found| found.examples.iter().zip(&found.culprits));
     let culprit = culprits.filter(|(example, _)| **example == id).map(|(_, culprit)| *culprit);
     let (traces, _) = with_linked(batch, request, culprit)?;
-    let drawn = batch.background().draw(&Assembly::new(&traces), id, findings, |_| None)?;
+    let drawn = batch.background().draw(&Assembly::new(&traces), id, findings, &batch.verdicts)?;
     let (svg, mermaid) = (sequence::svg(&drawn), sequence::mermaid(&drawn));
     Some(Diagram { title: drawn.title, svg, mermaid })
 }

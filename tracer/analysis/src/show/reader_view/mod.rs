@@ -33,9 +33,8 @@ use std::path::Path;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::logged::Logs;
-use crate::explain::verdict::ReadBaseline;
-use crate::explain::{Attribution, ReadVerdicts, attribute, clocks, judge, reads};
+use crate::explain::{ReadVerdicts, clocks, judge};
+use crate::show::raft_requests::RaftRequests;
 use crate::show::viewer::enclosed::{SCOPE, enclose};
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
@@ -92,11 +91,8 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     let mut corrected = recorded.clone();
     clocks::correct(&mut corrected);
     let assembly = Assembly::new(&corrected);
-    let all: Vec<Attribution> =
-        reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let usual = ReadBaseline::from_reads(&all)
-        .with_spans(&assembly)
-        .with_logs(Logs::from_traces(&corrected));
+    let requests = RaftRequests::new(&assembly);
+    let all = &requests.all;
     let roots: Vec<usize> = all.iter().map(|read| read.root).collect();
     let owners = Owners::new(&assembly, &roots);
     if all.is_empty() && owners.others.is_empty() {
@@ -106,7 +102,8 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     let of_requests = owners.spans(&recorded.spans);
     let mut view = ReaderView::default();
     let mut services = Services::new(&recorded.resources);
-    for read in &all {
+    for read in all {
+        let usual = requests.baseline(read);
         let span = corrected.spans.get(read.root);
         let (Some(span), Some(spans)) = (span, of_requests.get(&read.root)) else { continue };
         // Viewers show whole microseconds, so the read may appear up to 1 µs longer.
@@ -114,17 +111,20 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         let needs_verdict = shown_ns >= VERDICT_MIN_NS || read.facts.error.is_some();
         let verdict = match verdicts.get(span) {
             Some(judged) => Some((judged.verdict.clone(), judged.is_slow)),
-            None => needs_verdict.then(|| (judge(read, &usual), read.facts.logged.is_some())),
+            None => needs_verdict.then(|| (judge(read, usual), read.facts.logged.is_some())),
         };
         // Use the end time, because viewers sort events by timestamp.
         let events = enclose(recorded, spans, span.end_ns);
         let verdict = verdict.map(|(verdict, is_slow)| ReadVerdict { verdict, is_slow });
-        let timed_out = read::with_leader(read, verdict.as_ref(), &usual);
+        let timed_out = read::with_leader(read, verdict.as_ref(), usual);
         let read = timed_out.as_ref().unwrap_or(read);
         let root = read::root(span, read, verdict.as_ref(), events);
         let cause = verdict.map(|judged| judged.verdict.cause);
         read::draw(&mut TraceBuilder::begin(&mut services, root, read.facts.store), read, cause);
-        view.reads += 1;
+        match read.facts.is_write() && read.facts.logged.is_none() {
+            true => view.requests += 1,
+            false => view.reads += 1,
+        }
         view.recorded_spans += spans.len();
     }
     for root in &owners.others {

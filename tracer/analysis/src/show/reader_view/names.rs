@@ -11,9 +11,9 @@ use raftlens_model::{Attribute, Value};
 /// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
 /// the cause but no durations; the sentence of the verdict is in an attribute.
 pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
-    let what = match &facts.logged {
-        Some(logged) if logged.is_write => "write",
-        _ if facts.asked == ReadKind::Scan => "scan",
+    let what = match facts.asked {
+        _ if facts.is_write() => "write",
+        ReadKind::Scan => "scan",
         _ => "read",
     };
     let why = cause.map(|cause| format!(": {}", cause_label(cause))).unwrap_or_default();
@@ -22,6 +22,7 @@ pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
             Some(leader) => format!("{what} failed{why} (leader: store {leader})"),
             None => format!("{what} failed{why}"),
         },
+        (Some(mode), None, _) if **mode == *what => format!("{what}{why}"),
         (Some(mode), None, _) => format!("{what}{why} ({mode})"),
         (None, None, Some(_)) => format!("{what}{why} (in flight)"),
         (None, None, None) => format!("{what}{why}"),

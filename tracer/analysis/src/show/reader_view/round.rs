@@ -49,13 +49,19 @@ pub(super) fn draw(
         }
         let Some(voter) = builder.draw(under, bar, false) else { continue };
         if at <= deciding {
-            draw_round_trip(RoundTrip { builder, under: voter, now: from, until }, ack, leader);
+            let message = if read.facts.is_write() { "append" } else { "heartbeat" };
+            let trip = RoundTrip { builder, under: voter, now: from, until };
+            draw_round_trip(trip, (message, ack), leader);
         }
     }
 }
 
-/// Draws the stages of one voter's round trip: the heartbeat and its acknowledgement.
-fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
+/// Draws the stages of one voter's round trip: the heartbeat or append, and its ack.
+fn draw_round_trip(
+    mut trip: RoundTrip<'_, '_, '_>,
+    (message, ack): (&str, &Ack),
+    leader: Option<i64>,
+) {
     let store = ack.store;
     let from = trip.now;
     // A short mailbox wait counts as network time.
@@ -67,7 +73,7 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
         // The heartbeat was not traced, as in a lease renewal.
         trip.go(
             ack.at_ns,
-            Bar::new(format!("heartbeat round trip to store {store}"), Some(store), (0, 0)),
+            Bar::new(format!("{message} round trip to store {store}"), Some(store), (0, 0)),
             None,
         );
         return;
@@ -76,10 +82,10 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
         trip.go(to, Bar::new(name, store, (0, 0)), held);
     };
     let kept = from.saturating_add(wait(ack.kept_by_leader));
-    go(kept, "heartbeat queued at the leader", leader, ack.kept_by_leader);
+    go(kept, &format!("{message} queued at the leader"), leader, ack.kept_by_leader);
     let arrived = asked_ns.saturating_sub(wait(ack.at_voter));
-    go(arrived, "heartbeat in transit", Some(store), None);
-    go(asked_ns, "heartbeat in the voter's mailbox", Some(store), ack.at_voter);
+    go(arrived, &format!("{message} in transit"), Some(store), None);
+    go(asked_ns, &format!("{message} in the voter's mailbox"), Some(store), ack.at_voter);
     let left = asked_ns.saturating_add(wait(ack.kept_by_voter));
     go(left, "ack queued at the voter", Some(store), ack.kept_by_voter);
     let back = ack.at_ns.saturating_sub(wait(ack.at_leader));

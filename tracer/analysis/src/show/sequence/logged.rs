@@ -23,9 +23,9 @@ pub(super) fn draw(
     assembly: &Assembly<'_>,
     (request, verdict): (&Attribution, &Verdict),
     entry: &Logged,
-    Background { baseline, work }: &Background,
+    Background { requests, work }: &Background,
 ) -> Sequence {
-    let (logs, facts) = (&baseline.around.logs, &request.facts);
+    let (logs, facts) = (requests.logs(), &request.facts);
     let diagnosis = logs.diagnose(request);
     let evidence = diagnosis.as_ref().map_or(&[][..], |diagnosis| &diagnosis.evidence);
     let mut sequence =
@@ -90,13 +90,13 @@ pub(super) fn draw(
 
 /// Draws a finding without a request: the cited events, over the time that they span.
 pub(super) fn draw_diagnosis(diagnosis: &Diagnosis, background: &Background) -> Sequence {
-    let Background { baseline, work } = background;
+    let Background { requests, work } = background;
     let lines: Vec<&Evidence> = diagnosis.evidence.iter().take(MAX_EVENTS).collect();
     let times = || lines.iter().filter(|line| line.line > 0).map(|line| time_of(line, work));
     let start_ns = times().map(|time_ns| time_ns.start).min().unwrap_or(0);
     let time_ns = start_ns..times().map(|time_ns| time_ns.end).max().unwrap_or(0);
     let mut sequence = Sequence { time_ns, ..Sequence::default() };
-    add_nodes(&mut sequence, &diagnosis.evidence, &baseline.around.logs);
+    add_nodes(&mut sequence, &diagnosis.evidence, requests.logs());
     let place = named_lifelines(&sequence, &diagnosis.summary, 0).first().copied();
     draw_events(&mut sequence, &lines, place, work);
     if sequence.finding_intervals().next().is_none() {

@@ -20,16 +20,18 @@ mod raft;
 mod request;
 mod wording;
 
-use crate::explain::logged::{Diagnosis, Logs};
-use crate::explain::verdict::ReadBaseline;
+use crate::explain::logged::{Diagnosis, LogReport};
 use crate::explain::{
-    Attribution, Explainer, Finding, Settings, Verdict, attribute, clocks, judge, reads_and_writes,
+    Explained, Finding, ReadVerdicts, Report, attribute, clocks, judge, reads_and_writes,
     request_path,
 };
 use blockers::NodeWork;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{TraceId, TraceSet};
 
+#[doc(hidden)]
+pub use super::raft_requests::RaftRequests;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
@@ -42,16 +44,56 @@ impl Sequence {
     ///
     /// The other traces supply the baseline, the findings and the work that blocked this one.
     pub fn from_trace(traces: &TraceSet, id: TraceId) -> Option<Sequence> {
-        let mut explainer =
-            Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
-        explainer.keep_requests();
-        explainer.add(traces.clone());
-        let explained = explainer.finish();
-        let mut traces = traces.clone();
-        clocks::correct(&mut traces);
-        let assembly = Assembly::new(&traces);
-        let findings = &explained.paths.reasons().findings;
-        Background::new(&assembly).draw(&assembly, id, findings, |_| None)
+        analyze(traces, Some(id))
+    }
+
+    /// Analyzes `traces` and returns the diagram of the example of the first finding, or else of the
+    /// slowest request; `None` if there is no request.
+    pub fn from_first_finding(traces: &TraceSet) -> Option<Sequence> {
+        analyze(traces, None)
+    }
+}
+
+fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
+    let explained = Explained::from_traces(traces.clone());
+    let (report, verdicts) = (explained.report(), explained.verdicts());
+    let mut traces = traces.clone();
+    clocks::correct(&mut traces);
+    let assembly = Assembly::new(&traces);
+    let background = Background::new(&assembly);
+    let id = match id.map(Example::Trace).or_else(|| Example::first(&explained, &report)) {
+        Some(Example::Trace(id)) => id,
+        Some(Example::Events(diagnosis)) => return Some(background.draw_events(&diagnosis)),
+        None => {
+            let roots = assembly.roots().map(|root| &traces.spans[root]);
+            let requests = roots.filter(|span| !span.has(Key::LogEvent));
+            requests.max_by_key(|span| span.duration_ns())?.trace_id
+        }
+    };
+    background.draw(&assembly, id, &report.findings, &verdicts)
+}
+
+/// What best shows a finding.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Example {
+    /// A request.
+    Trace(TraceId),
+    /// The events of nodes, if their logs have no slow request.
+    Events(Box<Diagnosis>),
+}
+
+impl Example {
+    /// Returns the example of the first finding of `report`, which is that of `explained`.
+    pub fn first(explained: &Explained, report: &Report) -> Option<Example> {
+        let finding = report.first_finding()?;
+        let logged = || {
+            let found = LogReport::new(explained.reads.logs(), explained.writes.logs()).findings;
+            let found = found.into_iter().find(|it| Some(it.diagnosis.cause) == finding.cause)?;
+            let example = found.example.map(|example| Example::Trace(example.trace_id));
+            Some(example.unwrap_or(Example::Events(Box::new(found.diagnosis))))
+        };
+        finding.examples.first().copied().map(Example::Trace).or_else(logged)
     }
 }
 
@@ -59,36 +101,25 @@ impl Sequence {
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Background {
-    baseline: ReadBaseline,
+    /// The Raft requests of the input.
+    pub requests: RaftRequests,
     work: NodeWork,
 }
 
 impl Background {
     /// Collects it from traces whose clocks are corrected.
     pub fn new(assembly: &Assembly<'_>) -> Background {
-        let all: Vec<Attribution> = reads_and_writes(assembly)
-            .into_iter()
-            .filter_map(|root| attribute(assembly, root))
-            .collect();
-        let logs = Logs::from_traces(assembly.traces());
-        let baseline = ReadBaseline::from_reads(&all).with_spans(assembly).with_logs(logs);
-        Background::with_baseline(assembly.traces(), baseline)
-    }
-
-    /// Like [`Background::new`], if the baseline of the reads is already known.
-    pub fn with_baseline(traces: &TraceSet, baseline: ReadBaseline) -> Background {
-        Background { baseline, work: NodeWork::new(traces) }
+        Background { requests: RaftRequests::new(assembly), work: NodeWork::new(assembly.traces()) }
     }
 
     /// Returns the diagram of the longest request of a trace, with the first of `findings` that it is
-    /// part of. A Raft read or write within it is drawn instead if it failed or took a third of the time;
-    /// `verdict_of` returns the report's verdict on that.
+    /// part of. A Raft read or write within it is drawn instead if it failed or took a third of the time.
     pub fn draw(
         &self,
         assembly: &Assembly<'_>,
         id: TraceId,
         findings: &[Finding],
-        verdict_of: impl Fn(&Attribution) -> Option<Verdict>,
+        verdicts: &ReadVerdicts,
     ) -> Option<Sequence> {
         let is_own = |at: &usize| assembly.traces().spans[*at].trace_id == id;
         let timed = |root: usize| (request_path(assembly, root).0.duration_ns(), root);
@@ -101,7 +132,11 @@ impl Background {
         let least_ns = request.map_or(0, |(ns, _)| ns / 3);
         if let Some(read) = read.filter(|it| it.facts.error.is_some() || it.duration_ns >= least_ns)
         {
-            let verdict = verdict_of(&read).unwrap_or_else(|| judge(&read, &self.baseline));
+            let judged = verdicts.get(&assembly.traces().spans[read.root]);
+            let verdict = judged.map_or_else(
+                || judge(&read, self.requests.baseline(&read)),
+                |it| it.verdict.clone(),
+            );
             return Some(match &read.facts.logged {
                 Some(entry) => logged::draw(assembly, (&read, &verdict), entry, self),
                 None => raft::draw(assembly, (&read, &verdict), self),

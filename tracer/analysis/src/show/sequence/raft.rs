@@ -43,8 +43,9 @@ impl Stores<'_> {
 pub(super) fn draw(
     assembly: &Assembly<'_>,
     (read, verdict): (&Attribution, &Verdict),
-    Background { baseline, work }: &Background,
+    Background { requests, work }: &Background,
 ) -> Sequence {
+    let baseline = requests.baseline(read);
     let (read, activity) = blocker(read, verdict.state, baseline);
     let (read, facts) = (&read, &read.facts);
     let steps = messages::steps(assembly, read);
@@ -73,10 +74,7 @@ pub(super) fn draw(
     let what = noun(read);
     sequence.title =
         verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
-    let p50 = baseline
-        .answered_ns
-        .get(&facts.asked)
-        .filter(|ns| **ns != read.duration_ns && !facts.is_write());
+    let p50 = baseline.answered_ns.get(&facts.asked).filter(|ns| **ns != read.duration_ns);
     let mode = facts
         .mode
         .as_deref()

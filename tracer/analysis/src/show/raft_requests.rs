@@ -1,0 +1,46 @@
+//! The Raft reads and writes of an input with their baselines, for outputs that show single requests.
+
+use crate::explain::logged::Logs;
+use crate::explain::verdict::ReadBaseline;
+use crate::explain::{Attribution, attribute, reads_and_writes};
+use raftlens_model::assemble::Assembly;
+
+/// The attributed reads and writes of traces that are in memory.
+#[derive(Debug, Default)]
+pub struct RaftRequests {
+    /// The reads and logged requests, then the traced writes.
+    pub all: Vec<Attribution>,
+    reads: ReadBaseline,
+    writes: ReadBaseline,
+}
+
+impl RaftRequests {
+    /// Attributes the requests of traces whose clocks are corrected.
+    pub fn new(assembly: &Assembly<'_>) -> RaftRequests {
+        let roots = reads_and_writes(assembly).into_iter();
+        let (traced_writes, mut all): (Vec<_>, Vec<_>) =
+            roots.filter_map(|root| attribute(assembly, root)).partition(is_traced_write);
+        let logs = Logs::from_traces(assembly.traces());
+        let reads = ReadBaseline::from_reads(&all).with_spans(assembly).with_logs(logs);
+        let mut writes = ReadBaseline::from_reads(&traced_writes);
+        if !traced_writes.is_empty() {
+            writes = writes.with_spans(assembly);
+        }
+        all.extend(traced_writes.into_iter().map(|write| writes.split_write(write)));
+        RaftRequests { all, reads, writes }
+    }
+
+    /// Returns the baseline that `request` is judged against.
+    pub fn baseline(&self, request: &Attribution) -> &ReadBaseline {
+        if is_traced_write(request) { &self.writes } else { &self.reads }
+    }
+
+    /// Returns the events in the nodes' logs.
+    pub(super) fn logs(&self) -> &Logs {
+        &self.reads.around.logs
+    }
+}
+
+fn is_traced_write(request: &Attribution) -> bool {
+    request.facts.is_write() && request.facts.logged.is_none()
+}
