@@ -11,6 +11,8 @@ use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
 
 const BAR_WIDTH: f64 = 18.0;
+/// The least length of a lifeline, which leaves room for the label of a single instant.
+const MIN_HEIGHT: f64 = 140.0;
 const MIN_BAR_HEIGHT: f64 = 3.0;
 /// The distance between a shape and its label.
 const LABEL_GAP: f64 = 12.0;
@@ -39,7 +41,7 @@ impl Scene {
             arrows: Vec::new(),
             frames: Vec::new(),
             marks: marks(sequence, &axis),
-            bottom: axis.bottom() + 14.0,
+            bottom: (axis.bottom() + 14.0).max(top + MIN_HEIGHT),
         };
         scene.bars =
             sequence.activations.iter().map(|it| (scene.bar(sequence, &axis, it), None)).collect();
@@ -153,7 +155,8 @@ impl Scene {
             let text = Text::new(&message.label, message.emphasis, width);
             for step in [0, -1, 1, -2, 2, -3, 3, -4, 4, -5, 5] {
                 let x = from.x + (to.x - from.x) * (0.5 + f64::from(step) * 0.07);
-                let [top, bottom] = extent(ends, x - text.width / 2.0, x + text.width / 2.0);
+                let [top, bottom] =
+                    extent(ends, x - text.width / 2.0 - 10.0, x + text.width / 2.0 + 10.0);
                 let cost = cost + 3.0 * f64::from(i32::abs(step));
                 candidates
                     .push((cost, Placed::new(&text, Anchor::Middle, x, top - text.height - 2.0)));

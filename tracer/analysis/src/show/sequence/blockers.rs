@@ -261,8 +261,11 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
         };
         let time_ns = end_ns.saturating_sub(ns)..end_ns;
         let is_new = drawn.iter().all(|other| overlap(other, &time_ns) < ns / 2);
-        if is_new && drawn.len() < MAX_LABELLED && stores.sequence.covers(&time_ns, LABEL_DIVISOR) {
-            let label = timed(name, &time_ns).with([detail]);
+        if is_new
+            && drawn.len() < 2 * MAX_LABELLED
+            && stores.sequence.covers(&time_ns, LABEL_DIVISOR)
+        {
+            let label = timed(name, &time_ns).with(drawn.is_empty().then_some(detail));
             drawn.push(time_ns.clone());
             let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
             (bar.emphasis, bar.label) = (Emphasis::Finding, label);

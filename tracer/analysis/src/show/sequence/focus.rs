@@ -8,6 +8,9 @@ use crate::explain::{CriticalPath, Finding, Part, Pattern, ReasonKind, TimeReaso
 use raftlens_model::operation_names::is_name_of;
 use raftlens_model::view::SpanView as _;
 
+/// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
+const MAX_CALLERS: usize = 4;
+
 /// The part of a request that is drawn as the cause.
 #[derive(Default)]
 pub(super) struct Focus {
@@ -57,9 +60,30 @@ impl Focus {
         if let Some(span) = focus.span {
             let has_failed = finding.is_some_and(|it| it.kind == ReasonKind::Failures);
             let part = finding.map(|finding| finding.component.part);
-            focus.mark(calls, span, has_failed, part == Some(Part::Queue));
+            match focus.is_limit() {
+                true => focus.mark_limit(calls, path, span),
+                false => focus.mark(calls, span, has_failed, part == Some(Part::Queue)),
+            }
         }
         focus
+    }
+
+    /// Whether the request waited for a slot: a mutex, a worker or a pooled connection.
+    pub(super) fn is_limit(&self) -> bool {
+        self.pattern.is_some_and(|pattern| pattern.as_str() == "concurrency_limit")
+    }
+
+    /// Marks the wait for a slot to run `span`. It is within that span, in the transit time before
+    /// it, or in its caller before it starts: whichever has the most critical-path time.
+    fn mark_limit(&mut self, calls: &Calls<'_>, path: &CriticalPath, span: usize) {
+        let times: HashMap<usize, u64> = path.by_span().into_iter().collect();
+        let callers = std::iter::successors(Some(span), |at| calls.assembly.parent(*at));
+        let waiting = callers.take(MAX_CALLERS).max_by_key(|at| times.get(at).copied());
+        let waiting = waiting.unwrap_or(span);
+        if waiting != span && !calls.is_transit(waiting) {
+            self.details.insert(0, format!("waits to call {}", calls.operation(span)));
+        }
+        self.mark(calls, waiting, false, false);
     }
 
     fn mark(&mut self, calls: &Calls<'_>, span: usize, has_failed: bool, is_queue: bool) {

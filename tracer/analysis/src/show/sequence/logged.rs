@@ -7,7 +7,7 @@ use std::ops::Range;
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence, length, overlap};
 use super::raft::LABEL_DIVISOR;
-use super::wording::{find_name, timed, trace, verdict_title};
+use super::wording::{capitalized, find_name, timed, trace, verdict_title};
 use super::{Background, MAX_LIFELINES};
 use crate::explain::logged::{Diagnosis, Evidence, Logs};
 use crate::explain::{Attribution, Cause, Logged, Verdict, WaitState};
@@ -73,11 +73,10 @@ pub(super) fn draw(
             Label::new(facts.error.as_deref().unwrap_or(&response));
     }
     let what = if entry.is_write { "write" } else { "request" };
+    let sentence = headline(&sequence, &verdict.sentence);
     sequence.title = match is_event {
-        true => verdict.sentence.clone(),
-        false => {
-            verdict_title(&verdict.sentence, what, (0, request.duration_ns), facts.error.is_some())
-        }
+        true => sentence,
+        false => verdict_title(&sentence, what, (0, request.duration_ns), facts.error.is_some()),
     };
     let confidence = diagnosis.as_ref().map(|it| format!(" ({})", it.confidence));
     sequence.subtitle = vec![
@@ -108,12 +107,22 @@ pub(super) fn draw_diagnosis(diagnosis: &Diagnosis, background: &Background) -> 
         }
         draw_inferred(&mut sequence, (lifeline, window), diagnosis.cause, measured.collect());
     }
-    sequence.title.clone_from(&diagnosis.summary);
+    sequence.title = headline(&sequence, &diagnosis.summary);
     sequence.subtitle = vec![
         format!("{} ({})", diagnosis.cause.as_str(), diagnosis.confidence),
         "events of the nodes; no slow request was logged".to_owned(),
     ];
     sequence
+}
+
+/// Capitalizes a sentence, unless it starts with a name such as `n1` or `etcd`.
+fn headline(sequence: &Sequence, sentence: &str) -> String {
+    let word = sentence.split(' ').next().unwrap_or_default();
+    let is_name = word == "etcd" || sequence.lifelines.iter().any(|node| node.name == word);
+    match !is_name && word.chars().all(|letter| letter.is_ascii_lowercase()) {
+        true => capitalized(sentence),
+        false => sentence.to_owned(),
+    }
 }
 
 /// Adds a lifeline for each node, the cited ones first.
@@ -261,7 +270,9 @@ fn draw_events(
             && (overlap(&time_ns, &window) > 0 || window == time_ns);
         is_marked |= is_cause;
         let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        bar.label = Label::new(&line.text).with([format!("{}{when}", location(line))]);
+        let (text, remark) = line.text.split_once(" (").unwrap_or((&line.text, ""));
+        let remark = remark.strip_suffix(')').unwrap_or(remark).to_owned();
+        bar.label = Label::new(text).with([remark, format!("{}{when}", location(line))]);
         bar.emphasis = if is_cause { Emphasis::Finding } else { Emphasis::Context };
     }
 }

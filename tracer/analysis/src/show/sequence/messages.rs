@@ -112,10 +112,12 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
         let message = stores.sequence.send(ends, transit_ns, MessageKind::Request);
         (message.emphasis, message.label) = (emphasis, label);
         let handling = format!("{} handler", step.name);
-        let queued = (ActivationKind::Queued, "queued", step.arrived_ns..step.handled_ns.start);
+        let waiting = format!("{} queued", step.name);
+        let queued = (ActivationKind::Queued, &*waiting, step.arrived_ns..step.handled_ns.start);
         let handled = (ActivationKind::Work, &*handling, step.handled_ns.clone());
         for (kind, name, time_ns) in [queued, handled] {
-            if stores.sequence.covers(&time_ns, LABEL_DIVISOR) {
+            // An ack that is not needed waits beside the one that is, which says it all.
+            if stores.sequence.covers(&time_ns, LABEL_DIVISOR) && (is_needed || !step.is_ack()) {
                 let label = timed(name, &time_ns);
                 let bar = stores.sequence.activate(ends.1, time_ns, kind);
                 (bar.emphasis, bar.label) = (emphasis, label);
@@ -136,10 +138,10 @@ fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
     in_time.take(voters.len().div_ceil(2)).last()
 }
 
-/// Whether a heartbeat or an ack repeats another to the same voter. Of those, the deciding round
-/// trip is drawn, or else the first.
+/// Whether a message repeats another of its kind between the same stores. Of those, the deciding
+/// ack is drawn, or else the first.
 fn is_repetition(step: &Step, steps: &[Step], deciding: Option<&Step>) -> bool {
-    if !step.is_ack() && step.kind != Some(RaftMessage::Heartbeat) {
+    if step.kind.is_none() {
         return false;
     }
     let mut same =
@@ -216,8 +218,10 @@ fn label(
     let remark = match (deciding.filter(|_| step.is_ack()), read.facts.read_index) {
         (Some(ack), _) if std::ptr::eq(step, ack) => "completes the quorum".to_owned(),
         (Some(ack), _) if step.handled_ns.start >= ack.handled_ns.start => {
-            let late = write_duration(step.handled_ns.start - ack.handled_ns.start);
-            format!("{late} after the quorum, not needed")
+            match step.arrived_ns.saturating_sub(ack.arrived_ns) {
+                0 => "not needed".to_owned(),
+                late_ns => format!("{} later, not needed", write_duration(late_ns)),
+            }
         }
         (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
             let is_lease = read.facts.mode.as_deref() == Some("replica_lease");

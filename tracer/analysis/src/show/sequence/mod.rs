@@ -65,7 +65,7 @@ fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
         Some(Example::Trace(id)) => id,
         Some(Example::Events(diagnosis)) => return Some(background.draw_events(&diagnosis)),
         None => {
-            let roots = assembly.roots().map(|root| &traces.spans[root]);
+            let roots = assembly.tops().iter().map(|root| &traces.spans[*root]);
             let requests = roots.filter(|span| !span.has(Key::LogEvent));
             requests.max_by_key(|span| span.duration_ns())?.trace_id
         }

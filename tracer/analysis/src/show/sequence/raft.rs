@@ -74,7 +74,8 @@ pub(super) fn draw(
     let what = noun(read);
     sequence.title =
         verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
-    let p50 = baseline.answered_ns.get(&facts.asked).filter(|ns| **ns != read.duration_ns);
+    let p50 =
+        baseline.answered_ns.get(&facts.asked).filter(|ns| ![0, read.duration_ns].contains(*ns));
     let mode = facts
         .mode
         .as_deref()
@@ -163,10 +164,16 @@ fn add_lifelines(
 /// ReadIndex request goes is shown by its messages, so its states are one wait.
 pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind, &'static str) {
     use WaitState as State;
-    // A write without child spans is one wait.
+    // A write without child spans is one wait, unless its store measured an apply.
     let is_bare = read.facts.is_write() && read.facts.role.is_none();
     if is_bare && !matches!(state, State::Queue | State::NoAnswer) {
-        return (ActivationKind::Wait, "commit and apply");
+        let is_apply = |state| matches!(state, State::ApplyLag | State::Applying);
+        let name = match is_apply(state) {
+            true => "apply wait",
+            false if read.shares.iter().any(|share| is_apply(share.state)) => "commit wait",
+            false => "commit and apply",
+        };
+        return (ActivationKind::Wait, name);
     }
     match state {
         State::Mailbox if read.facts.is_write() => (ActivationKind::Queued, "proposal queue"),

@@ -295,7 +295,11 @@ impl Drawing<'_> {
         let is_message = self.is_message(first);
         let outer_ns = calls.outer_ns(first);
         let sent_ns = if is_message { outer_ns.end } else { outer_ns.start };
-        let time_ns = sent_ns..calls.span(call.server).start_ns;
+        let arrived_ns = calls.span(call.server).start_ns;
+        // The request leaves after what the client does first, such as connecting.
+        let setup = call.client.iter().flat_map(|client| calls.assembly.children(*client));
+        let setup = setup.map(|span| calls.span(*span).end_ns).filter(|ns| *ns <= arrived_ns);
+        let time_ns = setup.fold(sent_ns, u64::max)..arrived_ns;
         let mut text = match group.calls.len() {
             1 => calls.operation(call.server),
             count => format!("{} ×{count}", calls.shape(call.server)),
@@ -359,10 +363,16 @@ impl Drawing<'_> {
         };
         let mut steps: Vec<Step> = path.steps.iter().filter(is_drawn).copied().collect();
         // A wait between two log events is only a part of its span's self time.
-        let waiting =
-            self.focus.span.filter(|_| self.focus.pattern == Some(Pattern::BetweenMessages));
+        let waiting = self.focus.span.filter(|_| {
+            self.focus.pattern == Some(Pattern::BetweenMessages) || self.focus.is_limit()
+        });
         let gap = waiting.and_then(|span| Some((span, self.calls.span(span).longest_gap()?)));
         let gap = gap.map(|(span, gap)| (span, gap.from_ns..gap.to_ns));
+        let is_wait = |(span, gap_ns): &(usize, Range<u64>)| {
+            self.focus.self_times.contains(span)
+                && length(gap_ns) > self.calls.span(*span).duration_ns() / 3
+        };
+        let gap = gap.filter(is_wait);
         if let Some((span, gap_ns)) = &gap {
             steps = steps.into_iter().flat_map(|step| split(step, *span, gap_ns)).collect();
         }
@@ -476,21 +486,28 @@ impl Drawing<'_> {
         let Some(blocked) = self.focus.span else { return };
         let roots = assembly.roots().filter(|root| calls.span(*root).trace_id == culprit);
         let spans = roots.flat_map(|root| assembly.descendants(root));
+        let wait_ns = self.sequence.finding_intervals().max_by_key(|time_ns| length(time_ns));
+        let Some(wait_ns) = wait_ns.cloned() else { return };
         let is_near = |at: usize| calls.service(at) == calls.service(blocked);
-        let shared_ns = |at: usize| overlap(&calls.time_ns(at), &calls.time_ns(blocked));
-        let best =
-            spans.max_by_key(|at| (is_near(*at), shared_ns(*at), length(&calls.time_ns(*at))));
-        let Some(span) = best.filter(|at| shared_ns(*at) > 0) else { return };
+        // The holder of a slot runs the same operation; any other culprit is named by its request.
+        let is_same = |at: usize| self.focus.is_limit() && calls.shape(at) == calls.shape(blocked);
+        let shared_ns = |at: usize| overlap(&calls.time_ns(at), &wait_ns);
+        let rank =
+            |at: &usize| (is_near(*at), is_same(*at), shared_ns(*at), length(&calls.time_ns(*at)));
+        let Some(span) = spans.filter(|at| shared_ns(*at) > 0).max_by_key(rank) else { return };
         let lifeline = self.sequence.lifeline("another request");
         self.sequence.lifelines[lifeline].role = format!("on {}", calls.service(span));
         let verb = match self.focus.pattern {
             Some(Pattern::HeldLock) => "holds the lock",
+            _ if self.focus.is_limit() => "ahead in the queue",
             _ => "blocks this request",
         };
         let time_ns = calls.time_ns(span);
         let label = timed(&calls.operation(span), &time_ns).with([verb.to_owned(), trace(culprit)]);
         let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        (bar.emphasis, bar.label) = (Emphasis::Finding, label);
+        // One of many requests in a queue is no cause by itself.
+        let emphasis = if self.focus.is_limit() { Emphasis::Context } else { Emphasis::Finding };
+        (bar.emphasis, bar.label) = (emphasis, label);
     }
 }
 
