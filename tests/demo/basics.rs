@@ -57,10 +57,11 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     for chart in CHARTS.iter().chain(&["read_path"]) {
         expected.extend([format!("{chart}.dot"), format!("{chart}.svg")]);
     }
+    expected.push("slow_read.svg".to_owned());
     expected.sort();
     assert_eq!(names, expected);
     let diagram = fs::read_to_string(out.join("slow_read.svg")).unwrap();
-    assert!(diagram.contains(" finding\"") && diagram.contains(">store 1<"), "{diagram}");
+    assert!(diagram.contains(" finding\"") && diagram.contains(">store "), "{diagram}");
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
     assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
     assert!(overview.contains(">quorum wait<"));

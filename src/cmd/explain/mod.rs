@@ -38,7 +38,8 @@ use request::Requests;
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
     /// Traces or logs, and a trace ID or its first digits. The ID may come first or last. Without one,
-    /// the example of the first finding is explained, or else the slowest trace.
+    /// the example of the first finding is explained; the slowest trace if there is none, or with
+    /// --json.
     #[arg(required = true, num_args = 1.., value_names = ["INPUT", "TRACE_ID"])]
     words: Vec<String>,
     /// Print the results as JSON.
@@ -129,12 +130,13 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
         Some(id) => id,
         None => {
             others = others::by_duration(&assembly, all);
-            let example = match Example::first(&explained, &found) {
-                Some(Example::Events(diagnosis)) if !args.is_json() => {
+            // Scripts rely on `--json` describing the slowest trace.
+            let example = match Example::first(&explained, &found).filter(|_| !args.is_json()) {
+                Some(Example::Events(diagnosis)) => {
                     return explain_events(&diagnosis, &background, picture);
                 }
                 Some(Example::Trace(id)) => others.iter().position(|other| other.id == id),
-                _ => None,
+                None => None,
             };
             if others.is_empty() {
                 bail!("{}: there is no trace in it", source_names(inputs));

@@ -71,6 +71,23 @@ test("the chart searches, folds and opens, and selects what went through a box",
   assert.deepEqual(faults, []);
 });
 
+test("the example of the finding is drawn as a sequence diagram, and saved", async () => {
+  const { page, faults } = await visit(served.url);
+  await page.click("text=Draw example");
+  await page.waitForURL(/sequence=1/);
+  const image = page.locator(".picture img");
+  assert.match((await image.getAttribute("alt")) ?? "", /payment/);
+  await image.evaluate((it: HTMLImageElement) => it.decode());
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.click("text=Save as Mermaid"),
+  ]);
+  assert.match(download.suggestedFilename(), /^trace-[0-9a-f]+\.mmd$/);
+  await page.click("button:text('Sequence diagram')");
+  await page.waitForSelector(".request .line");
+  assert.deepEqual(faults, []);
+});
+
 test("two requests and two selections stand side by side", async () => {
   const { page, faults } = await visit(served.url);
   await page.waitForSelector(".row");
