@@ -22,6 +22,13 @@ after(async () => {
   await leave();
 });
 
+/** Opens the interactive call flow, in the place of the command's picture if that is shown. */
+async function explore(page: Page): Promise<void> {
+  await page.waitForSelector(".box, .picture");
+  if (await page.isVisible(".picture")) await page.click("text=Zoom and search");
+  await page.waitForSelector(".box");
+}
+
 /** What a reader sees, without what only machines read. */
 async function text(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
@@ -55,7 +62,7 @@ test("a dragged area selects its requests, and the address keeps it", async () =
 
 test("the chart searches, folds and opens, and selects what went through a box", async () => {
   const { page, faults } = await visit(`${served.url}#tab=flow`);
-  await page.waitForSelector(".box");
+  await explore(page);
   const open = await page.locator(".box").count();
   await page.fill('[aria-label="Find in the chart"]', "bank");
   assert.equal(await page.locator(".box.found").count(), 1);
@@ -107,7 +114,7 @@ test("two requests and two selections stand side by side", async () => {
 test("the call flow begins with all of it in sight, and with what calls first", async () => {
   const { page } = await visit(served.url, { viewport: { width: 1440, height: 800 } });
   await page.keyboard.press("2");
-  await page.waitForSelector(".box");
+  await explore(page);
   const room = await page.locator(".canvas").boundingBox();
   const boxes = await page.locator(".box .shape").all();
   const places = await Promise.all(boxes.map((it) => it.boundingBox()));

@@ -58,7 +58,7 @@ impl Focus {
             focus.details.extend(finding.predicate.as_ref().map(ToString::to_string));
         }
         if let Some(span) = focus.span {
-            let has_failed = finding.is_some_and(|it| it.kind == ReasonKind::Failures);
+            let has_failed = finding.is_some_and(is_about_errors);
             let part = finding.map(|finding| finding.component.part);
             match focus.is_limit() {
                 true => focus.mark_limit(calls, path, span),
@@ -122,6 +122,11 @@ impl Focus {
     }
 }
 
+/// Errors that began within the input are a change, with the label of errors.
+fn is_about_errors(finding: &Finding) -> bool {
+    finding.kind == ReasonKind::Failures || finding.label == "errors"
+}
+
 /// Returns the span of the finding's component with the most critical-path time. A finding about a
 /// whole request or service points at the longest self time within it.
 fn span_of(calls: &Calls<'_>, path: &CriticalPath, finding: &Finding) -> Option<usize> {
@@ -139,7 +144,7 @@ fn span_of(calls: &Calls<'_>, path: &CriticalPath, finding: &Finding) -> Option<
     };
     let in_service = || calls.spans.iter().copied().filter(is_in_service);
     let matching = || in_service().filter(is_operation);
-    if finding.kind == ReasonKind::Failures {
+    if is_about_errors(finding) {
         let has_failed = |at: &usize| calls.span(*at).has_failed();
         let any = || calls.spans.iter().copied().rfind(has_failed);
         return matching().rfind(has_failed).or_else(any);
