@@ -105,3 +105,12 @@ fn rust_debug_output_is_read() {
     assert_eq!(span.attribute("items"), Some(&Value::Int(3)));
     assert_eq!(span.status, Status::Error("no stock".into()));
 }
+
+#[test]
+fn go_attributes_may_be_objects_with_one_entry() {
+    let text = r#"{"Name":"GET /cart","StartTime":"2026-12-26T19:33:28.750916652Z",
+        "EndTime":"2026-12-26T19:33:28.759360375Z","Attributes":[{"items":3},{"key":"a"}],
+        "SpanContext":{"TraceID":"4bf92f3577b34da6a3ce929d0e0e4736","SpanID":"00f067aa0ba902b7"}}"#;
+    let span = &read(text.as_bytes()).unwrap().traces.spans[0];
+    assert_eq!((span.attribute("items"), span.text("key")), (Some(&Value::Int(3)), Some("a")));
+}

@@ -22,7 +22,9 @@ pub(super) fn attributes(value: &Value) -> Option<Vec<Attribute>> {
             attribute_map(entries)
                 .unwrap_or_else(|| entries.iter().map(unwrap_typed_value).collect()),
         ),
-        Value::Array(values) => Some(values.iter().filter_map(pair).collect()),
+        Value::Array(values) => {
+            Some(values.iter().filter_map(|value| pair(value).or_else(|| single(value))).collect())
+        }
         _ => None,
     }
 }
@@ -56,6 +58,12 @@ fn pair(value: &Value) -> Option<Attribute> {
     let key = find(entry, "key").or_else(|| find(entry, "Key"))?;
     let Value::Str(key) = key else { return None };
     Some(Attribute { key: key.clone(), value: untyped(value_of(entry)?) })
+}
+
+/// Converts an object with one entry, as the Go SDK prints an attribute in version 1.48.
+fn single(value: &Value) -> Option<Attribute> {
+    let Value::Map(entries) = value else { return None };
+    entries.first().filter(|_| entries.len() == 1).cloned()
 }
 
 /// Converts an array of key-value pairs, as in Alibaba's log service, to the entries of an object.
