@@ -332,7 +332,13 @@ fn attribute_phases<'a, S: SpanSet>(
         };
         timeline.until(span.end_ns(), state);
     }
-    timeline.until(timeline.end, if gap == WaitState::Backoff { WaitState::NoAnswer } else { gap });
+    let rest = match gap {
+        WaitState::Backoff => WaitState::NoAnswer,
+        // A forwarded proposal has yet to commit, and any other to be applied.
+        _ if stages.is_write && stages.phase(Role::ApplyWait).is_none() => WaitState::Agreement,
+        gap => gap,
+    };
+    timeline.until(timeline.end, rest);
 }
 
 /// Attributes a follower's ReadIndex request and its response, up to `confirmed`. Time on a sender or

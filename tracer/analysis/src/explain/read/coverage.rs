@@ -45,6 +45,8 @@ struct Counts {
     disk: usize,
     stall: usize,
     errors: usize,
+    writes: usize,
+    commits: usize,
 }
 
 impl Counts {
@@ -81,8 +83,11 @@ impl Coverage {
     pub fn new<S: SpanSet>(assembly: &Assembly<'_, S>) -> Coverage {
         let mut counts = Counts::default();
         reads(assembly).into_iter().for_each(|root| counts.add_read(assembly, root));
-        for span in assembly.traces().views().filter(|span| span.has(Key::Store)) {
+        for span in assembly.traces().views() {
             match Role::from_span(span) {
+                Some(Role::Write) => counts.writes += 1,
+                _ if !span.has(Key::Store) => {}
+                Some(Role::Commit) => counts.commits += 1,
                 Some(Role::Persist) => counts.disk += 1,
                 Some(Role::Stall) => counts.stall += 1,
                 Some(Role::Heartbeat) if span.has(Key::MessageFrom) => {
@@ -144,6 +149,13 @@ impl Coverage {
                 &[Cause::RuntimeStall],
                 "raft.stall when the Raft loop ran late",
                 counts.stall,
+            ),
+            row("writes", &[], "a span raft.write around each write", counts.writes),
+            row(
+                "replication wait of writes",
+                &[Cause::QuorumSlow],
+                "a child span raft.commit, with raft.store_id",
+                counts.commits,
             ),
         ];
         Coverage { reads: counts.reads, capabilities }
