@@ -1,7 +1,7 @@
 //! The tracing data that a host sends with an RPC, as one line of ASCII that fits an HTTP header.
 //!
 //! ```text
-//! <sender's store id> <cause: read or none> <traceparent or -> [<kept trace id>]...
+//! <sender's store id> <origin: read, write or none> <traceparent or -> [<kept trace id>]...
 //! ```
 
 use std::fmt;
@@ -12,11 +12,18 @@ use raftlens_record::model::TraceId;
 /// Maximum number of kept trace ids per RPC: about 2 KiB, a quarter of common header size limits.
 pub(crate) const MAX_KEPT_IDS: usize = 64;
 
+/// The kind of request that caused an RPC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Read,
+    Write,
+    None,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) from_store: i64,
-    /// Whether a read caused the RPC, and `context` is a span of that read.
-    pub(crate) is_read: bool,
+    pub(crate) origin: Origin,
     /// The span that caused the RPC.
     pub(crate) context: Option<TraceContext>,
     /// Traces that the sender's flight recorder has kept.
@@ -30,7 +37,11 @@ impl Header {
         let trace_id = |hex| u128::from_str_radix(hex, 16).ok().map(TraceId);
         Some(Header {
             from_store: fields.next()?.parse().ok()?,
-            is_read: fields.next()? == "read",
+            origin: match fields.next()? {
+                "read" => Origin::Read,
+                "write" => Origin::Write,
+                _ => Origin::None,
+            },
             context: fields.next()?.parse().ok(),
             kept: fields.take(MAX_KEPT_IDS).map(trace_id).collect::<Option<_>>()?,
         })
@@ -39,7 +50,12 @@ impl Header {
 
 impl fmt::Display for Header {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} ", self.from_store, if self.is_read { "read" } else { "none" })?;
+        let origin = match self.origin {
+            Origin::Read => "read",
+            Origin::Write => "write",
+            Origin::None => "none",
+        };
+        write!(f, "{} {origin} ", self.from_store)?;
         match self.context {
             Some(context) => write!(f, "{context}")?,
             None => f.write_str("-")?,
@@ -60,8 +76,10 @@ mod tests {
         for (context, kept) in
             [(Some(context), vec![TraceId(u128::MAX), TraceId(1)]), (None, vec![])]
         {
-            let header = Header { from_store: 3, is_read: context.is_some(), context, kept };
-            assert_eq!(Header::parse(&header.to_string()), Some(header));
+            for origin in [Origin::Read, Origin::Write, Origin::None] {
+                let header = Header { from_store: 3, origin, context, kept: kept.clone() };
+                assert_eq!(Header::parse(&header.to_string()), Some(header));
+            }
         }
     }
 

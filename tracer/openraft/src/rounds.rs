@@ -1,9 +1,11 @@
 //! Assigns heartbeat RPCs to the reads that wait for them.
 //!
-//! openraft sends one empty `AppendEntries` to each voter for each read, in the order of the reads,
+//! openraft 0.9 sends one empty `AppendEntries` to each voter for each read, in the order of the reads,
 //! but from tasks that know nothing of the caller. So each empty RPC is assigned to the oldest waiting
 //! read that has none to that voter yet. A periodic heartbeat may take the place of the read's own
 //! RPC. It uses the same link at the same time, so the verdict is the same.
+//!
+//! In openraft 0.10, reads share their RPCs, so each one is assigned to all those reads.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -31,12 +33,11 @@ impl Rounds {
         self.waiting.remove(&sequence);
     }
 
-    /// Returns the read that a heartbeat to `voter` confirms, if any waits for one.
-    pub(crate) fn assign(&mut self, voter: u64) -> Option<TraceContext> {
+    /// Returns the reads that an RPC to `voter` confirms: the oldest `max` that wait for one.
+    pub(crate) fn assign(&mut self, voter: u64, max: usize) -> Vec<TraceContext> {
         let unassigned = self.unassigned.entry(voter).or_default();
-        let (sequence, read) = self.waiting.range(*unassigned..).next()?;
-        *unassigned = sequence + 1;
-        Some(*read)
+        let reads = self.waiting.range(*unassigned..).take(max);
+        reads.inspect(|(sequence, _)| *unassigned = *sequence + 1).map(|(_, read)| *read).collect()
     }
 }
 
@@ -53,8 +54,9 @@ mod tests {
             rounds.start(TraceContext { trace_id: TraceId(id), span_id: SpanId(1), flags: 1 })
         });
         rounds.finish(cancelled);
-        let assigned =
-            [2, 3, 2, 2, 3].map(|voter| rounds.assign(voter).map(|read| read.trace_id.0));
+        let assigned = [2, 3, 2, 2, 3]
+            .map(|voter| rounds.assign(voter, 1).first().map(|read| read.trace_id.0));
         assert_eq!(assigned, [Some(1), Some(1), Some(3), None, Some(3)]);
+        assert_eq!([4, 4].map(|voter| rounds.assign(voter, usize::MAX).len()), [2, 0]);
     }
 }

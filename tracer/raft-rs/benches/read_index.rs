@@ -1,5 +1,5 @@
-//! The throughput cost of the adapter and the flight recorder for ReadIndex reads, as a ratio against
-//! plain raft-rs in the same run.
+//! The throughput cost of the adapter and the flight recorder for ReadIndex reads and for writes, as a
+//! ratio against plain raft-rs in the same run.
 //!
 //! Three nodes run on one thread, so the time is the CPU time of the whole group. Their messages pass
 //! through loopback UDP sockets, or through memory, which is the upper bound of the relative cost.
@@ -17,20 +17,21 @@ use protobuf::Message as _;
 use raft::eraftpb::Message;
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
-use raftlens_raft_rs::{ReadAttempt, TracedNode};
+use raftlens_raft_rs::{ReadAttempt, TracedNode, WriteAttempt};
 use raftlens_record::recorder::FlightRecorder;
 
 const ROUNDS: usize = 21;
-const READS_PER_ROUND: u64 = if cfg!(debug_assertions) { 100 } else { 5_000 };
+const REQUESTS_PER_ROUND: u64 = if cfg!(debug_assertions) { 100 } else { 5_000 };
 
 struct Group {
     nodes: Vec<TracedNode<MemStorage>>,
     /// If false, only the wrapped `RawNode`s are called.
     is_traced: bool,
-    /// One in this many reads is traced.
+    /// One in this many requests is traced.
     sampling: u64,
     sockets: Option<Vec<(UdpSocket, SocketAddr)>>,
     in_flight: VecDeque<(usize, Vec<u8>)>,
+    /// The confirmed reads and the entries that the leader has committed.
     confirmed: u64,
 }
 
@@ -70,7 +71,13 @@ impl Group {
         node.store().wl().append(ready.entries()).unwrap();
         let mut messages = ready.take_messages();
         messages.extend(ready.take_persisted_messages());
-        messages.extend(node.advance(ready).take_messages());
+        let committed = ready.committed_entries().len();
+        let mut light =
+            if self.is_traced { node.advance(ready) } else { RawNode::advance(node, ready) };
+        if at == 0 {
+            self.confirmed += (committed + light.committed_entries().len()) as u64;
+        }
+        messages.extend(light.take_messages());
         for message in messages {
             let message = if self.is_traced { node.outgoing(message) } else { message };
             self.in_flight.push_back((message.to as usize - 1, message.write_to_bytes().unwrap()));
@@ -91,12 +98,17 @@ impl Group {
         }
     }
 
-    /// Returns the time per read in nanoseconds.
-    fn round(&mut self) -> f64 {
-        let (start, expected) = (Instant::now(), self.confirmed + READS_PER_ROUND);
-        for _ in 0..READS_PER_ROUND {
+    /// Returns the time per request in nanoseconds.
+    fn round(&mut self, is_write: bool) -> f64 {
+        let (start, expected) = (Instant::now(), self.confirmed + REQUESTS_PER_ROUND);
+        for _ in 0..REQUESTS_PER_ROUND {
             let context = self.confirmed.to_be_bytes().to_vec();
-            if self.is_traced {
+            if is_write && self.is_traced && self.confirmed.is_multiple_of(self.sampling) {
+                let attempt = tracing::info_span!("raft.write").in_scope(WriteAttempt::start);
+                self.nodes[0].propose_traced(Vec::new(), context, attempt).unwrap();
+            } else if is_write {
+                self.nodes[0].propose(Vec::new(), context).unwrap();
+            } else if self.is_traced {
                 let attempt = match self.confirmed % self.sampling {
                     0 => tracing::info_span!("raft.read").in_scope(ReadAttempt::start),
                     _ => ReadAttempt::untraced(),
@@ -108,22 +120,25 @@ impl Group {
             self.settle();
         }
         assert_eq!(self.confirmed, expected);
-        start.elapsed().as_nanos() as f64 / READS_PER_ROUND as f64
+        start.elapsed().as_nanos() as f64 / REQUESTS_PER_ROUND as f64
     }
 }
 
 fn main() {
     tracing::subscriber::set_global_default(FlightRecorder::builder().build()).unwrap();
     let cases = [("loopback UDP", true, 1), ("loopback UDP", true, 32), ("memory", false, 1)];
-    for (transport, has_sockets, sampling) in cases {
+    let cases = ["read", "write"].into_iter().flat_map(|kind| cases.map(|case| (kind, case)));
+    for (kind, (transport, has_sockets, sampling)) in cases {
+        let is_write = kind == "write";
         let (mut plain, mut traced) =
             (Group::new(None, has_sockets), Group::new(Some(sampling), has_sockets));
-        let mut rounds: Vec<_> = (0..ROUNDS).map(|_| (plain.round(), traced.round())).collect();
+        let mut rounds: Vec<_> =
+            (0..ROUNDS).map(|_| (plain.round(is_write), traced.round(is_write))).collect();
         rounds.sort_by(|a, b| (a.0 / a.1).total_cmp(&(b.0 / b.1)));
         let (plain_ns, traced_ns) = rounds[ROUNDS / 2];
         let ratio = plain_ns / traced_ns;
         println!(
-            "{transport}, 1 in {sampling} traced: {plain_ns:.0} ns -> {traced_ns:.0} ns per read, throughput ratio {ratio:.3}"
+            "{transport}, 1 in {sampling} traced: {plain_ns:.0} ns -> {traced_ns:.0} ns per {kind}, throughput ratio {ratio:.3}"
         );
     }
 }

@@ -21,7 +21,7 @@ pub struct ApplyTracer {
 #[derive(Debug)]
 struct Progress {
     applied: u64,
-    /// The read index and span of each waiting read, ordered by index.
+    /// The read index and span of each waiting read or write, ordered by index.
     waits: VecDeque<(u64, Span)>,
 }
 
@@ -65,14 +65,14 @@ impl ApplyTracer {
         drop(ended);
     }
 
-    /// Opens an apply wait below `read`, unless `index` is already applied.
-    pub(crate) fn wait_for(&self, read: &Span, index: u64) {
+    /// Opens an apply wait below `request`, unless `index` is already applied.
+    pub(crate) fn wait_for(&self, request: &Span, index: u64) {
         let mut progress = self.progress();
         if progress.applied >= index {
             return;
         }
         let span = info_span!(
-            parent: read,
+            parent: request,
             "raft.apply_wait",
             read.index = attribute(index),
             raft.applied_index = attribute(progress.applied),

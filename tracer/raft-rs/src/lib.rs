@@ -1,14 +1,17 @@
-//! Traces the reads of a raft-rs store, so that `raftlens slow` can explain the slow ones.
+//! Traces the reads and writes of a raft-rs store, so that `raftlens slow` can explain the slow
+//! ones.
 //!
 //! [`TracedNode`] wraps a [`RawNode`](raft::RawNode) and records the spans of the raftlens span
-//! convention with `tracing`. A host makes five changes:
+//! convention with `tracing`. A host makes six changes:
 //!
 //! 1. Wrap the node: [`TracedNode::new`].
 //! 2. Put a span `raft.read` around each read, and pass a [`ReadAttempt`] from there to
 //!    [`TracedNode::read_index`].
-//! 3. Pass outgoing messages through [`TracedNode::outgoing`].
-//! 4. Append to the log in [`TracedNode::persist_span`].
-//! 5. Apply entries under [`ApplyTracer::apply`].
+//! 3. Put a span `raft.write` around each write, and pass a [`WriteAttempt`] from there to
+//!    [`TracedNode::propose_traced`].
+//! 4. Pass outgoing messages through [`TracedNode::outgoing`].
+//! 5. Append to the log in [`TracedNode::persist_span`].
+//! 6. Apply entries under [`ApplyTracer::apply`].
 //!
 //! ```
 //! use raft::{Config, RawNode, storage::MemStorage};
@@ -38,7 +41,7 @@
 //! # Ok::<(), raft::Error>(())
 //! ```
 //!
-//! Trace context travels in fields of heartbeat and ReadIndex messages that raft-rs ignores, so the
+//! Trace context travels in fields of the messages that raft-rs ignores, so the
 //! transport does not change, and traced and untraced nodes can share a group. With the flight
 //! recorder, heartbeats also carry the ids of kept traces, and every node keeps its part of them.
 //!
@@ -50,10 +53,12 @@ mod envelope;
 mod node;
 mod read;
 mod stall;
+mod write;
 
 pub use apply::{ApplyGuard, ApplyTracer};
 pub use node::TracedNode;
 pub use read::ReadAttempt;
+pub use write::WriteAttempt;
 
 /// Converts an id, an index or a duration to the signed integer of a span attribute.
 fn attribute(number: impl TryInto<i64>) -> i64 {

@@ -1,4 +1,4 @@
-//! The wrapper around `RawNode`, which follows each read through its Raft messages.
+//! The wrapper around `RawNode`, which follows each read and write through its Raft messages.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
@@ -7,27 +7,26 @@ use std::time::{Duration, Instant};
 
 use foldhash::fast::RandomState;
 use raft::eraftpb::{Message, MessageType};
-use raft::{INVALID_ID, RawNode, Ready, StateRole, Storage};
+use raft::{INVALID_ID, LightReady, RawNode, Ready, StateRole, Storage};
 use raftlens_record::TraceContext;
 use raftlens_record::recorder::FlightRecorder;
+use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls};
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::attribute;
-use crate::envelope::{Envelope, is_heartbeat, request_context};
+use crate::envelope::{Envelope, is_append, is_heartbeat, request_context};
 use crate::read::{ContextPrefix, ReadAttempt};
 use crate::stall::{self, StallDetector};
+use crate::write::{WriteAttempt, Writes};
 
 /// Maximum number of reads in flight that are traced.
 const MAX_READS: usize = 65_536;
 /// Maximum number of kept trace ids per message: 1 KiB.
 const MAX_KEPT_IDS: usize = 64;
-/// After a stall, all traces are kept for a quarter of its length, up to this limit. Requests that
-/// waited in a socket during the stall are served then, and look fast to this process.
-const MAX_KEEP_AFTER_STALL: Duration = Duration::from_millis(100);
 
-/// A [`RawNode`] that traces reads. It dereferences to the node, and replaces its methods `tick`,
-/// `step`, `read_index` and `ready`.
+/// A [`RawNode`] that traces reads and writes. It dereferences to the node, and replaces the methods
+/// that it has to observe.
 pub struct TracedNode<T: Storage> {
     node: RawNode<T>,
     group_id: Option<i64>,
@@ -35,6 +34,8 @@ pub struct TracedNode<T: Storage> {
     store_ids: Option<Box<dyn Fn(u64) -> u64 + Send + Sync>>,
     /// The reads that this node takes part in, by the hash of their request context.
     reads: HashMap<u64, Read, RandomState>,
+    writes: Writes,
+    stall_threshold: Duration,
     /// The term and leader at the last call.
     epoch: (u64, u64),
     ticks: u64,
@@ -66,6 +67,8 @@ impl<T: Storage> TracedNode<T> {
             group_id: None,
             store_ids: None,
             reads: HashMap::default(),
+            writes: Writes::default(),
+            stall_threshold: DEFAULT_THRESHOLD,
             ticks: 0,
             stalls: StallDetector::default(),
             applier: None,
@@ -74,7 +77,7 @@ impl<T: Storage> TracedNode<T> {
         }
     }
 
-    /// Sets the `raft.region_id` of reads, for a store with several Raft groups.
+    /// Sets the `raft.region_id` of requests, for a store with several Raft groups.
     #[must_use]
     pub fn with_group_id(mut self, id: u64) -> Self {
         self.group_id = Some(attribute(id));
@@ -91,8 +94,26 @@ impl<T: Storage> TracedNode<T> {
         self
     }
 
-    /// Returns the tracer for the code that applies entries. From then on, reads record their apply
-    /// wait.
+    /// Sets the shortest stall that [`watch_runtime`](Self::watch_runtime) records; 5 ms by default.
+    /// Its timer fires twice in that time.
+    #[must_use]
+    pub fn with_stall_threshold(mut self, threshold: Duration) -> Self {
+        self.stall_threshold = threshold;
+        self
+    }
+
+    /// Records a span `raft.stall` whenever `sleep`, such as `tokio::time::sleep`, returns late. Spawn
+    /// it once per store, on the runtime of the Raft loop; it never returns. Without it, only stalls of
+    /// two [ticks](Self::tick) are found.
+    pub fn watch_runtime<F: Future, S: Fn(Duration) -> F>(
+        &self,
+        sleep: S,
+    ) -> impl Future<Output = ()> + use<T, F, S> {
+        record_stalls(self.store_id(), self.stall_threshold, sleep)
+    }
+
+    /// Returns the tracer for the code that applies entries. From then on, reads and writes record
+    /// their apply wait.
     pub fn apply_tracer(&mut self) -> ApplyTracer {
         let (store_id, applied) = (self.store_id(), self.node.raft.raft_log.applied);
         self.applier.get_or_insert_with(|| ApplyTracer::new(store_id, applied)).clone()
@@ -108,13 +129,14 @@ impl<T: Storage> TracedNode<T> {
             self.recorder = FlightRecorder::current();
         }
         if let Some(stall) = self.stalls.tick(self.store_id(), now) {
-            self.record_stall(stall);
+            record_stall(self.store_id(), stall, self.recorder.as_ref());
         }
         let has_ready = self.node.tick();
-        self.fail_reads_on_election();
+        self.fail_on_election();
         // raft-rs does not resend a lost ReadIndex message, and an election takes at most this long.
         let expired = self.ticks.saturating_sub(2 * self.node.raft.election_timeout() as u64);
         self.fail_reads("deadline_exceeded", |read| read.updated.1 < expired);
+        self.writes.expire(expired);
         has_ready
     }
 
@@ -124,16 +146,10 @@ impl<T: Storage> TracedNode<T> {
     /// [`step`](Self::step), or changes only the length of what follows an id of 8 to 16 bytes.
     pub fn read_index(&mut self, rctx: Vec<u8>, attempt: ReadAttempt) {
         let now = self.enter();
-        self.fail_reads_on_election();
+        self.fail_on_election();
+        self.record_dequeued(&attempt.span, now.saturating_duration_since(attempt.started));
         let raft = &self.node.raft;
         let is_leader = raft.state == StateRole::Leader;
-        tracing::record_all!(
-            attempt.span,
-            raft.store_id = self.store_id(),
-            raft.region_id = self.group_id,
-            raft.role = if is_leader { "leader" } else { "follower" },
-            wait.mailbox_ns = attribute(now.saturating_duration_since(attempt.started).as_nanos()),
-        );
         // raft-rs silently drops the request in the first two cases.
         if raft.leader_id == INVALID_ID {
             attempt.fail("no_leader");
@@ -149,7 +165,36 @@ impl<T: Storage> TracedNode<T> {
         self.node.read_index(rctx);
     }
 
-    /// Calls [`RawNode::step`], in a span `raft.step` if a traced read caused the message.
+    /// Calls [`RawNode::propose`], as the given attempt. A follower forwards the proposal and cannot
+    /// tell when it commits, so there the attempt covers only the queue wait.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`RawNode::propose`].
+    pub fn propose_traced(
+        &mut self,
+        context: Vec<u8>,
+        data: Vec<u8>,
+        attempt: WriteAttempt,
+    ) -> raft::Result<()> {
+        let now = self.enter();
+        self.fail_on_election();
+        self.record_dequeued(&attempt.span, now.saturating_duration_since(attempt.started));
+        let result = self.node.propose(context, data);
+        let raft = &self.node.raft;
+        match result {
+            Ok(()) if raft.state == StateRole::Leader => {
+                self.writes.propose(raft.raft_log.last_index(), self.ticks, attempt);
+            }
+            Ok(()) => {}
+            Err(_) if raft.leader_id == INVALID_ID => attempt.fail("no_leader"),
+            Err(_) if raft.lead_transferee.is_some() => attempt.fail("leader_changed"),
+            Err(_) => attempt.fail("proposal_dropped"),
+        }
+        result
+    }
+
+    /// Calls [`RawNode::step`], in a span `raft.step` if a traced request caused the message.
     ///
     /// # Errors
     ///
@@ -163,17 +208,21 @@ impl<T: Storage> TracedNode<T> {
         let _span = envelope.map(|envelope| self.receive(&message, envelope, now));
         let ack = (message.get_msg_type() == MessageType::MsgHeartbeatResponse)
             .then(|| (message.from, self.node.raft.read_states.len()));
+        let voter =
+            (message.get_msg_type() == MessageType::MsgAppendResponse).then_some(message.from);
         let result = self.node.step(message);
         if let Some((voter, confirmed_before)) = ack {
             self.record_completing_voter(voter, confirmed_before);
         }
-        self.fail_reads_on_election();
+        self.fail_on_election();
+        self.end_committed_writes(voter);
         result
     }
 
     /// Calls [`RawNode::ready`], and ends the attempts that it confirms.
     pub fn ready(&mut self) -> Ready {
         self.note_installed_snapshot();
+        self.end_committed_writes(None);
         let ready = self.node.ready();
         if !ready.snapshot().is_empty() {
             self.snapshot_index = Some(ready.snapshot().get_metadata().index);
@@ -190,9 +239,29 @@ impl<T: Storage> TracedNode<T> {
         ready
     }
 
+    /// Calls [`RawNode::advance`], and ends the attempts that the leader's own fsync commits.
+    pub fn advance(&mut self, ready: Ready) -> LightReady {
+        let light = self.node.advance(ready);
+        self.end_committed_writes(None);
+        light
+    }
+
+    /// Like [`advance`](Self::advance), for [`RawNode::advance_append`].
+    pub fn advance_append(&mut self, ready: Ready) -> LightReady {
+        let light = self.node.advance_append(ready);
+        self.end_committed_writes(None);
+        light
+    }
+
     /// Adds trace context to a message. Call it for every message, just before sending it.
     #[must_use]
     pub fn outgoing(&mut self, mut message: Message) -> Message {
+        if is_append(&message) {
+            if let Some(envelope) = self.writes.envelope(&message) {
+                envelope.attach(&mut message);
+            }
+            return message;
+        }
         let Some(key) = request_context(&message).map(|rctx| self.key(rctx)) else {
             return message;
         };
@@ -255,13 +324,23 @@ impl<T: Storage> TracedNode<T> {
         now
     }
 
-    fn record_stall(&self, stall: Duration) {
-        let (store_id, stall_ns) = (self.store_id(), attribute(stall.as_nanos()));
-        let span = info_span!(parent: None, "raft.stall", raft.store_id = store_id, wait.mailbox_ns = stall_ns);
-        if let Some(recorder) = &self.recorder {
-            recorder.keep(&span);
-            recorder.keep_all_for(MAX_KEEP_AFTER_STALL.min(stall / 4));
-        }
+    /// Records the node and the queue wait on the span of an attempt.
+    fn record_dequeued(&self, span: &Span, queued: Duration) {
+        let is_leader = self.node.raft.state == StateRole::Leader;
+        tracing::record_all!(
+            span,
+            raft.store_id = self.store_id(),
+            raft.region_id = self.group_id,
+            raft.role = if is_leader { "leader" } else { "follower" },
+            wait.mailbox_ns = attribute(queued.as_nanos()),
+        );
+    }
+
+    /// Ends the attempts of the writes that are committed, by the ack of `voter` if there is one.
+    fn end_committed_writes(&mut self, voter: Option<u64>) {
+        let store_ids = self.store_ids.as_ref();
+        let store = || voter.map(|id| attribute(store_ids.map_or(id, |store_of| store_of(id))));
+        self.writes.commit(self.node.raft.raft_log.committed, store, self.applier.as_ref());
     }
 
     /// Ends the apply waits that a snapshot covers, once the host has advanced the node past it.
@@ -303,13 +382,13 @@ impl<T: Storage> TracedNode<T> {
             let local = self.store_of(self.node.raft.id);
             recorder.keep_traces_from_peer(local, sender, &envelope.kept);
         }
-        let (Some(cause), Some(rctx)) = (envelope.context, request_context(message)) else {
-            return Span::none();
-        };
+        let Some(cause) = envelope.context else { return Span::none() };
         let (kind, is_request) = match message.get_msg_type() {
             MessageType::MsgHeartbeat => ("heartbeat", true),
             MessageType::MsgHeartbeatResponse => ("heartbeat_response", false),
             MessageType::MsgReadIndex => ("read_index", true),
+            MessageType::MsgAppend => ("append", true),
+            MessageType::MsgAppendResponse => ("append_response", false),
             _ => ("read_index_response", false),
         };
         let span = info_span!(
@@ -321,10 +400,16 @@ impl<T: Storage> TracedNode<T> {
             message.kept_ns = (envelope.delay_ns > 0).then(|| attribute(envelope.delay_ns)),
         );
         TraceContext::follow(&span, cause, "message");
-        let (key, updated) = (self.key(rctx), (now, self.ticks));
-        let has_room = self.reads.len() < MAX_READS;
         // A node that records nothing passes the sender's context on.
         let context = || TraceContext::of(&span).or(Some(cause));
+        let Some(rctx) = request_context(message) else {
+            if let Some(context) = is_request.then(context).flatten() {
+                self.writes.receive(message, context, now);
+            }
+            return span;
+        };
+        let (key, updated) = (self.key(rctx), (now, self.ticks));
+        let has_room = self.reads.len() < MAX_READS;
         match self.reads.get_mut(&key) {
             Some(read) => (read.context, read.updated) = (context(), updated),
             None if is_request && has_room => {
@@ -349,10 +434,11 @@ impl<T: Storage> TracedNode<T> {
     }
 
     /// Ends the attempts that raft-rs has discarded because the term or the leader changed.
-    fn fail_reads_on_election(&mut self) {
+    fn fail_on_election(&mut self) {
         let epoch = (self.node.raft.term, self.node.raft.leader_id);
         if std::mem::replace(&mut self.epoch, epoch) != epoch {
             self.fail_reads("leader_changed", |read| read.attempt.is_some());
+            self.writes.fail_on_election();
         }
     }
 

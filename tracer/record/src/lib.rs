@@ -59,6 +59,9 @@ mod renamed;
 mod resource_variables;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+#[cfg(feature = "recorder")]
+#[doc(hidden)]
+pub mod stall;
 #[cfg(feature = "tower")]
 pub mod tower;
 #[cfg(any(feature = "otel", feature = "recorder"))]

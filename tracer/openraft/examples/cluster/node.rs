@@ -1,9 +1,8 @@
-//! One store: its RPCs and its reads. The lines marked `raftlens` are the tracing.
+//! One store: its RPCs, reads and writes. The lines marked `raftlens` are the tracing.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::io::{self, Cursor};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use anyhow::Result;
 use openraft::error::{InstallSnapshotError, NetworkError, RPCError, RaftError};
@@ -15,12 +14,12 @@ use openraft::raft::{
 use openraft::{
     BasicNode, Config, LogIdOptionExt as _, RaftNetwork, RaftNetworkFactory, SnapshotPolicy,
 };
-use raftlens_openraft::Tracer;
+pub(crate) use raftlens_openraft::Tracer;
 use serde::{Deserialize, Serialize};
-use tokio::sync::oneshot;
 
 use crate::fault::DELAY;
 use crate::harness::{GET, Network, PUT, RAFT};
+use crate::rpc::Rpc;
 use crate::storage::{Log, StateMachine};
 
 openraft::declare_raft_types!(pub(crate) Types);
@@ -29,7 +28,7 @@ type Raft = openraft::Raft<Types>;
 type RpcError<E = RaftError<u64>> = RPCError<u64, BasicNode, E>;
 
 #[derive(Serialize, Deserialize)]
-enum Body {
+pub(crate) enum Body {
     Append(AppendEntriesRequest<Types>, String),
     Vote(VoteRequest<u64>),
     ReadIndex(String),
@@ -38,35 +37,7 @@ enum Body {
     Index(Option<u64>),
 }
 
-/// RPCs over datagrams. Each has its sender, the id of the call, and a body.
-#[derive(Clone)]
-struct Rpc {
-    network: Network,
-    tracer: Tracer,
-    calls: Arc<Mutex<HashMap<u64, oneshot::Sender<Body>>>>,
-    next_call: Arc<AtomicU64>,
-}
-
 impl Rpc {
-    fn calls(&self) -> MutexGuard<'_, HashMap<u64, oneshot::Sender<Body>>> {
-        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn send(&self, peer: u64, call: u64, body: &Body) -> io::Result<()> {
-        self.network.send(peer, &serde_json::to_vec(&(self.network.id, call, body))?);
-        Ok(())
-    }
-
-    async fn call(&self, peer: u64, request: Body) -> Result<Body, RpcError> {
-        let call = self.next_call.fetch_add(1, Ordering::Relaxed);
-        let (respond, response) = oneshot::channel();
-        self.calls().insert(call, respond);
-        self.send(peer, call, &request).map_err(|error| NetworkError::new(&error))?;
-        let response = tokio::time::timeout(DELAY * 4, response).await;
-        self.calls().remove(&call);
-        response.ok().and_then(Result::ok).ok_or_else(|| network_error("no response").into())
-    }
-
     async fn handle(self, raft: Raft, datagram: Vec<u8>) -> Result<()> {
         let (peer, call, body) = serde_json::from_slice(&datagram)?;
         let response = match body {
@@ -79,8 +50,7 @@ impl Rpc {
                 Body::Index(log_ids.ok().and_then(|(read, _)| read.index()))
             }
             response => {
-                // The caller may have timed out.
-                let _ = self.calls().remove(&call).map(|respond| respond.send(response));
+                self.complete(call, response);
                 return Ok(());
             }
         };
@@ -93,7 +63,7 @@ fn network_error(reason: &str) -> NetworkError {
 }
 
 /// The RPC client for one peer.
-struct Peer(Rpc, u64);
+pub(crate) struct Peer(Rpc, u64);
 
 impl RaftNetworkFactory<Types> for Rpc {
     type Network = Peer;
@@ -110,12 +80,13 @@ impl RaftNetwork<Types> for Peer {
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RpcError> {
         let Peer(rpc, peer) = &*self;
-        let send = |request, header| rpc.call(*peer, Body::Append(request, header));
-        let call = rpc.tracer.append_entries_rpc(*peer, request, send); // raftlens
-        match call.await? {
-            Body::Appended(response) => Ok(response),
-            _ => Err(network_error("unexpected response").into()),
-        }
+        let send = |request, header| async move {
+            match rpc.call(*peer, Body::Append(request, header)).await {
+                Some(Body::Appended(response)) => Ok(response),
+                _ => Err(network_error("no response").into()),
+            }
+        };
+        rpc.tracer.append_entries_rpc(*peer, request, send).await // raftlens
     }
 
     async fn vote(
@@ -123,9 +94,9 @@ impl RaftNetwork<Types> for Peer {
         request: VoteRequest<u64>,
         _: RPCOption,
     ) -> Result<VoteResponse<u64>, RpcError> {
-        match self.0.call(self.1, Body::Vote(request)).await? {
-            Body::Voted(response) => Ok(response),
-            _ => Err(network_error("unexpected response").into()),
+        match self.0.call(self.1, Body::Vote(request)).await {
+            Some(Body::Voted(response)) => Ok(response),
+            _ => Err(network_error("no response").into()),
         }
     }
 
@@ -147,7 +118,7 @@ async fn read(raft: Raft, rpc: Rpc) -> Option<()> {
             let rpc = &rpc;
             let ask = |header| async move {
                 match rpc.call(leader, Body::ReadIndex(header)).await {
-                    Ok(Body::Index(Some(index))) => Ok(index),
+                    Some(Body::Index(Some(index))) => Ok(index),
                     _ => Err(()),
                 }
             };
@@ -166,9 +137,16 @@ async fn read(raft: Raft, rpc: Rpc) -> Option<()> {
     None
 }
 
+/// Serves one write, on the leader.
+#[tracing::instrument(name = "raft.write", skip_all)] // raftlens
+async fn write(raft: Raft, tracer: Tracer) -> Option<()> {
+    tracer.client_write(&raft, String::new()).await.ok().map(drop) // raftlens
+}
+
 pub(crate) async fn run(network: Network) -> Result<()> {
     let (id, faults) = (network.id, network.faults.clone());
     let tracer = Tracer::new(id); // raftlens
+    let tracer = tracer.with_stall_threshold(faults.stall_threshold()); // raftlens
     tokio::spawn(tracer.watch_runtime::<Types>()); // raftlens
     // A follower waits for the leader's lease, and then for its election timeout.
     let timeout_ms = u64::try_from(faults.election_timeout().as_millis())? / 2;
@@ -182,8 +160,7 @@ pub(crate) async fn run(network: Network) -> Result<()> {
     };
     let log = Log::new(tracer.clone(), faults.clone());
     let machine = StateMachine::new(tracer.clone(), faults);
-    let rpc =
-        Rpc { network: network.clone(), tracer, calls: Arc::default(), next_call: Arc::default() };
+    let rpc = Rpc::new(network.clone(), tracer);
     let raft = Raft::new(id, Arc::new(config.validate()?), rpc.clone(), log, machine).await?;
     if id == 1 {
         raft.initialize(BTreeMap::from([1, 2, 3].map(|id| (id, BasicNode::default())))).await?;
@@ -193,10 +170,8 @@ pub(crate) async fn run(network: Network) -> Result<()> {
         let raft = raft.clone();
         match tag {
             RAFT => drop(tokio::spawn(rpc.clone().handle(raft, body))),
-            PUT => {
-                drop(tokio::spawn(async move { raft.client_write(String::new()).await.is_ok() }))
-            }
-            GET => network.serve(&body, sender, read(raft, rpc.clone())),
+            PUT => network.serve(tag, &body, sender, write(raft, rpc.tracer.clone())),
+            GET => network.serve(tag, &body, sender, read(raft, rpc.clone())),
             _ => {}
         }
     }

@@ -29,7 +29,7 @@ use crate::fault::{DELAY, FAULTS, Fault, Injector};
 pub(crate) const RAFT: u8 = b'R';
 /// A read; the body is its `traceparent`. The response is one byte: whether it succeeded.
 pub(crate) const GET: u8 = b'G';
-/// A write, which gets no response.
+/// A write, with the same body and response.
 pub(crate) const PUT: u8 = b'P';
 /// Arms the fault.
 const START: u8 = b'S';
@@ -37,9 +37,10 @@ const START: u8 = b'S';
 /// The id of the client process; the stores are 1 to 3.
 const CLIENT: u64 = 0;
 const LOAD_TIME: Duration = Duration::from_millis(4_500);
+const SHORT_LOAD_TIME: Duration = Duration::from_millis(3_000);
 /// The flight recorders keep traces from this latency on.
 const KEPT: Duration = Duration::from_millis(100);
-/// A read counts as affected by the fault from this latency on, as its client measures it.
+/// A request counts as affected by the fault from this latency on, as its client measures it.
 pub(crate) const AFFECTED: Duration = Duration::from_millis(120);
 /// The limit for anything that should take moments.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -52,6 +53,17 @@ pub(crate) struct Run {
     pub(crate) fault: Fault,
     pub(crate) directory: PathBuf,
     pub(crate) has_recorder: bool,
+    /// The delay of a short fault, which also gets a higher load.
+    pub(crate) short: Option<Duration>,
+}
+
+/// A request, as the client measured it.
+#[derive(Clone, Copy)]
+pub(crate) struct Request {
+    pub(crate) is_write: bool,
+    #[cfg_attr(not(test), allow(dead_code, reason = "the tests look up its verdict"))]
+    pub(crate) trace: TraceId,
+    pub(crate) latency: Duration,
 }
 
 /// A store's connection to the cluster.
@@ -90,23 +102,27 @@ impl Network {
         }
     }
 
-    /// Runs `read` in a server span that continues the client's trace, and responds.
-    /// A read without a `traceparent` is not traced.
+    /// Runs `request` in a server span that continues the client's trace, and responds.
+    /// A request without a `traceparent` is not traced.
     pub(crate) fn serve(
         &self,
+        tag: u8,
         traceparent: &[u8],
         client: SocketAddr,
-        read: impl Future<Output = Option<()>> + Send + 'static,
+        request: impl Future<Output = Option<()>> + Send + 'static,
     ) {
         let parent = String::from_utf8_lossy(traceparent).parse();
         let socket = Arc::clone(&self.socket);
         tokio::spawn(async move {
             let result = if let Ok(parent) = parent {
-                let span = info_span!(parent: None, "get", otel.kind = "server");
+                let span = match tag {
+                    GET => info_span!(parent: None, "get", otel.kind = "server"),
+                    _ => info_span!(parent: None, "put", otel.kind = "server"),
+                };
                 TraceContext::continue_from(&span, parent);
-                read.instrument(span).await
+                request.instrument(span).await
             } else {
-                read.with_subscriber(NoSubscriber::new()).await
+                request.with_subscriber(NoSubscriber::new()).await
             };
             socket.send_to(&[u8::from(result.is_some())], client).await
         });
@@ -118,10 +134,13 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
     let Ok(role) = env::var(ROLE_VARIABLE) else {
         let arguments: Vec<String> = env::args().skip(1).collect();
         let run = Run::parse(&arguments.iter().map(String::as_str).collect::<Vec<_>>())?;
-        let latencies = run.start(&[])?;
-        let affected = latencies.iter().filter(|(_, latency)| *latency >= AFFECTED).count();
-        let reads = latencies.len();
-        return Ok(writeln!(io::stdout(), "{reads} reads, {affected} of {AFFECTED:?} or more")?);
+        let (requests, limit) = (run.start(&[])?, run.short.map_or(AFFECTED, |delay| delay / 2));
+        for (kind, is_write) in [("reads", false), ("writes", true)] {
+            let all = || requests.iter().filter(|request| request.is_write == is_write);
+            let affected = all().filter(|request| request.latency >= limit).count();
+            writeln!(io::stdout(), "{} {kind}, {affected} of {limit:?} or more", all().count())?;
+        }
+        return Ok(());
     };
     let lines: Vec<&str> = role.lines().collect();
     let (id, arguments) = lines.split_first().context(ROLE_VARIABLE)?;
@@ -136,8 +155,9 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
     runtime.block_on(async {
         let network = run.connect(id).await?;
         tokio::spawn(network.faults.clone().housekeeping());
-        let work =
-            async { if id == CLIENT { load(network, reader).await } else { store(network).await } };
+        let work = async {
+            if id == CLIENT { load(network, reader, &run).await } else { store(network).await }
+        };
         tokio::select! {
             result = work => result,
             _ = stopped => Ok(()),
@@ -151,22 +171,30 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
 impl Run {
     fn parse(arguments: &[&str]) -> Result<Run> {
         let names = FAULTS.map(|(name, _)| name).join("|");
-        let usage = format!("usage: cluster {names} DIRECTORY [recorder]");
+        let usage = format!("usage: cluster {names} DIRECTORY [recorder] [MILLISECONDS]");
         let [fault, directory, mode @ ..] = arguments else { bail!(usage) };
-        ensure!(matches!(mode, [] | ["recorder"]), usage);
+        let (has_recorder, short) = match mode {
+            ["recorder", short @ ..] => (true, short),
+            short => (false, short),
+        };
+        let short = match short {
+            [] => None,
+            [ms] => Some(Duration::from_millis(ms.parse().context(usage.clone())?)),
+            _ => bail!(usage),
+        };
         let (_, fault) = FAULTS.into_iter().find(|(name, _)| name == fault).context(usage)?;
-        Ok(Run { fault, directory: directory.into(), has_recorder: !mode.is_empty() })
+        Ok(Run { fault, directory: directory.into(), has_recorder, short })
     }
 
     /// Starts the processes with `arguments`, and waits until they have written their traces.
-    /// Returns the latency of each read, as the client measured it.
-    pub(crate) fn start(&self, arguments: &[&str]) -> Result<Vec<(TraceId, Duration)>> {
+    pub(crate) fn start(&self, arguments: &[&str]) -> Result<Vec<Request>> {
         fs::create_dir_all(&self.directory)?;
         let remove_ports = || (1..=3).for_each(|id| drop(fs::remove_file(self.port_file(id))));
         remove_ports();
         let (fault, _) =
             FAULTS.into_iter().find(|(_, fault)| *fault == self.fault).context("no name")?;
-        let mode = if self.has_recorder { "recorder" } else { "" };
+        let mut mode = if self.has_recorder { "recorder\n" } else { "" }.to_owned();
+        mode.extend(self.short.map(|delay| delay.as_millis().to_string()));
         let spawn = |id| -> Result<Child> {
             let role = format!("{id}\n{fault}\n{}\n{mode}", self.directory.display());
             let mut command = Command::new(env::current_exe()?);
@@ -188,9 +216,12 @@ impl Run {
         ensure!(has_succeeded, "a process of the cluster failed");
         // In a test, the test harness prints lines too.
         let latency = |line: &str| {
-            let (trace, micros) = line.rsplit_once("latency ")?.1.split_once(' ')?;
-            let trace = TraceId(u128::from_str_radix(trace, 16).ok()?);
-            Some((trace, Duration::from_micros(micros.parse().ok()?)))
+            let mut fields = line.rsplit_once("latency ")?.1.split(' ');
+            Some(Request {
+                is_write: fields.next()?.parse() == Ok(PUT),
+                trace: TraceId(u128::from_str_radix(fields.next()?, 16).ok()?),
+                latency: Duration::from_micros(fields.next()?.parse().ok()?),
+            })
         };
         Ok(report.lines().filter_map(latency).collect())
     }
@@ -206,7 +237,8 @@ impl Run {
         if !self.has_recorder {
             return Ok(init.install()?);
         }
-        Ok(init.recorder(FlightRecorder::builder().keep_all_slower_than(KEPT)).install()?.1)
+        let kept = self.short.map_or(KEPT, |delay| delay / 3);
+        Ok(init.recorder(FlightRecorder::builder().keep_all_slower_than(kept)).install()?.1)
     }
 
     /// Binds a port, publishes it, and waits for those of all stores.
@@ -219,7 +251,8 @@ impl Run {
         let deadline = Instant::now() + PATIENCE;
         while Instant::now() < deadline {
             if let Some(stores) = (1..=3).map(|store| read(&self.port_file(store))).collect() {
-                return Ok(Network { id, faults: Injector::new(self.fault, id), socket, stores });
+                let faults = Injector::new(self.fault, id, self.short);
+                return Ok(Network { id, faults, socket, stores });
             }
             sleep(Duration::from_millis(10)).await;
         }
@@ -228,46 +261,50 @@ impl Run {
 }
 
 /// Sends reads and writes at a fixed rate, whether or not earlier ones have finished. Prints the
-/// trace id and the latency of each read, in microseconds.
-async fn load(network: Network, reader: usize) -> Result<()> {
+/// tag, the trace id and the latency of each, in microseconds.
+async fn load(network: Network, reader: usize, run: &Run) -> Result<()> {
     let store = network.stores[reader - 1];
     // Untraced reads wait for the first election.
     let deadline = Instant::now() + PATIENCE;
-    while !get(store, Span::none()).await? {
+    while !call(store, GET, Span::none()).await? {
         ensure!(Instant::now() < deadline, "no leader was elected");
         sleep(Duration::from_millis(30)).await;
     }
     for store in &network.stores {
         network.socket.send_to(&[START], store).await?;
     }
-    let (end, mut reads) = (Instant::now() + LOAD_TIME, Vec::new());
+    let (time, pause_ms) = run.short.map_or((LOAD_TIME, 30), |_| (SHORT_LOAD_TIME, 9));
+    let (end, mut requests) = (Instant::now() + time, Vec::new());
     while Instant::now() < end {
-        let span = info_span!("kv_get", otel.kind = "client");
-        let trace = TraceContext::of(&span).context("the read is not traced")?.trace_id;
+        let (tag, span) = match requests.len() % 4 {
+            3 => (PUT, info_span!("kv_put", otel.kind = "client")),
+            _ => (GET, info_span!("kv_get", otel.kind = "client")),
+        };
+        let trace = TraceContext::of(&span).context("the request is not traced")?.trace_id;
         let started = Instant::now();
-        reads.push(tokio::spawn(async move {
-            get(store, span).await.map(|_| (trace, started.elapsed()))
+        requests.push(tokio::spawn(async move {
+            call(store, tag, span).await.map(|_| (tag, trace, started.elapsed()))
         }));
-        if reads.len() % 3 == 0 {
-            network.socket.send_to(&[PUT], store).await?;
+        // Every third read starts together with a write.
+        if requests.len() % 4 != 3 {
+            sleep(Duration::from_millis(pause_ms)).await;
         }
-        sleep(Duration::from_millis(30)).await;
     }
-    for read in reads {
-        let (trace, latency) = read.await??;
-        writeln!(io::stdout(), "latency {trace} {}", latency.as_micros())?;
+    for request in requests {
+        let (tag, trace, latency) = request.await??;
+        writeln!(io::stdout(), "latency {tag} {trace} {}", latency.as_micros())?;
     }
     // Let the last heartbeats and kept trace ids arrive.
-    sleep(DELAY).await;
+    sleep(run.short.map_or(DELAY, |_| DELAY / 4)).await;
     Ok(())
 }
 
-/// Reads in `span`, and returns whether the read succeeded.
-async fn get(store: SocketAddr, span: Span) -> Result<bool> {
+/// Sends a request in `span`, and returns whether it succeeded.
+async fn call(store: SocketAddr, tag: u8, span: Span) -> Result<bool> {
     let traceparent = TraceContext::of(&span).map(|context| context.to_string());
     let socket = UdpSocket::bind("127.0.0.1:0").await?;
-    socket.send_to(&[&[GET], traceparent.unwrap_or_default().as_bytes()].concat(), store).await?;
+    socket.send_to(&[&[tag], traceparent.unwrap_or_default().as_bytes()].concat(), store).await?;
     let mut response = [0];
-    timeout(PATIENCE, socket.recv(&mut response)).await.context("a read got no response")??;
+    timeout(PATIENCE, socket.recv(&mut response)).await.context("a request got no response")??;
     Ok(response == [1])
 }

@@ -5,9 +5,10 @@
 //! raftlens slow out
 //! ```
 //!
-//! The faults are `none`, `slow-link`, `slow-disk`, `slow-apply`, `blocked-leader`, `blocked-voter`
-//! and `election`. With `recorder` as third argument, the processes use the flight recorder instead
-//! of recording every span. With `OTEL_EXPORTER_OTLP_ENDPOINT` set, spans also go there.
+//! The faults are `none`, `slow-link`, `slow-disk`, `slow-leader-disk`, `slow-apply`, `blocked-leader`,
+//! `blocked-voter`, `stall` and `election`. With `recorder` as third argument, the processes use the
+//! flight recorder instead of recording every span. A last argument shortens the fault from 600 to that
+//! many milliseconds. With `OTEL_EXPORTER_OTLP_ENDPOINT` set, spans also go there.
 //!
 //! `node.rs` is the store, and shows the adapter in use; `harness.rs` starts the processes.
 
@@ -16,58 +17,9 @@ mod harness;
 mod node;
 #[cfg(test)]
 mod scoring;
+#[cfg(test)]
+mod tests;
 
 fn main() -> anyhow::Result<()> {
     harness::main(node::run)
-}
-
-#[cfg(test)]
-mod tests {
-    use raftlens_tracer::explain::Cause;
-
-    use crate::fault::Fault;
-    use crate::scoring::{assert_no_finding, assert_verdict};
-
-    #[test]
-    #[ignore = "the other tests run it in their child processes"]
-    fn process() {
-        crate::main().unwrap();
-    }
-
-    #[test]
-    fn no_fault() {
-        assert_no_finding();
-    }
-
-    #[test]
-    fn slow_link() {
-        assert_verdict(Fault::SlowLink, Cause::QuorumNetwork, "store 1 -> store 2");
-    }
-
-    #[test]
-    fn slow_disk() {
-        assert_verdict(Fault::SlowDisk, Cause::DiskSync, "store 2");
-    }
-
-    #[test]
-    fn slow_apply() {
-        assert_verdict(Fault::SlowApply, Cause::ApplyLagLeader, "store 1");
-    }
-
-    #[test]
-    fn blocked_leader() {
-        let sentence = "store 1 blocked by `expire_sessions`";
-        assert_verdict(Fault::BlockedLeader, Cause::RuntimeStall, sentence);
-    }
-
-    #[test]
-    fn blocked_voter() {
-        let sentence = "store 2 blocked by `expire_sessions`";
-        assert_verdict(Fault::BlockedVoter, Cause::RuntimeStall, sentence);
-    }
-
-    #[test]
-    fn election() {
-        assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
-    }
 }

@@ -9,8 +9,8 @@ use anyhow::Result;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, Message};
 use raft::storage::MemStorage;
-use raft::{Config, RawNode};
-use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode};
+use raft::{Config, RawNode, StateRole};
+use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode, WriteAttempt};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
@@ -19,22 +19,37 @@ use crate::harness::{GET, Network, PUT, RAFT};
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// A request for a read index.
-type ReadRequest = (oneshot::Sender<u64>, ReadAttempt);
+/// A request to the Raft loop, which responds with the log index to wait for.
+enum Request {
+    Read(oneshot::Sender<u64>, ReadAttempt),
+    Write(oneshot::Sender<u64>, WriteAttempt),
+}
 
 /// Serves one linearizable read. raft-rs drops a ReadIndex request during an election, so it retries.
 #[tracing::instrument(name = "raft.read", skip_all)] // raftlens
 async fn read(
-    raft: mpsc::UnboundedSender<ReadRequest>,
+    raft: mpsc::UnboundedSender<Request>,
     mut applied: watch::Receiver<u64>,
 ) -> Option<()> {
     let index = loop {
         let (respond, response) = oneshot::channel();
-        raft.send((respond, ReadAttempt::start())).ok()?; // raftlens
+        raft.send(Request::Read(respond, ReadAttempt::start())).ok()?; // raftlens
         if let Ok(index) = timeout(DELAY * 5 / 2, response).await {
             break index.ok()?;
         }
     };
+    applied.wait_for(|applied| *applied >= index).await.ok().map(drop)
+}
+
+/// Serves one write, on the leader.
+#[tracing::instrument(name = "raft.write", skip_all)] // raftlens
+async fn write(
+    raft: mpsc::UnboundedSender<Request>,
+    mut applied: watch::Receiver<u64>,
+) -> Option<()> {
+    let (respond, response) = oneshot::channel();
+    raft.send(Request::Write(respond, WriteAttempt::start())).ok()?; // raftlens
+    let index = response.await.ok()?;
     applied.wait_for(|applied| *applied >= index).await.ok().map(drop)
 }
 
@@ -102,6 +117,8 @@ pub(crate) async fn run(network: Network) -> Result<()> {
     let storage = MemStorage::new_with_conf_state((vec![1, 2, 3], vec![]));
     let logger = slog::Logger::root(slog::Discard, slog::o!());
     let mut node = TracedNode::new(RawNode::new(&config, storage, &logger)?); // raftlens
+    node = node.with_stall_threshold(network.faults.stall_threshold()); // raftlens
+    tokio::spawn(node.watch_runtime(tokio::time::sleep)); // raftlens
     if network.id == 1 {
         node.campaign()?;
     }
@@ -110,24 +127,34 @@ pub(crate) async fn run(network: Network) -> Result<()> {
     let (tracer, faults) = (node.apply_tracer(), network.faults.clone()); // raftlens
     thread::spawn(move || apply(&to_apply, &publish, &tracer, &faults));
 
-    let (read_sender, mut read_requests) = mpsc::unbounded_channel::<ReadRequest>();
+    let (sender, mut requests) = mpsc::unbounded_channel();
     let mut store = Store { node, network: network.clone(), reads: HashMap::new(), committed };
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for serial in 0_u64.. {
         tokio::select! {
             _ = ticks.tick() => drop(store.node.tick()),
-            Some((respond, attempt)) = read_requests.recv() => {
-                let context = [network.id.to_be_bytes(), serial.to_be_bytes()].concat();
-                store.reads.insert(context.clone(), respond);
-                store.node.read_index(context, attempt); // raftlens
-            }
-            // Stale messages and writes without a leader are dropped.
+            Some(request) = requests.recv() => match request {
+                Request::Read(respond, attempt) => {
+                    let context = [network.id.to_be_bytes(), serial.to_be_bytes()].concat();
+                    store.reads.insert(context.clone(), respond);
+                    store.node.read_index(context, attempt); // raftlens
+                }
+                Request::Write(respond, attempt) => {
+                    let result = store.node.propose_traced(Vec::new(), vec![1], attempt); // raftlens
+                    if result.is_ok() && store.node.raft.state == StateRole::Leader {
+                        let _ = respond.send(store.node.raft.raft_log.last_index());
+                    }
+                }
+            },
+            // Stale messages are dropped.
             datagram = network.receive() => match datagram? {
                 (RAFT, body, _) => drop(store.node.step(Message::parse_from_bytes(&body)?)),
-                (PUT, ..) => drop(store.node.propose(Vec::new(), vec![1])),
+                (PUT, body, client) => {
+                    network.serve(PUT, &body, client, write(sender.clone(), applied.clone()));
+                }
                 (GET, body, client) => {
-                    network.serve(&body, client, read(read_sender.clone(), applied.clone()));
+                    network.serve(GET, &body, client, read(sender.clone(), applied.clone()));
                 }
                 _ => {}
             }

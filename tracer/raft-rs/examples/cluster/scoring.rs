@@ -4,18 +4,17 @@
 #![allow(clippy::print_stdout, reason = "the scores are the figures of BENCHMARKS.md")]
 
 use std::collections::{BTreeSet, HashMap};
-use std::time::Duration;
 use std::{fs, thread};
 
 use raftlens_tracer::explain::{Cause, Explained, Explainer, Settings};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::fault::Fault;
-use crate::harness::{AFFECTED, Run};
+use crate::harness::{AFFECTED, Request, Run};
 
-/// The required share of affected reads with the right verdict, in percent.
+/// The required share of affected requests with the right verdict, in percent; the count is rounded down.
 const MIN_PERCENT_RIGHT: usize = 95;
-/// A fault affects about 30 reads; with fewer than this, it was not injected properly.
+/// A fault affects about 30 reads and 10 writes; with fewer than this, it was not injected properly.
 const MIN_AFFECTED: usize = 10;
 /// Maximum number of runs per fault and kind of recording.
 const MAX_RUNS: usize = 3;
@@ -25,14 +24,14 @@ struct Outcome {
     run: String,
     traces: TraceSet,
     explained: Explained,
-    latencies: Vec<(TraceId, Duration)>,
+    requests: Vec<Request>,
 }
 
 fn run(fault: Fault, has_recorder: bool) -> Outcome {
     let directory = tempfile::tempdir().unwrap();
-    let run = Run { fault, directory: directory.path().to_owned(), has_recorder };
-    let latencies = run.start(&["--exact", "tests::process", "--ignored", "--nocapture"]).unwrap();
-    assert!(latencies.len() >= 20, "only {} reads", latencies.len());
+    let run = Run { fault, directory: directory.path().to_owned(), has_recorder, short: None };
+    let requests = run.start(&["--exact", "tests::process", "--ignored", "--nocapture"]).unwrap();
+    assert!(requests.len() >= 20, "only {} requests", requests.len());
     let mut traces = TraceSet::default();
     for file in fs::read_dir(directory.path()).unwrap() {
         let bytes = fs::read(file.unwrap().path()).unwrap();
@@ -43,7 +42,7 @@ fn run(fault: Fault, has_recorder: bool) -> Outcome {
     let mut explainer = Explainer::new(Settings { keep: 1_000, ..Settings::default() });
     explainer.add(traces.clone());
     let run = format!("{fault:?}, {}", if has_recorder { "recorder" } else { "OTLP" });
-    Outcome { run, traces, explained: explainer.finish(), latencies }
+    Outcome { run, traces, explained: explainer.finish(), requests }
 }
 
 /// Checks a run with each kind of recording. A stall of the test machine is a real fault that gets its
@@ -63,44 +62,67 @@ fn assert_runs(fault: Fault, check: impl Fn(&Outcome) -> Result<(), String> + Sy
     });
 }
 
-/// Asserts the cause and a part of the verdict for the affected reads, and that one of them is a
-/// trace across the client and all three stores. A read that was not recorded counts as wrong.
+/// Asserts the cause and a part of the verdict for the affected reads and writes. In an election, the
+/// client's store is a follower, which does not wait for writes.
 pub(crate) fn assert_verdict(fault: Fault, cause: Cause, part: &str) {
-    assert_runs(fault, |Outcome { run, traces, explained, latencies }| {
-        let findings = explained.reads.findings();
-        let slow = findings.iter().flat_map(|(_, group)| &group.slowest);
-        let verdicts: HashMap<_, _> =
-            slow.map(|slow| (slow.read.trace_id, &slow.verdict)).collect();
-        let is_right = |trace| {
-            let verdict = verdicts.get(trace);
-            verdict.is_some_and(|verdict| verdict.cause == cause && verdict.sentence.contains(part))
-        };
-        let affected = latencies.iter().filter(|(_, latency)| *latency >= AFFECTED);
-        let (right, wrong): (Vec<_>, Vec<_>) = affected.partition(|(trace, _)| is_right(trace));
-        let affected = right.len() + wrong.len();
-        println!("{run}: {} of {affected} right", right.len());
-        if affected < MIN_AFFECTED || right.len() * 100 < affected * MIN_PERCENT_RIGHT {
-            let describe = |(trace, latency): &(TraceId, Duration)| {
-                (*latency, verdicts.get(trace).map(|verdict| &verdict.sentence))
-            };
-            let wrong: Vec<_> = wrong.into_iter().map(describe).collect();
-            return Err(format!("{run}: of {affected} affected reads, these are wrong: {wrong:?}"));
+    assert_runs(fault, |outcome| {
+        check_verdicts(outcome, false, fault, cause, part)?;
+        if fault == Fault::Election {
+            Ok(())
+        } else {
+            check_verdicts(outcome, true, fault, cause, part)
         }
-        let processes = |trace: TraceId| {
-            let spans = traces.spans.iter().filter(|span| span.trace_id == trace);
-            spans.map(|span| span.resource).collect::<BTreeSet<_>>().len()
-        };
-        let most = right.iter().map(|(trace, _)| processes(*trace)).max().unwrap_or(0);
-        // The old leader is cut off in an election.
-        let expected = if fault == Fault::Election { 3 } else { 4 };
-        (most >= expected).then_some(()).ok_or(format!("{run}: no trace has over {most} processes"))
     });
 }
 
-/// Asserts that a cluster without a fault has no finding, on reads or on the client's requests.
+/// Checks the affected reads or writes, and that one of them is a trace across the client and the
+/// stores. A request that was not recorded counts as wrong.
+fn check_verdicts(
+    Outcome { run, traces, explained, requests }: &Outcome,
+    is_write: bool,
+    fault: Fault,
+    cause: Cause,
+    part: &str,
+) -> Result<(), String> {
+    let (run, totals, min_affected) = match is_write {
+        true => (format!("{run}, writes"), &explained.writes, MIN_AFFECTED / 3),
+        false => (format!("{run}, reads"), &explained.reads, MIN_AFFECTED),
+    };
+    let findings = totals.findings();
+    let slow = findings.iter().flat_map(|(_, group)| &group.slowest);
+    let verdicts: HashMap<_, _> = slow.map(|slow| (slow.read.trace_id, &slow.verdict)).collect();
+    let is_right = |request: &&Request| {
+        let verdict = verdicts.get(&request.trace);
+        verdict.is_some_and(|verdict| verdict.cause == cause && verdict.sentence.contains(part))
+    };
+    let is_affected =
+        |request: &&Request| request.is_write == is_write && request.latency >= AFFECTED;
+    let (right, wrong): (Vec<_>, Vec<_>) = requests.iter().filter(is_affected).partition(is_right);
+    let affected = right.len() + wrong.len();
+    println!("{run}: {} of {affected} right", right.len());
+    if affected < min_affected || right.len() < affected * MIN_PERCENT_RIGHT / 100 {
+        let describe = |request: &Request| {
+            (request.latency, verdicts.get(&request.trace).map(|verdict| &verdict.sentence))
+        };
+        let wrong: Vec<_> = wrong.into_iter().take(10).map(describe).collect();
+        return Err(format!("{run}: of {affected} affected, the first wrong ones: {wrong:?}"));
+    }
+    let processes = |trace: TraceId| {
+        let spans = traces.spans.iter().filter(|span| span.trace_id == trace);
+        spans.map(|span| span.resource).collect::<BTreeSet<_>>().len()
+    };
+    let most = right.iter().map(|request| processes(request.trace)).max().unwrap_or(0);
+    // The old leader is cut off in an election. A write may commit before it is sent to store 3, and so
+    // may a read of openraft 0.10, which has one heartbeat in flight.
+    let shares_heartbeats = env!("CARGO_CRATE_NAME") == "cluster_0_10";
+    let expected = if fault == Fault::Election || is_write || shares_heartbeats { 3 } else { 4 };
+    (most >= expected).then_some(()).ok_or(format!("{run}: no trace has over {most} processes"))
+}
+
+/// Asserts that a cluster without a fault has no finding, on reads, on writes or on the client's requests.
 pub(crate) fn assert_no_finding() {
     assert_runs(Fault::None, |Outcome { run, explained, .. }| {
-        let on_reads = explained.reads.findings();
+        let on_reads = [explained.reads.findings(), explained.writes.findings()].concat();
         let on_reads = on_reads.iter().map(|(_, group)| &group.slowest[0].verdict.sentence);
         let on_requests = explained.paths.reasons().findings.iter().map(|found| &found.headline);
         let findings: Vec<_> = on_reads.chain(on_requests).collect();

@@ -14,7 +14,7 @@ use raft::eraftpb::{
 };
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, ReadOnlyOption, SnapshotStatus};
-use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode};
+use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode, WriteAttempt};
 use raftlens_record::recorder::FlightRecorder;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -153,7 +153,14 @@ impl<'a> Run<'a> {
             }
             50..75 => self.read(at, number),
             75..87 => {
-                let result = call!(self.replicas[at], propose(vec![], number.to_le_bytes().into()));
+                let data = number.to_le_bytes().into();
+                let result = match &mut self.replicas[at] {
+                    Replica::Traced(node, _) if !number.is_multiple_of(7) => {
+                        let write = tracing::info_span!("raft.write");
+                        node.propose_traced(vec![], data, write.in_scope(WriteAttempt::start))
+                    }
+                    replica => call!(*replica, propose(vec![], data)),
+                };
                 self.emit("proposal", result);
             }
             87..90 => {

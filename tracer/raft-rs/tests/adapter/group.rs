@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use raft::Config;
 use raft::eraftpb::Message;
 use raft::storage::MemStorage;
-use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode};
+use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode, WriteAttempt};
 use raftlens_record::TimeSource;
 use raftlens_record::recorder::FlightRecorder;
 use tracing::Dispatch;
@@ -87,6 +87,14 @@ impl Group {
         with_default(&self.dispatches[at], || {
             let attempt = tracing::info_span!("raft.read").in_scope(ReadAttempt::start);
             self.nodes[at].0.read_index(context, attempt);
+        });
+        self.settle(network);
+    }
+
+    pub(crate) fn write(&mut self, at: usize, network: Network<'_>) {
+        with_default(&self.dispatches[at], || {
+            let attempt = tracing::info_span!("raft.write").in_scope(WriteAttempt::start);
+            self.nodes[at].0.propose_traced(Vec::new(), vec![1], attempt).unwrap();
         });
         self.settle(network);
     }

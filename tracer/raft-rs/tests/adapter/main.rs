@@ -4,7 +4,9 @@
 
 mod differential;
 mod group;
+mod guide;
 mod multi_raft;
+mod writes;
 
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};

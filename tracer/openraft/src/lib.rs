@@ -1,0 +1,39 @@
+//! Traces the reads and writes of an openraft store, so that `raftlens slow` can explain the slow
+//! ones.
+//!
+//! | openraft | Cargo feature | tracer |
+//! |---|---|---|
+//! | 0.9 | `openraft-0_9`, the default | `raftlens_openraft::Tracer` |
+//! | 0.10 | `openraft-0_10` | `raftlens_openraft::v0_10::Tracer` |
+//!
+//! A tracer records the spans of the raftlens span convention with `tracing`. A host makes six
+//! changes:
+//!
+//! 1. Put a span `raft.read` around each read, and call `Tracer::ensure_linearizable` in it.
+//! 2. Put a span `raft.write` around each write, and call `Tracer::client_write` in it.
+//! 3. Send `AppendEntries` RPCs through `Tracer::append_entries_rpc`, with the header that it
+//!    provides.
+//! 4. Pass received ones to `Tracer::append_entries`, with that header.
+//! 5. Hold a `Tracer::persist_span` from each log append to its flush.
+//! 6. Spawn `Tracer::watch_runtime`.
+//!
+//! The header is one line of ASCII, for an HTTP header, gRPC metadata or a field of the message. It
+//! makes a request one trace across all nodes. With the flight recorder it also carries the ids of
+//! kept traces, and every node keeps its part of them. An empty header stands for an untraced sender.
+
+mod header;
+mod node;
+mod rounds;
+#[cfg(feature = "openraft-0_10")]
+pub mod v0_10;
+#[cfg(feature = "openraft-0_9")]
+mod v0_9;
+mod writes;
+
+#[cfg(feature = "openraft-0_9")]
+pub use v0_9::{ReadError, ReadLogIds, Tracer, WriteError};
+
+/// Converts an id, an index or a duration to the signed integer of a span attribute.
+fn attribute(number: impl TryInto<i64>) -> i64 {
+    number.try_into().unwrap_or(i64::MAX)
+}

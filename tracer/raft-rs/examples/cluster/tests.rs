@@ -1,0 +1,59 @@
+//! The expected verdict of each fault. The openraft examples run these tests too.
+
+use raftlens_tracer::explain::Cause;
+
+use crate::fault::Fault;
+use crate::scoring::{assert_no_finding, assert_verdict};
+
+#[test]
+#[ignore = "the other tests run it in their child processes"]
+fn process() {
+    crate::main().unwrap();
+}
+
+#[test]
+fn no_fault() {
+    assert_no_finding();
+}
+
+#[test]
+fn slow_link() {
+    assert_verdict(Fault::SlowLink, Cause::QuorumNetwork, "store 1 -> store 2");
+}
+
+#[test]
+fn slow_disk() {
+    assert_verdict(Fault::SlowDisk, Cause::DiskSync, "store 2");
+}
+
+#[test]
+fn slow_leader_disk() {
+    assert_verdict(Fault::SlowLeaderDisk, Cause::DiskSync, "store 1");
+}
+
+#[test]
+fn stall() {
+    assert_verdict(Fault::Stall, Cause::RuntimeStall, "store 1 stalled");
+}
+
+#[test]
+fn slow_apply() {
+    assert_verdict(Fault::SlowApply, Cause::ApplyLagLeader, "store 1");
+}
+
+#[test]
+fn blocked_leader() {
+    let sentence = "store 1 blocked by `expire_sessions`";
+    assert_verdict(Fault::BlockedLeader, Cause::RuntimeStall, sentence);
+}
+
+#[test]
+fn blocked_voter() {
+    let sentence = "store 2 blocked by `expire_sessions`";
+    assert_verdict(Fault::BlockedVoter, Cause::RuntimeStall, sentence);
+}
+
+#[test]
+fn election() {
+    assert_verdict(Fault::Election, Cause::LeaderChange, "leader");
+}

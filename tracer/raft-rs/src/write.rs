@@ -1,0 +1,140 @@
+//! Follows each write from its proposal to its commit, through appends and their responses.
+//!
+//! An append carries a batch of entries, but the context of one write: the oldest, which has waited
+//! longest. The others name the follower whose ack committed them.
+
+use std::collections::VecDeque;
+use std::time::Instant;
+
+use raft::eraftpb::{Message, MessageType};
+use raftlens_record::TraceContext;
+use tracing::field::Empty;
+use tracing::{Span, info_span};
+
+use crate::apply::ApplyTracer;
+use crate::envelope::Envelope;
+
+/// Maximum number of traced proposals, and of traced appends without a response.
+const MAX_IN_FLIGHT: usize = 65_536;
+
+/// One proposal that a request handler passes to the Raft loop.
+#[derive(Debug)]
+pub struct WriteAttempt {
+    /// The enclosing span, which becomes the parent of the apply wait.
+    write: Span,
+    pub(crate) span: Span,
+    pub(crate) started: Instant,
+}
+
+impl WriteAttempt {
+    /// Starts an attempt in the current span, which should be `raft.write` or one below it.
+    pub fn start() -> WriteAttempt {
+        let span = info_span!(
+            "raft.commit",
+            raft.store_id = Empty,
+            raft.region_id = Empty,
+            raft.role = Empty,
+            wait.mailbox_ns = Empty,
+            message.from_store = Empty,
+            "error.type" = Empty,
+        );
+        WriteAttempt { write: Span::current(), span, started: Instant::now() }
+    }
+
+    /// Marks the attempt as failed, with an `error.type` of the span convention.
+    pub(crate) fn fail(&self, error_type: &'static str) {
+        self.span.record("error.type", error_type);
+    }
+}
+
+/// The writes that a node takes part in.
+#[derive(Debug, Default)]
+pub(crate) struct Writes {
+    /// On the leader: the uncommitted proposals, by log index.
+    proposals: VecDeque<Proposal>,
+    /// On a follower: the appends that it has not acknowledged, in their order of arrival.
+    appends: VecDeque<Append>,
+}
+
+#[derive(Debug)]
+struct Proposal {
+    index: u64,
+    /// The node's tick count at the time of the proposal.
+    tick: u64,
+    context: Option<TraceContext>,
+    attempt: WriteAttempt,
+}
+
+#[derive(Debug)]
+struct Append {
+    last_index: u64,
+    /// Its step.
+    context: TraceContext,
+    received: Instant,
+}
+
+impl Writes {
+    pub(crate) fn propose(&mut self, index: u64, tick: u64, attempt: WriteAttempt) {
+        if !attempt.span.is_disabled() && self.proposals.len() < MAX_IN_FLIGHT {
+            let context = TraceContext::of(&attempt.span);
+            self.proposals.push_back(Proposal { index, tick, context, attempt });
+        }
+    }
+
+    /// Notes an append, whose step is `context`.
+    pub(crate) fn receive(&mut self, append: &Message, context: TraceContext, received: Instant) {
+        if let Some(last) = append.entries.last().filter(|_| self.appends.len() < MAX_IN_FLIGHT) {
+            self.appends.push_back(Append { last_index: last.index, context, received });
+        }
+    }
+
+    /// Returns the envelope of an outgoing append or append response, if a traced write waits for it.
+    pub(crate) fn envelope(&mut self, message: &Message) -> Option<Envelope> {
+        if message.get_msg_type() == MessageType::MsgAppend {
+            let (first, last) = (message.entries.first()?.index, message.entries.last()?.index);
+            let oldest = self.proposals.partition_point(|proposal| proposal.index < first);
+            let proposal = self.proposals.get(oldest).filter(|proposal| proposal.index <= last)?;
+            return Some(Envelope { context: Some(proposal.context?), ..Envelope::default() });
+        }
+        // A rejection names the entry before the append. The leader sends the entries again.
+        if message.reject {
+            self.appends.retain(|append| append.last_index <= message.index);
+            return None;
+        }
+        let oldest = self.appends.iter().find(|append| append.last_index <= message.index)?;
+        let delay_ns = u64::try_from(oldest.received.elapsed().as_nanos()).unwrap_or(0);
+        let envelope = Envelope { context: Some(oldest.context), delay_ns, kept: Vec::new() };
+        self.appends.retain(|append| append.last_index > message.index);
+        Some(envelope)
+    }
+
+    /// Ends the attempts up to the index `committed`, and starts their apply waits. `voter` is the
+    /// store whose ack committed them, unless the leader's own fsync did.
+    pub(crate) fn commit(
+        &mut self,
+        committed: u64,
+        voter: impl Fn() -> Option<i64>,
+        applier: Option<&ApplyTracer>,
+    ) {
+        let count = self.proposals.partition_point(|proposal| proposal.index <= committed);
+        for Proposal { index, attempt, .. } in self.proposals.drain(..count) {
+            attempt.span.record("message.from_store", voter());
+            drop(attempt.span);
+            if let Some(applier) = applier {
+                applier.wait_for(&attempt.write, index);
+            }
+        }
+    }
+
+    /// Fails the attempts that were proposed before `tick`.
+    pub(crate) fn expire(&mut self, tick: u64) {
+        let count = self.proposals.partition_point(|proposal| proposal.tick < tick);
+        self.proposals.drain(..count).for_each(|old| old.attempt.fail("deadline_exceeded"));
+    }
+
+    /// Fails all attempts: the next leader may or may not commit their entries.
+    pub(crate) fn fail_on_election(&mut self) {
+        self.proposals.drain(..).for_each(|proposal| proposal.attempt.fail("leader_changed"));
+        self.appends.clear();
+    }
+}

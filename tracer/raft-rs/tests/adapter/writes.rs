@@ -1,0 +1,47 @@
+//! The spans of a write, on the leader and on its followers.
+
+use std::time::Duration;
+
+use raft::eraftpb::MessageType;
+use raftlens_record::model::{Span, Value};
+
+use crate::group::{Group, Stores, store_of};
+
+fn recording() -> (Stores, Group) {
+    let stores = Stores::new();
+    let group = Group::new(&stores, 1);
+    stores.recorders.iter().for_each(|recorder| recorder.keep_all_for(Duration::from_secs(600)));
+    (stores, group)
+}
+
+fn spans(stores: &Stores, name: &str) -> Vec<Span> {
+    let spans = stores.recorders.iter().flat_map(|recorder| recorder.kept().spans);
+    spans.filter(|span| &*span.name == name).collect()
+}
+
+#[test]
+fn a_write_is_one_trace_that_names_the_follower_which_committed_it() {
+    let (stores, mut group) = recording();
+    group.write(0, &mut |message| store_of(message.to) != 2);
+    let [commit] = &spans(&stores, "raft.commit")[..] else { panic!("not one attempt") };
+    assert_eq!(commit.attribute("message.from_store"), Some(&Value::Int(3)));
+    let steps = spans(&stores, "raft.step");
+    let kinds: Vec<_> = steps.iter().filter_map(|step| step.text("message.type")).collect();
+    assert_eq!(kinds, ["append_response", "append"]);
+    let waits = spans(&stores, "raft.apply_wait");
+    assert_eq!(waits.len(), 1);
+    assert!(steps.iter().chain(&waits).all(|span| span.trace_id == commit.trace_id));
+}
+
+#[test]
+fn a_write_without_a_quorum_times_out() {
+    let (stores, mut group) = recording();
+    let network = &mut |message: &mut raft::eraftpb::Message| {
+        message.get_msg_type() != MessageType::MsgAppend
+    };
+    group.write(0, network);
+    (0..25).for_each(|_| group.tick(network));
+    let commits = spans(&stores, "raft.commit");
+    let errors: Vec<_> = commits.iter().map(|span| span.text("error.type")).collect();
+    assert_eq!(errors, [Some("deadline_exceeded")]);
+}
