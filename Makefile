@@ -28,7 +28,7 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 SEARCHES := mutants:: in_five_hundred_runs
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
-.PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-jaeger test-openraft test-page
+.PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
 .PHONY: test-hosts test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -42,7 +42,7 @@ test: setup
 	$(TEST) -- $(addprefix --skip ,$(SEARCHES))
 
 ## Run `test`, the long searches, and the tests of the packages outside the workspace.
-test-full: test loom test-hosts test-openraft test-prost
+test-full: test loom test-hosts test-go test-openraft test-prost
 	$(TEST) --tests -- $(SEARCHES)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
@@ -55,7 +55,13 @@ test-hosts: setup
 
 ## Test the openraft adapter.
 test-openraft: setup
-	$(CARGO) test --manifest-path tracer/openraft/Cargo.toml
+	$(CARGO) test --manifest-path tracer/openraft/Cargo.toml --all-features
+
+## Check the verdicts on the Go example, if Go is installed.
+test-go: test-cli
+	@if command -v go >/dev/null; then \
+		cd examples/go-store && go vet . && RAFTLENS="$(abspath $(RAFTLENS))" go test -count=1 .; \
+	else echo "test-go: skipped, because Go is not installed"; fi
 
 ## Check that `raftlens-core` compiles with the prost codec and has the released API.
 test-prost: setup
