@@ -3,6 +3,7 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use raftlens_tracer::explain::defects::Defect;
 use raftlens_tracer::format::Warning;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::model::repair::{Repairs, repair, untraced_callers};
@@ -11,8 +12,12 @@ use crate::output::note;
 use crate::report::Report;
 use crate::report::figures::{count, duration};
 
+/// Most defects in a report on something else.
+const DEFECTS_MAX: usize = 3;
+
 /// The repairs that have not been reported yet.
 static PENDING: Mutex<Option<Repairs>> = Mutex::new(None);
+static DEFECTS: Mutex<Vec<Defect>> = Mutex::new(Vec::new());
 
 /// Repairs `traces`. Returns whether trace ids changed.
 pub(crate) fn apply(traces: &mut TraceSet) -> bool {
@@ -21,6 +26,29 @@ pub(crate) fn apply(traces: &mut TraceSet) -> bool {
     let before: usize = repairs.truncated_ids.values().sum();
     repair(traces, repairs);
     repairs.truncated_ids.values().sum::<usize>() > before
+}
+
+/// Adds defects of the instrumentation to those that the next report shows.
+pub(crate) fn note_defects(defects: &[Defect]) {
+    DEFECTS.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(defects);
+}
+
+/// Adds the most frequent defects to a report, and the fix for each kind.
+fn render_defects(report: &mut Report) {
+    let defects = std::mem::take(&mut *DEFECTS.lock().unwrap_or_else(PoisonError::into_inner));
+    let (listed, more) = defects.split_at(defects.len().min(DEFECTS_MAX));
+    for (at, defect) in listed.iter().enumerate() {
+        let times =
+            if defect.count > 1 { format!(" ({} times)", defect.count) } else { String::new() };
+        report.warning(format!("{}{times}: {}", defect.kind.label(), defect.description));
+        if listed[..at].iter().all(|other| other.kind != defect.kind) {
+            report.detail(format!("fix: {}", defect.kind.help()));
+        }
+    }
+    if !more.is_empty() {
+        let more = count(more.len(), "more instrumentation defect");
+        report.note(format!("{more}; `raftlens check --trace` lists all"));
+    }
 }
 
 fn take_notes() -> Vec<String> {
@@ -45,6 +73,7 @@ pub(crate) fn render(report: &mut Report) {
     for note in take_notes() {
         report.note(note);
     }
+    render_defects(report);
 }
 
 /// Prints the repairs that no report has shown.

@@ -19,6 +19,16 @@ pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top:
         });
     }
     blocks(report, &findings, inputs, top);
+    if !found.new_errors.is_empty() {
+        let mut table = Table::new([("requests", Right), ("error", Left)]);
+        for error in found.new_errors.iter().take(top) {
+            table.row([
+                error.requests.to_string(),
+                format!("{}: {}", error.operation, error.message),
+            ]);
+        }
+        report.heading("errors that the baseline lacks:").table(table);
+    }
     if let Some(traces) = found.sampled {
         report
             .blank()
@@ -34,7 +44,7 @@ pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top:
 /// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
 pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top: usize) {
     let findings = &all[..top.min(all.len())];
-    let is_new = |finding: &&&Finding| finding.novelty != Some(Novelty::Preexisting);
+    let is_new = |finding: &&&Finding| finding.is_current();
     let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
     let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
     for (rank, finding) in main.iter().enumerate() {
@@ -77,6 +87,7 @@ fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str], is_first
 /// Returns the confidence, and with a baseline whether the finding is new.
 fn status(finding: &Finding) -> String {
     match finding.novelty {
+        None if finding.is_inconclusive => format!("{}, too rare to compare", finding.confidence),
         None => finding.confidence.to_string(),
         Some(Novelty::New) => format!("{}, new", finding.confidence),
         Some(Novelty::Preexisting) => format!("{}, already present", finding.confidence),
@@ -87,7 +98,7 @@ fn block(report: &mut Report, finding: &Finding, inputs: &[&str], has_table: boo
     report.finding(finding.label, &finding.headline);
     let size = match finding.is_counted() {
         true => format!("{} of requests", percent(finding.share)),
-        false => format!("explains {} of excess latency", percent(finding.share)),
+        false => format!("explains {} of {}", percent(finding.share), finding.share_of),
     };
     let counts = finding
         .describe_counts()

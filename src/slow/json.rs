@@ -120,6 +120,8 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         "sampled_traces": sampled,
         "failed": failed,
         "explained_by_reads": paths.reasons().explained_by_reads,
+        "new_errors": paths.reasons().new_errors,
+        "defects": paths.reasons().defects,
         "slow": paths.reasons().slow,
         "reasons": reasons.iter().take(top).collect::<Vec<_>>(),
         "limits": limits.iter().take(top).collect::<Vec<_>>(),

@@ -153,6 +153,7 @@ impl Text<'_> {
         let (paths, reasons) = (&explained.paths, explained.paths.reasons());
         budget::summary(report, budget);
         self.budget(report, budget);
+        crate::repairs::note_defects(&reasons.defects);
         crate::repairs::render(report);
         let has_store = explained.reads.count() + explained.writes.count() > 0;
         if reasons.explained_by_reads > 0 && found.is_empty() {

@@ -37,8 +37,8 @@ pub(crate) struct CheckArgs {
     /// List what could not be read or resolved in the source, instead of one summary line.
     #[arg(long)]
     verbose: bool,
-    /// A trace of a run; every edge that it took must be in the chart. Without charts: list the Raft
-    /// verdicts that its spans support.
+    /// A trace of a run; every edge that it took must be in the chart. Without charts: list the
+    /// defects of its instrumentation, and the Raft verdicts that its spans support.
     #[arg(long, value_name = "INPUT", help_heading = help::INPUT)]
     trace: Option<String>,
     /// Maximum number of undrawn functions along an edge.

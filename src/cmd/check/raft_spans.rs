@@ -1,23 +1,27 @@
-//! `raftlens check --trace` without charts: reports which Raft verdicts the spans support.
+//! `raftlens check --trace` without charts: lists the defects of the instrumentation, and the Raft
+//! verdicts that the spans support.
 
 use std::process::ExitCode;
 
 use anyhow::Result;
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::defects::{self, Defect};
 use raftlens_tracer::explain::{Capability, Coverage};
 use serde_json::json;
 
 use crate::report::Align::{Left, Right};
 use crate::report::{Report, Table, figures};
-use crate::{input, output};
+use crate::{input, output, repairs};
 
-/// Prints the coverage of the span convention. Fails if the input has no Raft reads.
+/// Prints the defects and the coverage of the span convention. Fails if the input has no Raft reads.
 pub(super) fn run(trace: &str, as_json: bool) -> Result<ExitCode> {
-    let traces = input::read(trace)?;
+    let mut traces = input::read(trace)?;
+    let spans = traces.spans.len();
+    let defects = defects::repair(&mut traces);
     let coverage = Coverage::new(&Assembly::new(&traces));
     match as_json {
-        true => print_json(&coverage),
-        false => print_text(&coverage, traces.spans.len()),
+        true => print_json(&coverage, &defects),
+        false => print_text(&coverage, &defects, (trace, spans)),
     }
     Ok(if coverage.reads > 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -26,7 +30,7 @@ fn causes(capability: &Capability) -> Vec<&'static str> {
     capability.causes.iter().map(|cause| cause.as_str()).collect()
 }
 
-fn print_json(coverage: &Coverage) {
+fn print_json(coverage: &Coverage, defects: &[Defect]) {
     let rows = coverage.capabilities.iter().map(|capability| {
         json!({
             "name": capability.name,
@@ -36,13 +40,27 @@ fn print_json(coverage: &Coverage) {
         })
     });
     output::pretty_json(
-        &json!({"reads": coverage.reads, "capabilities": rows.collect::<Vec<_>>()}),
+        &json!({"reads": coverage.reads, "capabilities": rows.collect::<Vec<_>>(), "defects": defects}),
     );
 }
 
-fn print_text(coverage: &Coverage, spans: usize) {
+fn print_text(coverage: &Coverage, defects: &[Defect], (input, spans): (&str, usize)) {
     let mut report = Report::new();
-    report.summary([figures::count(coverage.reads, "Raft read"), figures::count(spans, "span")]);
+    report.summary([
+        figures::count(coverage.reads, "Raft read"),
+        figures::count(spans, "span"),
+        figures::count(defects.len(), "instrumentation defect"),
+    ]);
+    repairs::render(&mut report);
+    for defect in defects {
+        report.finding(defect.kind.label(), &defect.description);
+        report.detail(format!(
+            "{}; fix: {}",
+            figures::count(defect.count, "occurrence"),
+            defect.kind.help()
+        ));
+        report.example(&[input], defect.example);
+    }
     let (supported, missing): (Vec<_>, Vec<_>) =
         coverage.capabilities.iter().partition(|capability| capability.found > 0);
     if !supported.is_empty() {
@@ -52,7 +70,8 @@ fn print_text(coverage: &Coverage, spans: usize) {
         }
         report.heading("supported").table(table);
     }
-    if !missing.is_empty() {
+    // A service that is no Raft store lacks all of it.
+    if !missing.is_empty() && (coverage.reads > 0 || defects.is_empty()) {
         let mut table = Table::new([("evidence", Left), ("needs", Left)]);
         for row in missing {
             table.row([row.name, row.needs]);
@@ -63,7 +82,7 @@ fn print_text(coverage: &Coverage, spans: usize) {
     }
     if coverage.reads == 0 {
         report
-            .help("map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
+            .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
     }
     report.print();
 }

@@ -92,7 +92,7 @@ impl<'a> Context<'a> {
         report.finding(finding.label, &finding.headline);
         let size = match finding.is_counted() {
             true => String::new(),
-            false => format!(", which explains {} of excess latency", percent(finding.share)),
+            false => format!(", which explains {} of {}", percent(finding.share), finding.share_of),
         };
         let affected = count(finding.affected, "request");
         report.detail(format!("{}; one of {affected} with this finding{size}", finding.confidence));

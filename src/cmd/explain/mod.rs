@@ -119,6 +119,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     let asked = asked.map(|asked| trace_id::find(&traces, asked)).transpose()?;
     let joined = join(&mut traces);
     let asked = asked.map(|id| joined.get(&id).copied().unwrap_or(id));
+    let mut defects = raftlens_tracer::explain::defects::repair_by_trace(&mut traces);
     let clocks = clocks::correct(&mut traces);
     let assembly = Assembly::new(&traces);
     let background = Background::new(&assembly);
@@ -145,6 +146,8 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
             others.remove(example.unwrap_or(0)).id
         }
     };
+    let defects = defects.remove(&trace_id).unwrap_or_default();
+    crate::repairs::note_defects(&defects);
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
     let verdict = |read: &Attribution| {
         let judged = traces.spans.get(read.root).and_then(|span| verdicts.get(span));
@@ -170,7 +173,9 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
         }
     }
     if args.is_json() {
-        output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));
+        let mut json = as_json(trace_id, &assembly, &stories, &requests, &others);
+        json["defects"] = json!(defects);
+        output::pretty_json(&json);
         return Ok(ExitCode::SUCCESS);
     }
     let mut report = Report::new();

@@ -5,6 +5,7 @@ mod assembling;
 mod causes_in_services;
 mod clocks;
 mod critical_path;
+mod defects;
 mod explaining;
 mod explaining_streams;
 mod incidents;

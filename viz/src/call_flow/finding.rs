@@ -191,7 +191,7 @@ fn details(finding: &Finding) -> Vec<String> {
     if percent >= 0.5 {
         details.push(match finding.is_counted() {
             true => format!("{percent:.0}% of requests"),
-            false => format!("explains {percent:.0}% of excess latency"),
+            false => format!("explains {percent:.0}% of {}", finding.share_of),
         });
     }
     if finding.affected > 0 {

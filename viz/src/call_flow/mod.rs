@@ -15,7 +15,7 @@ mod requests;
 use std::collections::HashSet;
 
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Finding, Novelty, is_read, is_write};
+use raftlens_tracer::explain::{Finding, is_read, is_write};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use thiserror::Error;
 
@@ -126,8 +126,7 @@ impl CallFlow {
             scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect();
         let is_selection = scope.spans.len() < traces.spans.len();
         let is_shown = |finding: &&Finding| {
-            finding.novelty != Some(Novelty::Preexisting)
-                && (!is_selection || finding::is_about(finding, &assembly, &scope))
+            finding.is_current() && (!is_selection || finding::is_about(finding, &assembly, &scope))
         };
         let finding = findings.iter().find(is_shown);
         // A finding that slows only writes is drawn on the writes.

@@ -158,7 +158,7 @@ pub(super) fn to_page_findings<'a>(
         let Reason { what, sentence, .. } = finding.to_reason();
         let size = match finding.is_counted() {
             true => format!("{:.0}% of requests", finding.share * 100.0),
-            false => format!("explains {:.0}% of excess latency", finding.share * 100.0),
+            false => format!("explains {:.0}% of {}", finding.share * 100.0, finding.share_of),
         };
         let summary =
             [finding.confidence.to_string(), size].into_iter().chain(finding.describe_counts());

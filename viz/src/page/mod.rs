@@ -43,7 +43,7 @@ use std::sync::OnceLock;
 use foldhash::HashSet;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Explained, Finding, Novelty, ReadVerdicts, clocks};
+use raftlens_tracer::explain::{Explained, Finding, ReadVerdicts, clocks};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
 use raftlens_tracer::sequence::Background;
 use raftlens_tracer::view::Key;
@@ -309,7 +309,7 @@ impl Page {
         self.baseline_stats.is_analyzed = true;
         let Some(found) = explained.reasons else { return explained.verdicts };
         self.baseline_stats.slow = Some(found.slow_requests.into_iter().collect());
-        let is_new = |finding: &Finding| finding.novelty != Some(Novelty::Preexisting);
+        let is_new = |finding: &Finding| finding.is_current();
         self.findings.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
         explained.verdicts
     }

@@ -12,6 +12,7 @@
 //! | [`contrast`](mod@contrast) | attributes and wait states that correlate with slow reads |
 //! | `logged` | diagnoses from the logs and metrics of stores |
 //! | [`clocks`] | clock skew estimation and correction |
+//! | [`defects`] | finds and repairs the mistakes of instrumentation |
 //! | [`explainer`] | runs the analysis on a stream, in one pass and bounded memory |
 //! | [`read_totals`], [`path_totals`] | aggregates over reads and over critical paths |
 //! | [`what_if`] | predicted latency if one wait state or operation changed |
@@ -25,6 +26,7 @@
 pub mod clocks;
 mod confidence;
 pub mod critical_path;
+pub mod defects;
 pub mod logged;
 mod read;
 mod report;
@@ -59,9 +61,9 @@ pub use report::{ReadVerdict, ReadVerdicts};
 pub(crate) use requests::operation_of;
 pub use requests::{
     CallsBetween, Changed, ChangedPart, ComparedPart, Comparison, Component, Counts, Filter,
-    Finding, FindingTable, Latency, Novelty, Part, PartChange, Pattern, Predicate, Reason,
-    ReasonKind, Reasons, RequestLimit, Test, TimeReason, TooManyConditions, Window,
-    compare_requests, time_reasons,
+    Finding, FindingTable, Latency, NewError, Novelty, Part, PartChange, Pattern, Predicate,
+    Reason, ReasonKind, Reasons, RequestLimit, ShareOf, Test, TimeReason, TooManyConditions,
+    Window, compare_requests, time_reasons,
 };
 #[doc(hidden)]
 pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted};

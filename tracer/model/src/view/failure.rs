@@ -6,8 +6,35 @@ use crate::operation_names::ID;
 use crate::view::gaps::without_numbers;
 use crate::{ArcStr, Attribute, Span, Status, Value, find};
 
-/// Messages are truncated to this many characters.
-const MAX_LENGTH: usize = 160;
+/// Of a longer message, this many characters are kept from its start and from its end. Wrapped
+/// errors name their cause last.
+const HEAD_LENGTH: usize = 70;
+const TAIL_LENGTH: usize = 90;
+/// A status text that has only these words, and numbers, says no more than the status does.
+const GENERIC_WORDS: [&str; 22] = [
+    "a",
+    "an",
+    "call",
+    "code",
+    "error",
+    "exception",
+    "failed",
+    "failure",
+    "has",
+    "http",
+    "internal",
+    "occurred",
+    "operation",
+    "request",
+    "server",
+    "something",
+    "status",
+    "true",
+    "unexpected",
+    "unknown",
+    "went",
+    "wrong",
+];
 /// Attributes that describe an error, most readable first.
 const MESSAGE_KEYS: [&str; 5] =
     ["error.message", "exception.message", "error.msg", "error.type", "exception.type"];
@@ -16,17 +43,48 @@ const MESSAGE_KEYS: [&str; 5] =
 const MIN_EPHEMERAL_PORT: u16 = 32_768;
 
 /// Returns the first line of the span's status message, exception or error attributes, such as
-/// `KeyError: 'vat_id'`. Numbers other than IP addresses become `*`.
+/// `KeyError: 'vat_id'`, followed by the root cause if a stack trace names one. Numbers other than
+/// IP addresses become `*`.
 #[doc(hidden)]
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
-    let raw = match &span.status {
-        Status::Error(text) if !text.trim().is_empty() => text.to_string(),
-        _ => exception_message(span)
-            .or_else(|| first_text(&span.attributes, &MESSAGE_KEYS).map(str::to_owned))?,
+    let status = match &span.status {
+        Status::Error(text) => Some(text.trim()).filter(|text| !text.is_empty()),
+        _ => None,
     };
+    let raw = (status.filter(|text| !is_generic(text)).map(str::to_owned))
+        .or_else(|| exception_message(span))
+        .or_else(|| first_text(&span.attributes, &MESSAGE_KEYS[..3]).map(str::to_owned))
+        .or_else(|| status.or(first_text(&span.attributes, &MESSAGE_KEYS)).map(str::to_owned))?;
     let line = raw.trim().lines().next().unwrap_or_default();
-    let cut = line.char_indices().nth(MAX_LENGTH).map_or(line, |(at, _)| &line[..at]);
-    Some(mask_numbers(cut).into())
+    let cause = root_cause(span, &raw).filter(|cause| !line.contains(cause));
+    let text = cause.map_or_else(|| line.to_owned(), |cause| format!("{line}; caused by {cause}"));
+    Some(mask_numbers(&shorten(&text)).into())
+}
+
+fn is_generic(text: &str) -> bool {
+    let mut words = text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
+    words.all(|word| GENERIC_WORDS.iter().any(|generic| word.eq_ignore_ascii_case(generic)))
+}
+
+/// Returns the last `Caused by:` line of the message or of the exception's stack trace.
+fn root_cause<'a>(span: &'a Span, message: &'a str) -> Option<&'a str> {
+    let event = span.events.iter().find(|event| &*event.name == "exception");
+    let stack = event.and_then(|event| first_text(&event.attributes, &["exception.stacktrace"]));
+    let cause = |text: &'a str| text.rsplit_once("\nCaused by:")?.1.trim_start().lines().next();
+    cause(message).or_else(|| cause(stack?))
+}
+
+/// Replaces the middle of a long message, between words, with `...`.
+fn shorten(text: &str) -> String {
+    let head = text.char_indices().nth(HEAD_LENGTH).map_or(text.len(), |(at, _)| at);
+    let tail = text.char_indices().nth_back(TAIL_LENGTH).map_or(0, |(at, _)| at);
+    if tail <= head {
+        return text.to_owned();
+    }
+    let (head, tail) = (&text[..head], &text[tail..]);
+    let head = head.rsplit_once(' ').map_or(head, |(words, _)| words);
+    let tail = tail.split_once(' ').map_or(tail, |(_, words)| words);
+    format!("{head} ... {tail}")
 }
 
 /// Masks the numbers in a message, but keeps addresses, which identify the callee.
@@ -117,6 +175,15 @@ mod tests {
         );
         assert_eq!(of("", &[kind]).as_deref(), Some("TimeoutError"));
         assert_eq!(of("", &[]), None);
+        assert_eq!(of("An error occurred", &[kind]).as_deref(), Some("TimeoutError"));
+        assert_eq!(of("An error occurred", &[]).as_deref(), Some("An error occurred"));
+        let stack =
+            ("exception.stacktrace", "Oops\n\tat a\nCaused by: A\nCaused by: disk full\n\tat b");
+        assert_eq!(of("no save", &[stack]).as_deref(), Some("no save; caused by disk full"));
+        let wrapped =
+            of(&format!("fetch: {}connection refused", "retry: ".repeat(40)), &[]).unwrap();
+        assert!(wrapped.starts_with("fetch: ") && wrapped.ends_with(": connection refused"));
+        assert!(wrapped.contains(" ... ") && wrapped.len() < 170, "{wrapped}");
         for (raw, masked) in [
             ("dial tcp 10.0.0.7:5003: connection refused", None),
             (

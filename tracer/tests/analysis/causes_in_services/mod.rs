@@ -1,6 +1,8 @@
 //! Causes from real services, each in its own run with realistic noise: varying durations, and
 //! sequential ports and thread ids.
 
+mod concurrency;
+mod figures;
 mod long_runs;
 mod selection;
 

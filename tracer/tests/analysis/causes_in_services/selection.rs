@@ -19,7 +19,7 @@ impl Run {
     }
 
     /// 400 requests, two per second, whose query takes `query_us(number)` microseconds or so.
-    fn run_with_queries(query_us: impl Fn(u64) -> u64) -> Run {
+    pub(super) fn run_with_queries(query_us: impl Fn(u64) -> u64) -> Run {
         let mut run = Run::new();
         for number in 0..400 {
             let query = run.about(query_us(number));
@@ -28,7 +28,7 @@ impl Run {
         run
     }
 
-    fn explain_all(self) -> Explained {
+    pub(super) fn explain_all(self) -> Explained {
         self.explain(Settings::default(), Filter::default())
     }
 }

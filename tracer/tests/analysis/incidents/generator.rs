@@ -10,6 +10,8 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
+use super::storage::Storage;
+
 const START_NS: u64 = 1_790_000_000_000_000_000;
 /// The length of a recording, in milliseconds.
 const PERIOD_MS: f64 = 120_000.0;
@@ -32,6 +34,14 @@ pub(crate) enum Fault {
     Mix,
     /// Everything takes longer.
     Global,
+    /// The last call of every request needs one of a few workers or connections.
+    Pool,
+    /// The same with one.
+    Mutex,
+    /// Many requests miss the cache, and query the database.
+    CacheMiss,
+    /// Calls to the cache time out, and succeed when they are retried.
+    HandledErrors,
 }
 
 const FAULTS: [Fault; 10] = [
@@ -46,6 +56,9 @@ const FAULTS: [Fault; 10] = [
     Fault::Global,
     Fault::None,
 ];
+
+const STORAGE_FAULTS: [Fault; 6] =
+    [Fault::None, Fault::Pool, Fault::Mutex, Fault::None, Fault::CacheMiss, Fault::HandledErrors];
 
 /// An operation and the calls that it makes.
 #[derive(Clone, Debug)]
@@ -80,6 +93,8 @@ pub(crate) struct System {
     /// The incident's start and end, as fractions of the recording; `None` for all of it.
     pub(crate) window: Option<(f64, f64)>,
     median_ms: f64,
+    /// The calls with which every request ends, if any.
+    pub(crate) storage: Option<Storage>,
 }
 
 /// A recording.
@@ -97,7 +112,7 @@ pub(crate) fn host_name(service: usize, replica: usize) -> String {
     format!("host-{}{replica:02}", char::from(b'a' + service as u8))
 }
 
-fn log_uniform(rng: &mut SmallRng, low: f64, high: f64) -> f64 {
+pub(super) fn log_uniform(rng: &mut SmallRng, low: f64, high: f64) -> f64 {
     rng.random_range(low.ln()..high.ln()).exp()
 }
 
@@ -133,9 +148,22 @@ fn callees(operation: &Operation, all: &mut Vec<usize>) {
 
 impl System {
     pub(crate) fn new(seed: u64) -> System {
+        System::with_fault(seed, FAULTS[seed as usize % FAULTS.len()])
+    }
+
+    /// A system with Poisson arrivals, whose requests end with calls to a cache and a database.
+    /// Limits show only if all calls are recorded, so it is not sampled.
+    pub(crate) fn with_storage(seed: u64) -> System {
+        let fault = STORAGE_FAULTS[seed as usize % STORAGE_FAULTS.len()];
+        let system = System { is_tail_sampled: false, ..System::with_fault(seed, fault) };
+        let apart_ms = PERIOD_MS / system.requests as f64;
+        let storage = Storage::new(seed, fault, (apart_ms, system.median_ms), system.sigma);
+        System { storage: Some(storage), ..system }
+    }
+
+    fn with_fault(seed: u64, fault: Fault) -> System {
         let rng = &mut SmallRng::seed_from_u64(seed);
         let services = rng.random_range(3..=12);
-        let fault = FAULTS[seed as usize % FAULTS.len()];
         let mut roots: Vec<(Operation, f64)> = (0..rng.random_range(2..=4))
             .map(|at| {
                 let name = format!("GET /{}", ["search", "item", "cart", "home"][at]);
@@ -171,6 +199,7 @@ impl System {
             size: log_uniform(rng, 0.05, 10.0),
             window: rng.random_bool(0.35).then_some((start, end)),
             median_ms: 0.0,
+            storage: None,
         };
         let mut durations_ms =
             System { requests: 101, ..system.clone() }.record(2, false).durations_ms;
@@ -199,9 +228,12 @@ impl System {
         }
         let mut noise = rng(0);
         let phases: Vec<f64> = self.replicas.iter().map(|_| noise.random_range(0.0..7.0)).collect();
+        let mut roots = Vec::new();
         for number in 1..=self.requests as u64 {
             let mut rng = rng(number);
             let fraction = (number as f64 - rng.random_range(0.0..1.0)) / self.requests as f64;
+            let fraction =
+                if self.storage.is_some() { rng.random_range(0.0..1.0) } else { fraction };
             let is_incident =
                 has_fault && self.window.is_none_or(|(from, to)| (from..to).contains(&fraction));
             let fault = if is_incident { self.fault } else { Fault::None };
@@ -239,7 +271,11 @@ impl System {
             if is_sampled {
                 spans.iter_mut().for_each(|span| span.trace_state = "ot=th:c".into());
             }
+            roots.push((recording.traces.spans.len(), fault));
             recording.traces.spans.extend(spans.into_iter().filter(|_| !is_sampled || is_kept));
+        }
+        if let Some(storage) = &self.storage {
+            storage.append(&mut recording, &roots, (rng(1 << 23), self.resolution_ns));
         }
         recording
     }

@@ -7,6 +7,7 @@
 #![allow(clippy::print_stdout, reason = "the figures are the result")]
 
 mod generator;
+mod storage;
 
 use std::collections::BTreeMap;
 
@@ -45,6 +46,15 @@ fn is_right(system: &System, finding: &Finding) -> bool {
         Fault::None => false,
         Fault::Mix => finding.kind == ReasonKind::Traffic,
         Fault::Global => finding.subject() == "all services",
+        Fault::Pool | Fault::Mutex => {
+            finding.pattern == Some(Pattern::ConcurrencyLimit)
+                && component.operation == storage::LEDGER
+        }
+        Fault::CacheMiss => component.operation == storage::QUERY,
+        Fault::HandledErrors => {
+            component.operation == storage::CACHE
+                && (finding.is_counted() || finding.pattern == Some(Pattern::Retries))
+        }
         Fault::SlowHost | Fault::DeadHost => {
             finding.predicate.iter().chain(&finding.also).any(|predicate| predicate.test == host)
         }
@@ -60,14 +70,14 @@ fn is_right(system: &System, finding: &Finding) -> bool {
 fn alarms(explained: &Explained) -> impl Iterator<Item = &Finding> {
     let findings = explained.paths.reasons().findings.iter();
     findings.filter(|finding| {
-        finding.novelty.map_or(finding.pattern != Some(Pattern::RepeatedCalls), |novelty| {
-            novelty == Novelty::New
-        })
+        finding.is_current()
+            && (finding.novelty == Some(Novelty::New)
+                || finding.pattern != Some(Pattern::RepeatedCalls))
     })
 }
 
-#[test]
-fn injected_faults_come_first_and_confirmed_findings_are_right() {
+/// Analyses the systems of a range of seeds, and returns the rate of right answers by measure.
+fn measure(system: fn(u64) -> System) -> impl Fn(&str) -> f64 {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "0..60".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
     // Numbers of right and of all cases.
@@ -77,7 +87,7 @@ fn injected_faults_come_first_and_confirmed_findings_are_right() {
         *counts = [counts[0] + u32::from(is_right), counts[1] + 1];
     };
     for seed in first.parse().unwrap()..end.parse().unwrap() {
-        let system = System::new(seed);
+        let system = system(seed);
         let recording = system.record(1, true);
         let mut explained = explain(recording.traces);
         if system.window.is_none() {
@@ -105,9 +115,9 @@ fn injected_faults_come_first_and_confirmed_findings_are_right() {
             let found = first.map(|finding| {
                 format!("{} {}: {}", finding.confidence, finding.label, finding.headline)
             });
-            let System { fault, service, size, window, .. } = system;
+            let System { fault, service, size, window, storage, .. } = system;
             println!(
-                "seed {seed}: {fault:?} {} size {size:.2} {window:.2?}: {found:?}",
+                "seed {seed}: {fault:?} {} size {size:.2} {window:.2?} {storage:.2?}: {found:?}",
                 service_name(service)
             );
         }
@@ -115,7 +125,20 @@ fn injected_faults_come_first_and_confirmed_findings_are_right() {
     for (name, [right, all]) in &tally {
         println!("{right:5} of {all:5}  {name}");
     }
-    let rate = |name: &str| f64::from(tally[name][0]) / f64::from(tally[name][1]);
+    move |name: &str| f64::from(tally[name][0]) / f64::from(tally[name][1])
+}
+
+#[test]
+fn limits_cache_misses_and_handled_errors_come_first() {
+    let rate = measure(System::with_storage);
+    assert!(rate("fault first") >= 0.8);
+    assert!(rate("quiet on fault-free pairs") >= 0.99);
+    assert!(rate("quiet on fault-free single recordings") >= 0.99);
+}
+
+#[test]
+fn injected_faults_come_first_and_confirmed_findings_are_right() {
+    let rate = measure(System::new);
     assert!(rate("fault first") >= 0.8, "some faults are at the limit of detection");
     assert!(rate("quiet on fault-free pairs") >= 0.99);
     assert!(rate(&format!("first findings that are {}", Confidence::Confirmed)) >= 0.98);

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use crate::explain::requests::{Component, Finding, Part, by_name};
+use crate::explain::requests::{Component, Finding, Part, Pattern, by_name};
 use raftlens_model::WaitState;
 use raftlens_model::redact::Redaction;
 
@@ -121,6 +121,7 @@ impl Budget {
             if finding.is_counted() {
                 continue;
             }
+            let is_limit = finding.pattern == Some(Pattern::ConcurrencyLimit);
             let is_about = |row: &&mut BudgetRow| match row.wait_state {
                 Some(state) => finding
                     .waits
@@ -128,6 +129,15 @@ impl Budget {
                     .any(|(waited, place)| *waited == state && *place == row.component.service),
                 None if *part == Part::Request && operation.is_empty() => {
                     finding.cause.is_none() && row.component.service == *service
+                }
+                None if is_limit || *part == Part::Request => {
+                    let own = &row.component;
+                    (&own.service, &own.operation) == (service, operation)
+                        && if is_limit {
+                            own.part == Part::Queue
+                        } else {
+                            own.statement == finding.component.statement
+                        }
                 }
                 None => row.component == finding.component,
             };
@@ -145,7 +155,10 @@ impl Budget {
 
     pub(crate) fn redact(&mut self, redaction: Redaction) {
         for row in &mut self.rows {
-            for text in [&mut row.name, &mut row.component.operation] {
+            for text in [&mut row.name, &mut row.component.operation]
+                .into_iter()
+                .chain(&mut row.component.statement)
+            {
                 *text = redaction.text(text).into_owned();
             }
         }

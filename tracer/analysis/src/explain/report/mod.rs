@@ -15,7 +15,7 @@ pub use budget::{Budget, BudgetRow, Population};
 pub use verdicts::{ReadVerdict, ReadVerdicts};
 
 use crate::explain::logged::LogReport;
-use crate::explain::requests::{Finding, Novelty};
+use crate::explain::requests::Finding;
 use crate::explain::stream::explainer::Explained;
 use raftlens_model::redact::Redaction;
 
@@ -51,7 +51,7 @@ pub enum Scope {
 impl Report {
     /// Returns the first finding that the baseline does not have too.
     pub fn first_finding(&self) -> Option<&Finding> {
-        self.findings.iter().find(|finding| finding.novelty != Some(Novelty::Preexisting))
+        self.findings.iter().find(|finding| finding.is_current())
     }
 
     /// Returns the budget of a population, if the input has such requests.
@@ -76,7 +76,7 @@ impl Explained {
             false => causes::findings(&self.reads, &self.writes),
         };
         findings.extend(self.paths.reasons().findings.iter().cloned());
-        findings.sort_by_key(|finding| finding.novelty == Some(Novelty::Preexisting));
+        findings.sort_by_key(|finding| !finding.is_current());
         let mut budgets = vec![
             self.reads.budget(Population::Reads),
             self.writes.budget(Population::Writes),

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use super::compare::candidate::{Candidate, Context};
 use super::detect::first_calls::FirstCalls;
+use super::detect::limits::Limits;
 use super::detect::locks::Locks;
 use super::detect::stalls::Timeline;
 use super::extract::attributes::AttributeIds;
@@ -21,6 +22,7 @@ use super::select::slow::{Affected, Slow, Thresholds};
 use super::tuning::TUNING;
 use super::{budget, compare, detect, keys, render};
 use crate::explain::critical_path::CriticalPath;
+use crate::explain::defects::Defect;
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::threads::Threads;
@@ -48,6 +50,7 @@ pub(crate) struct Collector {
     samples: [Sample; 2],
     timeline: Timeline,
     locks: Locks,
+    limits: Limits,
     /// The first and the last start of the input's requests.
     starts_ns: Option<Range<u64>>,
     /// The start times of the requests to explain, in nanoseconds since the Unix epoch.
@@ -100,6 +103,8 @@ impl Collector {
         }
         self.timeline.add(spans, (request, path), (attributes.resources, attributes.ids));
         self.locks.add(spans, request, attributes.ids);
+        let sampled = (request, extracted.row.is_some());
+        self.limits.add(spans, sampled, (attributes.resources, attributes.ids));
         if let Some(ns) =
             spans.view(path.root).filter(|_| extracted.side == 0).map(SpanView::start_ns)
         {
@@ -118,13 +123,15 @@ impl Collector {
     ) -> Analyzer {
         self.timeline.end_period(median_ns);
         self.locks.end_period();
+        self.limits.end_period();
         let traces = self.samples[0].offered;
         let mut rows = self.samples.map(Sample::into_rows);
         let stalls = self.timeline.into_detector(&attributes);
         for rows in &mut rows {
             let first_calls = FirstCalls::new(rows);
-            rows.iter_mut()
-                .for_each(|row| detect::label(row, &[&stalls, &self.locks, &first_calls]));
+            for row in rows {
+                detect::label(row, &[&stalls, &self.locks, &self.limits, &first_calls]);
+            }
         }
         let data = Dataset::new(operations, attributes, rows);
         let (starts_ns, is_restricted) = (self.starts_ns, self.period_ns.is_some());
@@ -148,6 +155,7 @@ pub(crate) struct Analyzer {
     pub(crate) keeps_requests: bool,
     /// The traces with a slow Raft read that has a specific verdict.
     pub(crate) judged_reads: BTreeSet<TraceId>,
+    pub(crate) defects: Vec<Defect>,
     pub(crate) threads: Threads,
 }
 
@@ -193,10 +201,7 @@ impl Analyzer {
         let slow = Slow::new(data, &self.thresholds, &affected);
         let (restated, candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
-        let findings = candidates
-            .iter()
-            .map(|candidate| render::finding(&cx, candidate, &slow, self.keeps_requests));
-        let findings = findings.collect();
+        let findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
         let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
         let requests = cx.requests.round() as u64;
         let mut report = Reasons {
@@ -213,8 +218,10 @@ impl Analyzer {
             explained_by_reads: restated.len() as u64,
             budget: budget::budget(data, &slow.is_slow),
             limits: slow.limits,
+            defects: self.defects.clone(),
             ..Reasons::default()
         };
+        report.new_errors = compare::new_errors::find(data);
         report.set_findings(findings);
         report
     }

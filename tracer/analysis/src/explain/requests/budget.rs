@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
 
+use super::extract::attributes::NONE;
 use super::extract::dataset::Dataset;
+use super::extract::row::{Detail, Row};
 use super::extract::series::ComponentKey;
 use super::finding::{Component, Part};
 use crate::explain::report::{Budget, BudgetRow};
@@ -37,9 +39,9 @@ pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
         let weight = if group == BASELINE { 0.0 } else { row.weight };
         requests.entry(row.root).or_default()[group] += row.weight;
         total_ns += weight * row.duration_ns as f64;
-        for call in row.calls.iter().filter(|call| call.path_ns > 0) {
-            let sums = sums.entry((ComponentKey::new(row, call), row.root)).or_default();
-            sums.ns[group] += row.weight * call.path_ns as f64;
+        for (key, ns) in times(row).into_iter().filter(|(_, ns)| *ns > 0) {
+            let sums = sums.entry((key, row.root)).or_default();
+            sums.ns[group] += row.weight * ns as f64;
             sums.calls += weight;
         }
     }
@@ -55,7 +57,9 @@ pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
             false => ns[SLOW] - count[SLOW] * mean_ns(NORMAL),
         };
         let component = data.component(key.operation, key.part, key.callee);
-        let (_, totals) = rows.entry(name(&component)).or_insert((component, [0.0; 3]));
+        let (_, totals) = rows
+            .entry(name(data.label(key.operation), &component))
+            .or_insert((component, [0.0; 3]));
         for (total, value) in totals.iter_mut().zip([ns[NORMAL] + ns[SLOW], excess_ns, calls]) {
             *total += value;
         }
@@ -72,10 +76,35 @@ pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
     budget
 }
 
-fn name(component: &Component) -> String {
-    match (component.part, &component.callee) {
-        (Part::Transit, Some(callee)) => format!("{component}, in transit to {callee}"),
-        (Part::Queue, _) => format!("{component}, queue wait"),
-        _ => component.to_string(),
+/// Returns the critical-path time of each call in nanoseconds. A wait for a concurrency limit is
+/// taken out of the span that it is in, and becomes the queue wait of the limited operation.
+fn times(row: &Row) -> Vec<(ComponentKey, u64)> {
+    let mut times: Vec<_> =
+        row.calls.iter().map(|call| (ComponentKey::new(row, call), call.path_ns)).collect();
+    for label in &row.labels {
+        if let Detail::Limit(limit, ..) = &label.detail
+            && let Some(call) = row.call(label.call)
+            && let Some((_, path_ns)) =
+                times.get_mut(limit.handoffs.map_or(label.call, |_| call.parent) as usize)
+        {
+            let ns = label.ns.min(*path_ns);
+            *path_ns -= ns;
+            times.push((
+                ComponentKey { operation: call.operation, part: Part::Queue, callee: NONE },
+                ns,
+            ));
+        }
+    }
+    times
+}
+
+fn name(label: String, component: &Component) -> String {
+    match (component.part, &component.callee, &component.backend) {
+        (Part::Transit, Some(callee), _) => format!("{label}, in transit to {callee}"),
+        (Part::Queue, ..) => format!("{label}, queue wait"),
+        (.., Some(backend)) if !label.contains(backend.as_str()) => {
+            format!("{label}, in {backend}")
+        }
+        _ => label,
     }
 }

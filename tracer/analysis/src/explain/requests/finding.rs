@@ -39,8 +39,11 @@ pub struct Finding {
     pub headline: String,
     /// The strength of the evidence.
     pub confidence: Confidence,
-    /// Whether the baseline has it too; `None` without a baseline.
+    /// Whether the baseline has it too; `None` without a baseline, or if that is inconclusive.
     pub novelty: Option<Novelty>,
+    /// Whether the baseline lacks it, but it is too rare or too small to be called new.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_inconclusive: bool,
     /// Where most of the time goes, or where the failures start.
     pub component: Component,
     /// The service at fault, if one component does not say it all: a transit time has two ends.
@@ -55,8 +58,10 @@ pub struct Finding {
     pub window: Option<Window>,
     /// Critical-path time above the baseline, summed over all requests, in nanoseconds.
     pub excess_ns: u64,
-    /// The fraction of all excess latency that it explains; for failures, the fraction of requests.
+    /// The fraction that it accounts for, of the total that `share_of` names.
     pub share: f64,
+    /// The total that `share` is a fraction of.
+    pub share_of: ShareOf,
     /// The number of requests that it slows down or fails.
     pub affected: u64,
     /// The numbers of slow and other requests that have the predicate, or else are affected.
@@ -96,6 +101,7 @@ impl Finding {
             headline: String::new(),
             confidence: Confidence::Possible,
             novelty: None,
+            is_inconclusive: false,
             component: Component { part: Part::Request, ..Component::default() },
             suspects: Vec::new(),
             pattern: None,
@@ -104,6 +110,7 @@ impl Finding {
             window: None,
             excess_ns: 0,
             share: 0.0,
+            share_of: ShareOf::ExcessTime,
             affected: 0,
             counts: Counts::default(),
             error_rates: None,
@@ -136,8 +143,32 @@ impl Finding {
 pub enum Novelty {
     /// Significantly more frequent or more severe than in the baseline.
     New,
-    /// Already present in the baseline, or the baseline is too small to tell.
+    /// Measured in the baseline too, at a similar rate.
     Preexisting,
+}
+
+/// The total that the share of a finding is a fraction of. It displays as `excess latency`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ShareOf {
+    /// The time that requests take beyond typical requests, or beyond the baseline.
+    #[default]
+    ExcessTime,
+    /// The duration of all requests, for time that typical requests lose too.
+    AllTime,
+    /// The number of all requests, for failures.
+    Requests,
+}
+
+impl fmt::Display for ShareOf {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ShareOf::ExcessTime => "excess latency",
+            ShareOf::AllTime => "all time",
+            ShareOf::Requests => "requests",
+        })
+    }
 }
 
 /// A part of requests whose time is measured on its own.
@@ -152,6 +183,12 @@ pub struct Component {
     pub part: Part,
     /// The called service, for [`Part::Transit`].
     pub callee: Option<String>,
+    /// The uninstrumented system that the time is spent in, such as `postgresql`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backend: Option<String>,
+    /// The database statement, with `?` for its literals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub statement: Option<String>,
 }
 
 impl fmt::Display for Component {
@@ -364,6 +401,8 @@ pub enum Pattern {
     HeldLock,
     /// A TCP delayed ACK, which interacts with Nagle's algorithm.
     DelayedAcknowledgement,
+    /// A wait for one of a limited number of slots: a mutex, a worker pool or a connection pool.
+    ConcurrencyLimit,
 }
 
 impl Pattern {
@@ -382,6 +421,7 @@ impl Pattern {
             Pattern::Standstill => "standstill",
             Pattern::HeldLock => "held_lock",
             Pattern::DelayedAcknowledgement => "delayed_acknowledgement",
+            Pattern::ConcurrencyLimit => "concurrency_limit",
         }
     }
 
@@ -400,6 +440,7 @@ impl Pattern {
             Pattern::Standstill => "stall",
             Pattern::HeldLock => "lock wait",
             Pattern::DelayedAcknowledgement => "delayed ACK",
+            Pattern::ConcurrencyLimit => "concurrency limit",
         }
     }
 
@@ -407,9 +448,10 @@ impl Pattern {
     /// time that a comparison has found to be excess, unless they dominate all requests.
     pub(crate) fn is_structural(self) -> bool {
         use Pattern::{CallsInSequence, FirstCall, HeldLock, RepeatedCalls, Retries, Standstill};
-        matches!(
-            self,
-            RepeatedCalls | Retries | CallsInSequence | FirstCall | Standstill | HeldLock
-        )
+        self == Pattern::ConcurrencyLimit
+            || matches!(
+                self,
+                RepeatedCalls | Retries | CallsInSequence | FirstCall | Standstill | HeldLock
+            )
     }
 }

@@ -37,16 +37,16 @@ pub(crate) use extract::sample::request_hash;
 pub(crate) use extract::tree::{Request, operation_of};
 pub use finding::{
     ChangedPart, Component, Finding, FindingTable, Latency, Novelty, Part, Pattern, Predicate,
-    ReasonKind, Test, Window,
+    ReasonKind, ShareOf, Test, Window,
 };
 pub(crate) use finding_json::by_name;
-pub use reason::{CallsBetween, Changed, Reason, Reasons, RequestLimit};
+pub use reason::{CallsBetween, Changed, NewError, Reason, Reasons, RequestLimit};
 #[doc(hidden)]
 pub use select::counted::{CountedOperation, STEP_LIMITS, limits_of_counted};
 pub use select::filter::{Filter, TooManyConditions};
 pub(crate) use select::slow::Thresholds;
-pub(crate) use single::findings_of_slowest;
 pub use single::{TimeReason, time_reasons};
+pub(crate) use single::{findings_of_slowest, label_of};
 pub use statistics::Counts;
 pub(crate) use statistics::ln_binomial_tail;
 pub(crate) use tuning::TUNING;

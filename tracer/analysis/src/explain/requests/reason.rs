@@ -9,6 +9,7 @@ use super::finding::{
 };
 use super::statistics::Counts;
 use crate::explain::confidence::Confidence;
+use crate::explain::defects::Defect;
 use crate::explain::report::Budget;
 use raftlens_model::TraceId;
 use raftlens_model::redact::Redaction;
@@ -100,6 +101,11 @@ impl Finding {
         self.error_rates.is_some()
     }
 
+    /// Whether it is reported as a cause: there is no baseline, or it is new against that.
+    pub fn is_current(&self) -> bool {
+        self.novelty != Some(Novelty::Preexisting) && !self.is_inconclusive
+    }
+
     /// Describes [`counts`](Self::counts); `None` if no request is slow or failed.
     pub fn describe_counts(&self) -> Option<String> {
         let Counts { slow_with, slow, others_with, others } = self.counts;
@@ -123,6 +129,7 @@ impl Finding {
         let operations = parts.iter_mut().map(|part| &mut part.operation);
         [headline, &mut component.operation]
             .into_iter()
+            .chain(&mut component.statement)
             .chain(evidence)
             .chain(rows)
             .chain(operations)
@@ -220,6 +227,18 @@ impl RequestLimit {
     }
 }
 
+/// An error message that the input has and its baseline lacks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct NewError {
+    /// The service and the operation at which the error starts.
+    pub operation: String,
+    /// The message, with `*` for its numbers.
+    pub message: String,
+    /// The number of requests that have it.
+    pub requests: u64,
+}
+
 /// The report on all requests.
 #[derive(Clone, Debug, Default, Serialize)]
 #[non_exhaustive]
@@ -243,6 +262,10 @@ pub struct Reasons {
     pub limits: Vec<RequestLimit>,
     /// The findings by excess time. Those that are chronic or already in the baseline come last.
     pub findings: Vec<Finding>,
+    /// The error messages that the baseline lacks, however rare, the most frequent first.
+    pub new_errors: Vec<NewError>,
+    /// The defects of the instrumentation, whose time is in no figure.
+    pub defects: Vec<Defect>,
     /// The flat form of the findings, without those already in the baseline.
     pub reasons: Vec<Reason>,
     /// The slow requests. Empty without
@@ -258,8 +281,7 @@ pub struct Reasons {
 impl Reasons {
     /// Replaces the findings and their flat form.
     pub fn set_findings(&mut self, findings: Vec<Finding>) {
-        let current =
-            findings.iter().filter(|finding| finding.novelty != Some(Novelty::Preexisting));
+        let current = findings.iter().filter(|finding| finding.is_current());
         self.reasons = current.map(Finding::to_reason).collect();
         self.findings = findings;
     }
@@ -281,6 +303,12 @@ impl Reasons {
                 .chain(evidence)
                 .chain(operations)
                 .for_each(redact);
+        }
+        for error in &mut self.new_errors {
+            [&mut error.operation, &mut error.message].into_iter().for_each(redact);
+        }
+        for defect in &mut self.defects {
+            [&mut defect.operation, &mut defect.description].into_iter().for_each(redact);
         }
         self.limits.iter_mut().for_each(|limit| redact(&mut limit.operation));
     }

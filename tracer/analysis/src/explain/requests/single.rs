@@ -9,8 +9,8 @@ use super::detect::{self, timers::timeout_of};
 use super::extract::busy_time::SelfTime;
 use super::extract::row::{Detail, Label, Row};
 use super::extract::tree::{Request, operation_of, service_of};
-use super::finding::{Component, Finding, Part, Pattern, ReasonKind};
-use super::render::patterns::{pattern_help, pattern_sentence, timeout_help};
+use super::finding::{Component, Finding, Part, Pattern, ReasonKind, ShareOf};
+use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
 use super::statistics::Counts;
 use super::tuning::TUNING;
 use crate::explain::clocks::correct;
@@ -43,6 +43,8 @@ pub struct TimeReason {
     pub sentence: String,
     /// Supporting facts, one line each.
     pub evidence: Vec<String>,
+    #[serde(skip)]
+    help: Option<&'static str>,
 }
 
 impl TimeReason {
@@ -56,15 +58,12 @@ impl TimeReason {
 
     /// Returns what to check next.
     pub fn help(&self) -> Option<&'static str> {
-        match self.kind {
-            ReasonKind::Pattern(pattern) => Some(pattern_help(pattern)),
-            _ => None,
-        }
+        self.help
     }
 }
 
 /// Returns the service and the operation of a span, such as `payment POST bank`.
-fn label_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> String {
+pub(crate) fn label_of<S: SpanSet>(assembly: &Assembly<'_, S>, span: usize) -> String {
     component_of(assembly, span).to_string()
 }
 
@@ -137,6 +136,7 @@ fn explain_label<S: SpanSet>(
         share: label.ns as f64 / request.duration_ns.max(1) as f64,
         sentence: pattern_sentence(&what, label, &callee.unwrap_or_default()),
         evidence: evidence.into_iter().collect(),
+        help: Some(pattern_help(label.pattern, Callee::new(&component_of(assembly, span)))),
         what,
     })
 }
@@ -197,7 +197,16 @@ fn self_time<S: SpanSet>(
     }
     let may_be_timeout = !has_failed && !started_late && busy != Some(SelfTime::Busy);
     evidence.extend(timeout_hint(ns).filter(|_| may_be_timeout));
-    TimeReason { kind: ReasonKind::SlowOperation, what, span, ns, share, sentence, evidence }
+    TimeReason {
+        kind: ReasonKind::SlowOperation,
+        what,
+        span,
+        ns,
+        share,
+        sentence,
+        evidence,
+        help: None,
+    }
 }
 
 fn timeout_hint(ns: u64) -> Option<String> {
@@ -284,6 +293,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         // Without a comparison, nothing shows that the request was slow.
         confidence: Confidence::Possible,
         novelty: None,
+        is_inconclusive: false,
         component: component_of(&assembly, reason.span),
         suspects: Vec::new(),
         pattern: if let ReasonKind::Pattern(pattern) = reason.kind { Some(pattern) } else { None },
@@ -292,6 +302,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         window: None,
         excess_ns: reason.ns,
         share: reason.share,
+        share_of: ShareOf::AllTime,
         affected: 1,
         counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
         error_rates: None,
@@ -328,5 +339,7 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
         share: longest.duration_ns() as f64 / whole.duration_ns().max(1) as f64,
         sentence,
         evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],
+        help: (kind != ReasonKind::SlowOperation)
+            .then(|| pattern_help(Pattern::Queue, Callee::Other)),
     })
 }

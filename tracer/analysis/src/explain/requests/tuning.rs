@@ -62,10 +62,19 @@ pub(crate) struct Tuning {
     /// Fewest requests of an operation for its median to define what is slow.
     pub(crate) min_median_requests: usize,
 
+    /// Least share of the excess time of slow requests for a component to be a finding by that alone.
+    /// The largest component of recorded fault-free services has 16% to 32%.
+    pub(crate) excess_share: f64,
+    /// Fewest services that must be slower for "everything" to be.
+    pub(crate) min_global_services: usize,
+
     /// Least share of a request's time for a wait to be labelled.
     pub(crate) label_share: f64,
     /// Least share of their requests' time for a pattern to be a finding without a comparison.
     pub(crate) dominant_share: f64,
+    /// Least share of their requests' time for an N+1 or a concurrency limit, which are measured
+    /// and not inferred; the same as for one request in `explain`.
+    pub(crate) measured_share: f64,
     /// Shortest wait that is reported as a stall, lock wait or dominant wait, in nanoseconds: one
     /// scheduler time slice or a young-generation GC is shorter.
     pub(crate) min_wait_ns: u64,
@@ -73,6 +82,11 @@ pub(crate) struct Tuning {
     pub(crate) min_repeats: usize,
     /// Fewest parallel calls among which one is a straggler, and fewest waits behind a stall or lock.
     pub(crate) min_peers: usize,
+    /// Fewest calls that must have waited for a concurrency limit: enough for a sign test.
+    pub(crate) min_queued: usize,
+    /// Largest median absolute deviation of evenly spaced completions, relative to their spacing.
+    /// That of a Poisson process is 0.69.
+    pub(crate) max_spacing_spread: f64,
     /// Least ratio of a first call to the later ones.
     pub(crate) first_call_ratio: u64,
     /// Least fraction of events that must agree with a detector's explanation.
@@ -115,11 +129,17 @@ pub(crate) const TUNING: Tuning = Tuning {
     slow_ratio: 3.0,
     min_median_requests: 8,
 
+    excess_share: 0.35,
+    min_global_services: 2,
+
     label_share: 0.1,
     dominant_share: 0.5,
+    measured_share: 0.2,
     min_wait_ns: 10_000_000,
     min_repeats: 5,
     min_peers: 4,
+    min_queued: 12,
+    max_spacing_spread: 0.4,
     first_call_ratio: 5,
     agreement: 0.7,
     simultaneous_ns: 5_000_000,

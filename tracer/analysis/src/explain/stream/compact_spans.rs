@@ -7,6 +7,7 @@
 use std::mem;
 
 use crate::explain::clocks::Shifts;
+use crate::explain::defects::Repair;
 use crate::explain::requests::Filter;
 use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
 use crate::explain::stream::key_cache::KeyCache;
@@ -283,6 +284,17 @@ impl CompactSpans {
     /// Returns a mutable reference to the resource index of each span.
     pub(crate) fn resources_of_spans(&mut self) -> impl Iterator<Item = &mut u32> {
         self.records.iter_mut().map(|record| &mut record.resource)
+    }
+
+    /// Applies the repair of an instrumentation defect to a span.
+    pub(crate) fn repair(&mut self, at: u32, repair: Repair) {
+        match (repair, self.records.get_mut(at as usize)) {
+            (Repair::Times(start_ns, end_ns), Some(record)) => {
+                (record.start_ns, record.end_ns) = (start_ns, end_ns);
+            }
+            (Repair::Parent(parent), Some(record)) => record.parent_span_id = parent,
+            _ => {}
+        }
     }
 
     /// Applies clock skew corrections to the spans.

@@ -9,6 +9,7 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
+use crate::explain::defects::{self, Repair};
 use crate::explain::logged::{Details, incidents, is_part};
 use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
 use crate::explain::requests::Attributes;
@@ -47,6 +48,20 @@ pub(super) struct Round {
     /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
     pub(super) threads: Threads,
+}
+
+impl Round {
+    /// Applies repairs to the spans at these indices, and returns the sorted ones to remove.
+    fn repair(&mut self, repairs: &[(u32, Repair)]) -> Vec<u32> {
+        let mut removed = Vec::new();
+        for (at, repair) in repairs {
+            self.records.repair(*at, *repair);
+            self.whole.iter_mut().for_each(|whole| repair.apply(whole, *at as usize));
+            removed.extend(matches!(repair, Repair::Remove).then_some(*at));
+        }
+        removed.sort_unstable();
+        removed
+    }
 }
 
 /// The results of the rounds so far.
@@ -94,21 +109,20 @@ impl Findings {
         self.log_details.append(&mut round.log_details);
         self.attributes.learn(mem::take(&mut round.attributes));
         self.is_done.resize(round.due.len(), false);
-        let mut sent_again = Vec::new();
-        while let Err(duplicates) = self.explain_parts(round) {
-            self.count_duplicates(&duplicates);
-            round.parts.remove(&duplicates);
-            sent_again.extend(duplicates);
+        let (mut removed, mut is_repaired) = (Vec::new(), false);
+        while let Err(spans) = self.explain_parts(round, &mut is_repaired) {
+            round.parts.remove(&spans);
+            removed.extend(spans);
         }
         let mut staying = round.staying.iter();
         self.is_done.retain(|_| staying.next() == Some(&true));
         if let Some(whole) = &mut round.whole {
             whole.resources.clone_from(&round.records.resources);
-            sent_again.sort_unstable();
+            removed.sort_unstable();
             let mut at = 0..;
-            whole.spans.retain(|_| {
-                at.next().is_some_and(|at: u32| sent_again.binary_search(&at).is_err())
-            });
+            whole
+                .spans
+                .retain(|_| at.next().is_some_and(|at: u32| removed.binary_search(&at).is_err()));
         }
         self.spare = mem::take(&mut round.records);
     }
@@ -132,9 +146,9 @@ impl Findings {
         }
     }
 
-    /// Assembles and analyzes the parts. If there are duplicate spans, does nothing and returns
-    /// their indices for the caller to remove.
-    fn explain_parts(&mut self, round: &mut Round) -> Result<(), Vec<u32>> {
+    /// Assembles and analyzes the parts. If there are duplicate spans or, the first time, defects to
+    /// repair, returns instead the indices of the spans that the caller must remove before it retries.
+    fn explain_parts(&mut self, round: &mut Round, is_repaired: &mut bool) -> Result<(), Vec<u32>> {
         let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
         let assemblies = round.threads.map(&sets, Assembly::new);
         let mut duplicates: Vec<u32> = assemblies
@@ -145,7 +159,16 @@ impl Findings {
             .collect();
         if !duplicates.is_empty() {
             duplicates.sort_unstable();
+            self.count_duplicates(&duplicates);
             return Err(duplicates);
+        }
+        let repairs = match mem::replace(is_repaired, true) {
+            true => Vec::new(),
+            false => self.find_defects(&assemblies, round),
+        };
+        if !repairs.is_empty() {
+            drop(assemblies);
+            return Err(round.repair(&repairs));
         }
         let Some(shifts) = self.compare_clocks(&assemblies, &round.due) else {
             self.explain(&assemblies, round);
@@ -159,6 +182,28 @@ impl Findings {
         let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
         self.explain(&round.threads.map(&sets, Assembly::new), round);
         Ok(())
+    }
+
+    /// Counts the defects of the traces that are due, and returns the repairs of all.
+    fn find_defects(
+        &mut self,
+        assemblies: &[Assembly<'_, Part<'_>>],
+        round: &Round,
+    ) -> Vec<(u32, Repair)> {
+        let mut repairs = Vec::new();
+        for (assembly, found) in assemblies.iter().zip(round.threads.map(assemblies, defects::find))
+        {
+            let set = assembly.traces();
+            for occurrence in found {
+                repairs.extend(
+                    occurrence.repairs.iter().map(|(at, repair)| (set.spans[*at], *repair)),
+                );
+                if set.is_among(&round.due, occurrence.span) {
+                    self.paths.defects.add(occurrence.defect);
+                }
+            }
+        }
+        repairs
     }
 
     fn count_duplicates(&mut self, duplicates: &[u32]) {

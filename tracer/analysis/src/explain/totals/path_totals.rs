@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use foldhash::fast::RandomState;
 
 use crate::explain::critical_path::CriticalPath;
+use crate::explain::defects::Defects;
 use crate::explain::report::{Budget, Report};
 use crate::explain::requests::attributes::AttributeIds;
 use crate::explain::requests::{
@@ -59,6 +60,7 @@ pub struct PathTotals {
     on_paths: OnPaths,
     stacks: Option<Stacks>,
     collector: Collector,
+    pub(crate) defects: Defects,
     thresholds: Thresholds,
     is_baseline: bool,
     keeps_requests: bool,
@@ -228,6 +230,7 @@ impl PathTotals {
         let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
         self.analyzer = mem::take(&mut self.collector).finish(&names, attributes, median_ns);
         self.analyzer.thresholds = mem::take(&mut self.thresholds);
+        self.analyzer.defects = mem::take(&mut self.defects).into_list();
         self.analyzer.is_stationary = self.is_baseline;
         self.analyzer.keeps_requests = self.keeps_requests;
         self.analyzer.threads = threads.clone();

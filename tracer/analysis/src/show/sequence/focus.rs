@@ -70,7 +70,7 @@ impl Focus {
 
     /// Whether the request waited for a slot: a mutex, a worker or a pooled connection.
     pub(super) fn is_limit(&self) -> bool {
-        self.pattern.is_some_and(|pattern| pattern.as_str() == "concurrency_limit")
+        self.pattern == Some(Pattern::ConcurrencyLimit)
     }
 
     /// Marks the wait for a slot to run `span`. It is within that span, in the transit time before

@@ -27,12 +27,18 @@ pub(crate) enum Basis {
     MoreCalls([f64; 2]),
     /// Spans that end without calling these operations.
     MissingCalls(Vec<u32>),
+    /// Requests that make a call against those of the same operation that do not.
+    ExtraCall,
+    /// Calls that overlap less; the median time that this adds to their parent, in nanoseconds.
+    LostParallelism(f64),
     /// Failures, without a comparison.
     Failures,
     /// A second mode of durations.
     Outliers,
     /// Requests above the user's threshold against the others.
     Threshold,
+    /// The component with much of the excess time of slow requests.
+    Excess,
     /// A wait that takes most of the time of most requests that have the operation.
     DominantWait,
 }
@@ -62,6 +68,8 @@ pub(crate) struct Candidate {
     pub(crate) confidence: Confidence,
     /// Whether the baseline lacks it; true without a baseline.
     pub(crate) is_new: bool,
+    /// Whether the baseline has it at a similar rate, if that is already known.
+    pub(crate) is_in_baseline: Option<bool>,
     /// Whether it is a lasting property of the system or its traffic, and so ranked last.
     pub(crate) is_chronic: bool,
     /// The affected components, the most excess time first.
@@ -88,6 +96,7 @@ impl Candidate {
             excess_ns,
             confidence: Confidence::Likely,
             is_new: true,
+            is_in_baseline: None,
             is_chronic: false,
             effects: Vec::new(),
             split: None,
@@ -120,18 +129,24 @@ impl Candidate {
         Candidate { confidence, effects, ..Candidate::new(basis, key, claims, excess_ns) }
     }
 
-    /// Builds a candidate from calls that failed or ended early. Each costs its time, and each
-    /// request its share of the rank of a failure: all of it if the request failed too.
+    /// Builds a candidate from calls that failed or ended early. Each costs its time, which is all
+    /// that a handled error costs. A failed request adds the rank of a failure, and one that ended
+    /// early that of one request.
     pub(crate) fn from_outcomes(
         basis: Basis,
         data: &Dataset,
         key: ComponentKey,
         calls: &[(u32, u32)],
     ) -> Self {
-        let mut candidate = Candidate::new(basis, key, Vec::new(), 0.0);
+        let mut candidate = Candidate::new(basis.clone(), key, Vec::new(), 0.0);
         for of_row in calls.chunk_by(|a, b| a.0 == b.0) {
             let row = data.row(of_row[0].0);
-            let cost = if row.has_failed { TUNING.failure_cost } else { 1.0 };
+            let cost = match basis {
+                Basis::MissingCalls(_) if !row.has_failed => 1.0,
+                Basis::MissingCalls(_) => TUNING.failure_cost,
+                _ if of_row.iter().any(|(_, call)| row.is_fatal(*call)) => TUNING.failure_cost,
+                _ => 0.0,
+            };
             candidate.failure_cost += row.weight * cost;
             for call in of_row.iter().flat_map(|(_, call)| row.subtree(*call)) {
                 let ns = row.call(call).map_or(0, |call| call.path_ns).max(1) as f64;
@@ -291,9 +306,13 @@ impl Context<'_> {
                         .baseline()
                         .iter()
                         .all(|call| call.ns * TUNING.slow_ratio <= effect.cutoff_ns());
+                // The baseline may have the same incident, in a window of its own.
+                let is_slow = |call: &Observation| call.ns >= effect.cutoff_ns();
+                let [now, before] = [series.current(), series.baseline()]
+                    .map(|calls| Rate::new(calls, is_slow).fraction());
                 is_unprecedented
-                    || self
-                        .is_new([&target, series.baseline()], |call| call.ns >= effect.cutoff_ns())
+                    || now >= before * TUNING.volume_ratio
+                        && self.is_new([&target, series.baseline()], is_slow)
             })
     }
 

@@ -9,11 +9,21 @@
 //! | `regression.rs` | each component in two periods, and finds the service at fault |
 //! | `outcomes.rs` | error rates and missing calls in two periods |
 //! | `traffic.rs` | call counts and request rates in two periods |
+//! | `parallelism.rs` | the overlap of sibling calls in two periods |
+//! | `extra_calls.rs` | requests that make a call with those that do not |
+//! | `new_errors.rs` | error messages with those of the baseline |
+//! | `excess.rs` | the time of each component in slow and in typical requests |
+//! | `novelty.rs` | the rate of any candidate with that in the baseline |
 
 pub(super) mod candidate;
 pub(super) mod effect;
+mod excess;
+mod extra_calls;
 mod merge;
+pub(super) mod new_errors;
+pub(super) mod novelty;
 mod outcomes;
+mod parallelism;
 mod patterns;
 pub(super) mod regression;
 mod traffic;
@@ -63,6 +73,8 @@ pub(super) fn candidates(
 
     let mut all = within::latency(cx, &times, threads);
     all.extend(patterns::candidates(cx));
+    all.extend(extra_calls::candidates(cx));
+    all.extend(excess::candidate(cx));
     if cx.data.has_baseline() {
         all.extend(changes(cx, Periods::Baseline));
     }
@@ -137,10 +149,14 @@ fn changes(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     found.extend(outcomes::error_rates(cx, periods));
     found.extend(outcomes::missing_calls(cx, periods));
     found.extend(traffic::candidates(cx, periods));
+    found.extend(parallelism::candidates(cx, periods));
     if let Periods::Window(window) = periods {
         for candidate in &mut found {
             candidate.window = Some(window);
-            candidate.is_new = candidate.is_new && cx.is_effect_new(candidate);
+            candidate.is_new &= match candidate.effects.is_empty() && cx.data.has_baseline() {
+                true => !novelty::is_in_baseline(cx, candidate),
+                false => cx.is_effect_new(candidate),
+            };
         }
     }
     found

@@ -117,7 +117,8 @@ pub(super) fn missing_calls(cx: &Context<'_>, periods: Periods) -> Vec<Candidate
     found
 }
 
-/// Tests whether more of the spans that make the calls `made` stop there.
+/// Tests whether more of the spans that make the calls `made` stop there, which they rarely did.
+/// A call that was optional before, such as the query behind a cache, is no sign of an early return.
 fn truncated(
     cx: &Context<'_>,
     operation: u32,
@@ -138,6 +139,7 @@ fn truncated(
     });
     let rates = [1, 0].map(|side| own.spans[side] / total[side].max(1.0));
     if usual.spans[1] < total[1] * TUNING.min_share
+        || before.fraction() > TUNING.label_share
         || rates[1] - rates[0] < TUNING.min_share
         || !now.exceeds(before, alpha)
     {

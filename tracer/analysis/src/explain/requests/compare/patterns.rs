@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Rate};
+use super::novelty::is_similar;
 use crate::explain::confidence::Confidence;
 use crate::explain::requests::extract::attributes::NONE;
 use crate::explain::requests::extract::row::{Call, Detail, Label, Row};
@@ -17,7 +18,7 @@ use crate::explain::requests::statistics::Distribution;
 use crate::explain::requests::tuning::TUNING;
 use raftlens_model::SpanKind;
 
-/// A pattern, its operation, and the name of a stalled process, which has many operations.
+/// A pattern, and its operation or else the name of a stalled process or of a shared pool.
 type Identity<'a> = (Pattern, u32, &'a str);
 /// A label and the index of its row.
 type Labelled<'a> = (u32, &'a Label);
@@ -31,6 +32,9 @@ pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
         for label in &row.labels {
             let identity = match &label.detail {
                 Detail::Stall(stall, _) => (label.pattern, NONE, stall.name.as_str()),
+                Detail::Limit(limit, ..) if !limit.shared_by.is_empty() => {
+                    (label.pattern, NONE, limit.shared_by.as_str())
+                }
                 _ => (label.pattern, row.call(label.call).map_or(NONE, |call| call.operation), ""),
             };
             groups.entry(identity).or_default().push((at, label));
@@ -89,19 +93,28 @@ fn candidate(
         .map(|of_row| data.row(of_row[0].0))
         .map(|row| row.weight * row.duration_ns as f64)
         .sum();
-    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_share;
+    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_share
+        || matches!(pattern, Pattern::RepeatedCalls | Pattern::ConcurrencyLimit)
+            && excess_ns >= normal_ns * TUNING.measured_share
+            && cx.is_large(&candidate);
     if !is_large_share || !cx.is_material(&candidate, 0.0) || candidate.slowdown(data) == 0.0 {
         return None;
     }
     candidate.pattern = Some((pattern, operation));
+    let limit = if let Detail::Limit(limit, ..) = &longest.detail { Some(limit) } else { None };
     candidate.confidence = match pattern {
         Pattern::RepeatedCalls | Pattern::Retries => Confidence::Confirmed,
+        Pattern::ConcurrencyLimit if limit.is_some_and(|limit| limit.handoffs.is_some()) => {
+            Confidence::Confirmed
+        }
         _ if pattern.is_structural() => Confidence::Likely,
         _ => Confidence::Possible,
     };
     let [now, before] = rates(cx, pattern, &labels, all);
-    candidate.is_chronic =
-        pattern == Pattern::RepeatedCalls && now.fraction() > TUNING.dominant_share;
+    candidate.is_chronic = (pattern == Pattern::RepeatedCalls
+        || limit.is_some_and(|limit| limit.is_self_inflicted))
+        && now.fraction() > TUNING.dominant_share;
+    candidate.is_in_baseline = Some(is_similar(now, before));
     let is_absent = before.all == 0.0 || now.exceeds(before, TUNING.alpha);
     candidate.is_new = !data.has_baseline()
         || is_absent && (candidate.confidence == Confidence::Confirmed || cx.is_large(&candidate));
@@ -146,6 +159,22 @@ fn claims(at: u32, row: &Row, label: &Label) -> Vec<Claim> {
     let Some(labelled) = row.call(label.call) else { return Vec::new() };
     let siblings = row.call(labelled.parent).map_or(0..0, |parent| parent.children.clone());
     let is_same = |call: &Call| call.operation == labelled.operation;
+    if let Detail::Limit(limit, ..) = &label.detail {
+        let own = siblings.filter(|sibling| row.call(*sibling).is_some_and(is_same));
+        let calls: Vec<u32> = match (limit.handoffs, limit.is_fan_out) {
+            (None, _) if labelled.parent == NONE => vec![label.call],
+            (None, _) => own.collect(),
+            (Some(_), false) => vec![labelled.parent],
+            // While one call waits for a slot, the critical path runs through its siblings.
+            (Some(_), true) => {
+                own.flat_map(|top| row.subtree(top)).chain([labelled.parent]).collect()
+            }
+        };
+        let path_ns = |call: u32| row.call(call).map_or(0.0, |call| call.path_ns as f64);
+        let scale = label.ns as f64 / calls.iter().map(|call| path_ns(*call)).sum::<f64>().max(1.0);
+        let claim = |call: u32| Claim { row: at, call, ns: path_ns(call) * scale };
+        return calls.into_iter().map(claim).collect();
+    }
     let tops: Vec<u32> = match label.pattern {
         Pattern::RepeatedCalls => {
             siblings.filter(|sibling| row.call(*sibling).is_some_and(is_same)).collect()

@@ -5,7 +5,7 @@
 //! regressed too. If that does not decide, slow responses point to the callee, and otherwise both
 //! ends are named. The evidence of a service's components is combined by Stouffer's method.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::{Basis, Blame, Candidate, Context, Periods};
 use super::effect::{Effect, compare};
@@ -60,6 +60,13 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         }
     }
     let Some(whole) = overall_effect(cx, periods, &effects) else { return found };
+    if !is_widespread(cx, periods, &effects) {
+        return if found.is_empty() {
+            unclear.into_iter().filter(|it| !it.claims.is_empty()).collect()
+        } else {
+            found
+        };
+    }
     let is_global = is_global(&effects, &found);
     if !is_global && (!found.is_empty() || unclear.is_some()) {
         return if found.is_empty() { unclear.into_iter().collect() } else { found };
@@ -221,6 +228,20 @@ fn overall_effect(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> Opt
         && whole.shift_ns >= TUNING.min_excess_ns
         && added_ns.min(whole.excess_ns) >= normal_ns * least;
     is_slower.then_some(Effect { claims: Vec::new(), ..whole })
+}
+
+/// Whether several services are slower, for long enough. A window that is still open at the end of
+/// the input must last as long as one that has ended.
+fn is_widespread(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> bool {
+    let slower = effects.iter().filter(|effect| {
+        effect.ratio() >= 1.0 + TUNING.min_slowdown && effect.consistent_ns() > 0.0
+    });
+    let services: BTreeSet<&str> =
+        slower.map(|effect| cx.data.service(effect.key.operation)).collect();
+    let last_ns = cx.data.current().last().map_or(0, |row| row.start_ns);
+    let is_brief = matches!(periods, Periods::Window(window)
+        if window.until_ns.unwrap_or(last_ns).saturating_sub(window.since_ns) < TUNING.min_window_ns);
+    services.len() >= TUNING.min_global_services && !is_brief
 }
 
 /// Whether the median component is slower too, and no regression is out of proportion to it.

@@ -110,7 +110,11 @@ fn before<'a>(
 }
 
 /// Returns the interval of the outliers, if few other calls fall into it.
-fn burst(cx: &Context<'_>, outliers: &[Observation], others: &[Observation]) -> Option<Window> {
+pub(super) fn burst(
+    cx: &Context<'_>,
+    outliers: &[Observation],
+    others: &[Observation],
+) -> Option<Window> {
     let rows = outliers.first()?.row..=outliers.last()?.row;
     let between =
         others.iter().filter(|call| rows.contains(&call.row)).map(|call| call.weight).sum::<f64>();
@@ -338,11 +342,15 @@ pub(super) fn failures(
             });
         }
         // Any system has some errors, and a caller may handle them.
-        let fatal = Rate::per_request_rate(&rest, |call| {
-            has_failed(call) && cx.data.row(call.row).has_failed
-        });
+        let is_fatal = |call: &Observation| cx.data.row(call.row).is_fatal(call.call);
+        let fatal = Rate::per_request_rate(&rest, |call| has_failed(call) && is_fatal(call));
         if fatal.with >= (cx.requests * TUNING.min_share).max(TUNING.min_requests as f64) {
-            found.push(candidate(Basis::Failures, [&rest, &[], series.baseline()]));
+            let mut candidate = candidate(Basis::Failures, [&rest, &[], series.baseline()]);
+            // Errors that nearly all callers handle are part of how the system works.
+            let failed = Rate::per_request_rate(&rest, has_failed);
+            candidate.is_chronic |= fatal.with < failed.with * (1.0 - TUNING.agreement)
+                && !(cx.data.has_baseline() && candidate.is_new);
+            found.push(candidate);
         }
     }
     found.extend(join(cx, of_attributes));

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::attributes::{AttributeIds, NONE};
-use super::row::{Detail, Row};
+use super::attributes::{AttributeIds, FAILURE, NONE};
+use super::row::{Call, Detail, Row};
+use super::targets::{self, Target};
 use super::workload::workload;
 use crate::explain::requests::finding::{Component, Part};
 use crate::explain::requests::reason::CallsBetween;
@@ -32,8 +33,11 @@ impl OperationName {
 /// The sampled requests of an input.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dataset {
-    /// Sorted by identity, so that ids do not depend on the order of the input.
+    /// Sorted by identity, so that ids do not depend on the order of the input, and followed by the
+    /// statements of those that have several.
     operations: Vec<OperationName>,
+    /// One for each operation.
+    targets: Vec<Target>,
     pub(crate) attributes: AttributeIds,
     /// The input's rows in order of their start, followed by the baseline's.
     pub(crate) rows: Vec<Row>,
@@ -65,7 +69,9 @@ impl Dataset {
             service: service.into(),
             name: name.clone(),
         });
-        Dataset { operations: operations.collect(), attributes, rows, current }
+        let mut operations = operations.collect();
+        let targets = targets::divide(&mut operations, &attributes, &mut rows);
+        Dataset { operations, targets, attributes, rows, current }
     }
 
     /// Replaces the baseline with the input of another dataset.
@@ -114,19 +120,41 @@ impl Dataset {
         self.operations.get(operation as usize).map_or("", |entry| &entry.name)
     }
 
+    /// Returns the kind of uninstrumented system that an operation calls, such as `redis`.
+    pub(crate) fn backend(&self, operation: u32) -> Option<&str> {
+        self.targets.get(operation as usize)?.backend.as_deref()
+    }
+
+    /// Returns the operation's name, or its abbreviated statement if the name has several.
+    pub(crate) fn distinct_name(&self, operation: u32) -> &str {
+        let name = self.targets.get(operation as usize).and_then(|target| target.name.as_deref());
+        name.unwrap_or(self.name(operation))
+    }
+
     /// Returns the service and the operation, such as `payment POST bank`.
     pub(crate) fn label(&self, operation: u32) -> String {
-        self.component(operation, Part::SelfTime, NONE).to_string()
+        let service = self.service(operation).to_owned();
+        let operation = self.distinct_name(operation).to_owned();
+        Component { service, operation, ..Component::default() }.to_string()
     }
 
     /// Names a component; `callee` is an operation id or [`NONE`].
     pub(crate) fn component(&self, operation: u32, part: Part, callee: u32) -> Component {
+        let target = self.targets.get(operation as usize).filter(|_| part != Part::Transit);
         Component {
+            backend: target.and_then(|target| target.backend.clone()),
+            statement: target.and_then(|target| target.statement.clone()),
             service: self.service(operation).to_owned(),
             operation: self.name(operation).to_owned(),
             part,
             callee: (callee != NONE).then(|| self.service(callee).to_owned()),
         }
+    }
+
+    /// Returns the attribute id of a failed call's message. It is interned after any `error=true`.
+    pub(crate) fn error_id(&self, row: &Row, call: &Call) -> Option<u32> {
+        let mut ids = row.span_ids(call).iter().rev().filter(|_| call.has_failed);
+        ids.find_map(|id| self.attributes.find(&[*id], |key| *key == *FAILURE))
     }
 
     /// Returns the input's service graph, the most frequent edge first.
@@ -160,7 +188,7 @@ fn renumber(row: &mut Row, id: impl Fn(u32) -> u32) {
     row.root = id(row.root);
     row.calls.iter_mut().for_each(|call| call.operation = id(call.operation));
     for label in &mut row.labels {
-        if let Detail::Lock(_, holder) = &mut label.detail {
+        if let Detail::Lock(_, holder) | Detail::Limit(.., holder) = &mut label.detail {
             *holder = id(*holder);
         }
     }

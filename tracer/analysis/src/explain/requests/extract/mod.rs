@@ -10,5 +10,7 @@ pub(super) mod features;
 pub(super) mod row;
 pub(super) mod sample;
 pub(super) mod series;
+pub(super) mod statements;
+pub(super) mod targets;
 pub(super) mod tree;
 mod workload;

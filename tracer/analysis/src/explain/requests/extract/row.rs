@@ -91,6 +91,25 @@ pub(crate) enum Detail {
     Stall(Arc<Stall>, usize),
     /// The trace and the operation that held a lock.
     Lock(TraceId, u32),
+    /// A concurrency limit, a trace that held a slot, and the root operation that held most.
+    Limit(Arc<Limit>, TraceId, u32),
+}
+
+/// A limit on the number of calls that are served at once.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Limit {
+    pub(crate) slots: usize,
+    /// The median time for which a call holds a slot, in nanoseconds.
+    pub(crate) work_ns: u64,
+    /// If the wait comes before the span: the fraction of the calls that were due at the limit and
+    /// started with the end of another, and the tolerance for that in nanoseconds.
+    pub(crate) handoffs: Option<(f64, u64)>,
+    /// Whether the calls of one parent would be parallel without it.
+    pub(crate) is_fan_out: bool,
+    /// Whether calls mostly wait for those of their own request, whatever the load.
+    pub(crate) is_self_inflicted: bool,
+    /// The calls that it limits, such as `requests to cart`; empty if they are of one operation.
+    pub(crate) shared_by: String,
 }
 
 /// The pauses of one process.
@@ -185,6 +204,11 @@ impl Row {
             row.calls.push(call);
             if node.own_ns >= row.least_label_ns()
                 && let Some(gap) = span.longest_gap()
+                // Events at the very ends of a span say less than the child spans between them.
+                && (node.child_count == 0
+                    || (gap.duration_ns() as f64)
+                        < span.duration_ns() as f64 * (1.0 - TUNING.min_share)
+                    || gap.holder().is_some())
             {
                 let ns = running_ns(path, node.span, gap.from_ns..gap.to_ns);
                 let label = Label::new(Pattern::BetweenMessages, at, ns);
@@ -235,6 +259,20 @@ impl Row {
     /// Returns the fingerprint of a call's resource.
     pub(crate) fn process_of(&self, call: &Call) -> u64 {
         self.processes.get(call.process as usize).map_or(0, |(fingerprint, _)| *fingerprint)
+    }
+
+    /// Whether the failure of a call failed the request. It was handled if the request succeeded, or
+    /// if a later attempt of the same call did.
+    pub(crate) fn is_fatal(&self, at: u32) -> bool {
+        let Some(call) = self.call(at).filter(|call| call.has_failed && self.has_failed) else {
+            return false;
+        };
+        let siblings = self.call(call.parent).map_or(&[][..], |parent| self.children(parent));
+        let is_recovered = || {
+            let mut later = siblings.iter().rev().take_while(|next| next.start_ns >= call.end_ns());
+            later.any(|next| next.operation == call.operation && !next.has_failed)
+        };
+        !is_recovered()
     }
 
     /// Returns the indices of a call and its descendants.

@@ -17,7 +17,7 @@ use raftlens_model::SpanKind;
 const NORMAL_QUANTILE: f64 = 0.25;
 
 /// The bits of a stratum below its root operation.
-const ROLE_BITS: u32 = 2;
+const ROLE_BITS: u32 = 3;
 
 /// Identifies a component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -94,10 +94,14 @@ impl Series {
 }
 
 /// Returns the stratum of a call: its root operation, and its role among spans of the same name. A
-/// client span, a server span and a wrapper around them often share one.
+/// client span, a server span and a wrapper around them often share one, and so do a span that does
+/// the work and one that forwards it. A client span without a child may only have lost it.
 fn stratum(row: &Row, call: &Call) -> u32 {
     let is_nested = row.call(call.parent).is_some_and(|parent| parent.operation == call.operation);
-    row.root << ROLE_BITS | u32::from(is_nested) << 1 | u32::from(call.kind == SpanKind::Client)
+    let is_client = call.kind == SpanKind::Client;
+    let is_leaf = !is_client && call.children.is_empty();
+    let role = u32::from(is_leaf) << 2 | u32::from(is_nested) << 1 | u32::from(is_client);
+    row.root << ROLE_BITS | role
 }
 
 /// Returns the logarithm of the ratio of two durations in nanoseconds, above the noise floor.

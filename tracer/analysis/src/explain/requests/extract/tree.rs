@@ -114,10 +114,13 @@ impl Request {
 
     /// Returns the children of a node, earliest first.
     pub(crate) fn children(&self, at: usize) -> &[Node] {
-        let range = |node: &Node| {
-            node.first_child as usize..node.first_child as usize + node.child_count as usize
-        };
-        self.spans.get(at).and_then(|node| self.spans.get(range(node))).unwrap_or_default()
+        self.spans.get(at).map_or(&[], |node| self.children_of(node))
+    }
+
+    /// The same for the node itself.
+    pub(crate) fn children_of(&self, node: &Node) -> &[Node] {
+        let first = node.first_child as usize;
+        self.spans.get(first..first + node.child_count as usize).unwrap_or_default()
     }
 
     /// Returns the index of a node's parent.

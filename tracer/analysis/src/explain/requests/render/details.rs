@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::explain::requests::compare::candidate::{Basis, Candidate, Context};
 use crate::explain::requests::compare::effect::Claim;
 use crate::explain::requests::detect::timers::common_timeout;
-use crate::explain::requests::extract::attributes::{FAILURE, NONE};
+use crate::explain::requests::extract::attributes::NONE;
 use crate::explain::requests::extract::busy_time::SelfTime;
 use crate::explain::requests::extract::row::{Detail, Label, Row};
 use crate::explain::requests::extract::series::{ComponentKey, Observation};
@@ -20,6 +20,8 @@ pub(super) struct Details {
     pub(super) pattern: Option<Pattern>,
     /// The pattern's label of median time.
     pub(super) label: Option<Label>,
+    /// For a wait inside a span, the label that says where in the span it is.
+    pub(super) position: Option<Label>,
     /// The operation that was running in most pauses of a stall.
     pub(super) running: Option<u32>,
     /// The most frequent error message.
@@ -63,6 +65,7 @@ impl Details {
             key,
             pattern: median.map(|(_, label)| label.pattern).or(of_part),
             label: median.map(|(_, label)| (*label).clone()),
+            position: median.and_then(|(row, label)| position(row, label)).cloned(),
             running: running_operation(cx, &labels),
             error: common_error(cx, own()),
             timeout_ns: common_timeout(waits_ns).filter(|_| self_time != Some(SelfTime::Busy)),
@@ -85,6 +88,7 @@ impl Details {
             _ if candidate.is_outcome() => ReasonKind::Failures,
             (_, Some(pattern)) if pattern.is_structural() => ReasonKind::Pattern(pattern),
             _ if is_change => ReasonKind::Changed,
+            (Basis::ExtraCall, _) if candidate.split.is_none() => ReasonKind::OtherCalls,
             _ if candidate.split.is_some() => ReasonKind::Attribute,
             (_, Some(pattern)) => ReasonKind::Pattern(pattern),
             _ if self.is_extra_call => ReasonKind::OtherCalls,
@@ -98,6 +102,9 @@ impl Details {
             cx.data.row(row).labels.iter().filter(|label| Some(label.pattern) == self.pattern);
         match &labels.max_by_key(|label| label.ns)?.detail {
             Detail::Lock(holder, _) => Some(*holder),
+            Detail::Limit(_, holder, _) => {
+                Some(*holder).filter(|id| *id != cx.data.row(row).trace_id)
+            }
             Detail::Stall(_, pause) => {
                 let is_running = |row: &Row, label: &Label| {
                     matches!(&label.detail, Detail::Stall(_, other) if other == pause)
@@ -110,6 +117,17 @@ impl Details {
             Detail::None | Detail::Gap(_) => None,
         }
     }
+}
+
+/// Returns the gap, between log events or before a query, that most of a limit's wait is in.
+fn position<'a>(row: &'a Row, wait: &Label) -> Option<&'a Label> {
+    let is_inside = matches!(&wait.detail, Detail::Limit(limit, ..) if limit.handoffs.is_none());
+    row.labels.iter().find(|gap| {
+        is_inside
+            && matches!(gap.pattern, Pattern::BetweenMessages | Pattern::BeforeFirstCall)
+            && gap.call == wait.call
+            && gap.ns >= wait.ns / 2
+    })
 }
 
 fn operation(cx: &Context<'_>, claim: &Claim) -> u32 {
@@ -133,11 +151,17 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
                 move |label: &Label| claims.binary_search(&(claims[0].0, label.call)).is_ok();
             let is_wanted = move |label: &&Label| {
                 label.pattern == pattern
-                    && (operation(row, label) == wanted || wanted == NONE && is_claimed(label))
+                    && match &label.detail {
+                        Detail::Limit(limit, ..) if wanted == NONE => !limit.shared_by.is_empty(),
+                        _ => operation(row, label) == wanted || wanted == NONE && is_claimed(label),
+                    }
             };
             row.labels.iter().filter(is_wanted).map(move |label| (row, label))
         });
         return labels.collect();
+    }
+    if matches!(candidate.basis, Basis::ExtraCall | Basis::LostParallelism(_)) {
+        return Vec::new();
     }
     let mut groups: BTreeMap<(Pattern, u32), (f64, Vec<_>)> = BTreeMap::new();
     for claim in candidate.claims.iter().filter(|claim| claim.ns > 0.0 && !candidate.is_outcome()) {
@@ -213,10 +237,7 @@ fn common_error<'a>(cx: &Context<'_>, claims: impl Iterator<Item = &'a Claim>) -
     let mut counts: BTreeMap<Option<u32>, usize> = BTreeMap::new();
     for claim in claims {
         let row = cx.data.row(claim.row);
-        let failed = row.call(claim.call).filter(|call| call.has_failed);
-        // The message is interned last, after any `error=true`.
-        let ids = failed.map_or(&[][..], |call| row.span_ids(call));
-        let id = ids.iter().rev().find_map(|id| attributes.find(&[*id], |key| *key == *FAILURE));
+        let id = row.call(claim.call).and_then(|call| cx.data.error_id(row, call));
         *counts.entry(id).or_default() += 1;
     }
     let messages = counts.into_iter().map(|(id, count)| (count, id.map(|id| attributes.text(id))));

@@ -6,10 +6,11 @@ pub(super) mod text;
 
 use super::compare::candidate::{Basis, Candidate, Context};
 use super::compare::effect::latency;
+use super::compare::novelty::is_in_baseline;
 use super::extract::attributes::NONE;
 use super::extract::row::Detail;
 use super::extract::series::ComponentKey;
-use super::finding::{ChangedPart, Finding, FindingTable, Novelty, Part};
+use super::finding::{ChangedPart, Component, Finding, FindingTable, Novelty, Part, ShareOf};
 use super::select::attributes::Scope;
 use super::select::slow::Slow;
 use super::statistics::Counts;
@@ -32,20 +33,52 @@ pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32
     rows
 }
 
-/// Builds the finding of a candidate; with `keeps_requests`, including its list of requests.
-pub(super) fn finding(
+/// Builds the findings of candidates; with `keeps_requests`, including their lists of requests.
+pub(super) fn findings(
     cx: &Context<'_>,
-    candidate: &Candidate,
+    candidates: &[Candidate],
     slow: &Slow,
     keeps_requests: bool,
-) -> Finding {
+) -> Vec<Finding> {
+    let mut findings: Vec<Finding> =
+        candidates.iter().map(|candidate| finding(cx, candidate, slow, keeps_requests)).collect();
+    // Each excess time is an estimate against its own reference, so their sum can exceed the total.
+    for total in [ShareOf::ExcessTime, ShareOf::AllTime] {
+        let own = findings.iter().filter(|finding| finding.share_of == total);
+        let sum = own.map(|finding| finding.share).sum::<f64>().max(1.0);
+        let own = findings.iter_mut().filter(|finding| finding.share_of == total);
+        own.for_each(|finding| finding.share /= sum);
+    }
+    findings
+}
+
+/// Returns the total that a candidate's share is of. Time is excess only if typical requests, or
+/// those of the baseline, do not lose it.
+fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
+    let is_typical = match cx.data.has_baseline() {
+        true => !candidate.is_new,
+        false => {
+            !slow.is_slow.contains(&true)
+                || candidate.is_chronic
+                || candidate.window.is_none()
+                    && candidate.excess_ns > slow.excess_ns * TUNING.volume_ratio
+        }
+    };
+    match candidate.is_outcome() {
+        true => ShareOf::Requests,
+        false if is_typical => ShareOf::AllTime,
+        false => ShareOf::ExcessTime,
+    }
+}
+
+fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests: bool) -> Finding {
     let data = cx.data;
     let mut affected = affected_rows(cx, candidate);
     let mut is_affected = vec![false; data.current().len()];
     affected.iter().for_each(|(row, _)| is_affected[*row as usize] = true);
     let has = members(cx, candidate).unwrap_or_else(|| is_affected.clone());
     let is_slow = |row: usize| match candidate.is_outcome() {
-        true => is_affected[row] || data.rows[row].has_failed,
+        true => data.rows[row].has_failed,
         false => slow.is_slow[row],
     };
     let mut sums = [[0.0; 2]; 2];
@@ -66,6 +99,12 @@ pub(super) fn finding(
     let predicates =
         candidate.split.iter().flat_map(|split| [&split.condition].into_iter().chain(&split.also));
     let mut predicates = predicates.map(|condition| cx.splitter.predicate(*condition));
+    let share_of = share_of(cx, candidate, slow);
+    let novelty = match candidate.is_new {
+        _ if !data.has_baseline() => None,
+        true => Some(Novelty::New),
+        false => is_in_baseline(cx, candidate).then_some(Novelty::Preexisting),
+    };
     let mut finding = Finding {
         cause: None,
         wait_state: None,
@@ -75,11 +114,8 @@ pub(super) fn finding(
         label: "",
         headline: String::new(),
         confidence: candidate.confidence,
-        novelty: data.has_baseline().then_some(if candidate.is_new {
-            Novelty::New
-        } else {
-            Novelty::Preexisting
-        }),
+        novelty,
+        is_inconclusive: data.has_baseline() && novelty.is_none(),
         component: data.component(key.operation, key.part, key.callee),
         suspects: candidate.blame.as_ref().map(|blame| blame.services.clone()).unwrap_or_default(),
         pattern: details.pattern,
@@ -87,10 +123,12 @@ pub(super) fn finding(
         also: predicates.collect(),
         window: candidate.window,
         excess_ns: candidate.excess_ns as u64,
-        share: match candidate.is_outcome() {
-            true => weight / cx.requests,
-            false => (candidate.excess_ns / slow.excess_ns.max(1.0)).min(1.0),
+        share: match share_of {
+            ShareOf::Requests => weight / cx.requests,
+            ShareOf::AllTime => (candidate.excess_ns / cx.total_ns.max(1.0)).min(1.0),
+            ShareOf::ExcessTime => (candidate.excess_ns / slow.excess_ns.max(1.0)).min(1.0),
         },
+        share_of,
         affected: weight.round() as u64,
         counts,
         error_rates: candidate.rates,
@@ -107,9 +145,8 @@ pub(super) fn finding(
     };
     text::describe(cx, (candidate, &details), &mut finding);
     if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
-        finding.component.service.clone_from(&stall.name);
-        finding.component.operation.clear();
-        (finding.component.part, finding.component.callee) = (Part::Request, None);
+        let service = stall.name.clone();
+        finding.component = Component { service, part: Part::Request, ..Component::default() };
     }
     finding
 }
@@ -148,8 +185,10 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
         roots.get_mut(row.root as usize).into_iter().for_each(|count| *count += 1);
     }
     let root = (0..).zip(roots).max_by_key(|entry| entry.1).map_or(NONE, |entry| entry.0);
-    let is_over_time =
-        matches!(candidate.basis, Basis::Regression | Basis::Global | Basis::MoreCalls(_));
+    let is_over_time = matches!(
+        candidate.basis,
+        Basis::Regression | Basis::Global | Basis::MoreCalls(_) | Basis::LostParallelism(_)
+    );
     let side = |at: usize| match (is_over_time, candidate.window, is_affected.get(at)) {
         (true, Some(window), Some(_)) if !data.has_baseline() => {
             Some(window.contains(data.rows[at].start_ns))

@@ -1,7 +1,8 @@
 //! The wording of patterns, shared by findings and by the explanation of one request.
 
 use crate::explain::requests::extract::row::{Detail, Label};
-use crate::explain::requests::finding::Pattern;
+use crate::explain::requests::extract::statements::is_sql;
+use crate::explain::requests::finding::{Component, Pattern};
 use raftlens_model::duration::write_duration;
 
 /// Describes one occurrence of a pattern. `other` is the callee of a transit time or the holder of a lock.
@@ -14,7 +15,22 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
             let mean = write_duration(stall.total_ns / stall.count.max(1) as u64);
             format!("{} {verb} {} times, {mean} on average", stall.name, stall.count)
         }
-        (Pattern::HeldLock | Pattern::Standstill, _) => {
+        (_, Detail::Limit(limit, ..)) => {
+            let calls = match &*limit.shared_by {
+                "" => format!("calls of {what}"),
+                shared => shared.to_owned(),
+            };
+            let slots = match (limit.slots, limit.handoffs) {
+                (1, _) => "one".to_owned(),
+                (slots, Some(_)) => slots.to_string(),
+                // Inside spans, the number is an estimate.
+                (slots, None) => format!("about {slots}"),
+            };
+            format!(
+                "{calls} run {slots} at a time; a request queues {took}, and a call works {peers}"
+            )
+        }
+        (Pattern::HeldLock | Pattern::Standstill | Pattern::ConcurrencyLimit, _) => {
             format!("{what} waits {took} for a lock held by {other}")
         }
         (Pattern::RepeatedCalls, _) => {
@@ -50,11 +66,65 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
     }
 }
 
+/// What an operation calls, as far as advice depends on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Callee {
+    Sql,
+    Redis,
+    /// Another backend without spans of its own.
+    Backend,
+    /// A service, or code in the same process.
+    Other,
+}
+
+impl Callee {
+    /// Classifies a component by its backend and statement, or else by its names.
+    pub(crate) fn new(component: &Component) -> Callee {
+        let Component { service, operation, backend, statement, .. } = component;
+        let system = backend.as_ref().unwrap_or(service).to_ascii_lowercase();
+        // `DELETE /cart` is HTTP.
+        let is_query = is_sql(operation) && !operation.contains('/');
+        match backend {
+            _ if system.contains("redis") || system.contains("valkey") => Callee::Redis,
+            _ if statement.is_some() || is_query || system.contains("sql") => Callee::Sql,
+            Some(_) => Callee::Backend,
+            None => Callee::Other,
+        }
+    }
+}
+
+/// Returns the next step for one occurrence of a pattern, which may depend on its details.
+pub(crate) fn label_help(label: &Label, callee: Callee) -> &'static str {
+    match (&label.detail, callee) {
+        (Detail::Stall(stall, _), _) if !stall.is_backend => {
+            pattern_help(label.pattern, Callee::Other)
+        }
+        (Detail::Limit(limit, ..), _) if limit.slots > 1 && limit.is_fan_out => {
+            "enlarge the worker or connection pool that makes these calls, or make fewer of them"
+        }
+        (Detail::Limit(limit, ..), _) if limit.slots == 1 => {
+            "look for a mutex, a pool of one connection or a single worker; hold it for less time, or allow more calls at once"
+        }
+        _ => pattern_help(label.pattern, callee),
+    }
+}
+
 /// Returns the next step for a pattern, with the check that tells its possible causes apart.
-pub(crate) fn pattern_help(pattern: Pattern) -> &'static str {
+pub(crate) fn pattern_help(pattern: Pattern, callee: Callee) -> &'static str {
     match pattern {
-        Pattern::RepeatedCalls => {
-            "fetch the data in one call (JOIN, WHERE id IN (...), or a batch API)"
+        Pattern::RepeatedCalls => match callee {
+            Callee::Sql => "fetch the data in one query (JOIN, or WHERE id IN (...))",
+            Callee::Redis => "fetch the keys in one round trip (MGET, or a pipeline)",
+            Callee::Backend | Callee::Other => "use a batch API, or make the calls concurrently",
+        },
+        Pattern::ConcurrencyLimit => {
+            "enlarge the pool of workers, threads or connections, or hold each for less time"
+        }
+        Pattern::Standstill if callee == Callee::Redis => {
+            "Redis runs one command at a time: look for KEYS, a long script or a fork in SLOWLOG GET and LATENCY DOCTOR"
+        }
+        Pattern::Standstill if callee != Callee::Other => {
+            "check the backend's slow log, its locks and checkpoints, and the disk and CPU of its host"
         }
         Pattern::Retries => {
             "find out why the first attempt fails; check the timeout and the backoff"

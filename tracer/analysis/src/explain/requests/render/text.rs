@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::details::Details;
-use super::patterns::{pattern_help, pattern_sentence, timeout_help};
+use super::patterns::{Callee, label_help, pattern_help, pattern_sentence, timeout_help};
 use crate::explain::requests::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
 use crate::explain::requests::compare::effect::Effect;
 use crate::explain::requests::compare::regression::added_legs;
@@ -37,7 +37,10 @@ pub(super) fn place(cx: &Context<'_>, key: ComponentKey) -> String {
     let label = cx.data.label(key.operation);
     match key.part {
         _ if key == ComponentKey::REQUEST => "requests".to_owned(),
-        Part::SelfTime => format!("{label} (self time)"),
+        Part::SelfTime => match cx.data.backend(key.operation) {
+            Some(backend) => format!("{label} (in {backend})"),
+            None => format!("{label} (self time)"),
+        },
         Part::Transit => format!("{label} (transit to {})", cx.data.service(key.callee)),
         Part::Queue => format!("{label} (queue wait)"),
         Part::Request => label,
@@ -73,12 +76,28 @@ pub(super) fn describe(
         Basis::MissingCalls(_) => {
             Some("look for an unreported exception or an early return, or for lost spans")
         }
+        Basis::ExtraCall if pattern.is_none() => Some(
+            "if this is a cache miss, check the hit rate and the TTL; otherwise make the call cheaper",
+        ),
+        Basis::LostParallelism(_) if pattern.is_none() => {
+            Some("look for a smaller pool, a new lock, or calls that are now awaited one by one")
+        }
+        Basis::Excess if pattern.is_none() => {
+            Some("no pattern, attribute or period explains it; add spans or attributes there")
+        }
         Basis::Threshold => {
             Some("this may be the ordinary tail; --baseline FILE shows whether it changed")
         }
         _ => None,
     };
-    finding.help.extend(other.or(timeout).or(pattern.map(pattern_help)).map(str::to_owned));
+    let callee = Callee::new(&finding.component);
+    let of_pattern = pattern.map(|pattern| match &details.label {
+        Some(label) => label_help(label, callee),
+        None => pattern_help(pattern, callee),
+    });
+    let of_query = (finding.component.statement.is_some() && !candidate.is_outcome())
+        .then_some("run EXPLAIN ANALYZE on the statement; look for a missing index, a changed plan or lock waits");
+    finding.help.extend(other.or(timeout).or(of_pattern).or(of_query).map(str::to_owned));
 }
 
 struct Text<'a> {
@@ -133,9 +152,41 @@ impl Text<'_> {
                     format!("{sentence}{}{condition}", running.unwrap_or_default()),
                 )
             }
+            (Basis::LostParallelism(ns), ..) => (
+                "lost parallelism",
+                format!(
+                    "the calls of {subject} overlap less, which adds {}; none is slower",
+                    time(*ns)
+                ),
+            ),
+            (Basis::ExtraCall, .., Some(effect)) => {
+                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+                let [others, count] = effect.latency.map(|group| group.count);
+                let all = count + others;
+                (
+                    "extra call",
+                    format!(
+                        "{subject} is called by {count} of {all} requests{condition}, which take {after} instead of {before}"
+                    ),
+                )
+            }
+            (Basis::MoreCalls([before, after]), ..) if *before == 0.0 => {
+                ("new call", format!("{subject}, {after:.2} calls per request{condition}"))
+            }
+            (Basis::Excess, ..) => {
+                let each = time(candidate.excess_ns / finding.affected.max(1) as f64);
+                let (count, place) = (finding.affected, place(cx, candidate.key));
+                (
+                    "slow requests",
+                    format!("{place} adds {each} on average to {count} slow requests"),
+                )
+            }
             (Basis::MoreCalls([before, after]), ..) => (
                 "more calls",
-                format!("{subject} {before:.1} -> {after:.1} calls per request{condition}"),
+                format!(
+                    "{subject} {before:.digits$} -> {after:.digits$} calls per request{condition}",
+                    digits = if *after < 1.0 { 2 } else { 1 }
+                ),
             ),
             (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
                 (change, self.regression(finding, effect))
@@ -247,7 +298,7 @@ impl Text<'_> {
                 condition
             };
         }
-        let operation = cx.data.name(effect.key.operation);
+        let operation = cx.data.distinct_name(effect.key.operation);
         let sentence = match effect.key.part {
             Part::Transit if services.len() > 1 => {
                 format!("{service}: +{added} of network or queue time per call")
@@ -257,9 +308,10 @@ impl Text<'_> {
             }
             Part::Transit => format!("calls to {service}: +{added} of network or queue time"),
             Part::Queue => format!("messages wait {added} longer for {service} {operation}"),
-            Part::SelfTime | Part::Request => {
-                format!("{service} adds {added} of self time to {operation}")
-            }
+            Part::SelfTime | Part::Request => match cx.data.backend(effect.key.operation) {
+                Some(backend) => format!("{service} {operation} takes {added} longer in {backend}"),
+                None => format!("{service} adds {added} of self time to {operation}"),
+            },
         };
         format!("{}{condition}", sentence.trim_start())
     }
@@ -323,6 +375,10 @@ impl Text<'_> {
     fn evidence(&self, finding: &Finding) -> Vec<String> {
         let Text { cx, candidate, details } = self;
         let mut lines = Vec::new();
+        let is_stall = finding.pattern == Some(Pattern::Standstill);
+        let statement = finding.component.statement.as_ref();
+        let statement = statement.filter(|text| !is_stall && !finding.headline.contains(*text));
+        lines.extend(statement.map(|text| format!("statement: {text}")));
         if !candidate.more_values.is_empty() {
             let values = candidate
                 .more_values
@@ -351,6 +407,26 @@ impl Text<'_> {
             }
             Some(Label { detail: Detail::Lock(..), .. }) => {
                 lines.push("the waits end just as that transaction does, which had written to the same database".to_owned());
+            }
+            Some(Label { detail: Detail::Limit(limit, _, holder), .. }) => {
+                lines.push(match limit.handoffs {
+                    Some((fraction, ns)) => format!(
+                        "{} of the calls that find no free slot start within {} of another one's end",
+                        percent(fraction),
+                        write_duration(ns)
+                    ),
+                    None => format!(
+                        "the wait is inside the span: one call completes every {}, however many are open",
+                        write_duration(limit.work_ns / limit.slots as u64)
+                    ),
+                });
+                let subject = cx.data.label(details.key.operation);
+                lines
+                    .extend(details.position.iter().map(|gap| pattern_sentence(&subject, gap, "")));
+                lines.push(match limit.is_self_inflicted {
+                    true => "held by other calls of the same request".to_owned(),
+                    false => format!("held mostly by other requests to {}", cx.data.label(*holder)),
+                });
             }
             Some(label) if !matches!(finding.kind, ReasonKind::Pattern(_)) => {
                 let (what, other) =

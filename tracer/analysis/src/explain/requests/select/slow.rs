@@ -2,8 +2,8 @@
 //!
 //! Without a given threshold, a request is slow from three times the median of its root operation's
 //! unaffected requests; of the baseline's, or of the flight recorder's random sample, if there is one.
-//! If the first finding slows requests by less, the
-//! threshold is halfway between the affected and the unaffected ones.
+//! If the first finding slows requests by less, the threshold is halfway between the affected and
+//! the unaffected ones. A request that the flight recorder kept for its latency is slow in any case.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -72,24 +72,34 @@ impl Slow {
             let normal = [
                 durations(&|affected, _| affected.is_none()),
                 durations(&|affected, row| affected == Some(&Affected::No) && row.is_random_sample),
-                durations(&|affected, _| affected == Some(&Affected::No)),
+                // A request that failed may have done little of its work.
+                durations(&|affected, row| affected == Some(&Affected::No) && !row.has_failed),
             ];
             let normal = normal
                 .iter()
                 .find(|candidate| candidate.len() >= TUNING.min_requests)
                 .unwrap_or(&all);
             let first = durations(&|affected, _| affected == Some(&Affected::ByFirst));
-            let limit_ns =
-                given.get(data, root).unwrap_or_else(|| automatic_ns(&all, normal, &first));
+            let kept = durations(&|affected, row| affected.is_some() && row.is_kept_as_slow);
+            let kept_ns = if kept.len() > 0 { kept.quantile(0.0) as u64 } else { u64::MAX };
+            let given_ns = given.get(data, root);
+            let limit_ns = given_ns.unwrap_or_else(|| match automatic_ns(&all, normal, &first) {
+                u64::MAX => kept_ns,
+                limit_ns => limit_ns,
+            });
             let mut count = 0.0;
             for at in rows.iter().filter(|at| **at < affected.len()) {
                 let row = &data.rows[*at];
-                slow.is_slow[*at] = row.duration_ns >= limit_ns;
-                count += if row.duration_ns >= limit_ns { row.weight } else { 0.0 };
+                slow.is_slow[*at] =
+                    row.duration_ns >= limit_ns || row.is_kept_as_slow && given_ns.is_none();
+                count += if slow.is_slow[*at] { row.weight } else { 0.0 };
                 slow.excess_ns += row.weight * (row.duration_ns as f64 - normal.median()).max(0.0);
             }
             let counts = (count.round() as u64, all.weight().round() as u64);
-            let limit = RequestLimit::new(data.label(root), counts, limit_ns, all.median() as u64);
+            // The median of a dump is that of its random sample.
+            let sample = durations(&|affected, row| affected.is_some() && row.is_random_sample);
+            let median_ns = if sample.len() > 0 { sample.median() } else { all.median() };
+            let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
             slow.limits.extend((all.len() > 0).then_some(limit));
         }
         slow.limits.sort_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
