@@ -29,7 +29,7 @@ SEARCHES := mutants:: in_five_hundred_runs
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: test-hosts test-prost test-stores
+.PHONY: test-graphviz test-hosts test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
@@ -41,8 +41,13 @@ demo: setup
 test: setup
 	$(TEST) -- $(addprefix --skip ,$(SEARCHES))
 
+## Compare our DOT reader and writer with Graphviz. Installs it with apt-get where possible, and
+## otherwise prints SKIPPED.
+test-graphviz: setup
+	@$(TEST_SCRIPT) .ci/graphviz
+
 ## Run `test`, the long searches, and the tests of the packages outside the workspace.
-test-full: test loom test-hosts test-go test-openraft test-prost
+test-full: test loom test-graphviz test-hosts test-go test-openraft test-prost
 	$(TEST) --tests -- $(SEARCHES)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
@@ -164,8 +169,8 @@ check: setup
 bench: setup
 	$(BUILD) bench --locked -p raftlens-store --bench read_path
 	$(CARGO) bench --locked -p raftlens-tracer --bench ingest
-	$(BUILD) bench --locked -p raftlens --bench spans
-	$(BUILD) bench --locked -p raftlens --bench growth
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench spans
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench growth
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
@@ -175,7 +180,7 @@ bench: setup
 
 ## Measure the overhead of the flight recorder on a store, against a build without instrumentation.
 bench-reads: setup
-	program() { $(BUILD) bench --locked --bench recorded_reads --no-run "$$@" 2>&1 \
+	program() { $(BUILD) bench --locked --features rocksdb --bench recorded_reads --no-run "$$@" 2>&1 \
 		| sed -n 's/.*Executable.*(\(.*\))/\1/p'; }; \
 	peer=$$(program --features compiled-out) && "$$(program)" --compiled-out "$$peer" $(ARGS)
 

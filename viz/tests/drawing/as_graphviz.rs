@@ -1,11 +1,7 @@
 //! Differential tests against an installed Graphviz: both must find the same nodes, edges and
 //! clusters, and reject the same inputs.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a test stops, and says what it skips"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -33,25 +29,23 @@ fn files() -> Vec<PathBuf> {
     files
 }
 
-/// Runs a Graphviz program. Prints a notice and returns `None` if it is not installed.
-fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Option<Output> {
+/// Runs a Graphviz program.
+fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Output {
     let child = Command::new(program)
         .args(args)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn();
-    let Ok(mut child) = child else {
-        eprintln!("SKIPPED: `{program}` is not installed, nothing was compared with Graphviz");
-        return None;
-    };
+    let mut child =
+        child.unwrap_or_else(|error| panic!("cannot run Graphviz's {program}: {error}"));
     let mut pipe = child.stdin.take().unwrap();
     let bytes = input.to_vec();
     // A program that refuses its input closes the pipe early.
     let writer = std::thread::spawn(move || drop(pipe.write_all(&bytes)));
     let output = child.wait_with_output().unwrap();
     writer.join().unwrap();
-    Some(output)
+    output
 }
 
 fn ours(bytes: &[u8]) -> Structure {
@@ -99,10 +93,11 @@ fn theirs(json: &[u8]) -> Structure {
 }
 
 #[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn nodes_edges_and_clusters_match_graphviz() {
     for path in files() {
         let bytes = std::fs::read(&path).unwrap();
-        let Some(output) = graphviz("dot", &["-Tjson"], &bytes) else { return };
+        let output = graphviz("dot", &["-Tjson"], &bytes);
         let theirs = theirs(&output.stdout);
         assert!(!theirs.nodes.is_empty(), "{}", path.display());
         assert_eq!(ours(&bytes), theirs, "{}", path.display());
@@ -138,8 +133,18 @@ fn rewritten_dot_is_the_same_graph() {
         let rest = |element: &AuthoredGraph| AuthoredGraph { ranks: Vec::new(), ..element.clone() };
         assert_eq!(rest(was), rest(is), "{name}");
         assert_eq!(first.title, again.title);
-        let Some(output) = graphviz("dot", &["-Tjson"], written.as_bytes()) else { continue };
-        assert_eq!(ours(written.as_bytes()), theirs(&output.stdout), "{name}: {written}");
+    }
+}
+
+#[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
+fn graphviz_reads_rewritten_dot_as_we_do() {
+    let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
+    for path in files() {
+        let graph = FlowGraph::from_dot(&std::fs::read(&path).unwrap(), &DotOptions::default());
+        let written = draw(&graph.unwrap(), &options).unwrap();
+        let output = graphviz("dot", &["-Tjson"], written.as_bytes());
+        assert_eq!(ours(written.as_bytes()), theirs(&output.stdout), "{}", path.display());
     }
 }
 
@@ -194,9 +199,10 @@ const GRAPHS: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn unusual_syntax_matches_graphviz() {
     for text in GRAPHS {
-        let Some(output) = graphviz("dot", &["-Tjson"], text.as_bytes()) else { return };
+        let output = graphviz("dot", &["-Tjson"], text.as_bytes());
         let json = String::from_utf8_lossy(&output.stdout);
         let mut answers = serde_json::Deserializer::from_str(&json).into_iter::<Value>();
         let first = answers.next().unwrap_or_else(|| panic!("{text}")).unwrap();
@@ -225,9 +231,15 @@ fn invalid_dot_is_rejected_with_line_and_column() {
     for (text, line, column) in REJECTED {
         let error = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()).unwrap_err();
         assert_eq!((error.line, error.column), (*line, *column), "{text:?}: {error}");
-        // Graphviz silently accepts an empty file as zero graphs.
-        let Some(output) = graphviz("nop", &[], text.as_bytes()) else { continue };
-        assert!(!output.status.success() || text.is_empty(), "{text:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
+fn graphviz_rejects_the_same_dot() {
+    // Graphviz silently accepts an empty file as zero graphs.
+    for (text, ..) in REJECTED.iter().filter(|(text, ..)| !text.is_empty()) {
+        assert!(!graphviz("nop", &[], text.as_bytes()).status.success(), "{text:?}");
     }
 }
 

@@ -3,11 +3,7 @@
 //! `UPDATE_GOLDENFILES=1 cargo test -p raftlens-viz --test drawing golden::` rewrites the files.
 //! Review the diff before committing it.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a test stops, and says what it skips"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -90,35 +86,29 @@ fn dot_is_read_back_as_the_same_graph() {
 }
 
 #[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn graphviz_accepts_what_we_write() {
     let graphs =
         crate::fixtures::CHARTS.map(|name| chart(name, true)).into_iter().chain([everything()]);
     for graph in graphs {
-        match run_dot(&written(&graph, Format::Dot)) {
-            Some((svg, warnings)) => {
-                assert_eq!(warnings, "", "{}", graph.title);
-                assert_eq!(svg.matches("class=\"node").count(), graph.node_count());
-                assert_eq!(svg.matches("class=\"edge").count(), graph.edge_count());
-            }
-            None => {
-                eprintln!("`dot` is not on the PATH: its view of our DOT was not asked");
-                return;
-            }
-        }
+        let (svg, warnings) = run_dot(&written(&graph, Format::Dot));
+        assert_eq!(warnings, "", "{}", graph.title);
+        assert_eq!(svg.matches("class=\"node").count(), graph.node_count());
+        assert_eq!(svg.matches("class=\"edge").count(), graph.edge_count());
     }
 }
 
-/// Output and warnings of `dot -Tsvg`; `None` when it is not installed.
-fn run_dot(input: &str) -> Option<(String, String)> {
+/// Output and warnings of `dot -Tsvg`.
+fn run_dot(input: &str) -> (String, String) {
     let mut child = Command::new("dot")
         .arg("-Tsvg")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .ok()?;
-    child.stdin.take()?.write_all(input.as_bytes()).unwrap();
+        .expect("Graphviz is installed");
+    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
     let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-    Some((text(output.stdout), text(output.stderr)))
+    (text(output.stdout), text(output.stderr))
 }

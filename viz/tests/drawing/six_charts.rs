@@ -1,14 +1,10 @@
 //! Layout of the six read-path charts: nothing overlaps, and they read left to right.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a test stops, and says what it skips"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use crate::fixtures::{CHARTS, chart};
 use raftlens_viz::{DrawOptions, Embedded, FlowGraph, Format, Graphviz, draw, layout_violations};
-use raftlens_viz::{Layout, LayoutError, Placed, SizedGraph, sized};
+use raftlens_viz::{Layout, Placed, SizedGraph, sized};
 
 /// The entry node of each chart. It must be left of every node that it reaches.
 const ENTRIES: [(&str, &str); 6] = [
@@ -100,22 +96,13 @@ fn the_same_chart_gives_the_same_bytes() {
 }
 
 #[test]
-fn installed_dot_also_lays_out_the_charts() {
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
+fn graphviz_also_lays_out_the_charts() {
     for name in CHARTS {
         let sized = sized(&chart(name, true));
-        match Graphviz::default().place(&sized) {
-            Ok(placed) => {
-                // `dot` routes some edges through nodes, so only nodes, clusters and labels are
-                // checked.
-                let mut found = layout_violations(&sized, &placed);
-                found.retain(|violation| !violation.contains("passes through"));
-                assert_eq!(found, Vec::<String>::new(), "{name}");
-            }
-            Err(LayoutError::DotNotInstalled) => {
-                eprintln!("`dot` is not on the PATH: only its absence was checked");
-                return;
-            }
-            Err(error) => panic!("{name}: {error}"),
-        }
+        let mut found = layout_violations(&sized, &Graphviz::default().place(&sized).unwrap());
+        // `dot` routes some edges through nodes, so only nodes, clusters and labels are checked.
+        found.retain(|violation| !violation.contains("passes through"));
+        assert_eq!(found, Vec::<String>::new(), "{name}");
     }
 }
