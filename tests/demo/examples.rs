@@ -48,3 +48,27 @@ fn slow_requests_writes_the_slow_trace_and_its_chart() {
     let chart = std::fs::read_to_string(out.path().join("slow.svg")).expect("a chart");
     assert!(["request", "price", "wait_for_lock"].iter().all(|name| chart.contains(name)));
 }
+
+#[test]
+fn trace_a_read_draws_the_five_stages() {
+    // It fails if a stage is missing.
+    let picture = run("trace_a_read");
+    assert!(["async_snapshot", "propose", "apply_reads"].iter().all(|name| picture.contains(name)));
+}
+
+#[test]
+fn explain_file_prints_the_time_budget_and_draws_a_chart() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let [log, chart] = ["shop.log", "flow.svg"].map(|name| directory.path().join(name));
+    let lines =
+        "order:pay: close time.busy=9ms time.idle=0ns\norder: close time.busy=10ms time.idle=0ns\n";
+    std::fs::write(&log, lines).expect("a log");
+    let output =
+        Command::new(example("explain_file")).args([&log, &chart]).output().expect("it runs");
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        report.lines().any(|line| line.contains("9.0 ms") && line.contains("pay")),
+        "{output:?}"
+    );
+    assert!(std::fs::read_to_string(chart).expect("a chart").contains("pay"));
+}

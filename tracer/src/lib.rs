@@ -1,30 +1,72 @@
-//! Span recording, trace file I/O, trace assembly and latency analysis.
+//! Finds out why requests were slow: reads traces and logs, attributes their latency, and names the
+//! cause. It also records the spans of a Rust program.
 //!
-//! # Quick start
+//! # Explain a file
+//!
+//! [`format::stream`] detects the format and reads spans in batches. An
+//! [`Explainer`](explain::Explainer) analyzes them in bounded memory. Its [`Report`](explain::Report)
+//! says where the time went, and lists the causes that are statistically significant.
+//!
+//! ```
+//! use std::{fs::File, io::BufReader};
+//!
+//! use raftlens_tracer::explain::{Explainer, Settings};
+//! use raftlens_tracer::{format, redact::Redaction};
+//! # let directory = tempfile::tempdir()?;
+//! # let path = directory.path().join("shop.log");
+//! # std::fs::write(&path, "checkout:pay: close time.busy=9ms time.idle=0ns\n\
+//! #     checkout: close time.busy=10ms time.idle=0ns\n")?;
+//!
+//! let mut explainer = Explainer::new(Settings::default());
+//! for batch in format::stream(BufReader::new(File::open(path)?))? {
+//!     let mut batch = batch?;
+//!     Redaction::SECRETS.apply(&mut batch);
+//!     explainer.add(batch);
+//! }
+//! let report = explainer.finish().report();
+//! for row in report.budgets.iter().flat_map(|budget| &budget.rows) {
+//!     println!("{:>6} ms  {}", row.time_ns / 1_000_000, row.name);
+//! }
+//! for finding in &report.findings {
+//!     println!("{}", finding.headline);
+//! }
+//! # assert_eq!(report.budgets[0].time_ns, 10_000_000);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Draw it
+//!
+//! The crate `raftlens-viz` turns the same spans into a call-flow chart. It depends on this one, so
+//! these lines are tested as part of `examples/explain_file.rs` in the repository.
+//!
+//! ```ignore
+//! let traces = raftlens_tracer::format::read(BufReader::new(File::open(path)?))?.traces;
+//! let graph = raftlens_viz::FlowGraph::from_trace(&traces, &Default::default())?;
+//! std::fs::write("flow.svg", raftlens_viz::draw(&graph, &Default::default())?)?;
+//! ```
+//!
+//! # Record your program
+//!
+//! `init` records every `tracing` span, to memory, a file or a collector. In production, use the
+//! flight recorder in `recorder`, which keeps only slow and failed traces.
 //!
 //! ```
 //! # #[cfg(not(feature = "otel"))]
 //! # fn main() {}
 //! # #[cfg(feature = "otel")]
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! use raftlens_tracer::{TraceContext, assemble::Assembly, format::Format, init};
+//! use raftlens_tracer::{TraceContext, format::Format, init};
 //! # let directory = tempfile::tempdir()?;
 //! # let path = directory.path().join("read.jaeger.json");
 //!
-//! let guard = init().service_name("store-1").memory().file(path, Format::JaegerJson).install()?;
-//! let read = tracing::info_span!("read", key = "k1", deadline_ms = 50_u64);
+//! let guard = init().service_name("store-1").file(path, Format::JaegerJson).install()?;
+//! let read = tracing::info_span!("read", key = "k1");
 //! let context = TraceContext::of(&read).ok_or("spans are disabled")?;
-//! read.in_scope(|| tracing::info!(name: "case", title = "LeaseState::Expired"));
 //! // The response arrives in a callback after `read` has returned: a handoff, not a child.
 //! let callback = tracing::info_span!(parent: None, "callback");
 //! TraceContext::follow(&callback, context, "callback");
 //! drop((read, callback));
-//!
-//! let traces = guard.memory().snapshot();
-//! let assembly = Assembly::new(&traces);
-//! let root = assembly.roots().next().ok_or("nothing was recorded")?;
-//! assert_eq!(assembly.followers(root)[0].kind, Some("callback"));
-//! guard.shutdown()?;
+//! assert_eq!(guard.shutdown()?.ended, 2);
 //! # Ok(())
 //! # }
 //! ```
@@ -72,7 +114,7 @@
 //!   need neither `tracing` nor OpenTelemetry.
 //! - `recorder` (default): the flight recorder. Needs `tracing`, but not OpenTelemetry.
 //! - `simulated`: recording of simulations. Needs only `tracing`.
-//! - `tower`: layers for axum and tonic that trace requests and propagate `traceparent`.
+//! - `tower`: layers for axum and tonic that trace requests and propagate W3C Trace Context.
 //! - `otlp`: OTLP/HTTP export to a collector or Jaeger. Off by default, because its HTTP
 //!   client more than doubles the build time of the crate and its dependencies.
 //! - `otlp-grpc`: OTLP/gRPC export.

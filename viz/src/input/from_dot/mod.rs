@@ -47,6 +47,15 @@ impl FlowGraph {
     /// A node is identified by its name in the file, and a cluster by the names of its enclosing
     /// subgraphs. The nodes, edges and clusters are the same as in Graphviz.
     ///
+    /// ```
+    /// use raftlens_viz::{FlowGraph, draw};
+    ///
+    /// let graph = FlowGraph::from_dot(b"digraph { checkout -> pay }", &Default::default())?;
+    /// assert_eq!((graph.node_count(), graph.edge_count()), (2, 1));
+    /// assert!(draw(&graph, &Default::default())?.contains("checkout"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// Fails if `bytes` is not valid DOT. The error has the file, line, column and expected input.
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {

@@ -77,6 +77,18 @@ impl FlowGraph {
     /// Builds the flow graph of `traces`: one node per function, and one edge per call or hand-off
     /// between two functions.
     ///
+    /// ```
+    /// use raftlens_viz::{FlowGraph, draw};
+    ///
+    /// // Any `BufRead` in any supported format, such as a file. This is a `tracing` log.
+    /// let log = "checkout:pay: close time.busy=9ms time.idle=0ns\n\
+    ///            checkout: close time.busy=10ms time.idle=0ns\n";
+    /// let traces = raftlens_tracer::format::read(log.as_bytes())?.traces;
+    /// let graph = FlowGraph::from_trace(&traces, &Default::default())?;
+    /// assert!(draw(&graph, &Default::default())?.contains("pay"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// Fails if there are no spans, or `options` excludes all of them.
     pub fn from_trace(traces: &TraceSet, options: &Options) -> Result<FlowGraph, FromTraceError> {
