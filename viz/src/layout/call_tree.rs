@@ -5,7 +5,8 @@
 //! node's children form a group, centred on the parent as far as neighbouring groups allow. An only
 //! child that has children itself goes below its parent, so wrapper chains add no width. Tree edges
 //! share one vertical trunk per parent. Non-tree edges run through the gutters between columns and
-//! cross a column in the gaps between its nodes.
+//! cross a column in the gaps between its nodes; they attach to the sides that face each other, so
+//! they never turn around a node or a cluster.
 //!
 //! Clusters must hold consecutive siblings only.
 
@@ -250,11 +251,22 @@ impl<'a> Tree<'a> {
         lanes
     }
 
+    /// Returns whether a non-tree edge leaves its tail on the left, and enters its head on the right.
+    fn reversed_ends(&self, edge: usize) -> (bool, bool) {
+        let edge = &self.graph.arrows[edge];
+        let (from, to) = (self.column_of[edge.from], self.column_of[edge.to]);
+        (to < from, to <= from)
+    }
+
     /// Returns the heights at which a non-tree edge attaches to its endpoints: slightly below the
-    /// tree edges.
+    /// tree edges, or above them if it runs against their direction.
     fn cross_ends(&self, edge: usize) -> (f64, f64) {
-        let end = |index: usize| (self.port_y(index) + LANE + 1.0).min(self.nodes[index].bottom());
-        (end(self.graph.arrows[edge].from), end(self.graph.arrows[edge].to))
+        let end = |index: usize, is_reversed: bool| match is_reversed {
+            true => (self.port_y(index) - LANE - 1.0).max(self.nodes[index].y),
+            false => (self.port_y(index) + LANE + 1.0).min(self.nodes[index].bottom()),
+        };
+        let (tail, head) = self.reversed_ends(edge);
+        (end(self.graph.arrows[edge].from, tail), end(self.graph.arrows[edge].to, head))
     }
 
     /// Routes the non-tree edges. Gutter `g` lies to the left of column `g`.
@@ -271,7 +283,9 @@ impl<'a> Tree<'a> {
                 continue;
             }
             let (mut y, goal) = self.cross_ends(index);
-            let (mut gutter, last) = (self.column_of[edge.from] + 1, self.column_of[edge.to]);
+            let (leaves_left, enters_right) = self.reversed_ends(index);
+            let mut gutter = self.column_of[edge.from] + usize::from(!leaves_left);
+            let last = self.column_of[edge.to] + usize::from(enters_right);
             loop {
                 let column = if gutter < last { gutter } else { gutter.saturating_sub(1) };
                 let next_y = if gutter == last {
@@ -377,13 +391,14 @@ impl<'a> Tree<'a> {
             };
             if !route.is_empty() {
                 let (mut y, goal) = self.cross_ends(index);
-                let mut points = vec![point(tail.right(), y)];
+                let (leaves_left, enters_right) = self.reversed_ends(index);
+                let mut points = vec![point(if leaves_left { tail.x } else { tail.right() }, y)];
                 for (gutter, lane, next_y) in route {
                     let x = gutters[*gutter].1 + LANE * *lane as f64;
                     points.extend([point(x, y), point(x, *next_y)]);
                     y = *next_y;
                 }
-                points.push(point(head.x, goal));
+                points.push(point(if enters_right { head.right() } else { head.x }, goal));
                 points.dedup();
                 // On the first segment if it fits, where it covers no trunk.
                 let fits = |label: &Rect| points.get(1).is_some_and(|bend| label.right() < bend.x);
