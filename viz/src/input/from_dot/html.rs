@@ -66,6 +66,21 @@ pub(super) fn cells(raw: &str, names: &Substitutions<'_>) -> Cell {
     parser.finish()
 }
 
+/// Names the first attribute of a table or a cell in a label that would change the drawing in Graphviz
+/// and does not here.
+pub(super) fn ignored_attribute(raw: &str) -> Option<&'static str> {
+    raw.split('<').skip(1).find_map(|tag| {
+        let (name, attributes) = tag[..tag_end(tag)].split_once(char::is_whitespace)?;
+        if !name.eq_ignore_ascii_case("td") && !name.eq_ignore_ascii_case("table") {
+            return None;
+        }
+        let has_list = attribute(attributes, "bgcolor").is_some_and(|value| value.contains(':'));
+        let size =
+            ["height", "width"].into_iter().find(|size| attribute(attributes, size).is_some());
+        size.or(has_list.then_some("a list of colours"))
+    })
+}
+
 /// The byte of the `>` that ends a tag; those in quotes do not.
 fn tag_end(tag: &str) -> usize {
     let mut quote = None;
@@ -361,6 +376,9 @@ mod tests {
 
     #[test]
     fn hostile_labels_stay_small() {
+        fn count(cell: &Cell) -> usize {
+            1 + cell.grid.iter().map(|slot| count(&slot.cell)).sum::<usize>()
+        }
         for raw in [
             "<table><tr><td>".repeat(50_000),
             "</td></table>".repeat(50_000),
@@ -368,7 +386,11 @@ mod tests {
             "<td rowspan='9999999999999' colspan='99'>".repeat(1000),
             "<table x='".to_owned(),
         ] {
-            let _ = cells(&raw, &Substitutions::default());
+            assert!(
+                count(&cells(&raw, &Substitutions::default())) <= 2 * MAX_CELLS,
+                "{}",
+                &raw[..10]
+            );
         }
     }
 }

@@ -1,10 +1,11 @@
 //! Lints a DOT file for statements that have no effect but were probably meant to have one.
 
 use std::collections::HashSet;
+use std::rc::Rc;
 
 use super::clusters::Clusters;
-use super::{is_true, port};
-use crate::dot::parse::{Document, Edge};
+use super::{html, is_true, port};
+use crate::dot::parse::{Document, Edge, Value};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 
 /// The attributes that affect a drawing here. A name one edit away from one of them is a typo.
@@ -15,6 +16,9 @@ const SUPPORTED_ATTRIBUTES: &str = "arrowhead arrowtail bgcolor class cluster co
 /// Returns the warnings for a document, each once; `graph` has its nodes.
 pub(super) fn find(document: &Document, clusters: &Clusters, graph: &FlowGraph) -> Vec<String> {
     let mut warnings = misspelt_attributes(document);
+    warnings.extend(
+        all_attributes(document).filter_map(|(name, value)| unsupported_value(&name, &value)),
+    );
     let rankdir = document.subgraphs[0].get("rankdir").map_or("TB", |value| &value.text);
     for subgraph in &document.subgraphs[1..] {
         let own =
@@ -40,16 +44,40 @@ pub(super) fn find(document: &Document, clusters: &Clusters, graph: &FlowGraph) 
     warnings
 }
 
-fn misspelt_attributes(document: &Document) -> Vec<String> {
+fn all_attributes(document: &Document) -> impl Iterator<Item = (Rc<str>, Value)> {
     let graphs = document.subgraphs.iter().map(|subgraph| subgraph.own.clone());
     let nodes = document.nodes.iter().map(|node| node.attributes.all());
     let edges = document.edges.iter().map(|edge| edge.attributes.all());
+    graphs.chain(nodes).chain(edges).flatten()
+}
+
+/// Returns the warning for a value of which only a part is drawn.
+fn unsupported_value(name: &str, value: &Value) -> Option<String> {
+    if value.is_html {
+        let ignored = html::ignored_attribute(&value.text)?;
+        return Some(format!(
+            "{ignored} in an HTML label is ignored; {}",
+            match ignored {
+                "a list of colours" => "only the first colour is drawn",
+                _ => "tables and cells are as large as their text",
+            }
+        ));
+    }
+    (name.ends_with("color") && value.text.contains(':')).then(|| {
+        format!(
+            "{name}={:?}: only the first colour of a list is drawn, without stripes or gradients",
+            value.text
+        )
+    })
+}
+
+fn misspelt_attributes(document: &Document) -> Vec<String> {
     let mut seen = HashSet::new();
-    let names = graphs.chain(nodes).chain(edges).flatten().map(|(name, _)| name);
+    let names = all_attributes(document).map(|(name, _)| name);
     let unknown = names.filter(|name| {
         seen.insert(name.clone()) && !SUPPORTED_ATTRIBUTES.split(' ').any(|known| known == &**name)
     });
-    let warning = |name: std::rc::Rc<str>| {
+    let warning = |name: Rc<str>| {
         let is_near = |known: &&str| {
             name.len().abs_diff(known.len()) <= 1 && strsim::osa_distance(&name, known) == 1
         };
@@ -111,4 +139,34 @@ fn edge_warnings(
         }
     }
     warnings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn colour_lists_and_cell_sizes_are_reported() {
+        let rows = [
+            (r#"a -> b [color="red:blue"]"#, Some("color=\"red:blue\": only the first colour")),
+            (
+                r#"a [label=<<table><tr><TD HEIGHT="3"></TD></tr></table>>]"#,
+                Some("height in an HTML label"),
+            ),
+            (
+                r#"a [label=<<table bgcolor="red:blue"><tr><td/></tr></table>>]"#,
+                Some("a list of colours"),
+            ),
+            (r#"a [color=red height=2 label=<height="3">]"#, None),
+        ];
+        for (statement, expected) in rows {
+            let dot = format!("digraph {{ {statement} }}");
+            let warnings = FlowGraph::from_dot(dot.as_bytes(), &Default::default())
+                .unwrap()
+                .annotations
+                .warnings;
+            assert_eq!(warnings.len(), usize::from(expected.is_some()), "{warnings:?}");
+            assert!(expected.is_none_or(|start| warnings[0].starts_with(start)), "{warnings:?}");
+        }
+    }
 }
