@@ -1,25 +1,36 @@
 //! Measures the precision, recall and speed of call resolution: `cargo bench -p raftlens-viz
-//! --features source --bench source -- [--json] [--lines DIR] [--precise INDEX.scip]`.
+//! --features source --bench source -- [--crate DIR [--mir FILE]] [--json] [--lines DIR] [--precise
+//! INDEX.scip]`.
 //!
-//! The ground truth is the unoptimised MIR of `core`, which names the callee of every written or
-//! macro-generated call. Implicit calls are excluded on both sides: derives, operators, `for`
-//! loops, drops and dereferences. With an index, it reports the results for syntax alone and then
-//! the corrected ones.
+//! The ground truth is the unoptimised MIR of a library, `core` by default, which names the callee of
+//! every written or macro-generated call. `--mir` reuses a file that was emitted with [`MIR_FLAGS`].
+//! An edge is a pair of names, `Type::method` or `function`. Implicit calls are excluded on both
+//! sides: derives, operators, `for` loops, `.await`, drops and dereferences; so is code that the build
+//! did not compile, or that another crate's macro wrote. With an index, it reports the results for syntax alone and then the corrected ones.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a measurement prints, and stops")]
 
 mod mir;
 mod names;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-use raftlens_viz::from_source::{CallKind, ScipIndex, SourceGraph};
+use raftlens_viz::from_source::{CallKind, NameKind, ScipIndex, SourceGraph};
 
 /// Caller and callee by name.
 type Edge = (String, String);
+
+/// The flags that make rustc print full paths and spans. They are unstable, so a stable compiler needs
+/// `RUSTC_BOOTSTRAP=1`.
+const MIR_FLAGS: [&str; 4] = [
+    "-Zalways-encode-mir",
+    "-Ztrim-diagnostic-paths=no",
+    "-Zmir-include-spans=yes",
+    "-Zmir-opt-level=0",
+];
 
 fn main() {
     let args: Vec<String> = std::env::args().collect();
@@ -27,9 +38,23 @@ fn main() {
     let value = |name: &str| {
         args.iter().position(|arg| arg == name).and_then(|at| args.get(at + 1)).map(PathBuf::from)
     };
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let (root, source, package): (_, _, &[&str]) = match value("--crate") {
+        Some(dir) => (dir.clone(), dir.join("src"), &[]),
+        None => {
+            let package = &[
+                "--locked",
+                "-p",
+                "raftlens-store",
+                "--no-default-features",
+                "--features",
+                "sim,protobuf-codec",
+            ];
+            (workspace.to_owned(), workspace.join("core/src"), package)
+        }
+    };
     let begun = Instant::now();
-    let mut graph = SourceGraph::read(&[root.join("core/src")]).unwrap();
+    let mut graph = SourceGraph::read(&[source.join("lib.rs")]).unwrap();
     let seconds = begun.elapsed().as_secs_f64();
     let by_syntax = graph.clone();
     let corrected = value("--precise").map(|file| {
@@ -37,13 +62,12 @@ fn main() {
         let precise = graph.correct(&ScipIndex::read(&file).unwrap());
         (precise, begun.elapsed().as_secs_f64())
     });
-    let text =
-        value("--mir").map_or_else(|| compile(root), |file| std::fs::read_to_string(file).unwrap());
-    let truth = mir::calls(&text, root, &graph);
-    let found = found(&graph, &truth);
-    let right = found.intersection(&truth.calls).count();
-    let precision = right as f64 / found.len() as f64;
-    let recall = right as f64 / truth.calls.len() as f64;
+    let text = value("--mir")
+        .map_or_else(|| compile(&root, package), |file| std::fs::read_to_string(file).unwrap());
+    let truth = mir::calls(&text.replace("r#", ""), &root, &source, &graph);
+    let score = Score::new(&graph, &truth);
+    let Score { right, missed, wrong } = &score;
+    let (found, precision, recall) = (right + wrong.len(), score.precision(), score.recall());
     let mut lines = vec![(graph.lines, seconds)];
     if let Some(dir) = value("--lines") {
         let begun = Instant::now();
@@ -56,10 +80,10 @@ fn main() {
             *unresolved.entry(one.why.to_string()).or_default() += 1;
         }
         let report = serde_json::json!({
-            "functions": graph.functions.len(), "calls": found.len(), "mir": truth.calls.len(),
+            "functions": graph.functions.len(), "calls": found, "mir": truth.calls.len(),
             "precision": precision, "recall": recall, "unresolved": unresolved,
-            "missed": truth.calls.difference(&found).collect::<Vec<_>>(),
-            "wrong": found.difference(&truth.calls).collect::<Vec<_>>(),
+            "missed": missed.keys().collect::<Vec<_>>(),
+            "wrong": wrong.keys().collect::<Vec<_>>(),
             "read": lines.iter().map(|(lines, seconds)|
                 serde_json::json!({ "lines": lines, "seconds": seconds })).collect::<Vec<_>>(),
         });
@@ -67,47 +91,37 @@ fn main() {
         return;
     }
     if let Some((precise, seconds)) = &corrected {
-        let found = self::found(&by_syntax, &truth);
-        let right = found.intersection(&truth.calls).count() as f64;
+        let score = Score::new(&by_syntax, &truth);
         println!(
             "by syntax alone: precision {:.3}, recall {:.3}, {} unresolved",
-            right / found.len() as f64,
-            right / truth.calls.len() as f64,
+            score.precision(),
+            score.recall(),
             by_syntax.unresolved.len()
         );
         println!("corrected in {seconds:.2} s: {precise:?}");
     }
-    for (from, to) in truth.calls.difference(&found) {
-        println!("missed: {from} -> {to}");
+    for (kind, edges) in [("missed", missed), ("wrong", wrong)] {
+        for ((from, to), place) in edges {
+            println!("{kind}: {from} -> {to} at {place}");
+        }
     }
-    for (from, to) in found.difference(&truth.calls) {
-        println!("wrong: {from} -> {to}");
-    }
-    println!("{} calls, {} in MIR, {right} in both", found.len(), truth.calls.len());
+    println!("{found} calls, {} in MIR, {right} in both", truth.calls.len());
     println!("precision {precision:.3}, recall {recall:.3}, {} unresolved", graph.unresolved.len());
     for (lines, seconds) in lines {
         println!("{lines} lines in {seconds:.2} s");
     }
 }
 
-/// Compiles `core` for its MIR; the other crates are those of the release build.
-fn compile(root: &Path) -> String {
+/// Compiles the library in `root` for its MIR.
+fn compile(root: &Path, package: &[&str]) -> String {
     let out = tempfile::tempdir().unwrap();
-    let file = out.path().join("core.mir");
-    let emit = format!("--emit=mir={}", file.display());
+    let file = out.path().join("crate.mir");
     let status = Command::new(std::env::var_os("CARGO").unwrap_or("cargo".into()))
-        .args([
-            "rustc",
-            "--release",
-            "--locked",
-            "-p",
-            "raftlens-core",
-            "--features",
-            "sim",
-            "--lib",
-        ])
-        // Without optimisation nothing is inlined, so no call is gone.
-        .args(["--", &emit, "-C", "opt-level=0"])
+        .args(["rustc", "--lib"])
+        .args(package)
+        .args(["--", &format!("--emit=mir={}", file.display())])
+        .args(MIR_FLAGS)
+        .env("RUSTC_BOOTSTRAP", "1")
         .current_dir(root)
         .status()
         .unwrap();
@@ -115,20 +129,65 @@ fn compile(root: &Path) -> String {
     std::fs::read_to_string(file).unwrap()
 }
 
-/// Returns the resolved calls between functions that are in the MIR.
-fn found(graph: &SourceGraph, truth: &mir::Truth) -> BTreeSet<Edge> {
-    let mut found = BTreeSet::new();
-    for call in &graph.calls {
+/// The resolved calls against those of the compiler; each difference has a location.
+struct Score {
+    right: usize,
+    missed: BTreeMap<Edge, String>,
+    wrong: BTreeMap<Edge, String>,
+}
+
+impl Score {
+    fn new(graph: &SourceGraph, truth: &mir::Truth) -> Score {
+        let types: HashSet<&str> = graph
+            .names
+            .iter()
+            .filter(|name| name.kind == NameKind::Type)
+            .map(|name| &*name.name)
+            .collect();
+        let (mut missed, mut wrong) = (truth.calls.clone(), BTreeMap::new());
+        let mut files = HashMap::new();
         // A function that is passed as a value is not called there.
-        if matches!(call.kind, CallKind::Callback | CallKind::Value) {
-            continue;
+        for call in graph
+            .calls
+            .iter()
+            .filter(|call| !matches!(call.kind, CallKind::Callback | CallKind::Value))
+        {
+            let from = &graph.functions[call.from].name;
+            let to = &graph.functions[call.declared.unwrap_or(call.to)];
+            if !truth.callers.contains(from)
+                || to.of_trait.as_deref().is_some_and(names::is_implicit)
+            {
+                continue;
+            }
+            let edge = (from.clone(), to.name.clone());
+            let mut accepted = vec![edge.clone()];
+            // MIR names the method of a blanket impl after its trait.
+            if let (Some(of_trait), Some((owner, method))) =
+                (&to.of_trait, to.name.split_once("::"))
+                && !types.contains(owner)
+            {
+                accepted.push((from.clone(), format!("{of_trait}::{method}")));
+            }
+            let through_pointer = truth.forwarded.iter().filter(|(_, inner)| *inner == edge);
+            accepted.extend(through_pointer.map(|(outer, _)| outer.clone()));
+            accepted.retain(|edge| truth.calls.contains_key(edge));
+            let file =
+                files.entry(&call.file).or_insert_with(|| mir::canonical(Path::new(&*call.file)));
+            if accepted.is_empty()
+                && truth.lines.get(file).is_some_and(|lines| lines.contains(&call.line))
+            {
+                wrong.entry(edge).or_insert(format!("{}:{}", call.file, call.line));
+            }
+            accepted.iter().for_each(|edge| drop(missed.remove(edge)));
         }
-        let from = &graph.functions[call.from];
-        let to = &graph.functions[call.declared.unwrap_or(call.to)];
-        let is_operator = to.of_trait.as_deref().is_some_and(names::is_implicit);
-        if truth.callers.contains(&from.name) && !is_operator {
-            found.insert((from.name.clone(), to.name.clone()));
-        }
+        Score { right: truth.calls.len() - missed.len(), missed, wrong }
     }
-    found
+
+    fn precision(&self) -> f64 {
+        self.right as f64 / (self.right + self.wrong.len()) as f64
+    }
+
+    fn recall(&self) -> f64 {
+        self.right as f64 / (self.right + self.missed.len()) as f64
+    }
 }

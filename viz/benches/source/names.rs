@@ -1,7 +1,18 @@
 //! Names as the compiler prints them in MIR, and as they are compared.
 
 /// Traits whose methods are called implicitly, by operators, loops, scope ends and attributes.
-const IMPLICIT: [&str; 26] = [
+const IMPLICIT: &[&str] = &[
+    "BitAnd",
+    "BitAndAssign",
+    "BitOr",
+    "BitOrAssign",
+    "BitXor",
+    "BitXorAssign",
+    "DivAssign",
+    "MulAssign",
+    "Shl",
+    "Shr",
+    "IntoFuture",
     "Add",
     "AddAssign",
     "Deref",
@@ -36,21 +47,25 @@ pub(crate) fn is_implicit(name: &str) -> bool {
 
 /// A callee.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Callee {
+pub(crate) enum Callee<'a> {
     /// `module::Type::f`, without generics.
     Path(Vec<String>),
-    /// `<Type as Trait>::f`, with the last path segment of each.
-    OfTrait(String, String, String),
+    /// `<Type as Trait>::f`.
+    OfTrait(&'a str, &'a str, String),
 }
 
 /// Parses a callee such as `peer::Peer::<E>::inspect` or `<E as Engine>::snapshot`.
-pub(crate) fn callee(text: &str) -> Option<Callee> {
+pub(crate) fn callee(text: &str) -> Option<Callee<'_>> {
     if let Some(inner) = text.strip_prefix('<') {
         let end = closing(inner)?;
         let method = inner[end + 1..].strip_prefix("::")?;
         let method = without_generics(method);
+        // A function that is nested in the method.
+        if let Some((_, inner)) = method.rsplit_once("::") {
+            return Some(Callee::Path(vec![inner.to_owned()]));
+        }
         let (self_type, trait_name) = split_as(&inner[..end])?;
-        return Some(Callee::OfTrait(last(self_type), last(trait_name), method));
+        return Some(Callee::OfTrait(self_type, trait_name, method));
     }
     // `peer::snapshot::<impl peer::Peer<E>>::f`.
     // Elsewhere `<impl ..>` is an argument.
@@ -117,13 +132,28 @@ fn without_generics(text: &str) -> String {
     plain.replace("::::", "::").trim_end_matches("::").to_owned()
 }
 
-/// Returns the last path segment of a type, ignoring references and generics.
+/// Returns the type behind a `Box`, an `Arc` or an `Rc`.
+pub(crate) fn pointee(ty: &str) -> Option<&str> {
+    let (pointer, inner) = ty.split_once('<')?;
+    matches!(last(pointer).as_str(), "Box" | "Arc" | "Rc").then(|| inner.strip_suffix('>'))?
+}
+
+/// Returns the last path segment of a type, ignoring references and generics. Slices and tuples have
+/// the names that the source reader gives them.
 pub(crate) fn last(ty: &str) -> String {
-    let mut ty = ty.trim();
-    for prefix in ["&mut ", "&", "dyn ", "mut "] {
-        ty = ty.strip_prefix(prefix).unwrap_or(ty).trim_start();
+    let mut ty = ty.trim().trim_start_matches('&');
+    if ty.starts_with('\'') {
+        ty = ty.split_once(' ').map_or(ty, |(_, rest)| rest);
+    }
+    for prefix in ["mut ", "(dyn ", "dyn "] {
+        ty = ty.strip_prefix(prefix).unwrap_or(ty);
+    }
+    match ty.chars().next() {
+        Some('[') => return "Vec".to_owned(),
+        Some('(') => return "(,)".to_owned(),
+        _ => {}
     }
     let plain = without_generics(ty);
-    let plain = plain.split(" + ").next().unwrap_or(&plain).trim();
+    let plain = plain.split([' ', ',', ')']).next().unwrap_or(&plain);
     plain.rsplit("::").next().unwrap_or(plain).to_owned()
 }
