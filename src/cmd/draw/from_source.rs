@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum;
 use raftlens_viz::from_source::{
-    CallFlowOptions, Collapsed, FlowOptions, Notes, SourceGraph, SourceModel, callers_graph,
-    flow_graph,
+    CallFlowError, CallFlowOptions, Collapsed, FlowOptions, Notes, SourceGraph, SourceModel,
+    callers_graph, flow_graph,
 };
 use raftlens_viz::{FlowGraph, Options, fitted_font_size};
 
@@ -20,7 +20,9 @@ use crate::{input, source};
 const DEFAULT_DEPTH: usize = 6;
 const MIN_DEPTH: usize = 2;
 /// Smallest font size that is legible without zooming, in points.
-const MIN_FONT_SIZE: f64 = 8.0;
+pub(super) const MIN_FONT_SIZE: f64 = 9.0;
+/// Fewest nodes to which the plain call graph is reduced to stay legible.
+const MIN_NODES: usize = 10;
 /// Default node limit of the plain call graph.
 pub(super) const DEFAULT_MAX_NODES: usize = 150;
 
@@ -31,7 +33,7 @@ pub(super) enum NotesArg {
     Off,
     /// The first sentence of the doc comment, or else of the comment above the call.
     Short,
-    /// The first paragraph of both, and all fields of a record.
+    /// The first paragraph of both, and the fields of every record.
     Full,
 }
 
@@ -67,9 +69,10 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
         call_flow(args, &model, root)?
     } else {
         source::report(model.graph(), args.verbose, None);
-        if let Some(parts) = source_parts::select_parts(args, model.graph()).filter(|_| !has_start)
+        if let Some((parts, title)) =
+            source_parts::select_parts(args, model.graph()).filter(|_| !has_start)
         {
-            return source_parts::draw(args, &parts);
+            return source_parts::draw(args, &parts, title);
         }
         call_graph(args, model.graph(), root)?
     };
@@ -118,12 +121,24 @@ fn call_flow(args: &DrawArgs, model: &SourceModel, root: Option<String>) -> Resu
     options.max_depth = args.depth;
     options.hide.clone_from(&args.hide);
     options.expand.clone_from(&args.expand);
+    // A wrapper may be the function that has a span.
+    options.expand.extend(args.trace.is_some().then(|| "wrappers".to_owned()));
+    let is_sized = args.max_nodes.is_some()
+        || args.depth.is_some()
+        || args.notes.is_some()
+        || !args.expand.is_empty();
     options.notes = match args.notes {
         Some(NotesArg::Off) => Notes::Off,
         Some(NotesArg::Short) | None => Notes::Short,
         Some(NotesArg::Full) => Notes::Full,
     };
-    let chart = model.call_flow(&options);
+    // A layout failure is reported when the chart is drawn.
+    let is_legible =
+        |graph: &FlowGraph| fitted_font_size(graph).ok().is_none_or(|size| size >= MIN_FONT_SIZE);
+    let chart = match is_sized {
+        true => model.call_flow(&options),
+        false => model.call_flow_within(&options, is_legible),
+    };
     let remark = chart.as_ref().ok().and_then(|chart| match (&options.root, &options.to) {
         _ if chart.collapsed != Collapsed::default() => {
             Some(format!("not drawn: {} (see --expand and --max-nodes)", chart.collapsed))
@@ -133,7 +148,14 @@ fn call_flow(args: &DrawArgs, model: &SourceModel, root: Option<String>) -> Resu
         (root, _) => Some(format!("found no call in {}", root.as_deref().unwrap_or_default())),
     });
     source::report(model.graph(), args.verbose, remark);
-    Ok(chart?.graph)
+    match chart {
+        Err(error @ CallFlowError::UnresolvedPath { .. }) if args.precise.is_none() => {
+            bail!(
+                "{error}; run `rust-analyzer scip .` and add --precise index.scip to resolve calls with the compiler's types"
+            )
+        }
+        chart => Ok(chart?.graph),
+    }
 }
 
 /// Returns the plain call graph, as deep as stays legible unless a limit was given.
@@ -158,6 +180,19 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
         if options.depth < DEFAULT_DEPTH {
             let depth = options.depth;
             note!("drawn to depth {depth}, to stay legible (--depth {DEFAULT_DEPTH} shows more)");
+        }
+    }
+    if !is_part && !args.all_calls && args.depth.is_none() && args.max_nodes.is_none() {
+        let all = graph.node_count();
+        while graph.node_count() > MIN_NODES && fitted_font_size(&graph)? < MIN_FONT_SIZE {
+            options.most = graph.node_count() * 4 / 5;
+            graph = drawn(&options)?;
+        }
+        if graph.node_count() < all {
+            note!(
+                "the {} functions with the most calls are drawn, to stay legible (--max-nodes shows more)",
+                graph.node_count()
+            );
         }
     }
     if graph.edge_count() == 0 {

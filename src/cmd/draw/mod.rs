@@ -62,7 +62,7 @@ pub(crate) struct DrawArgs {
     #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
     max_nodes: Option<usize>,
     /// Show what is collapsed; may be repeated. For a trace: a group, a service, or a node with its callees. For a
-    /// source: a function with its callees, or getters, conversions, logging, metrics, errors or test-doubles.
+    /// source: a function with its callees, or getters, conversions, logging, metrics, errors, test-doubles or wrappers.
     #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
     expand: Vec<String>,
     /// Do not draw this function, type or module; may be repeated.

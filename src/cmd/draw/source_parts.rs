@@ -5,16 +5,20 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::ValueEnum;
-use raftlens_viz::from_source::{PartKind, Parts, SourceGraph};
+use raftlens_viz::fitted_font_size;
+use raftlens_viz::from_source::{FlowOptions, PartKind, Parts, SourceGraph, flow_graph};
 
-use super::from_source::DEFAULT_MAX_NODES;
+use super::from_source::{DEFAULT_MAX_NODES, MIN_FONT_SIZE};
 use super::{DrawArgs, write_chart};
 use crate::output::note;
 use crate::report::figures;
 use crate::source;
 
-/// Maximum number of parts that stay legible in one diagram.
-const MAX_PARTS: usize = 60;
+/// Number of modules above which a source of several crates is drawn by crate.
+const MAX_MODULES: usize = 60;
+/// Most and fewest parts of a default overview.
+const MAX_PARTS: usize = 30;
+const MIN_PARTS: usize = 5;
 
 /// Number of edges above which the layering is no longer legible.
 const MAX_DEPENDENCIES: usize = 16;
@@ -42,20 +46,31 @@ impl PartArg {
     }
 }
 
-/// The grouping selected by `--by`, or a default one if there are too many functions to draw.
-pub(super) fn select_parts(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
+/// The grouping selected by `--by`, or a default one if there are too many functions to draw, and
+/// the default title of its diagram.
+pub(super) fn select_parts(args: &DrawArgs, read: &SourceGraph) -> Option<(Parts, String)> {
+    let mut title = source::short_name(&args.source);
     if let Some(by) = args.by {
-        return Some(read.parts(by.kind(args.depth)));
+        return Some((read.parts(by.kind(args.depth)), title));
     }
     let functions = read.functions.len();
     let is_chosen = args.root.is_some() || args.to.is_some() || args.max_nodes.is_some();
-    if is_chosen || args.depth.is_some() || functions <= DEFAULT_MAX_NODES {
+    let is_legible = || {
+        let graph = flow_graph(read, &FlowOptions::default()).ok();
+        graph
+            .and_then(|graph| fitted_font_size(&graph).ok())
+            .is_none_or(|size| size >= MIN_FONT_SIZE)
+    };
+    if is_chosen
+        || args.depth.is_some()
+        || (functions <= DEFAULT_MAX_NODES && (args.all_calls || is_legible()))
+    {
         return None;
     }
-    let modules = read.parts(PartArg::Module.kind(None));
-    let (parts, kind_name) = match modules.parts.len() {
-        0..=MAX_PARTS => (modules, "module"),
-        _ => (read.parts(PartKind::Crate), "crate"),
+    let (modules, crates) = (read.parts(PartArg::Module.kind(None)), read.parts(PartKind::Crate));
+    let (parts, kind_name) = match modules.parts.len() > MAX_MODULES && crates.uses.len() > 1 {
+        true => (crates, "crate"),
+        false => (modules, "module"),
     };
     // A source without modules can only be drawn by function.
     if parts.uses.is_empty() {
@@ -65,10 +80,35 @@ pub(super) fn select_parts(args: &DrawArgs, read: &SourceGraph) -> Option<Parts>
         "{functions} functions are too many for one chart, so it is drawn by {kind_name} (--root \
          FUNCTION, --to FUNCTION, --by file or --max-nodes {DEFAULT_MAX_NODES} show functions or files)"
     );
-    Some(parts)
+    let shown = busiest_legible(&parts);
+    if shown.parts.len() < parts.parts.len() {
+        title = format!("{title}, {} of {} {kind_name}s", shown.parts.len(), parts.parts.len());
+        note!(
+            "the {} of {} {kind_name}s with the most calls are drawn, to stay legible (--by {kind_name} draws all)",
+            shown.parts.len(),
+            parts.parts.len()
+        );
+    }
+    Some((shown, title))
 }
 
-pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
+/// Returns as many of the busiest parts as are legible in one diagram.
+fn busiest_legible(parts: &Parts) -> Parts {
+    let mut count = parts.parts.len().min(MAX_PARTS);
+    loop {
+        let shown = parts.busiest(count);
+        let size = match shown.uses.len() {
+            0..=MAX_DEPENDENCIES => fitted_font_size(&shown.flow_graph("overview")),
+            _ => fitted_font_size(&shown.without_light_shortcuts().flow_graph("overview")),
+        };
+        if count <= MIN_PARTS || size.ok().is_none_or(|size| size >= MIN_FONT_SIZE) {
+            return shown;
+        }
+        count = count * 5 / 6;
+    }
+}
+
+pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Result<ExitCode> {
     if args.json {
         crate::output::json(serde_json::to_string_pretty(parts)?);
         return Ok(ExitCode::SUCCESS);
@@ -80,8 +120,7 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         let cycles = figures::count(more, "more cycle");
         note!("{cycles} with fewer calls; raftlens check --deny-cycles lists all");
     }
-    let title = args.picture.title.clone();
-    let title = title.unwrap_or_else(|| source::short_name(&args.source));
+    let title = args.picture.title.clone().unwrap_or(default_title);
     if parts.uses.len() <= MAX_DEPENDENCIES || args.max_nodes.is_some() {
         return write_chart(args, &parts.flow_graph(title));
     }

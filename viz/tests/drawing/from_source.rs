@@ -334,3 +334,53 @@ fn items_in_macros_are_read_with_or_without_cfg() {
     );
     assert_eq!(found, ["one -> two Direct", "two -> three Direct", "three -> one Direct"]);
 }
+
+#[test]
+fn manifests_give_renamed_dependencies_and_default_features() {
+    let graph = read(&[
+        (
+            "Cargo.toml",
+            "[workspace.dependencies]\nmill = { package = \"stone-mill\", path = \"b\" }",
+        ),
+        (
+            "a/Cargo.toml",
+            "[package]\nname = \"a\"\n[dependencies]\nmill.workspace = true\n[features]\ndefault = [\"all\"]\nall = [\"fine\"]",
+        ),
+        (
+            "a/src/lib.rs",
+            r#"#[cfg_attr(not(feature = "fine"), path = "coarse.rs")] #[cfg_attr(feature = "fine", path = "fine.rs")] mod sieve;
+               fn bake() { sieve::make().grind() }"#,
+        ),
+        ("a/src/coarse.rs", "pub fn make() -> u8 { 0 }"),
+        ("a/src/fine.rs", "pub fn make() -> mill::Stone { mill::Stone }"),
+        ("b/Cargo.toml", "[package]\nname = \"stone-mill\"\n[lib]\nname = \"stones\""),
+        ("b/src/lib.rs", "pub struct Stone; impl Stone { pub fn grind(&self) {} }"),
+    ]);
+    assert_eq!(calls(&graph), ["bake -> make Direct", "bake -> Stone::grind Method"]);
+    assert_eq!((graph.calls.len(), &graph.left_out[..]), (3, &[][..]));
+}
+
+#[test]
+fn macros_that_never_end_are_reported() {
+    let graph = read(&[(
+        "lib.rs",
+        "macro_rules! m { ($($x:tt)*) => { m!($($x)* $($x)*); m!(); } } m!(a); fn f() { m!(a); }",
+    )]);
+    assert!(graph.left_out[0].why.contains("`m!` are not expanded"), "{:?}", graph.left_out[0]);
+    assert_eq!(graph.functions.len(), 1);
+}
+
+#[test]
+fn guards_and_polls_keep_the_type_of_their_value() {
+    let found = calls_of(
+        "struct A; impl A { fn push(&self) {} }
+         fn poll() -> Poll<Result<A, ()>> { todo!() }
+         fn with_std(a: Mutex<A>) { a.lock().unwrap().push() }
+         fn with_parking_lot(a: Mutex<A>) { a.lock().push() }
+         async fn with_tokio(a: Mutex<A>) { a.lock().await.push() }
+         fn with_ready() { ready!(poll())?.push() }",
+    );
+    let callers: Vec<&str> =
+        found.iter().filter_map(|call| call.strip_suffix(" -> A::push Method")).collect();
+    assert_eq!(callers, ["with_std", "with_parking_lot", "with_tokio", "with_ready"]);
+}

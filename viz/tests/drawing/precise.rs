@@ -13,22 +13,22 @@ fn shop() -> PathBuf {
 
 /// Returns a function's calls: callee, kind, and whether it was resolved by name only.
 fn calls(graph: &SourceGraph, from: &str) -> Vec<String> {
-    let element = |call: &&raftlens_viz::from_source::Call| graph.functions[call.from].name == from;
+    let is_from = |call: &&raftlens_viz::from_source::Call| graph.functions[call.from].name == from;
     let words = |call: &raftlens_viz::from_source::Call| {
         let by_name = if call.is_by_name { " by name" } else { "" };
         format!("{} {:?}{by_name}", graph.functions[call.to].name, call.kind)
     };
-    graph.calls.iter().filter(element).map(words).collect()
+    graph.calls.iter().filter(is_from).map(words).collect()
 }
 
 fn unresolved(graph: &SourceGraph, from: &str) -> Vec<String> {
-    let element = graph.unresolved.iter().filter(|item| graph.functions[item.from].name == from);
-    element.map(|item| item.text.clone()).collect()
+    let own = graph.unresolved.iter().filter(|call| graph.functions[call.from].name == from);
+    own.map(|call| call.text.clone()).collect()
 }
 
 fn external<'a>(graph: &'a SourceGraph, from: &str) -> Vec<&'a str> {
-    let element = graph.external.iter().filter(|item| graph.functions[item.from].name == from);
-    element.map(|item| item.name.as_str()).collect()
+    let own = graph.external.iter().filter(|call| graph.functions[call.from].name == from);
+    own.map(|call| call.name.as_str()).collect()
 }
 
 #[test]
@@ -41,9 +41,13 @@ fn an_index_resolves_calls_that_syntax_cannot() {
     assert_eq!(unresolved(&graph, "std_has_the_name"), [".len()"]);
     assert_eq!(unresolved(&graph, "really_elsewhere"), [".len()"]);
     assert_eq!(calls(&graph, "the_only_one_of_its_name"), ["Cart::total Method by name"]);
-    assert_eq!(calls(&graph, "another_one_of_that_name"), ["Cart::snapshot Method by name"]);
-    assert_eq!(external(&graph, "taken_for_one_of_elsewhere"), ["cart", "weight"]);
-    assert_eq!(calls(&graph, "in_a_macro"), none);
+    assert_eq!(unresolved(&graph, "another_one_of_that_name"), [".snapshot()"]);
+    // Misdirect one call, which the index must take back and replace.
+    let position =
+        |name: &str| graph.functions.iter().position(|function| function.name == name).unwrap();
+    let [from, right, wrong] =
+        ["taken_for_one_of_elsewhere", "Cart::weight", "Item::weight"].map(position);
+    graph.calls.iter_mut().find(|call| (call.from, call.to) == (from, right)).unwrap().to = wrong;
 
     let index = ScipIndex::read(&shop().join("index.scip")).unwrap();
     let precise = graph.correct(&index);
@@ -53,12 +57,17 @@ fn an_index_resolves_calls_that_syntax_cannot() {
     assert_eq!(calls(&graph, "the_only_one_of_its_name"), ["Cart::total Method"]);
     assert_eq!(calls(&graph, "another_one_of_that_name"), none);
     assert_eq!(external(&graph, "another_one_of_that_name"), ["from_fn", "snapshot"]);
-    assert_eq!(calls(&graph, "taken_for_one_of_elsewhere"), ["Cart::weight Method"]);
-    assert_eq!(external(&graph, "taken_for_one_of_elsewhere"), ["cart"]);
-    assert_eq!(calls(&graph, "in_a_macro"), ["Cart::weight Method"]);
-    assert_eq!(calls(&graph, "through_a_trait"), ["Item::price Trait", "Cart::any Method"]);
+    assert_eq!(
+        calls(&graph, "taken_for_one_of_elsewhere"),
+        ["Shelf::cart Method", "Cart::weight Method"]
+    );
+    assert_eq!(calls(&graph, "in_a_macro"), ["Shelf::cart Macro", "Cart::weight Method"]);
+    assert_eq!(
+        calls(&graph, "through_a_trait"),
+        ["Shelf::cart Method", "Item::price Trait", "Cart::any Method"]
+    );
     // Correct calls are unchanged.
-    assert_eq!(calls(&graph, "handed_over"), ["Cart::weight Callback"]);
+    assert_eq!(calls(&graph, "handed_over"), ["Shelf::cart Method", "Cart::weight Callback"]);
     assert_eq!(calls(&graph, "Cart::weight"), ["Item::weight Closure"]);
     assert_eq!(graph.unresolved, []);
     let expected = CorrectionCounts {
@@ -66,8 +75,8 @@ fn an_index_resolves_calls_that_syntax_cannot() {
         known: 17,
         confirmed: 1,
         resolved: 2,
-        resolved_outside: 1,
-        added: 4,
+        resolved_outside: 2,
+        added: 1,
         taken_back: 1,
     };
     assert_eq!(precise, expected);

@@ -1,7 +1,111 @@
-//! Decides which code to exclude: code compiled only for tests or for checking tools.
+//! Evaluates `cfg` attributes: code for tests and checking tools is excluded, and any other
+//! conditional code is read and marked with its condition.
 
+use std::collections::HashSet;
+
+use proc_macro2::{Ident, Span, TokenStream};
 use syn::punctuated::Punctuated;
-use syn::{Attribute, Item, Meta, Token};
+use syn::{Attribute, Expr, Item, Meta, Token};
+
+/// Index of a [`Condition`].
+pub(super) type ConditionId = usize;
+
+/// The predicate of a `#[cfg(..)]`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Condition {
+    /// As written: `not(feature = "tls")`.
+    pub(super) text: String,
+    /// Whether it holds with the default features on [`DEFAULT_TARGET`].
+    pub(super) is_default: bool,
+}
+
+/// The options of the default build: a release build for 64-bit Linux. It is not the host's, so that
+/// a source gives the same chart everywhere.
+const DEFAULT_TARGET: [&str; 8] = [
+    "unix",
+    "target_family = \"unix\"",
+    "target_os = \"linux\"",
+    "target_env = \"gnu\"",
+    "target_arch = \"x86_64\"",
+    "target_pointer_width = \"64\"",
+    "target_endian = \"little\"",
+    "panic = \"unwind\"",
+];
+
+impl Condition {
+    /// Evaluates `predicate` for a crate with these default features; `None` if it is invalid, or
+    /// holds in every build that is read, as `not(test)` does.
+    pub(super) fn new(predicate: TokenStream, features: &HashSet<String>) -> Option<Condition> {
+        let meta: Meta = syn::parse2(predicate).ok()?;
+        (evaluate(&meta, 0) != Some(true)).then(|| Condition::from_meta(&meta, features, 0))
+    }
+
+    fn from_meta(meta: &Meta, features: &HashSet<String>, depth: usize) -> Condition {
+        let name = meta.path().get_ident().map(Ident::to_string).unwrap_or_default();
+        if let Meta::List(list) = meta {
+            let parts = list.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated);
+            let parts = parts.iter().flatten().filter(|_| depth < MAX_DEPTH);
+            let (texts, values): (Vec<String>, Vec<bool>) = parts
+                .map(|part| Condition::from_meta(part, features, depth + 1))
+                .map(|part| (part.text, part.is_default))
+                .unzip();
+            let is_default = match name.as_str() {
+                "all" => !values.contains(&false),
+                "any" => values.contains(&true),
+                _ => !values.contains(&true),
+            };
+            return Condition { text: format!("{name}({})", texts.join(", ")), is_default };
+        }
+        let value = string_value(meta);
+        let text = value.as_ref().map_or(name.clone(), |value| format!("{name} = {value:?}"));
+        let is_default = match name.as_str() {
+            "feature" => value.is_some_and(|feature| features.contains(&feature)),
+            "target_has_atomic" => true,
+            _ => DEFAULT_TARGET.contains(&text.as_str()),
+        };
+        Condition { text, is_default }
+    }
+
+    /// Whether one of the two conditions is the negation of the other.
+    pub(super) fn contradicts(&self, other: &Condition) -> bool {
+        let negates =
+            |a: &str, b: &str| a.strip_prefix("not(").and_then(|a| a.strip_suffix(')')) == Some(b);
+        negates(&self.text, &other.text) || negates(&other.text, &self.text)
+    }
+}
+
+/// Returns the string in `name = "string"`.
+pub(super) fn string_value(meta: &Meta) -> Option<String> {
+    match &meta.require_name_value().ok()?.value {
+        Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) => Some(text.value()),
+        _ => None,
+    }
+}
+
+/// Iterates over the predicates of the `cfg` attributes.
+pub(super) fn predicates(attributes: &[Attribute]) -> impl Iterator<Item = TokenStream> {
+    attributes.iter().filter_map(|attribute| match &attribute.meta {
+        Meta::List(list) if list.path.is_ident("cfg") => Some(list.tokens.clone()),
+        _ => None,
+    })
+}
+
+/// Returns `#[cfg(predicate)]`.
+pub(super) fn attribute(predicate: TokenStream) -> Attribute {
+    Attribute {
+        pound_token: Default::default(),
+        style: syn::AttrStyle::Outer,
+        bracket_token: Default::default(),
+        meta: Meta::List(syn::MetaList {
+            path: Ident::new("cfg", Span::call_site()).into(),
+            delimiter: syn::MacroDelimiter::Paren(Default::default()),
+            tokens: predicate,
+        }),
+    }
+}
+
+/// Maximum nesting of a predicate.
+const MAX_DEPTH: usize = 32;
 
 /// `cfg` options that a normal build never sets.
 const TEST_ONLY_OPTIONS: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing", "doctest"];
@@ -10,9 +114,8 @@ const TEST_ONLY_OPTIONS: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing",
 pub(super) fn is_excluded(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         let path = attribute.path();
-        let last = path.segments.last().map(|segment| segment.ident.to_string());
         // `#[test]`, and those of frameworks: `#[tokio::test]`.
-        if matches!(last.as_deref(), Some("test" | "bench")) {
+        if path.segments.last().is_some_and(|last| last.ident == "test" || last.ident == "bench") {
             return true;
         }
         path.is_ident("cfg")
@@ -22,7 +125,7 @@ pub(super) fn is_excluded(attributes: &[Attribute]) -> bool {
 
 /// Evaluates a `cfg` predicate; `None` if it depends on the build.
 fn evaluate(meta: &Meta, depth: usize) -> Option<bool> {
-    if depth > 32 {
+    if depth > MAX_DEPTH {
         return None;
     }
     match meta {
@@ -66,5 +169,37 @@ pub(super) fn attributes(item: &Item) -> &[Attribute] {
         Item::Union(item) => &item.attrs,
         Item::Use(item) => &item.attrs,
         _ => &[],
+    }
+}
+
+/// The attributes of a statement.
+pub(super) fn statement_attributes(statement: &syn::Stmt) -> &[Attribute] {
+    match statement {
+        syn::Stmt::Local(local) => &local.attrs,
+        syn::Stmt::Macro(call) => &call.attrs,
+        syn::Stmt::Item(_) => &[],
+        syn::Stmt::Expr(expr, _) => {
+            // The attributes of an assignment are those of its left side.
+            let expr = if let Expr::Assign(assign) = expr { &*assign.left } else { expr };
+            match expr {
+                Expr::Await(expr) => &expr.attrs,
+                Expr::Block(expr) => &expr.attrs,
+                Expr::Call(expr) => &expr.attrs,
+                Expr::Field(expr) => &expr.attrs,
+                Expr::ForLoop(expr) => &expr.attrs,
+                Expr::If(expr) => &expr.attrs,
+                Expr::Loop(expr) => &expr.attrs,
+                Expr::Macro(expr) => &expr.attrs,
+                Expr::Match(expr) => &expr.attrs,
+                Expr::MethodCall(expr) => &expr.attrs,
+                Expr::Path(expr) => &expr.attrs,
+                Expr::Return(expr) => &expr.attrs,
+                Expr::Struct(expr) => &expr.attrs,
+                Expr::Try(expr) => &expr.attrs,
+                Expr::Unsafe(expr) => &expr.attrs,
+                Expr::While(expr) => &expr.attrs,
+                _ => &[],
+            }
+        }
     }
 }

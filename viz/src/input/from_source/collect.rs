@@ -1,14 +1,15 @@
 //! Pass 1: adds every item to the symbol tables and binds its name in its module.
 
-use std::collections::HashMap;
 use std::rc::Rc;
 
+use foldhash::HashMap;
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Ident, ImplItem, Item, TraitItem, UseTree};
+use syn::{Attribute, Ident, ImplItem, Item, TraitItem, UseTree};
 
-use super::cfg;
-use super::files::Files;
+use super::cfg::{self, Condition, ConditionId};
+use super::files::{Files, module_key};
+use super::macro_rules::Rules;
 use super::tables::{
     Def, FnDef, Generics, ImplDef, MacroDef, Module, Owner, ParamDef, Tables, TraitDef, TypeDef,
     TypeSyntax,
@@ -20,19 +21,23 @@ use super::{Function, Name, NameKind, SkippedSource};
 #[derive(Clone)]
 struct ItemLocation {
     module: usize,
-    /// Index of its file, and the inline modules around it there.
     file: usize,
-    inline_modules: Vec<String>,
+    /// The conditions of the item and of those around it, outermost first.
+    conditions: Vec<ConditionId>,
 }
 
 /// Builds the symbol tables of a source, with names only.
 pub(super) fn collect<'a>(files: &'a Files, skipped: &mut Vec<SkippedSource>) -> Tables<'a> {
-    let mut collector = Collector { files, skipped, tables: Tables::default() };
-    for (name, file) in &files.crates {
-        let module = collector.module(None, name.clone());
+    let mut collector =
+        Collector { files, skipped, tables: Tables::default(), own_conditions: Vec::new() };
+    for (manifest, file) in &files.crates {
+        let module = collector.module(None, manifest.name.clone());
+        collector.tables.manifests.insert(module, manifest);
         // A binary with the same name refers to the library by that name.
-        collector.tables.crates.entry(name.clone()).or_insert(module);
-        let location = ItemLocation { module, file: *file, inline_modules: Vec::new() };
+        for name in std::iter::once(&manifest.name).chain(&manifest.package) {
+            collector.tables.crates.entry(name.clone()).or_insert(module);
+        }
+        let location = ItemLocation { module, file: *file, conditions: Vec::new() };
         collector.items(&files.files[*file].syntax.items, &location);
     }
     collector.tables
@@ -42,6 +47,8 @@ struct Collector<'a, 'l> {
     files: &'a Files,
     skipped: &'l mut Vec<SkippedSource>,
     tables: Tables<'a>,
+    /// The conditions written on the item that is being defined.
+    own_conditions: Vec<ConditionId>,
 }
 
 pub(super) fn line(ident: &Ident) -> u32 {
@@ -67,15 +74,73 @@ impl<'a> Collector<'a, '_> {
     }
 
     fn define(&mut self, module: usize, name: Rc<str>, def: Def) {
+        self.note_conditions(module, &name, &def);
         self.tables.modules[module].names.entry(name).or_default().push(def);
     }
 
-    fn items(&mut self, items: &'a [Item], location: &ItemLocation) {
-        for item in items {
-            if !cfg::is_excluded(cfg::attributes(item)) {
-                self.item(item, location);
-            }
+    fn note_conditions(&mut self, module: usize, name: &Rc<str>, def: &Def) {
+        if !self.own_conditions.is_empty() {
+            let conditions = self.own_conditions.clone();
+            self.tables.conditional_names.push((module, name.clone(), def.clone(), conditions));
         }
+    }
+
+    /// Returns the location inside `outer` that is under these predicates too.
+    fn under(
+        &mut self,
+        predicates: impl Iterator<Item = TokenStream>,
+        outer: &ItemLocation,
+    ) -> ItemLocation {
+        let manifest = self.tables.manifests[&self.tables.modules[outer.module].root];
+        let mut location = outer.clone();
+        for condition in
+            predicates.filter_map(|predicate| Condition::new(predicate, &manifest.default_features))
+        {
+            let known = &mut self.tables.conditions;
+            let id = known.iter().position(|other| *other == condition).unwrap_or(known.len());
+            known.extend((id == known.len()).then_some(condition));
+            location.conditions.push(id);
+        }
+        location
+    }
+
+    /// Returns the items that are not excluded, with their locations. Those of the default build come
+    /// first, so that names resolve to them.
+    fn included<T>(
+        &mut self,
+        items: impl Iterator<Item = (T, &'a [Attribute])>,
+        outer: &ItemLocation,
+    ) -> Vec<(T, ItemLocation)> {
+        let items = items.filter(|(_, attributes)| !cfg::is_excluded(attributes));
+        let items = items
+            .map(|(item, attributes)| (item, self.under(cfg::predicates(attributes), outer)))
+            .collect();
+        self.default_first(items, outer)
+    }
+
+    fn default_first<T>(
+        &self,
+        items: Vec<(T, ItemLocation)>,
+        outer: &ItemLocation,
+    ) -> Vec<(T, ItemLocation)> {
+        let (mut default, other): (Vec<_>, Vec<_>) =
+            items.into_iter().partition(|(_, location)| {
+                location.conditions[outer.conditions.len()..]
+                    .iter()
+                    .all(|id| self.tables.conditions[*id].is_default)
+            });
+        default.extend(other);
+        default
+    }
+
+    fn items(&mut self, items: impl IntoIterator<Item = &'a Item>, outer: &ItemLocation) {
+        let items = items.into_iter().map(|item| (item, cfg::attributes(item)));
+        let enclosing = std::mem::take(&mut self.own_conditions);
+        for (item, location) in self.included(items, outer) {
+            self.own_conditions = location.conditions[outer.conditions.len()..].to_vec();
+            self.item(item, &location);
+        }
+        self.own_conditions = enclosing;
     }
 
     fn item(&mut self, item: &'a Item, location: &ItemLocation) {
@@ -109,22 +174,27 @@ impl<'a> Collector<'a, '_> {
         }
     }
 
-    fn inner_module(&mut self, item: &'a syn::ItemMod, location: &ItemLocation) {
-        let name = item.ident.to_string();
-        if let Some((_, items)) = &item.content {
-            let module = self.module(Some(location.module), name.clone());
-            self.define(location.module, ident_text(&item.ident), Def::Module(module));
-            let mut inner = ItemLocation { module, ..location.clone() };
-            inner.inline_modules.push(name);
-            self.items(items, &inner);
-            return;
+    fn inner_module(&mut self, item: &'a syn::ItemMod, outer: &ItemLocation) {
+        let mut bodies = Vec::new();
+        bodies.extend(item.content.as_ref().map(|(_, items)| (items, outer.clone())));
+        let files = self.files;
+        let backing =
+            files.modules.get(&module_key(outer.file, item)).filter(|_| item.content.is_none());
+        for (file, predicate) in backing.into_iter().flatten() {
+            let syntax = &files.files[*file].syntax;
+            if !cfg::is_excluded(&syntax.attrs) {
+                let predicates =
+                    predicate.clone().into_iter().chain(cfg::predicates(&syntax.attrs));
+                bodies.push((
+                    &syntax.items,
+                    ItemLocation { file: *file, ..self.under(predicates, outer) },
+                ));
+            }
         }
-        let key = (location.file, location.inline_modules.clone(), name.clone());
-        if let Some(file) = self.files.modules.get(&key) {
-            let module = self.module(Some(location.module), name);
-            self.define(location.module, ident_text(&item.ident), Def::Module(module));
-            let inner = ItemLocation { module, file: *file, inline_modules: Vec::new() };
-            self.items(&self.files.files[*file].syntax.items, &inner);
+        for (items, location) in self.default_first(bodies, outer) {
+            let module = self.module(Some(outer.module), item.ident.to_string());
+            self.define(outer.module, ident_text(&item.ident), Def::Module(module));
+            self.items(items, &ItemLocation { module, ..location });
         }
     }
 
@@ -153,7 +223,10 @@ impl<'a> Collector<'a, '_> {
                     path.pop();
                 }
             }
-            UseTree::Glob(_) => self.tables.modules[module].globs.push(path.as_slice().into()),
+            UseTree::Glob(_) => {
+                self.note_conditions(module, &"*".into(), &Def::Use(path.as_slice().into()));
+                self.tables.modules[module].globs.push(path.as_slice().into());
+            }
             UseTree::Group(tree) => {
                 tree.items.iter().for_each(|item| self.import(item, path, module));
             }
@@ -176,7 +249,7 @@ impl<'a> Collector<'a, '_> {
     fn type_def(&mut self, ident: &'a Ident, syntax: TypeSyntax<'a>, location: &ItemLocation) {
         let index = self.tables.types.len();
         let name = ident_text(ident);
-        let mut names = HashMap::new();
+        let mut names = HashMap::default();
         names.insert("".into(), self.name(name.to_string(), NameKind::Type, ident, location));
         let fields = match syntax {
             TypeSyntax::Struct(item) => Some(item.fields.iter()),
@@ -201,10 +274,18 @@ impl<'a> Collector<'a, '_> {
             syntax,
             params: Vec::new(),
             fields: Vec::new(),
-            variants: HashMap::new(),
+            variants: HashMap::default(),
             alias: None,
             names,
         });
+        // The projections that `pin_project` generates have the same fields and variants.
+        if let TypeSyntax::Enum(syn::ItemEnum { attrs, .. })
+        | TypeSyntax::Struct(syn::ItemStruct { attrs, .. }) = syntax
+        {
+            for projection in attrs.iter().flat_map(projections) {
+                self.define(location.module, projection, Def::Type(index));
+            }
+        }
         self.define(location.module, name, Def::Type(index));
     }
 
@@ -220,19 +301,22 @@ impl<'a> Collector<'a, '_> {
             syntax: item,
             self_param,
             generics: Generics::new(),
-            methods: HashMap::new(),
-            assoc: HashMap::new(),
+            methods: HashMap::default(),
+            assoc: HashMap::default(),
             supertraits: vec![index],
             impls: Vec::new(),
         });
-        for inner in &item.items {
-            if let TraitItem::Fn(inner) = inner
-                && !cfg::is_excluded(&inner.attrs)
-            {
-                let owner = Owner::Trait(index);
-                let function = self.function(&inner.sig, inner.default.as_ref(), location, owner);
-                self.tables.traits[index].methods.insert(ident_text(&inner.sig.ident), function);
-            }
+        let methods = item.items.iter().filter_map(|inner| match inner {
+            TraitItem::Fn(method) => Some((method, &method.attrs[..])),
+            _ => None,
+        });
+        for (method, location) in self.included(methods, location) {
+            let function =
+                self.function(&method.sig, method.default.as_ref(), &location, Owner::Trait(index));
+            self.tables.traits[index]
+                .methods
+                .entry(ident_text(&method.sig.ident))
+                .or_insert(function);
         }
         self.define(location.module, ident_text(&item.ident), Def::Trait(index));
     }
@@ -245,17 +329,28 @@ impl<'a> Collector<'a, '_> {
             generics: Generics::new(),
             self_ty: Ty::Unknown,
             of_trait: None,
-            methods: HashMap::new(),
-            assoc: HashMap::new(),
+            conditions: location.conditions.clone(),
+            is_forwarding: false,
+            methods: HashMap::default(),
+            assoc: HashMap::default(),
         });
+        let mut methods = Vec::new();
         for inner in &item.items {
-            if let ImplItem::Fn(inner) = inner
-                && !cfg::is_excluded(&inner.attrs)
-            {
-                let owner = Owner::Impl(index);
-                let function = self.function(&inner.sig, Some(&inner.block), location, owner);
-                self.tables.impls[index].methods.insert(ident_text(&inner.sig.ident), function);
+            match inner {
+                ImplItem::Fn(method) => methods.push((method, &method.attrs[..])),
+                ImplItem::Macro(call) if !cfg::is_excluded(&call.attrs) => {
+                    self.skip_macro(&call.mac, location)
+                }
+                _ => {}
             }
+        }
+        for (method, location) in self.included(methods.into_iter(), location) {
+            let function =
+                self.function(&method.sig, Some(&method.block), &location, Owner::Impl(index));
+            self.tables.impls[index]
+                .methods
+                .entry(ident_text(&method.sig.ident))
+                .or_insert(function);
         }
     }
 
@@ -280,6 +375,7 @@ impl<'a> Collector<'a, '_> {
             signature,
             body,
             generics: Generics::new(),
+            conditions: location.conditions.clone(),
             has_self: signature.receiver().is_some(),
             inputs: Vec::new(),
             output: Ty::Unknown,
@@ -310,26 +406,14 @@ impl<'a> Collector<'a, '_> {
         let module = self.module(Some(location.module), name);
         self.tables.modules[module].is_block = true;
         self.tables.blocks.insert(function, module);
-        let inner = ItemLocation { module, ..location.clone() };
-        for item in local.items {
-            if !cfg::is_excluded(cfg::attributes(item)) {
-                self.item(item, &inner);
-            }
-        }
+        self.items(local.items, &ItemLocation { module, ..location.clone() });
     }
 
     fn macro_item(&mut self, item: &'a syn::ItemMacro, location: &ItemLocation) {
         if let Some(ident) = &item.ident {
-            let mut definition = MacroDef { module: location.module, ..MacroDef::default() };
-            let mut arms = item.mac.tokens.clone().into_iter().filter_map(|token| match token {
-                TokenTree::Group(group) => Some(group.stream()),
-                _ => None,
-            });
-            // Matchers and bodies alternate.
-            while let (Some(matcher), Some(body)) = (arms.next(), arms.next()) {
-                definition.rules.push((matcher, body.clone()));
-                macro_body(body, &mut definition);
-            }
+            let rules = Rules::new(item.mac.tokens.clone());
+            let mut definition = MacroDef { module: location.module, rules, ..MacroDef::default() };
+            macro_body(item.mac.tokens.clone(), &mut definition);
             let index = self.tables.macros.len();
             self.tables.macros.push(definition);
             // A macro is visible by name in all later code, and by path in the crate root.
@@ -340,16 +424,44 @@ impl<'a> Collector<'a, '_> {
             }
         } else if !["thread_local", "compile_error"].iter().any(|name| item.mac.path.is_ident(name))
         {
-            let name = item.mac.path.segments.last().map(|segment| segment.ident.to_string());
-            let first = item.mac.path.segments.first();
-            let Some(start) = first.map(|segment| segment.ident.span().start()) else { return };
-            self.skipped.push(SkippedSource {
-                file: self.files.files[location.file].path.clone(),
-                line: start.line as u32,
-                column: start.column as u32 + 1,
-                why: format!("items declared by `{}!` are not expanded", name.unwrap_or_default()),
-            });
+            self.skip_macro(&item.mac, location);
         }
+    }
+
+    /// Reports an invocation that could not be expanded.
+    fn skip_macro(&mut self, call: &syn::Macro, location: &ItemLocation) {
+        let (Some(first), Some(last)) = (call.path.segments.first(), call.path.segments.last())
+        else {
+            return;
+        };
+        let start = first.ident.span().start();
+        self.skipped.push(SkippedSource {
+            file: self.files.files[location.file].path.clone(),
+            line: start.line as u32,
+            column: start.column as u32 + 1,
+            why: format!("items declared by `{}!` are not expanded", last.ident),
+        });
+    }
+}
+
+/// Returns the names in `#[project = Name]` or `#[pin_project(project = Name)]`.
+fn projections(attribute: &Attribute) -> Vec<Rc<str>> {
+    match &attribute.meta {
+        syn::Meta::NameValue(syn::MetaNameValue { path, value: syn::Expr::Path(name), .. })
+            if path.get_ident().is_some_and(|key| key.to_string().starts_with("project")) =>
+        {
+            name.path.get_ident().map(ident_text).into_iter().collect()
+        }
+        syn::Meta::List(list) if list.path.is_ident("pin_project") => {
+            let tokens: Vec<String> =
+                list.tokens.clone().into_iter().map(|token| token.to_string()).collect();
+            tokens
+                .windows(2)
+                .filter(|pair| pair[0] == "=")
+                .map(|pair| pair[1].as_str().into())
+                .collect()
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use syn::{FnArg, GenericParam, ImplItem, TraitItem, WherePredicate};
 
 use super::collect::ident_text;
+use super::lookup::is_wrapper;
 use super::lower::Scope;
 use super::tables::Def;
 use super::tables::{
@@ -148,7 +149,10 @@ fn trait_def(tables: &mut Tables<'_>, index: usize) {
     let self_ty = Ty::Param(tables.traits[index].self_param);
     let (all, _) = generics(tables, &item.generics, module, Some(&self_ty), &Vec::new());
     let scope = Scope { module, self_ty: Some(&self_ty), generics: &all };
-    let supertraits = tables.bounds(item.supertraits.iter(), scope, 0);
+    let mut supertraits = tables.bounds(item.supertraits.iter(), scope, 0);
+    // Those of `where Self: Trait`; the first bound is the trait itself.
+    supertraits
+        .extend(tables.params[tables.traits[index].self_param].bounds.iter().skip(1).cloned());
     let supertrait = supertraits.iter().filter_map(|supertrait| match supertrait {
         TraitRef::Local(supertrait, _) => Some(*supertrait),
         TraitRef::Foreign(..) | TraitRef::Call(_) => None,
@@ -186,7 +190,8 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
     let (module, item) = (tables.impls[index].module, tables.impls[index].syntax);
     let (all, _) = generics(tables, &item.generics, module, None, &Vec::new());
     let scope = Scope { module, self_ty: None, generics: &all };
-    let self_ty = tables.lower(&item.self_ty, scope);
+    let self_ty = conditional_self_type(tables, index, scope)
+        .unwrap_or_else(|| tables.lower(&item.self_ty, scope));
     let key = match &self_ty {
         Ty::Local(index, _) => ReceiverKey::Local(*index),
         Ty::Foreign(name, _) => ReceiverKey::Foreign(name.clone()),
@@ -202,19 +207,78 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
             tables.traits[trait_def].impls.push(index);
         }
     }
+    if is_forwarding(tables, index, &self_ty) {
+        let def = &mut tables.impls[index];
+        (def.generics, def.self_ty, def.is_forwarding) = (all, self_ty, true);
+        return;
+    }
     let methods = tables.impls[index].methods.clone();
     let known = tables.methods.entry(key.clone()).or_default();
     for (name, function) in methods {
         let found = known.entry(name).or_default();
         // Inherent methods take precedence over trait methods.
-        match item.trait_.is_some() {
-            true => found.push(function),
-            false => found.insert(0, function),
-        }
+        let is_inherent = |other: &usize| matches!(tables.functions[*other].owner, Owner::Impl(at) if tables.impls[at].syntax.trait_.is_none());
+        let position =
+            if item.trait_.is_some() { found.len() } else { found.partition_point(is_inherent) };
+        found.insert(position, function);
     }
     tables.impls_of.entry(key).or_default().push(index);
     let def = &mut tables.impls[index];
     (def.generics, def.self_ty) = (all, self_ty);
+}
+
+/// Returns the type of a conditional impl, if its module defines one of that name under one of its
+/// conditions. The name alone would resolve to the type of the default build.
+fn conditional_self_type(tables: &Tables<'_>, index: usize, scope: Scope<'_>) -> Option<Ty> {
+    let def = &tables.impls[index];
+    let syn::Type::Path(path) = &*def.syntax.self_ty else { return None };
+    let name = path
+        .path
+        .segments
+        .first()
+        .filter(|_| path.path.segments.len() == 1 && !def.conditions.is_empty())?;
+    tables.conditional_names.iter().find_map(|(module, own, target, conditions)| match target {
+        Def::Type(ty)
+            if *module == def.module
+                && name.ident == own
+                && conditions.iter().all(|id| def.conditions.contains(id)) =>
+        {
+            Some(tables.instantiate(*ty, &tables.arguments(&name.arguments, scope, 0)))
+        }
+        _ => None,
+    })
+}
+
+/// Whether an impl passes each call on to the same method of the value behind a pointer.
+fn is_forwarding(tables: &Tables<'_>, index: usize, self_ty: &Ty) -> bool {
+    let def = &tables.impls[index];
+    let pointee = match self_ty {
+        Ty::Foreign(name, _) if is_wrapper(name) => self_ty.argument(0),
+        _ if matches!(*def.syntax.self_ty, syn::Type::Reference(_)) => self_ty.clone(),
+        _ => return false,
+    };
+    let bounds = match &pointee {
+        Ty::Param(param) => &tables.params[*param].bounds,
+        Ty::Bound(bounds) => bounds,
+        _ => return false,
+    };
+    let has_trait = |bound: &TraitRef| matches!((bound, def.of_trait), (TraitRef::Local(bound, _), Some(own)) if tables.traits[*bound].supertraits.contains(&own));
+    let only_forwards = |(name, function): (&Rc<str>, &usize)| {
+        let statements = tables.functions[*function].body.map(|body| &body.stmts[..]);
+        matches!(statements, Some([syn::Stmt::Expr(expr, _)]) if is_call_of(expr, name))
+    };
+    bounds.iter().any(has_trait) && def.methods.iter().all(only_forwards)
+}
+
+fn is_call_of(expr: &syn::Expr, name: &str) -> bool {
+    match expr {
+        syn::Expr::Await(expr) => is_call_of(&expr.base, name),
+        syn::Expr::MethodCall(call) => call.method == name,
+        syn::Expr::Call(call) => {
+            matches!(&*call.func, syn::Expr::Path(callee) if callee.path.segments.last().is_some_and(|last| last.ident == name))
+        }
+        _ => false,
+    }
 }
 
 fn assoc_types(tables: &mut Tables<'_>, index: usize) {

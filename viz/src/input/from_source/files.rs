@@ -6,13 +6,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use syn::{Attribute, Item, ItemMod};
+use proc_macro2::{TokenStream, TokenTree};
+use syn::{Item, ItemMod};
 
 use raftlens_tracer::sorting::Order as _;
 
 use super::cfg;
-use super::parse;
+use super::manifest::Manifest;
 use super::{SkippedSource, SourceError};
+use super::{item_macros, parse};
 
 /// Directories next to a crate's source that are not part of it.
 const IGNORED_DIRS: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
@@ -29,16 +31,23 @@ pub(super) struct File {
     pub(super) text: String,
 }
 
-/// A `mod x;` declaration: its file, its enclosing inline modules, and its name.
-pub(super) type ModuleKey = (usize, Vec<String>, String);
+/// A `mod x;` declaration: its file, and the line and column of its name.
+pub(super) type ModuleKey = (usize, u32, u32);
+
+/// Returns the key of a module that is declared in `file`.
+pub(super) fn module_key(file: usize, item: &ItemMod) -> ModuleKey {
+    let start = item.ident.span().start();
+    (file, start.line as u32, start.column as u32 + 1)
+}
 
 /// All files of a source.
 #[derive(Default)]
 pub(super) struct Files {
     pub(super) files: Vec<File>,
-    /// Name and root file of each crate.
-    pub(super) crates: Vec<(String, usize)>,
-    pub(super) modules: HashMap<ModuleKey, usize>,
+    /// Manifest and root file of each crate; its other files follow the root.
+    pub(super) crates: Vec<(Manifest, usize)>,
+    /// The files of each module, with the predicate of `#[cfg_attr(predicate, path = "..")]`.
+    pub(super) modules: HashMap<ModuleKey, Vec<(usize, Option<TokenStream>)>>,
     pub(super) skipped: Vec<SkippedSource>,
     pub(super) lines: usize,
     /// Number of modules that each file backs.
@@ -50,7 +59,7 @@ struct PendingModule {
     path: PathBuf,
     /// The directory of its submodule files.
     dir: PathBuf,
-    key: Option<ModuleKey>,
+    key: Option<(ModuleKey, Option<TokenStream>)>,
     depth: usize,
 }
 
@@ -72,6 +81,7 @@ impl Files {
                 all.read_crate(&root);
             }
         }
+        item_macros::expand(&mut all);
         Ok(all)
     }
 
@@ -81,59 +91,40 @@ impl Files {
         let mut stack = vec![PendingModule { path: root.to_owned(), dir, key: None, depth: 0 }];
         while let Some(next) = stack.pop() {
             let Some(index) = self.read_file(&next.path) else { continue };
-            if let Some(key) = next.key {
-                self.modules.insert(key, index);
+            if let Some((key, predicate)) = next.key {
+                self.modules.entry(key).or_default().push((index, predicate));
             }
             let mut found = Vec::new();
             let items = &self.files[index].syntax.items;
             find_modules(items, &mut Vec::new(), &mut |item, inline_modules| {
-                found.push((
-                    inline_modules.to_vec(),
-                    item.ident.to_string(),
-                    path_attribute(&item.attrs),
-                    {
-                        let location = item.ident.span().start();
-                        (location.line as u32, location.column as u32 + 1)
-                    },
-                ));
-            });
-            for (inline_modules, name, named_path, location) in found.into_iter().rev() {
                 let mut dir = next.dir.clone();
-                dir.extend(&inline_modules);
-                let candidates = match named_path {
-                    // Relative to the file itself where no inline module is around it.
-                    Some(path) if inline_modules.is_empty() => {
-                        vec![next.path.parent().unwrap_or(Path::new("")).join(path)]
-                    }
-                    Some(path) => vec![dir.join(path)],
-                    None => {
-                        vec![dir.join(format!("{name}.rs")), dir.join(&name).join("mod.rs")]
-                    }
-                };
-                let file = candidates.into_iter().find(|path| path.is_file());
-                match file {
-                    Some(path) if next.depth < MAX_DEPTH && self.try_add_module(&path) => {
-                        let dir = match path.file_name().is_some_and(|name| name == "mod.rs") {
-                            true => path.parent().unwrap_or(Path::new("")).to_owned(),
-                            false => dir.join(&name),
-                        };
-                        let key = Some((index, inline_modules, name));
-                        stack.push(PendingModule { path, dir, key, depth: next.depth + 1 });
-                    }
-                    found => self.skipped.push(SkippedSource {
-                        file: self.files[index].path.clone(),
-                        line: location.0,
-                        column: location.1,
-                        why: match found {
-                            Some(_) => format!("`mod {name}` is circular"),
-                            None => format!("file not found for `mod {name}`"),
-                        },
-                    }),
+                dir.extend(inline_modules);
+                // A `#[path]` is relative to the file itself where no inline module is around it.
+                let base = next.path.parent().filter(|_| inline_modules.is_empty()).unwrap_or(&dir);
+                for candidate in module_files(item, &dir, base) {
+                    found.push((module_key(index, item), item.ident.to_string(), candidate));
                 }
+            });
+            for (key, name, (path, dir, predicate)) in found.into_iter().rev() {
+                let exists = path.is_file();
+                if exists && next.depth < MAX_DEPTH && self.try_add_module(&path) {
+                    let key = Some((key, predicate));
+                    stack.push(PendingModule { path, dir, key, depth: next.depth + 1 });
+                    continue;
+                }
+                self.skipped.push(SkippedSource {
+                    file: self.files[index].path.clone(),
+                    line: key.1,
+                    column: key.2,
+                    why: match exists {
+                        true => format!("`mod {name}` is circular"),
+                        false => format!("file not found for `mod {name}`"),
+                    },
+                });
             }
         }
         if self.files.len() > first {
-            self.crates.push((crate_name(root), first));
+            self.crates.push((Manifest::for_root(root), first));
         }
     }
 
@@ -260,58 +251,36 @@ fn find_modules(
     }
 }
 
-/// The path in `#[path = "..."]`.
-fn path_attribute(attributes: &[Attribute]) -> Option<String> {
-    attributes.iter().find_map(|attribute| match &attribute.meta {
-        syn::Meta::NameValue(pair) if pair.path.is_ident("path") => match &pair.value {
-            syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(text), .. }) => Some(text.value()),
-            _ => None,
-        },
-        _ => None,
-    })
-}
-
-/// Returns the name of this file's crate: from its manifest, else from its directory.
-fn crate_name(root: &Path) -> String {
-    let stem = |path: &Path| {
-        path.file_stem().map(|stem| stem.to_string_lossy().replace('-', "_")).unwrap_or_default()
+/// Returns the files that may back `mod x;` in `dir`, each with the directory of its submodules and
+/// its `cfg_attr` predicate. A `#[path]` is relative to `base`.
+fn module_files(
+    item: &ItemMod,
+    dir: &Path,
+    base: &Path,
+) -> Vec<(PathBuf, PathBuf, Option<TokenStream>)> {
+    let named = |meta: &syn::Meta, predicate| {
+        let path = base.join(cfg::string_value(meta).filter(|_| meta.path().is_ident("path"))?);
+        Some((path.clone(), path.parent()?.to_owned(), predicate))
     };
-    let is_crate_root = root.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs");
-    if !is_crate_root {
-        return stem(root);
+    if let Some(only) = item.attrs.iter().find_map(|attribute| named(&attribute.meta, None)) {
+        return vec![only];
     }
-    let real = fs::canonicalize(root).unwrap_or_else(|_| root.to_owned());
-    let mut dirs = real.ancestors().skip(1);
-    let (own, parent) = (dirs.next(), dirs.next());
-    for dir in [own, parent].into_iter().flatten() {
-        if let Ok(manifest) = fs::read_to_string(dir.join("Cargo.toml"))
-            && let Some(name) = manifest_name(&manifest)
-        {
-            return name;
-        }
+    let conditional = item.attrs.iter().filter_map(|attribute| {
+        let list =
+            attribute.meta.require_list().ok().filter(|list| list.path.is_ident("cfg_attr"))?;
+        let mut tokens = list.tokens.clone().into_iter();
+        let is_comma =
+            |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
+        let predicate = tokens.by_ref().take_while(|token| !is_comma(token)).collect();
+        named(&syn::parse2(tokens.collect()).ok()?, Some(predicate))
+    });
+    let mut files: Vec<_> = conditional.collect();
+    let inner = dir.join(&*super::collect::ident_text(&item.ident));
+    let path = Some(inner.with_extension("rs"))
+        .filter(|path| path.is_file())
+        .unwrap_or(inner.join("mod.rs"));
+    if files.is_empty() || path.is_file() {
+        files.push((path, inner, None));
     }
-    let is_src = own.is_some_and(|own| own.file_name().is_some_and(|name| name == "src"));
-    let dir = if is_src { parent } else { own };
-    dir.map(stem).filter(|name| !name.is_empty()).unwrap_or("source".to_owned())
-}
-
-/// The name under `[package]`, or under `[lib]` if it says one.
-fn manifest_name(manifest: &str) -> Option<String> {
-    let (mut table, mut package, mut library) = ("", None, None);
-    for line in manifest.lines().map(str::trim) {
-        if line.starts_with('[') {
-            table = line;
-        } else if let Some((key, value)) = line.split_once('=')
-            && key.trim() == "name"
-        {
-            let value = value.split('#').next().unwrap_or(value);
-            let name = value.trim().trim_matches('"').replace('-', "_");
-            match table {
-                "[package]" => package = Some(name),
-                "[lib]" => library = Some(name),
-                _ => {}
-            }
-        }
-    }
-    library.or(package)
+    files
 }

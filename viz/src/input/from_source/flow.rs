@@ -108,15 +108,41 @@ fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usi
     }
 }
 
-/// Returns the functions that `root` names: by full name, else by the part after the type.
+/// Returns the functions that `root` names: by full name, else by the end of their path, which may
+/// have type arguments and modules: `step`, `RawNode<Leader>::step`, `raft::RawNode::step`.
 pub(super) fn find_functions(source: &SourceGraph, root: &str) -> Vec<usize> {
     let with = |predicate: &dyn Fn(&Function) -> bool| -> Vec<usize> {
         let found = source.functions.iter().enumerate().filter(|(_, function)| predicate(function));
         found.map(|(index, _)| index).collect()
     };
     let whole = with(&|function| function.name == root);
-    let tail = |function: &Function| function.name.rsplit("::").next() == Some(root);
-    if whole.is_empty() { with(&tail) } else { whole }
+    let suffix = format!("::{root}").replace("::<", "<").replace(' ', "");
+    let is_suffix = |function: &Function| {
+        let (module, name) = (&function.module, &function.name);
+        let owner = function.owner.last().map_or("", String::as_str);
+        suffix.ends_with(function.short_name())
+            && [
+                format!("::{module}::{name}"),
+                format!("::{module}::{}", function.typed_name()),
+                format!("::{owner}::{}", function.short_name()),
+            ]
+            .iter()
+            .any(|path| path.replace(' ', "").ends_with(&suffix))
+    };
+    if whole.is_empty() { with(&is_suffix) } else { whole }
+}
+
+impl Function {
+    /// Returns the name without its type: `step`.
+    pub(super) fn short_name(&self) -> &str {
+        self.name.rsplit("::").next().unwrap_or(&self.name)
+    }
+
+    /// Returns the name with the type arguments of its impl: `RawNode<Leader>::step`.
+    pub(super) fn typed_name(&self) -> String {
+        let arguments = self.owner.last().and_then(|owner| Some(&owner[owner.find('<')?..]));
+        self.name.replacen("::", &format!("{}::", arguments.unwrap_or("")), 1)
+    }
 }
 
 /// As [`find_functions`], but an error with similar names if there is none.
@@ -192,7 +218,7 @@ fn breadth_first(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usi
 fn flow_node(function: &Function) -> FlowNode {
     FlowNode {
         identity: function.name.clone(),
-        title: function.name.rsplit("::").next().unwrap_or(&function.name).to_owned(),
+        title: function.short_name().to_owned(),
         owner: function.owner.clone(),
         file: Some(function.file.to_string()),
         line: Some(function.line),

@@ -1,10 +1,11 @@
 //! Looks up methods and associated types by receiver type and name.
 
+use super::std_names::is_std;
 use super::tables::{Def, Namespace, Owner, ReceiverKey, Tables};
 use super::ty::{Substitutions, TraitRef, Ty, unify};
 
 /// Maximum depth when following wrappers, parameters and supertraits.
-const MAX_DEPTH: usize = 16;
+pub(super) const MAX_DEPTH: usize = 16;
 
 /// Maximum chain of glob imports followed to a trait.
 const MAX_GLOBS: usize = 3;
@@ -50,6 +51,7 @@ pub(super) fn is_wrapper(name: &str) -> bool {
             | "MaybeUninit"
             | "NonNull"
             | "UniquePtr"
+            | super::std_types::LOCK_RESULT
     )
 }
 
@@ -57,7 +59,12 @@ impl Tables<'_> {
     /// Resolves a method called in `module`. A trait's methods on external types, or from a blanket
     /// impl, apply only where the trait is in scope.
     pub(super) fn method(&self, module: usize, ty: &Ty, name: &str) -> MethodResolution {
-        let found = self.method_at(ty, name, 0);
+        let found = match self.method_at(ty, name, 0) {
+            MethodResolution::External(_) if ty.is_named("?") || matches!(ty, Ty::Assoc(..)) => {
+                return self.method_in_scope(module, ty, name);
+            }
+            found => found,
+        };
         let MethodResolution::Function(index, owner) = &found else { return found };
         let trait_id = match self.functions[*index].owner {
             Owner::Impl(at) => self.impls[at].of_trait,
@@ -72,6 +79,23 @@ impl Tables<'_> {
                 MethodResolution::External(ty.clone())
             }
             _ => found,
+        }
+    }
+
+    /// Resolves a method of a type that is not fully known to the trait in scope that declares it.
+    fn method_in_scope(&self, module: usize, ty: &Ty, name: &str) -> MethodResolution {
+        let applies = |index: usize| {
+            let is_for_foreign = |at: &usize| matches!(self.impls[*at].self_ty, Ty::Foreign(..));
+            self.is_in_scope(index, module)
+                && (!ty.is_named("?") || self.traits[index].impls.iter().any(is_for_foreign))
+        };
+        let mut named = self.by_name.get(name).filter(|_| !is_std(name)).into_iter().flatten();
+        match named.find(|function| matches!(self.functions[**function].owner, Owner::Trait(index) if applies(index))) {
+            Some(declared) => match self.implementations(*declared)[..] {
+                [only] if ty.is_named("?") => MethodResolution::Function(only, ty.clone()),
+                _ => MethodResolution::Trait(*declared, ty.clone()),
+            },
+            None => MethodResolution::External(ty.clone()),
         }
     }
 
@@ -116,14 +140,10 @@ impl Tables<'_> {
     /// Whether a trait is defined in or imported into a module. It compares names, since a path may
     /// go through other crates' re-exports.
     fn is_in_scope(&self, trait_index: usize, module: usize) -> bool {
-        let mut at = Some(module);
-        while let Some(index) = at {
-            if self.has_trait(trait_index, index, 0) {
-                return true;
-            }
-            at = self.modules[index].parent.filter(|_| self.modules[index].is_block);
-        }
-        false
+        let outer = |at: &usize| self.modules[*at].parent.filter(|_| self.modules[*at].is_block);
+        *self.traits_in_scope.borrow_mut().entry((trait_index, module)).or_insert_with(|| {
+            std::iter::successors(Some(module), outer).any(|at| self.has_trait(trait_index, at, 0))
+        })
     }
 
     fn has_trait(&self, trait_index: usize, module: usize, depth: usize) -> bool {
@@ -171,22 +191,29 @@ impl Tables<'_> {
     /// Looks up an inherent or trait-provided method in the impls under `key`.
     fn impl_method(&self, key: &ReceiverKey, ty: &Ty, name: &str) -> Option<MethodResolution> {
         let own = self.methods.get(key).and_then(|methods| methods.get(name));
-        // Among several, pick the impl that matches the type: `impl Foo<A>`, `impl Foo<B>`.
-        if let Some(functions) = own {
-            let fits = |function: &&usize| match self.functions[**function].owner {
-                Owner::Impl(index) => may_match(&self.impls[index].self_ty, ty, 0),
-                Owner::Module | Owner::Trait(_) => true,
-            };
-            let function = functions.iter().find(fits).or(functions.first())?;
-            return Some(MethodResolution::Function(*function, ty.clone()));
+        let own = own.map_or(&[][..], Vec::as_slice);
+        let mut fitting = own.iter().filter(|function| self.accepts_receiver(**function, ty));
+        if let Some(first) = fitting.next() {
+            // Between `impl Door<Open>` and `impl Door<Shut>`, only the type argument decides.
+            let is_ambiguous = self.self_type(*first).is_some_and(|chosen| {
+                *key != ReceiverKey::Blanket
+                    && fitting.any(|other| !self.accepts_receiver(*other, chosen))
+            });
+            return Some(match is_ambiguous {
+                true => MethodResolution::Unknown,
+                false => MethodResolution::Function(*first, ty.clone()),
+            });
         }
-        let traits = self.impls_of.get(key)?.iter().filter_map(|index| self.impls[*index].of_trait);
-        for trait_index in traits {
-            if let Some(function) = self.trait_method(trait_index, name) {
-                return Some(MethodResolution::Function(function, ty.clone()));
-            }
-        }
-        None
+        let provided = self.impls_of.get(key)?.iter().find_map(|index| {
+            let def = &self.impls[*index];
+            self.trait_method(def.of_trait?, name).filter(|function| {
+                self.functions[*function].body.is_some() && self.may_match(&def.self_ty, ty, 0)
+            })
+        });
+        // The only method of that name is more reliable than an inferred type argument.
+        let only =
+            own.first().copied().filter(|_| own.len() == 1 && matches!(key, ReceiverKey::Local(_)));
+        provided.or(only).map(|function| MethodResolution::Function(function, ty.clone()))
     }
 
     fn method_of_local(&self, index: usize, ty: &Ty, name: &str, depth: usize) -> MethodResolution {
@@ -197,7 +224,7 @@ impl Tables<'_> {
         let target = self.assoc(ty, "Target", depth + 1);
         if !matches!(target, Ty::Assoc(..)) {
             let found = self.method_at(&target, name, depth + 1);
-            if let MethodResolution::Function(..) | MethodResolution::Trait(..) = found {
+            if !matches!(found, MethodResolution::External(_)) {
                 return found;
             }
         }
@@ -213,6 +240,10 @@ impl Tables<'_> {
         name: &str,
         depth: usize,
     ) -> MethodResolution {
+        // The methods of std's containers take precedence over those of traits.
+        if is_std(name) && super::std_types::is_known(outer) && !super::naming::is_io(name) {
+            return MethodResolution::External(ty.clone());
+        }
         if let Some(found) = self.impl_method(&ReceiverKey::Foreign(outer.clone()), ty, name) {
             return found;
         }
@@ -233,7 +264,7 @@ impl Tables<'_> {
                 })
                 .collect();
             if inside.len() == 1 {
-                return inside.remove(0);
+                return if is_std(name) { MethodResolution::Unknown } else { inside.remove(0) };
             }
         }
         self.impl_method(&ReceiverKey::Blanket, ty, name)
@@ -255,10 +286,11 @@ impl Tables<'_> {
                     }
                 }
                 TraitRef::Foreign(outer, args) if !args.is_empty() => {
-                    let outer = Ty::Foreign(outer.clone(), args.clone());
-                    match self.method_at(&outer, name, depth + 1) {
-                        MethodResolution::External(_) | MethodResolution::Unknown => {}
-                        found => return found,
+                    if outer.starts_with("Deref") {
+                        match self.method_at(&args[0], name, depth + 1) {
+                            MethodResolution::External(_) | MethodResolution::Unknown => {}
+                            found => return found,
+                        }
                     }
                 }
                 TraitRef::Foreign(..) | TraitRef::Call(_) => {}
@@ -281,8 +313,9 @@ impl Tables<'_> {
         let name = super::collect::ident_text(&def.signature.ident);
         let mut found = Vec::new();
         let mut is_default_used = false;
-        for implementation in &self.traits[trait_index].impls {
-            match self.impls[*implementation].methods.get(&name) {
+        let impls = self.traits[trait_index].impls.iter().map(|index| &self.impls[*index]);
+        for implementation in impls.filter(|def| !def.is_forwarding) {
+            match implementation.methods.get(&name) {
                 Some(function) => found.push(*function),
                 None => is_default_used = true,
             }
@@ -323,7 +356,8 @@ impl Tables<'_> {
         let implementations = self.impls_of.get(&key).into_iter().flatten();
         for index in implementations {
             let def = &self.impls[*index];
-            if let Some(ty) = def.assoc.get(name) {
+            if let Some(ty) = def.assoc.get(name).filter(|_| self.may_match(&def.self_ty, base, 0))
+            {
                 let mut resolved = Substitutions::new();
                 unify(&def.self_ty, base, &mut resolved);
                 return ty.substitute(&resolved);
@@ -388,19 +422,5 @@ impl Tables<'_> {
             Ty::Tuple(parts) => Ty::Tuple(parts.iter().map(|ty| self.normalize(ty)).collect()),
             other => other.clone(),
         }
-    }
-}
-
-/// Whether type `actual` may match `pattern`.
-fn may_match(pattern: &Ty, actual: &Ty, depth: usize) -> bool {
-    let each = |left: &[Ty], right: &[Ty]| {
-        left.iter().zip(right).all(|(left, right)| may_match(left, right, depth + 1))
-    };
-    match (pattern, actual) {
-        _ if depth > MAX_DEPTH => true,
-        (Ty::Local(a, left), Ty::Local(b, right)) => a == b && each(left, right),
-        (Ty::Foreign(a, left), Ty::Foreign(b, right)) => a == b && each(left, right),
-        (Ty::Local(..), Ty::Foreign(..)) | (Ty::Foreign(..), Ty::Local(..)) => false,
-        _ => true,
     }
 }

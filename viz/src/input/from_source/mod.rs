@@ -19,20 +19,23 @@
 //! [`SourceGraph::unresolved`], and files that fail to parse in [`SourceGraph::left_out`].
 //!
 //! # Accuracy
-//! The `source` benchmark compares the calls of a 23,000-line crate with the compiler's MIR; the
-//! figures are in `BENCHMARKS.md`. The known false negatives and false positives are:
+//! The `source` benchmark compares the calls of a crate with the compiler's MIR; the figures are in
+//! `BENCHMARKS.md`. The known false negatives and false positives are:
 //!
-//! - Macro output is not expanded: methods of macro-declared types (`id!(StoreId)`) are unknown, as
-//!   are calls on them. A macro that only wraps items is analyzed.
-//! - The parameter of a closure passed to such a method has no type, so calls on it are resolved by
-//!   name only, or not at all.
+//! - Only `macro_rules!` macros of the source are expanded. Items that a derive or another crate's
+//!   macro declares are unknown.
+//! - Types flow forwards only. A value whose type follows from its later use, such as the result of
+//!   `.into()`, has none, so calls on it are resolved by name only, or not at all.
 //! - A value obtained from an external type that wraps a local one (`RawNode<PeerStorage>`) is
 //!   assumed to be the local type if that has the method; these calls are flagged as resolved by
 //!   name.
-//! - Implicit calls are not recorded: operators, `for`, `?`, drops, dereferences, derives.
+//! - Of the implicit calls, only those of `for` and `.await` are recorded; not operators, `?`, drops
+//!   and dereferences.
 //! - A function stored in a field or passed as a value is recorded there, not where it is called.
-//! - Build conditions (`cfg(feature)`, `cfg(unix)`) are all assumed true, except those for tests.
+//! - Code under every `cfg` condition is read, except that for tests. A call goes to each
+//!   alternative, but types are those of the default features on 64-bit Linux.
 
+mod alternatives;
 mod call_flow;
 mod cfg;
 mod collect;
@@ -40,8 +43,12 @@ mod cycles;
 mod declare;
 mod files;
 mod flow;
+mod item_macros;
 mod lookup;
 mod lower;
+mod macro_rules;
+mod manifest;
+mod matching;
 mod naming;
 mod outline;
 mod parse;
@@ -97,7 +104,7 @@ pub struct SourceGraph {
 pub struct Function {
     /// `Peer::inspect` for a method, `split_wait` for a free function; not unique.
     pub name: String,
-    /// Its enclosing clusters: its type or its module. Unique together with the name, except for
+    /// Its enclosing clusters: its type, with the type arguments of the impl, or its module. Unique together with the name, except for
     /// same-named methods of several traits.
     pub owner: Vec<String>,
     /// The module, from the crate: `shop::cart::total`.

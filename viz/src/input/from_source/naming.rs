@@ -153,7 +153,7 @@ pub(super) fn is_accessor(name: &str, has_arguments: bool) -> bool {
 /// Whether a type or module of this name is a value type or a utility of the standard library, or a
 /// drop-in replacement for one. I/O, threads and channels are not: calls to them do work.
 pub(super) fn is_plain_std(owner: &str) -> bool {
-    const NAMES: [&str; 30] = [
+    const NAMES: [&str; 32] = [
         "String",
         "str",
         "bool",
@@ -177,6 +177,8 @@ pub(super) fn is_plain_std(owner: &str) -> bool {
         "Clone",
         "Formatter",
         "Poll",
+        "Context",
+        "future",
         "mem",
         "cmp",
         "iter",
@@ -198,6 +200,24 @@ pub(super) fn is_plain_std(owner: &str) -> bool {
 pub(super) fn is_io(method: &str) -> bool {
     let verb = method.strip_prefix("try_").unwrap_or(method).split('_').next();
     matches!(verb, Some("send" | "recv" | "read" | "write" | "flush" | "seek" | "open" | "wait"))
+        // These serialise: `write_to_vec`.
+        && !method.starts_with("write_to_")
+}
+
+/// Whether a foreign function works on files, sockets or a storage service, by the name of its type,
+/// trait or module.
+pub(super) fn is_storage(owner: Option<&str>, function: &str) -> bool {
+    const NOUNS: [&str; 9] =
+        ["fs", "file", "socket", "tcp", "udp", "store", "storage", "client", "connection"];
+    let is_noun = |word: &String| NOUNS.contains(&word.as_str());
+    owner.is_some_and(|owner| words(owner).last().is_some_and(is_noun) || owner.starts_with("Tcp"))
+        && !is_accessor(function, true)
+        && !matches!(function, "to_string" | "fmt" | "into" | "eq" | "seek" | "stream_position")
+}
+
+/// Whether a method of this name adds to a collection.
+pub(super) fn is_insertion(method: &str) -> bool {
+    method.split('_').any(|word| matches!(word, "push" | "insert" | "extend" | "append" | "put"))
 }
 
 #[cfg(test)]

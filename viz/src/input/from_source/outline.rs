@@ -4,6 +4,8 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use super::cfg::{Condition, ConditionId};
+
 /// Index in [`SourceGraph::names`](super::SourceGraph::names): a type, a variant or a field.
 pub(super) type NameId = usize;
 
@@ -16,6 +18,10 @@ pub(super) struct Outlines {
     pub(super) data: HashMap<NameId, DataType>,
     /// Types that are passed to a sending function or are the item type of a channel.
     pub(super) sent: BTreeSet<NameId>,
+    /// The item types of the channels in fields and parameters.
+    pub(super) channel_items: BTreeSet<NameId>,
+    /// The `cfg` conditions that steps and outlines refer to.
+    pub(super) conditions: Vec<Condition>,
     /// Source text by file, for comments and conditions.
     pub(super) texts: HashMap<Arc<str>, String>,
 }
@@ -54,8 +60,16 @@ pub(super) struct Outline {
     pub(super) self_type: Option<NameId>,
     /// The type of the first parameter after `self`.
     pub(super) first_input: Option<NameId>,
+    /// The innermost `cfg` condition of the function.
+    pub(super) condition: Option<ConditionId>,
+    /// Whether the body has an `.await`.
+    pub(super) awaits: bool,
+    /// Whether the body receives from a channel, whatever its item type.
+    pub(super) has_receiver: bool,
     /// Whether it returns `bool` or an `Option`.
     pub(super) is_predicate: bool,
+    /// Whether it returns a plain value: not `()`, `bool`, an `Option` or a `Result`.
+    pub(super) returns_value: bool,
     /// Whether it returns an error type itself, not wrapped in a `Result`.
     pub(super) returns_error: bool,
     /// Whether it is a method of one expression without branches, and takes no argument or is named
@@ -143,6 +157,10 @@ pub(super) struct StepContext {
     pub(super) is_metric: bool,
     /// It comes from the body of a `macro_rules!` macro.
     pub(super) is_expanded: bool,
+    /// The innermost `cfg` condition that it depends on and its function does not.
+    pub(super) condition: Option<ConditionId>,
+    /// It names a function without calling it.
+    pub(super) is_reference: bool,
 }
 
 /// The kind of a step.
@@ -176,7 +194,8 @@ pub(super) struct Boundary {
     pub(super) name: String,
     pub(super) is_method: bool,
     pub(super) has_arguments: bool,
-    /// Several functions of the source have this name, and the receiver's type is unknown.
+    /// It may be a function of the source: the receiver's type is unknown, or the path does not
+    /// resolve.
     pub(super) is_unresolved: bool,
 }
 

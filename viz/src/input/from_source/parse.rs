@@ -4,8 +4,6 @@
 use std::str::FromStr as _;
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
-use syn::Item;
-use syn::parse::{ParseStream, Parser as _};
 
 /// Maximum number of nested or consecutive tokens without a statement boundary. Each may add a
 /// level of parser recursion.
@@ -38,41 +36,8 @@ pub(super) fn file(text: &str) -> Result<syn::File, ParseError> {
         let location = error.span().start();
         ParseError { line: location.line, column: location.column + 1, message: format!("{error}") }
     })?;
-    inline_item_macros(&mut parsed.items);
+    super::item_macros::inline_declarations(&mut parsed.items);
     Ok(parsed)
-}
-
-/// Inlines macro invocations that contain only items: `cfg_rt! { .. }`, `thread_local! { .. }`.
-fn inline_item_macros(items: &mut Vec<Item>) {
-    let mut stack: Vec<Item> = std::mem::take(items).into_iter().rev().collect();
-    while let Some(item) = stack.pop() {
-        match item {
-            Item::Macro(item) if item.ident.is_none() => {
-                let inside = all_items.parse2(item.mac.tokens.clone());
-                match inside {
-                    Ok(inside) if !inside.is_empty() => stack.extend(inside.into_iter().rev()),
-                    Ok(_) | Err(_) => items.push(Item::Macro(item)),
-                }
-            }
-            Item::Mod(mut item) => {
-                if let Some((_, inside)) = &mut item.content {
-                    inline_item_macros(inside);
-                }
-                items.push(Item::Mod(item));
-            }
-            item => items.push(item),
-        }
-    }
-}
-
-fn all_items(input: ParseStream<'_>) -> syn::Result<Vec<Item>> {
-    // `cfg_feature! { #![unix] .. }` begins with its condition.
-    input.call(syn::Attribute::parse_inner)?;
-    let mut items = Vec::new();
-    while !input.is_empty() {
-        items.push(input.parse()?);
-    }
-    Ok(items)
 }
 
 /// Returns the line and column where nesting is too deep to parse.

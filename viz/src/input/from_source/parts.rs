@@ -221,6 +221,28 @@ impl Parts {
         }
     }
 
+    /// Returns the `count` parts with the most calls from and to other parts, and their dependencies.
+    #[doc(hidden)]
+    pub fn busiest(&self, count: usize) -> Parts {
+        let mut calls = vec![0; self.parts.len()];
+        for used in &self.uses {
+            calls[used.from] += used.calls;
+            calls[used.to] += used.calls;
+        }
+        let mut kept: Vec<usize> = (0..self.parts.len()).collect();
+        kept.sort_by_key(|part| std::cmp::Reverse(calls[*part]));
+        kept.truncate(count);
+        kept.sort_unstable();
+        let renumbered = |used: &Dependency| {
+            let (from, to) =
+                (kept.binary_search(&used.from).ok()?, kept.binary_search(&used.to).ok()?);
+            Some(Dependency { from, to, ..used.clone() })
+        };
+        let uses: Vec<Dependency> = self.uses.iter().filter_map(renumbered).collect();
+        let parts = kept.iter().map(|part| self.parts[*part].clone()).collect();
+        Parts { parts, circles: cycles(kept.len(), &uses), uses }
+    }
+
     /// Builds a graph of the parts that call or are called, with back edges in red.
     pub fn flow_graph(&self, title: impl Into<String>) -> FlowGraph {
         let mut graph = FlowGraph::new(title);

@@ -40,7 +40,9 @@ fn analyze(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
     let mut tables = collect(&files, &mut skipped);
     declare(&mut tables);
     assign_display_names(&mut tables);
+    tables.alternatives = super::alternatives::find(&tables);
     let mut collected = Collected::default();
+    collected.outlines.conditions.clone_from(&tables.conditions);
     for index in 0..tables.functions.len() {
         walk::function(&tables, index, &mut collected);
     }
@@ -93,11 +95,15 @@ fn assign_display_names(tables: &mut Tables<'_>) {
                 (Some(name), path.map(|segment| segment.ident.to_string()), home_module)
             }
         };
+        let arguments = match def.owner {
+            Owner::Impl(owner) => tables.type_arguments(&tables.impls[owner].self_ty),
+            Owner::Module | Owner::Trait(_) => String::new(),
+        };
         let owner = match &owner_def {
             Some(owner) if types.get(owner).is_some_and(|modules| modules.len() > 1) => {
-                vec![format!("{}::{owner}", short(&tables.modules[home_module].path))]
+                vec![format!("{}::{owner}{arguments}", short(&tables.modules[home_module].path))]
             }
-            Some(owner) => vec![owner.clone()],
+            Some(owner) => vec![format!("{owner}{arguments}")],
             None => vec![short(&module.path)],
         };
         let path = module.path.clone();
@@ -115,6 +121,7 @@ fn impl_type_name(syntax: &syn::Type, ty: &Ty) -> String {
             path.path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default()
         }
         (syn::Type::Reference(inner), ty) => impl_type_name(&inner.elem, ty),
+        (syn::Type::Group(inner), ty) => impl_type_name(&inner.elem, ty),
         (_, Ty::Tuple(_)) => "(,)".to_owned(),
         (_, Ty::Function(_)) => "fn".to_owned(),
         _ => "_".to_owned(),
@@ -147,7 +154,7 @@ fn graph(
     collected.mentions.iter_mut().for_each(|mention| mention.from = new_index[mention.from]);
     collected.external.iter_mut().for_each(|external| external.from = new_index[external.from]);
     collected
-        .record_unresolved
+        .unresolved
         .iter_mut()
         .for_each(|unresolved| unresolved.from = new_index[unresolved.from]);
     let mut outlines = collected.outlines;
@@ -170,7 +177,7 @@ fn graph(
         calls: collected.calls,
         mentions: collected.mentions,
         external: collected.external,
-        unresolved: collected.record_unresolved,
+        unresolved: collected.unresolved,
         left_out: skipped,
         lines,
     };

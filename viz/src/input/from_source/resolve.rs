@@ -48,7 +48,7 @@ impl Tables<'_> {
             "" => {
                 let (name, after) = rest.split_first()?;
                 rest = after;
-                Def::Module(*self.crates.get(name.as_str())?)
+                Def::Module(self.dependency(module, name)?)
             }
             name => self.lookup(module, name, namespace, depth + 1)?,
         };
@@ -95,7 +95,13 @@ impl Tables<'_> {
         {
             return self.lookup(parent, name, space, depth);
         }
-        self.crates.get(name).filter(|_| space == Namespace::Type).map(|root| Def::Module(*root))
+        self.dependency(module, name).filter(|_| space == Namespace::Type).map(Def::Module)
+    }
+
+    /// Returns the root module of the crate that code in `module` calls `name`.
+    fn dependency(&self, module: usize, name: &str) -> Option<usize> {
+        let renames = &self.manifests[&self.modules[module].root].renames;
+        self.crates.get(renames.get(name).map_or(name, String::as_str)).copied()
     }
 
     /// Looks up a name that a module defines or imports.
@@ -121,7 +127,7 @@ impl Tables<'_> {
                     // An external import of its own name: `use tracing;`.
                     let is_self_import = path.len() == 1 && path[0] == name;
                     let found = match is_self_import {
-                        true => self.crates.get(name).map(|root| Def::Module(*root)),
+                        true => self.dependency(module, name).map(Def::Module),
                         false => self
                             .follow(module, path, space, depth + 1)
                             .filter(|(_, rest)| rest.is_empty())
@@ -158,12 +164,12 @@ impl Tables<'_> {
     fn is_external_path(&self, module: usize, path: &[String]) -> bool {
         match path.first().map(String::as_str) {
             None | Some("crate" | "self" | "super" | "$crate") => false,
-            Some("") => path.get(1).is_none_or(|name| !self.crates.contains_key(name)),
+            Some("") => path.get(1).is_none_or(|name| self.dependency(module, name).is_none()),
             Some(first) => {
                 let is_local = self.modules[module].names.get(first).is_some_and(|defs| {
                     defs.iter().any(|def| matches!(def, Def::Module(_) | Def::Type(_)))
                 });
-                !is_local && !self.crates.contains_key(first)
+                !is_local && self.dependency(module, first).is_none()
             }
         }
     }

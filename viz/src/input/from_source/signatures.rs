@@ -89,8 +89,15 @@ pub(super) fn signature(
         constructs: local(&function.output)
             .filter(|id| !function.has_self && Some(*id) == self_type),
         self_type,
+        condition: function.conditions.last().copied(),
         first_input: function.inputs.first().and_then(local),
         is_predicate: matches!(output_name, "bool" | "Option"),
+        returns_value: match &function.output {
+            Ty::Tuple(parts) => {
+                !parts.is_empty() && !parts.iter().any(|part| part.is_named("Result"))
+            }
+            _ => !matches!(output_name, "Result" | "bool" | "Option"),
+        },
         returns_error: naming::is_error_type(output_name),
         has_accessor_shape: function.has_self
             && is_one_expression
@@ -133,10 +140,13 @@ pub(super) fn add_data_types(tables: &Tables<'_>, outlines: &mut Outlines) {
             TypeSyntax::Union(_) | TypeSyntax::Alias(_) => continue,
         }
         outlines.data.insert(id, data);
-        outlines.sent.extend(declared.fields.iter().flat_map(|(_, ty)| tables.channel_items(ty)));
+        outlines
+            .channel_items
+            .extend(declared.fields.iter().flat_map(|(_, ty)| tables.channel_items(ty)));
     }
     let inputs = tables.functions.iter().flat_map(|function| &function.inputs);
-    outlines.sent.extend(inputs.flat_map(|ty| tables.channel_items(ty)));
+    outlines.channel_items.extend(inputs.flat_map(|ty| tables.channel_items(ty)));
+    outlines.sent.extend(&outlines.channel_items);
 }
 
 /// Returns the text between the separators of a field list.

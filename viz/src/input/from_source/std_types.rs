@@ -7,6 +7,10 @@ use std::rc::Rc;
 
 use super::ty::Ty;
 
+/// The result of locking. It dereferences to the locked value, as the guards of parking_lot and tokio
+/// do, and has the methods of a `Result`, as that of std.
+pub(super) const LOCK_RESULT: &str = "LockResult";
+
 /// The kind of a container type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -48,6 +52,18 @@ pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
     match wrapper {
         "Arc" | "Rc" => matches!(name, "clone" | "as_ref" | "fmt"),
         "Pin" => matches!(name, "as_mut" | "as_ref" | "get_mut" | "set"),
+        LOCK_RESULT => matches!(
+            name,
+            "unwrap"
+                | "expect"
+                | "unwrap_or_else"
+                | "map_err"
+                | "ok"
+                | "map"
+                | "and_then"
+                | "is_ok"
+                | "is_err"
+        ),
         "Cow" => matches!(name, "into_owned" | "to_mut"),
         "ArcSwap" => matches!(name, "load" | "store" | "swap" | "load_full"),
         _ => false,
@@ -79,6 +95,28 @@ fn closure_output(args: &[Ty], at: usize) -> Ty {
 
 /// Returns the return type of an external type's method, as far as it is known.
 pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
+    if let Ty::Foreign(name, parts) = receiver {
+        match (&**name, method) {
+            (LOCK_RESULT, _) if has_method(name, method) => {
+                return method_result(&Ty::Foreign("Result".into(), parts.clone()), method, args);
+            }
+            (LOCK_RESULT, _) => return method_result(&receiver.argument(0), method, args),
+            ("AsRef" | "AsMut" | "Borrow" | "Into", "as_ref" | "as_mut" | "borrow" | "into") => {
+                return receiver.argument(0);
+            }
+            ("OccupiedEntry", "get_mut") => return receiver.argument(1),
+            ("Box" | "Arc" | "Rc", "as_ref" | "as_mut" | "deref" | "deref_mut") => {
+                return receiver.argument(0);
+            }
+            _ => {}
+        }
+    }
+    // The projection of `pin_project` has the fields of its struct.
+    if matches!(receiver, Ty::Local(..))
+        && matches!(method, "project" | "project_ref" | "get_ref" | "get_unchecked_mut")
+    {
+        return receiver.clone();
+    }
     // Delegate to the contents of a guard or box, unless the method applies to any value.
     if matches!(method, "get_mut" | "into_inner")
         && let Ty::Foreign(name, held) = receiver
@@ -135,8 +173,9 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         Kind::Map => map_method_type(receiver, method),
         Kind::Iterator => iterator_method_type(receiver, method, args),
         Kind::Lock => match method {
-            "lock" | "read" | "write" | "try_lock" => Some(Ty::foreign(
-                "Result",
+            "lock" | "read" | "write" | "try_lock" | "try_read" | "try_write" | "lock_owned"
+            | "upgradable_read" => Some(Ty::foreign(
+                LOCK_RESULT,
                 [receiver.argument(0), Ty::foreign("PoisonError", [receiver.argument(0)])],
             )),
             _ => None,
@@ -181,6 +220,8 @@ fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Op
             Ty::foreign("Result", [receiver.argument(0), Ty::opaque()])
         }
         ("Receiver", "try_iter" | "iter") => Ty::iterator(receiver.argument(0)),
+        ("Poll", "map") => Ty::foreign("Poll", [closure_output(args, 0)]),
+        ("Poll", "map_err") => receiver.clone(),
         ("PoisonError", "get_mut") => receiver.argument(0),
         ("bool", "then") => Ty::option(closure_output(args, 0)),
         ("bool", "then_some") => Ty::option(args.first()?.clone()),
@@ -318,7 +359,7 @@ fn iterator_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> 
         "flatten" => Ty::iterator(item_type(&inner())),
         "scan" => Ty::iterator(closure_output(args, 1).argument(0)),
         "enumerate" => Ty::iterator(pair(Ty::opaque(), inner())),
-        "zip" => Ty::iterator(pair(inner(), item_type(args.first()?))),
+        "zip" | "zip_eq" => Ty::iterator(pair(inner(), item_type(args.first()?))),
         "next" | "last" | "min" | "max" | "nth" | "min_by_key" | "max_by_key" | "min_by"
         | "max_by" | "find" | "peek" | "peek_mut" | "next_back" | "reduce" | "next_if"
         | "rfind" | "try_next" => Ty::option(inner()),
@@ -367,6 +408,10 @@ pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> 
         },
         Kind::Lock | Kind::Cell | Kind::Future => Vec::new(),
         Kind::Other => match (&**name, method) {
+            (LOCK_RESULT, _) if has_method(name, method) => {
+                closure_inputs(&Ty::Foreign("Result".into(), args.clone()), method, at)
+            }
+            ("Poll", "map") => vec![inner()],
             ("Entry", "and_modify") => vec![receiver.argument(1)],
             (outer, _) if super::lookup::is_wrapper(outer) => {
                 closure_inputs(&receiver.argument(0), method, at)
@@ -384,7 +429,12 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
     match (name, function) {
         ("Arc" | "Rc", "clone" | "as_ref") => first(),
         ("Arc" | "Rc", "downgrade") => Ty::foreign("Weak", [first().argument(0)]),
-        ("Weak", "upgrade") => Ty::option(first().argument(0)),
+        ("Weak", "upgrade") | ("Arc" | "Rc", "get_mut" | "into_inner") => {
+            Ty::option(first().argument(0))
+        }
+        ("Arc" | "Rc", "make_mut" | "unwrap_or_clone") => first().argument(0),
+        ("Arc" | "Rc", "try_unwrap") => Ty::foreign("Result", [first().argument(0), first()]),
+        ("Pin", "new_unchecked") => Ty::foreign(name, [first()]),
         (
             "Arc" | "Rc" | "Box" | "Pin" | "Some" | "Mutex" | "RwLock" | "RefCell" | "Cell" | "Cow",
             _,
@@ -409,4 +459,26 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
             _ => Ty::Unknown,
         },
     }
+}
+
+/// Returns the type of the field of an external enum's variant, for a value of type `ty`.
+pub(super) fn variant_payload(ty: &Ty, variant: &str) -> Option<Ty> {
+    let Ty::Foreign(name, args) = ty else { return None };
+    Some(match variant {
+        _ if &**name == "?" => return None,
+        "Ok" | "Err"
+            if &**name == LOCK_RESULT && args.len() == 2 && !args[0].is_named("Result") =>
+        {
+            ty.argument(usize::from(variant == "Err"))
+        }
+        _ if super::lookup::is_wrapper(name) && &**name != "Cow" => {
+            variant_payload(&ty.argument(0), variant)?
+        }
+        "Some" | "Ok" | "Ready" | "Break" | "Left" | "Borrowed" | "Owned" | "Included"
+        | "Excluded" => ty.argument(0),
+        "Err" | "Continue" | "Right" => ty.argument(1),
+        "Occupied" => Ty::Foreign("OccupiedEntry".into(), args.clone()),
+        "Vacant" => Ty::Foreign("VacantEntry".into(), args.clone()),
+        _ => return None,
+    })
 }

@@ -1,9 +1,14 @@
 //! Symbol tables of all declarations in a source, cross-referenced by index.
 
 use std::cell::RefCell;
-use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use foldhash::{HashMap, HashSet};
+
+use super::alternatives::Alternative;
+use super::cfg::{Condition, ConditionId};
+use super::macro_rules::Rules;
+use super::manifest::Manifest;
 use super::ty::{TraitRef, Ty};
 use super::{Function, Name};
 
@@ -109,6 +114,10 @@ pub(super) struct ImplDef<'a> {
     pub(super) generics: Generics,
     pub(super) self_ty: Ty,
     pub(super) of_trait: Option<usize>,
+    pub(super) conditions: Vec<ConditionId>,
+    /// Whether it implements a trait for a pointer to another implementation: `Box<dyn Trait>`, or
+    /// `&T` where `T: Trait`. Calls skip it.
+    pub(super) is_forwarding: bool,
     pub(super) methods: HashMap<Rc<str>, usize>,
     /// Associated types, and the types of associated constants.
     pub(super) assoc: HashMap<Rc<str>, Ty>,
@@ -135,6 +144,8 @@ pub(super) struct FnDef<'a> {
     pub(super) signature: &'a syn::Signature,
     pub(super) body: Option<&'a syn::Block>,
     pub(super) generics: Generics,
+    /// The `cfg` conditions of the function and of the items around it, outermost first.
+    pub(super) conditions: Vec<ConditionId>,
     pub(super) has_self: bool,
     /// Types of its arguments, without `self`.
     pub(super) inputs: Vec<Ty>,
@@ -156,8 +167,7 @@ pub(super) struct MacroDef {
     pub(super) module: usize,
     pub(super) calls: Vec<Vec<String>>,
     pub(super) macros: Vec<Vec<String>>,
-    /// Matcher and body of each rule.
-    pub(super) rules: Vec<(proc_macro2::TokenStream, proc_macro2::TokenStream)>,
+    pub(super) rules: Rules,
 }
 
 /// A path in a module.
@@ -167,7 +177,14 @@ pub(super) type PathKey = (usize, Vec<String>, Namespace);
 #[derive(Default)]
 pub(super) struct Tables<'a> {
     pub(super) modules: Vec<Module>,
+    /// The root module of each crate, by its name and by that of its package.
     pub(super) crates: HashMap<String, usize>,
+    /// The manifest of each root module.
+    pub(super) manifests: HashMap<usize, &'a Manifest>,
+    pub(super) conditions: Vec<Condition>,
+    /// The names that are defined or imported under conditions, with their module; `*` for a glob.
+    pub(super) conditional_names: Vec<(usize, Rc<str>, Def, Vec<ConditionId>)>,
+    pub(super) alternatives: HashMap<usize, Rc<[Alternative]>>,
     pub(super) types: Vec<TypeDef<'a>>,
     pub(super) traits: Vec<TraitDef<'a>>,
     pub(super) impls: Vec<ImplDef<'a>>,
@@ -183,6 +200,8 @@ pub(super) struct Tables<'a> {
     pub(super) blocks: HashMap<usize, usize>,
     /// Cache of resolved paths, with the number of remaining segments.
     pub(super) resolved: RefCell<HashMap<PathKey, Option<(Def, usize)>>>,
+    /// Cache of whether a trait is in scope in a module.
+    pub(super) traits_in_scope: RefCell<HashMap<(usize, usize), bool>>,
     /// Lookups visited while resolving the current path.
     pub(super) visited: RefCell<HashSet<(usize, Rc<str>, Namespace)>>,
     pub(super) names: Vec<Name>,

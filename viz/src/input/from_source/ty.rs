@@ -76,6 +76,11 @@ impl Ty {
         }
     }
 
+    /// Whether it is the external type `name`.
+    pub(super) fn is_named(&self, name: &str) -> bool {
+        matches!(self, Ty::Foreign(own, _) if &**own == name)
+    }
+
     pub(super) fn is_unknown(&self) -> bool {
         *self == Ty::Unknown
     }

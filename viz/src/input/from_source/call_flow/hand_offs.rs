@@ -23,6 +23,8 @@ pub(super) struct HandOffs {
     pub(super) callbacks: HashMap<NameId, Vec<Site>>,
     /// Callbacks by the function that they are passed to.
     pub(super) arguments: HashMap<usize, Vec<Site>>,
+    /// Functions that are passed a closure.
+    pub(super) takes_closure: BTreeSet<usize>,
     /// Enums whose variants are messages.
     pub(super) message_enums: BTreeSet<NameId>,
     /// Closures that run later than the call that they are passed to.
@@ -45,6 +47,7 @@ impl HandOffs {
 
     fn add_callbacks(&mut self, model: &SourceModel, function: usize, outline: &Outline) {
         for (index, block) in outline.blocks.iter().enumerate() {
+            self.takes_closure.extend(block.passed_to);
             // A callee that touches a slot and invokes nothing from it is taken to store the closure.
             let callee = block.passed_to.map(|callee| &model.outlines.functions[callee]);
             let storing = callee.filter(|callee| {
@@ -78,9 +81,16 @@ impl HandOffs {
             && declared.name.rsplit("::").next().is_some_and(naming::is_handler);
         let handled = outline.first_input.filter(|_| is_handler);
         for item in outline.receives.iter().copied().chain(handled).collect::<BTreeSet<_>>() {
-            let is_struct =
-                model.outlines.data.get(&item).is_some_and(|data| data.variants.is_empty());
-            if is_struct && model.outlines.sent.contains(&item) {
+            // An enum goes to the arms for its variants, if the function that receives it has any.
+            let has_no_arm = model.outlines.data.get(&item).is_some_and(|data| {
+                !outline
+                    .blocks
+                    .iter()
+                    .flat_map(|block| &block.variants)
+                    .any(|id| data.variants.contains(id))
+                    && (data.variants.is_empty() || outline.receives.contains(&item))
+            });
+            if has_no_arm && model.outlines.sent.contains(&item) {
                 self.receivers.entry(item).or_default().push((function, 0));
             }
         }
@@ -133,7 +143,18 @@ impl HandOffs {
 fn message_enums(model: &SourceModel) -> BTreeSet<NameId> {
     let data = &model.outlines.data;
     let mut found = BTreeSet::new();
-    let mut stack: Vec<NameId> = model.outlines.sent.iter().copied().collect();
+    // An enum without fields is more often an option of a sending function than its message.
+    let is_option = |id: &NameId| {
+        let has_fields =
+            |variant: &NameId| data.get(variant).is_some_and(|variant| !variant.fields.is_empty());
+        let takes = |outline: &Outline| outline.receives.contains(id);
+        data.get(id)
+            .is_some_and(|own| !own.variants.is_empty() && !own.variants.iter().any(has_fields))
+            && !model.outlines.functions.iter().any(takes)
+            && !model.outlines.channel_items.contains(id)
+    };
+    let mut stack: Vec<NameId> =
+        model.outlines.sent.iter().copied().filter(|id| !is_option(id)).collect();
     while let Some(id) = stack.pop() {
         let variants = || {
             data.get(&id).into_iter().flat_map(|data| &data.variants).filter_map(|id| data.get(id))

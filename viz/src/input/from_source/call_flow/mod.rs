@@ -3,17 +3,23 @@
 //! ```text
 //! SourceModel --program--> nodes and weighted edges --select--> at most N nodes --render--> FlowGraph
 //!                 |-- relevance: what is noise, and how much the rest matters
+//!                 |-- work: the I/O, locks, awaits and code below a function
 //!                 `-- hand_offs: who receives a message, who invokes a stored callback
 //! ```
 
 mod comments;
+mod gaps;
 mod hand_offs;
+mod labels;
 mod measured;
 mod program;
 mod relevance;
 mod render;
+mod search;
 mod select;
+mod work;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -22,8 +28,9 @@ use thiserror::Error;
 use super::outline::{Outlines, Step, StepContext, StepKind};
 use super::{CallKind, CorrectionCounts, ScipIndex, SourceError, SourceGraph, flow, read};
 use crate::graph::flow_graph::FlowGraph;
-use program::Program;
+use program::{Node, Program};
 use relevance::Noise;
+use select::Selection;
 
 /// Default node limit: about what fits a page of a design document at a legible size.
 const MAX_NODES: usize = 35;
@@ -64,7 +71,7 @@ pub struct CallFlowOptions {
     /// Functions, types or modules that are not drawn.
     pub hide: Vec<String>,
     /// Functions whose callees are all drawn, or kinds of calls that are not collapsed: `getters`,
-    /// `conversions`, `logging`, `metrics`, `errors` or `test-doubles`.
+    /// `conversions`, `logging`, `metrics`, `errors`, `test-doubles` or `wrappers`.
     pub expand: Vec<String>,
 }
 
@@ -92,7 +99,7 @@ pub enum Notes {
     /// The first sentence of the doc comment, or else of the comment above the call.
     #[default]
     Short,
-    /// The first paragraph of both, and all fields of a record.
+    /// The first paragraph of both, and the fields of every record.
     Full,
 }
 
@@ -122,6 +129,8 @@ pub struct Collapsed {
     pub errors: usize,
     /// Mocks, fakes and null objects.
     pub test_doubles: usize,
+    /// Calls whose callee could not be resolved.
+    pub unresolved: usize,
     /// Named by [`CallFlowOptions::hide`].
     pub hidden: usize,
     /// Ranked too low for the node limit, or beyond the depth limit. In a chart with
@@ -154,6 +163,7 @@ impl fmt::Display for Collapsed {
             ("metrics", self.metrics),
             ("errors", self.errors),
             ("test-doubles", self.test_doubles),
+            ("unresolved", self.unresolved),
             ("hidden", self.hidden),
             ("lower-ranked", self.others),
         ];
@@ -180,6 +190,16 @@ pub enum CallFlowError {
         root: String,
         /// The target.
         to: String,
+    },
+    /// No resolved calls connect the root with the target, but unresolved ones could.
+    #[error("cannot tell whether {root} reaches {to}: a path could run through a call that was not resolved: {}", gaps.join("; "))]
+    UnresolvedPath {
+        /// The root.
+        root: String,
+        /// The target.
+        to: String,
+        /// The nearest of these calls, each with its caller, file and line.
+        gaps: Vec<String>,
     },
     /// A name to hide matches nothing.
     #[error("cannot hide {name:?}: the source has no such function, type or module; similar names: {}", near.join(", "))]
@@ -278,33 +298,114 @@ impl SourceModel {
         }
     }
 
+    /// Replaces each trait method without a body by the implementations that its calls go to.
+    fn with_implementations(&self, functions: Vec<usize>) -> Vec<usize> {
+        let mut all = BTreeSet::new();
+        for function in functions {
+            let calls = self.graph.calls.iter().filter(|call| call.declared == Some(function));
+            match calls.map(|call| call.to).collect::<Vec<_>>() {
+                found if found.is_empty() || self.graph.functions[function].has_body => {
+                    all.extend([function])
+                }
+                found => all.extend(found),
+            }
+        }
+        all.into_iter().collect()
+    }
+
     /// Draws the most important calls below a root, the paths from a root to a target, or the callers
     /// of a target.
     ///
     /// # Errors
     /// When a name in `options` matches nothing, or no path leads from the root to the target.
     pub fn call_flow(&self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
+        self.chart(options, None)
+    }
+
+    /// As [`SourceModel::call_flow`], but omits short notes, and then the lowest-ranked nodes, so that
+    /// `fits` accepts the chart if possible. It may test the [`fitted_font_size`](crate::fitted_font_size).
+    ///
+    /// # Errors
+    /// As for [`SourceModel::call_flow`].
+    pub fn call_flow_within(
+        &self,
+        options: &CallFlowOptions,
+        fits: impl Fn(&FlowGraph) -> bool,
+    ) -> Result<CallFlow, CallFlowError> {
+        self.chart(options, Some(&fits))
+    }
+
+    fn chart(
+        &self,
+        options: &CallFlowOptions,
+        accepts: Option<&dyn Fn(&FlowGraph) -> bool>,
+    ) -> Result<CallFlow, CallFlowError> {
         let find = |name: &Option<String>| {
-            name.as_deref().map(|name| flow::require_functions(&self.graph, name)).transpose()
+            name.as_deref()
+                .map(|name| {
+                    flow::require_functions(&self.graph, name)
+                        .map(|found| self.with_implementations(found))
+                })
+                .transpose()
         };
         let (roots, targets) = (find(&options.root)?, find(&options.to)?);
         let program = Program::new(self, options)?;
+        let is_legible = |selection: &Selection, noted: Option<&BTreeSet<Node>>| {
+            accepts
+                .is_none_or(|accepts| accepts(&render::render(&program, selection, options, noted)))
+        };
+        let no_notes = BTreeSet::new();
+        let required_notes = (options.notes == Notes::Short).then_some(&no_notes);
+        let fits = |selection: &Selection| is_legible(selection, required_notes);
         let selection = match (roots, targets) {
-            (Some(roots), None) => select::callees(&program, &roots, options)?,
-            (None, Some(targets)) => select::callers(&program, &targets, options),
-            (Some(roots), Some(targets)) => select::paths(&program, &roots, &targets, options)
-                .ok_or_else(|| {
+            (Some(roots), None) => {
+                select::callees(&program, &program.without_copies(&roots), options, &fits)?
+            }
+            (None, Some(targets)) => largest_fitting(options, &fits, |options| {
+                Ok(select::callers(&program, &targets, options))
+            })?,
+            (Some(roots), Some(targets)) => largest_fitting(options, &fits, |options| {
+                select::paths(&program, &roots, &targets, options).ok_or_else(|| {
                     let [root, to] =
                         [&options.root, &options.to].map(|name| name.clone().unwrap_or_default());
-                    CallFlowError::NoPath { root, to }
-                })?,
+                    match gaps::nearest(&program, &roots, &targets) {
+                        gaps if gaps.is_empty() => CallFlowError::NoPath { root, to },
+                        gaps => CallFlowError::UnresolvedPath { root, to, gaps },
+                    }
+                })
+            })?,
             (None, None) => return Err(CallFlowError::NoStart),
         };
-        Ok(CallFlow {
-            graph: render::render(&program, &selection, options),
-            collapsed: selection.collapsed,
-        })
+        // Notes take the space that is left, in the order of rank.
+        let noted = required_notes.filter(|_| !is_legible(&selection, None)).map(|_| {
+            let mut noted = BTreeSet::new();
+            for node in selection.nodes.iter().map(|(node, _)| node.displayed_as()) {
+                if noted.insert(node.clone()) && !is_legible(&selection, Some(&noted)) {
+                    noted.remove(&node);
+                }
+            }
+            noted
+        });
+        let graph = render::render(&program, &selection, options, noted.as_ref());
+        Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
+}
+
+/// Repeats `select` with a fifth fewer nodes until the result fits or stops shrinking.
+fn largest_fitting(
+    options: &CallFlowOptions,
+    fits: &dyn Fn(&Selection) -> bool,
+    select: impl Fn(&CallFlowOptions) -> Result<Selection, CallFlowError>,
+) -> Result<Selection, CallFlowError> {
+    let (mut options, mut selection) = (options.clone(), select(options)?);
+    while !fits(&selection) {
+        options.max_nodes = selection.displayed.len() * 4 / 5;
+        match select(&options)? {
+            smaller if smaller.displayed.len() < selection.displayed.len() => selection = smaller,
+            _ => break,
+        }
+    }
+    Ok(selection)
 }
 
 #[cfg(test)]

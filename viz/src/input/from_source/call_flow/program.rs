@@ -5,12 +5,25 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use super::comments::SourceText;
 use super::hand_offs::{HandOffs, Site};
-use super::relevance::{Noise, Relevance};
+use super::relevance::{Noise, Rating, Relevance};
 use super::{CallFlowError, CallFlowOptions, SourceModel};
-use crate::input::from_source::naming;
+use crate::input::from_source::cfg::ConditionId;
 use crate::input::from_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
+use crate::input::from_source::{UnresolvedReason, flow, naming};
 use crate::input::from_trace::similar_names;
+
+/// The name under which [`CallFlowOptions::expand`] restores wrappers.
+pub(super) const WRAPPERS: &str = "wrappers";
+/// Maximum number of wrappers that one edge runs through.
+const MAX_WRAPPERS: usize = 8;
+/// Factor for a struct that is built to be returned.
+const RESULT: f64 = 0.5;
+/// Weight of a message that has a receiver.
+const MESSAGE: f64 = 1.0;
+/// Factor for a call that the default build does not have.
+const OTHER_BUILD: f64 = 0.5;
 
 /// A node of the graph.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -26,6 +39,8 @@ pub(super) enum Node {
     Returned(Site, NameId),
     /// A function outside the source: its owner, if known, and its name.
     Boundary(Option<String>, String),
+    /// A call that could not be resolved: its caller, and the callee as written.
+    Gap(usize, String),
 }
 
 impl Node {
@@ -42,8 +57,13 @@ impl Node {
         match self {
             Node::Function(function) => Some((*function, 0)),
             Node::Handler(site) | Node::Callback(site) => Some(*site),
-            Node::Data(_) | Node::Returned(..) | Node::Boundary(..) => None,
+            Node::Data(_) | Node::Returned(..) | Node::Boundary(..) | Node::Gap(..) => None,
         }
+    }
+
+    /// Whether it is drawn as one of `functions`.
+    pub(super) fn is_one_of(&self, functions: &[usize]) -> bool {
+        matches!(self.displayed_as(), Node::Function(function) if functions.contains(&function))
     }
 }
 
@@ -78,16 +98,30 @@ pub(super) struct Edge {
     pub(super) weight: f64,
     /// Why it is collapsed.
     pub(super) noise: Option<Noise>,
+    /// The `cfg` condition under which it exists.
+    pub(super) condition: Option<ConditionId>,
+    /// The collapsed functions that it runs through, outermost first.
+    pub(super) via: Vec<usize>,
+}
+
+impl Edge {
+    fn new(to: Node, kind: Relation, (weight, noise): Rating) -> Edge {
+        Edge { to, kind, step: None, weight, noise, condition: None, via: Vec::new() }
+    }
 }
 
 /// A source seen as a graph of [`Node`]s.
 pub(super) struct Program<'a> {
     pub(super) model: &'a SourceModel,
-    relevance: Relevance<'a>,
+    pub(super) relevance: Relevance<'a>,
     hand_offs: HandOffs,
     hidden: &'a [String],
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
+    /// The functions that are drawn even if they are wrappers; `None` for all.
+    kept_wrappers: Option<Vec<usize>>,
+    texts: RefCell<HashMap<&'a str, Rc<SourceText<'a>>>>,
+    direct_edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
     edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
 }
 
@@ -102,6 +136,17 @@ impl<'a> Program<'a> {
             hand_offs: HandOffs::new(model),
             hidden: &options.hide,
             shown: options.expand.iter().filter_map(|name| Noise::from_name(name)).collect(),
+            kept_wrappers: (options.to.is_none()
+                && !options.expand.iter().any(|name| name == WRAPPERS))
+            .then(|| {
+                options
+                    .expand
+                    .iter()
+                    .flat_map(|name| flow::find_functions(&model.graph, name))
+                    .collect()
+            }),
+            texts: RefCell::default(),
+            direct_edges: RefCell::default(),
             edges: RefCell::default(),
         };
         for name in &options.hide {
@@ -125,12 +170,20 @@ impl<'a> Program<'a> {
         &self.model.outlines.functions[function]
     }
 
+    /// Returns the lines of a source file.
+    pub(super) fn text(&self, file: &'a str) -> Rc<SourceText<'a>> {
+        let text = self.model.outlines.texts.get(file).map_or("", String::as_str);
+        Rc::clone(
+            self.texts.borrow_mut().entry(file).or_insert_with(|| Rc::new(SourceText::new(text))),
+        )
+    }
+
     /// Returns the qualified name of a node, such as `Queue::push`.
     pub(super) fn name(&self, node: &Node) -> String {
         let graph = &self.model.graph;
         match node {
             Node::Function(function) | Node::Handler((function, _)) => {
-                graph.functions[*function].name.clone()
+                graph.functions[*function].typed_name()
             }
             Node::Callback((function, _)) => {
                 format!("{}::{{closure}}", graph.functions[*function].name)
@@ -138,6 +191,7 @@ impl<'a> Program<'a> {
             Node::Data(id) | Node::Returned(_, id) => graph.names[*id].name.clone(),
             Node::Boundary(Some(owner), name) => format!("{owner}::{name}"),
             Node::Boundary(None, name) => name.clone(),
+            Node::Gap(_, callee) => format!("{callee} ?"),
         }
     }
 
@@ -145,12 +199,104 @@ impl<'a> Program<'a> {
     fn matches(&self, node: &Node, pattern: &str) -> bool {
         let module =
             node.body().map_or("", |(function, _)| &self.model.graph.functions[function].module);
-        format!("::{module}::{}::", self.name(node)).contains(&format!("::{pattern}::"))
+        let plain =
+            node.body().map(|(function, _)| self.model.graph.functions[function].name.clone());
+        let mut names = plain.into_iter().chain([self.name(node)]);
+        names.any(|name| format!("::{module}::{name}::").contains(&format!("::{pattern}::")))
     }
 
-    /// Returns the edges that leave `node`, in evaluation order.
+    /// Returns a condition as it is written: `cfg(unix)`.
+    pub(super) fn condition_label(&self, id: ConditionId) -> String {
+        format!("cfg({})", self.model.outlines.conditions[id].text)
+    }
+
+    /// Returns the callee of a step of `function` that leaves the source, as far as it is written.
+    pub(super) fn written_callee(&self, function: usize, step: &Step) -> String {
+        let StepKind::Boundary(boundary) = &step.kind else {
+            let all = &self.model.graph.unresolved;
+            let first = all.partition_point(|call| (call.from, call.line) < (function, step.line));
+            let mut on_line = all[first..]
+                .iter()
+                .take_while(|call| (call.from, call.line) == (function, step.line));
+            let value = on_line.find(|call| call.why == UnresolvedReason::Value);
+            return format!("{}()", value.map_or("closure", |call| &call.text));
+        };
+        match (&boundary.receiver, &boundary.owner) {
+            (Some(receiver), _) => format!("{receiver}.{}", boundary.name),
+            (None, Some(owner)) => format!("{owner}::{}", boundary.name),
+            (None, None) => {
+                format!("{}{}", if boundary.is_method { "." } else { "" }, boundary.name)
+            }
+        }
+    }
+
+    /// Whether the source has a receiver for a struct, or for an enum or one of its variants.
+    pub(super) fn is_received(&self, id: NameId) -> bool {
+        let variants =
+            self.model.outlines.data.get(&id).into_iter().flat_map(|data| &data.variants);
+        variants.chain([&id]).any(|id| self.hand_offs.receivers.contains_key(id))
+    }
+
+    /// Whether a later function has the same name and position. A macro declares such copies, as for
+    /// tuples of each length, and the last one stands for all.
+    fn is_copy(&self, function: usize) -> bool {
+        let (this, later) =
+            (&self.model.graph.functions[function], &self.model.graph.functions[function + 1..]);
+        let mut on_line =
+            later.iter().take_while(|other| other.line == this.line && other.file == this.file);
+        this.of_trait.is_some() && on_line.any(|other| other == this)
+    }
+
+    pub(super) fn without_copies(&self, functions: &[usize]) -> Vec<usize> {
+        functions.iter().copied().filter(|function| !self.is_copy(*function)).collect()
+    }
+
+    /// Returns the edges that leave `node`, in evaluation order, and runs them through wrappers.
     pub(super) fn edges(&self, node: &Node) -> Rc<[Edge]> {
+        let Some(kept) = &self.kept_wrappers else { return self.direct_edges(node) };
         if let Some(known) = self.edges.borrow().get(node) {
+            return Rc::clone(known);
+        }
+        let through_wrappers = |mut edge: Edge| {
+            while let Node::Function(wrapper) = edge.to
+                && edge.noise.is_none()
+                && matches!(edge.kind, Relation::Call | Relation::Spawn)
+                && edge.condition.is_none()
+                && edge.via.len() < MAX_WRAPPERS
+                && !kept.contains(&wrapper)
+                && let Some(callee) = self.wrapped_by(wrapper)
+            {
+                edge.via.push(wrapper);
+                edge.to = Node::Function(callee);
+            }
+            edge
+        };
+        let edges: Rc<[Edge]> =
+            self.direct_edges(node).iter().cloned().map(through_wrappers).collect();
+        self.edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
+        edges
+    }
+
+    /// Returns the callee of a wrapper: a function whose only call is unconditional, and to a function
+    /// with the same name or an extension of it, as from `get` to `get_with_options`.
+    fn wrapped_by(&self, wrapper: usize) -> Option<usize> {
+        let edges = self.direct_edges(&Node::Function(wrapper));
+        let mut relevant =
+            edges.iter().filter(|edge| edge.noise.is_none_or(|noise| noise == Noise::Hidden));
+        let only = relevant.next().filter(|only| {
+            only.kind == Relation::Call && only.noise.is_none() && only.condition.is_none()
+        })?;
+        let (Node::Function(callee), None) = (&only.to, relevant.next()) else { return None };
+        let (outline, functions) = (self.outline(wrapper), &self.model.graph.functions);
+        let is_unconditional = outline.branch(outline.steps[only.step?].block) == 0;
+        (is_unconditional
+            && *callee != wrapper
+            && functions[*callee].short_name().starts_with(functions[wrapper].short_name()))
+        .then_some(*callee)
+    }
+
+    fn direct_edges(&self, node: &Node) -> Rc<[Edge]> {
+        if let Some(known) = self.direct_edges.borrow().get(node) {
             return Rc::clone(known);
         }
         let mut edges = match (node, node.body()) {
@@ -165,18 +311,19 @@ impl<'a> Program<'a> {
             }
         }
         let edges: Rc<[Edge]> = edges.into();
-        self.edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
+        self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
     }
 
     fn receiver_edges(&self, message: NameId) -> Vec<Edge> {
         let sites = self.hand_offs.receivers.get(&message).map_or(&[][..], Vec::as_slice);
-        let edge = |site: &Site| Edge {
-            to: if site.1 == 0 { Node::Function(site.0) } else { Node::Handler(*site) },
-            kind: Relation::Receive,
-            step: None,
-            weight: Relevance::inferred_weight(sites.len()),
-            noise: self.relevance.is_test_double(site.0).then_some(Noise::TestDouble),
+        let edge = |site: &Site| {
+            let to = if site.1 == 0 { Node::Function(site.0) } else { Node::Handler(*site) };
+            let noise = self.relevance.is_test_double(site.0).then_some(Noise::TestDouble);
+            // The receiver that does the most work is the likeliest.
+            let work = |site: &Site| self.relevance.work_weight(*site);
+            let rank = sites.iter().filter(|other| work(other) >= work(site)).count();
+            Edge::new(to, Relation::Receive, (Relevance::inferred_weight(rank), noise))
         };
         sites.iter().map(edge).collect()
     }
@@ -197,6 +344,10 @@ impl<'a> Program<'a> {
             for mut edge in self.step_edges(function, step) {
                 edge.step = Some(index);
                 edge.weight *= context_weight;
+                edge.condition = step.context.condition;
+                if edge.condition.is_some_and(|id| !self.model.outlines.conditions[id].is_default) {
+                    edge.weight *= OTHER_BUILD;
+                }
                 edge.noise = Relevance::context_noise(step).or(edge.noise);
                 if is_spawned && edge.kind == Relation::Call {
                     edge.kind = Relation::Spawn;
@@ -208,9 +359,13 @@ impl<'a> Program<'a> {
     }
 
     fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {
-        let edge = |to, kind, (weight, noise)| Edge { to, kind, step: None, weight, noise };
+        let edge = Edge::new;
+        let gap = |rating| {
+            edge(Node::Gap(function, self.written_callee(function, step)), Relation::Call, rating)
+        };
         let relevance = &self.relevance;
         match &step.kind {
+            StepKind::Call { to, declared: Some(_), .. } if self.is_copy(*to) => Vec::new(),
             StepKind::Call { to, declared, is_by_name } => {
                 let alternatives =
                     declared.map_or(1, |declared| relevance.implementations(declared));
@@ -229,6 +384,9 @@ impl<'a> Program<'a> {
                     .built_by(*to)
                     .map(|id| edge(Node::Data(id), Relation::Build, relevance.data(id)));
                 std::iter::once(call).chain(built).collect()
+            }
+            StepKind::Boundary(boundary) if boundary.is_unresolved => {
+                vec![gap(relevance.gap(&boundary.name))]
             }
             StepKind::Boundary(boundary) => {
                 let node = || Node::Boundary(boundary.owner.clone(), boundary.name.clone());
@@ -252,17 +410,34 @@ impl<'a> Program<'a> {
                     }
                     Some(_) => return Vec::new(),
                 };
-                vec![edge(node, Relation::Build, relevance.data(*id))]
+                let (weight, noise) = relevance.data(*id);
+                let weight =
+                    if self.hand_offs.receivers.contains_key(id) { MESSAGE } else { weight };
+                // A struct that is merely the function's result adds little to its name.
+                let is_result = data.enum_id.is_none()
+                    && !self.model.outlines.sent.contains(id)
+                    && self.outline(function).returns.contains(id);
+                vec![edge(
+                    node,
+                    Relation::Build,
+                    (if is_result { RESULT * weight } else { weight }, noise),
+                )]
             }
             StepKind::Send(id) if self.hand_offs.receivers.contains_key(id) => {
                 vec![edge(Node::Data(*id), Relation::Build, relevance.data(*id))]
             }
             StepKind::Closure(block) if self.hand_offs.deferred.contains(&(function, *block)) => {
-                let weight = relevance.size_weight((function, *block));
+                let weight = relevance.work_weight((function, *block));
                 vec![edge(Node::Callback((function, *block)), Relation::Store, (weight, None))]
             }
             StepKind::Invoke | StepKind::InvokeParameter => {
                 let sites = self.invoked(function, step);
+                // The calls of a closure that is passed directly are edges of the function that passes it.
+                let is_passed = matches!(step.kind, StepKind::InvokeParameter)
+                    && self.hand_offs.takes_closure.contains(&function);
+                if sites.is_empty() && !is_passed {
+                    return vec![gap(relevance.gap(""))];
+                }
                 let weight = Relevance::inferred_weight(sites.len());
                 sites
                     .into_iter()

@@ -4,13 +4,13 @@
 //! magnitude is meant. They encode that a reader follows the request (calls that are passed the
 //! caller's parameters), prefers the success path, and skips small or ubiquitous helpers.
 
-use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 
 use super::SourceModel;
 use super::hand_offs::Site;
+use super::work::{self, Work};
 use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, Boundary, NameId, Outline, Step, StepKind};
+use crate::input::from_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
 use crate::input::from_source::std_names::is_std;
 
 /// Factor for each branch around a call.
@@ -21,15 +21,22 @@ const ERROR_PATH: f64 = 0.4;
 const UNRELATED: f64 = 0.75;
 /// Factor for a call on `self` that takes no parameter of its caller.
 const ON_SELF: f64 = 0.9;
-/// Weight of a function that calls nothing; it grows to 1 at `LARGE_BODY` calls.
+/// Weight of a function that calls nothing; it grows to 1 with the work below it.
 const LEAF: f64 = 0.7;
-const LARGE_BODY: f64 = 6.0;
+/// Factor for a function that only computes a value: it has no effect, and neither decides nor fails.
+const COMPUTATION: f64 = 0.6;
+/// Least weight of a call whose result decides a branch.
+const DECISION: f64 = 0.9;
+/// Weight of an unresolved call.
+const GAP: f64 = 0.45;
 /// A function with more callers than this is a utility, and its weight falls with their number.
 const UTILITY_CALLERS: f64 = 8.0;
-/// Weight of a record or a returned variant.
+/// Weight of a message or a returned variant, and of a struct that is not handed off.
 const DATA: f64 = 0.8;
-/// Weight of a call into another crate.
+const RECORD: f64 = 0.6;
+/// Weight of a call into another crate, and of one that has an effect such as I/O.
 const BOUNDARY: f64 = 0.75;
+const EFFECT: f64 = 0.85;
 /// Weight of an inferred hand-off with a single candidate.
 const INFERRED: f64 = 0.7;
 /// A constructor with more calls than this is drawn as a function, not as its record.
@@ -74,16 +81,9 @@ pub(super) struct Relevance<'a> {
     implementations: HashMap<usize, HashSet<usize>>,
     /// Types without fields whose trait methods all do nothing.
     null_objects: HashSet<NameId>,
-    bodies: RefCell<HashMap<Site, Body>>,
-}
-
-/// The amount of work in a function or closure.
-#[derive(Clone, Copy)]
-struct Body {
-    /// Number of calls that are neither plumbing nor accessors.
-    size: usize,
-    /// Whether it passes a parameter on to a method of `self` or of one of its fields.
-    forwards: bool,
+    /// The functions of each name, without their type.
+    by_name: HashMap<&'a str, Vec<usize>>,
+    work: Work<'a>,
 }
 
 impl<'a> Relevance<'a> {
@@ -110,7 +110,11 @@ impl<'a> Relevance<'a> {
             .into_iter()
             .filter_map(|(id, is_null_object)| is_null_object.then_some(id))
             .collect();
-        Relevance { model, callers, implementations, null_objects, bodies: RefCell::default() }
+        let mut by_name: HashMap<&str, Vec<usize>> = HashMap::new();
+        for (index, function) in model.graph.functions.iter().enumerate() {
+            by_name.entry(function.short_name()).or_default().push(index);
+        }
+        Relevance { model, callers, implementations, null_objects, by_name, work: Work::new(model) }
     }
 
     /// Whether a function belongs to a mock, a fake or a null object, or to a module of test support.
@@ -132,13 +136,21 @@ impl<'a> Relevance<'a> {
     /// Rates a call of `to` by `from`, which is one of `alternatives` that may run.
     pub(super) fn call(&self, from: usize, step: &Step, to: usize, alternatives: usize) -> Rating {
         let fan_in = (UTILITY_CALLERS / self.callers[to].max(1) as f64).min(1.0).powf(0.25);
-        let weight = self.size_weight((to, 0)) * fan_in / (alternatives as f64).sqrt();
         let (declared, outline) =
             (&self.model.graph.functions[to], &self.model.outlines.functions[to]);
         let short_name = declared.name.rsplit("::").next().unwrap_or(&declared.name);
         // A predicate that decides a branch explains the flow, however small it is.
         let decides = outline.is_predicate
             && (step.context.decides || self.model.outlines.functions[from].is_predicate);
+        let work = self.work_weight((to, 0));
+        let purpose = if decides || step.context.decides {
+            work.max(DECISION)
+        } else if outline.returns_value && self.work.effect((to, 0)) == 0.0 {
+            work * COMPUTATION
+        } else {
+            work
+        };
+        let weight = purpose * fan_in / (alternatives as f64).sqrt();
         let noise = if self.is_test_double(to) && !self.is_test_double(from) {
             Some(Noise::TestDouble)
         } else if naming::is_metric(&declared.name) || naming::is_metric(&declared.module) {
@@ -160,7 +172,7 @@ impl<'a> Relevance<'a> {
         let id = self.model.outlines.functions[function].constructs?;
         let is_struct =
             self.model.outlines.data.get(&id).is_some_and(|data| data.variants.is_empty());
-        (is_struct && self.body((function, 0)).size <= CONSTRUCTOR_CALLS).then_some(id)
+        (is_struct && self.work.own_calls((function, 0)) <= CONSTRUCTOR_CALLS).then_some(id)
     }
 
     /// Rates the construction of a struct or a variant.
@@ -176,7 +188,9 @@ impl<'a> Relevance<'a> {
         } else {
             (is_newtype && !self.model.outlines.sent.contains(&id)).then_some(Noise::Conversion)
         };
-        (DATA, noise)
+        let is_local = data.is_some_and(|data| data.enum_id.is_none())
+            && !self.model.outlines.sent.contains(&id);
+        (if is_local { RECORD } else { DATA }, noise)
     }
 
     /// Rates a call that leaves the source; none for plumbing such as `clone` and `unwrap`.
@@ -184,6 +198,7 @@ impl<'a> Relevance<'a> {
         let name = boundary.name.as_str();
         let is_boilerplate = name.starts_with(char::is_uppercase)
             || name.starts_with("__")
+            || name == "poll_fn"
             // A method of a constant, such as the bits of a flag.
             || (!boundary.has_arguments && boundary.receiver.as_ref().is_some_and(|receiver| receiver.starts_with(char::is_uppercase)))
             || name.split('_').any(|word| word == "spawn")
@@ -205,7 +220,7 @@ impl<'a> Relevance<'a> {
         } else {
             naming::is_accessor(name, boundary.has_arguments).then_some(Noise::Getter)
         };
-        Some((BOUNDARY, noise))
+        Some((if work::effect(boundary, step) > 0.0 { EFFECT } else { BOUNDARY }, noise))
     }
 
     /// Returns the weight of an inferred edge that is one of `candidates`.
@@ -237,44 +252,40 @@ impl<'a> Relevance<'a> {
         }
     }
 
-    /// Returns the weight of a function or closure by the amount of work in it.
-    pub(super) fn size_weight(&self, site: Site) -> f64 {
-        // A function that only forwards is part of the path to whatever it forwards to.
-        match self.body(site) {
-            Body { forwards: true, .. } => 1.0,
-            Body { size, .. } => LEAF + (1.0 - LEAF) * (size as f64 / LARGE_BODY).min(1.0),
+    /// Returns the weight of a function or closure by the work below it.
+    pub(super) fn work_weight(&self, site: Site) -> f64 {
+        LEAF + (1.0 - LEAF) * self.work.below(site)
+    }
+
+    /// Returns the functions that have this name after their type.
+    pub(super) fn named(&self, name: &str) -> &[usize] {
+        self.by_name.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Rates an unresolved call of a function `name`. It is a getter if all its candidates are.
+    pub(super) fn gap(&self, name: &str) -> Rating {
+        let is_trivial = |function: &usize| {
+            self.is_getter(*function)
+                || self.model.graph.functions[*function]
+                    .of_trait
+                    .as_deref()
+                    .is_some_and(naming::is_conversion_trait)
+        };
+        let candidates = self.named(name);
+        if matches!(
+            name,
+            "unwrap" | "expect" | "map" | "map_err" | "and_then" | "ok" | "clone" | "into" | "iter"
+        ) {
+            return (GAP, Some(Noise::Conversion));
         }
-    }
-
-    fn body(&self, site: Site) -> Body {
-        *self.bodies.borrow_mut().entry(site).or_insert_with(|| self.measure(site))
-    }
-
-    fn measure(&self, (function, block): Site) -> Body {
-        let outlines = &self.model.outlines.functions;
-        let counts = |step: &&Step| match &step.kind {
-            _ if Relevance::context_noise(step).is_some() => false,
-            StepKind::Call { to, .. } => {
-                !outlines[*to].has_accessor_shape && outlines[*to].constructs.is_none()
-            }
-            StepKind::Boundary(boundary) => {
-                (boundary.has_arguments || !boundary.is_method)
-                    && matches!(Relevance::boundary(boundary, step), Some((_, None)))
-            }
-            StepKind::Invoke | StepKind::InvokeParameter | StepKind::Send(_) => true,
-            StepKind::Build(_) | StepKind::Closure(_) | StepKind::Retracted => false,
-        };
-        let steps = &outlines[function].steps[outlines[function].blocks[block].steps.clone()];
-        let forwards = |step: &Step| {
-            matches!(step.kind, StepKind::Call { .. })
-                && step.context.passes_input
-                && step.context.is_on_self
-        };
-        Body { size: steps.iter().filter(counts).count(), forwards: steps.iter().any(forwards) }
+        (
+            GAP,
+            (!candidates.is_empty() && candidates.iter().all(is_trivial)).then_some(Noise::Getter),
+        )
     }
 
     fn is_getter(&self, function: usize) -> bool {
         self.model.outlines.functions[function].has_accessor_shape
-            && self.body((function, 0)).size == 0
+            && self.work.own_calls((function, 0)) == 0
     }
 }

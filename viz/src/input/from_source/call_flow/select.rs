@@ -11,10 +11,11 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Edge, Node, Program, Relation, WRAPPERS};
 use super::relevance::Noise;
+use super::search::{CALL_COST, dijkstra, path_to, predecessors, successors};
 use super::{CallFlowError, CallFlowOptions, Collapsed};
-use crate::input::from_source::flow;
+use crate::input::from_source::{flow, naming};
 
 /// Exponent of the damping: 0 would favour depth without limit, 1 would be PageRank's even split.
 const DAMPING: f64 = 0.3;
@@ -24,15 +25,16 @@ const MAX_SHARE: f64 = 0.97;
 const ROOT_BONUS: f64 = 1.5;
 /// Where a function may invoke more stored closures than this, their callees are not drawn.
 const MAX_FOLLOWED_CALLBACKS: usize = 2;
-/// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
-const CALL_COST: u32 = 2;
-const INFERRED_COST: u32 = 5;
-const NOISE_COST: u32 = 20;
+/// Share of the node limit that paths to storage may take, and the least score of their nodes.
+const STORAGE_SHARE: f64 = 0.55;
+const STORAGE_SCORE: f64 = 0.2;
+/// Number of nodes that may fail to fit before a chart counts as full.
+const MAX_MISFITS: usize = 30;
 /// Paths that cost at most this much more than the cheapest one are drawn too: two more calls.
 const PATH_SLACK: u32 = 2 * CALL_COST;
 
 /// The nodes of a chart.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Selection {
     /// Each node with the node that it is drawn below; a parent precedes its children.
     pub(super) nodes: Vec<(Node, Option<Node>)>,
@@ -60,11 +62,12 @@ impl Selection {
     }
 }
 
-/// Selects the most important nodes below `roots`.
+/// Selects the most important nodes below `roots`, skipping those that make `fits` false.
 pub(super) fn callees(
     program: &Program<'_>,
     roots: &[usize],
     options: &CallFlowOptions,
+    fits: &dyn Fn(&Selection) -> bool,
 ) -> Result<Selection, CallFlowError> {
     let mut selection = Selection::default();
     let roots: Vec<Node> = roots.iter().copied().map(Node::Function).collect();
@@ -76,7 +79,9 @@ pub(super) fn callees(
             expanded.insert(root.clone());
         }
     }
-    for name in options.expand.iter().filter(|name| Noise::from_name(name).is_none()) {
+    for name in
+        options.expand.iter().filter(|name| Noise::from_name(name).is_none() && *name != WRAPPERS)
+    {
         let reached = dijkstra(&roots, |node| successors(program, node));
         let functions =
             flow::require_functions(&program.model.graph, name)?.into_iter().map(Node::Function);
@@ -89,18 +94,39 @@ pub(super) fn callees(
         }
         expanded.insert(node);
     }
+    let subjects = selection.nodes.len();
+    if expanded.is_empty() && options.max_depth.is_none() {
+        for path in storage_paths(program, &roots) {
+            let mut larger = selection.clone();
+            path.windows(2).for_each(|pair| _ = larger.add(&pair[1], Some(&pair[0])));
+            if larger.displayed.len() as f64 <= STORAGE_SHARE * options.max_nodes as f64
+                && fits(&larger)
+            {
+                selection = larger;
+            }
+        }
+    }
     // Scores are positive, so their bits order them. Ties go to the earlier candidate.
     let mut queue: BinaryHeap<(u64, Reverse<usize>)> = BinaryHeap::new();
     let mut candidates: Vec<(Node, Node, f64, usize)> = Vec::new();
     let mut next: Vec<(Node, f64, usize)> = Vec::new();
     let mut depths: HashMap<Node, usize> = HashMap::new();
-    for (node, parent) in &selection.nodes {
+    for (index, (node, parent)) in selection.nodes.iter().enumerate() {
         let depth = parent.as_ref().map_or(0, |parent| depths[parent] + 1);
         depths.insert(node.clone(), depth);
         let is_subject = parent.is_none() || expanded.contains(node);
-        next.push((node.clone(), if is_subject { 1.0 } else { 0.5 }, depth));
+        let score = match (is_subject, index < subjects) {
+            (true, _) => 1.0,
+            (false, true) => 0.5,
+            (false, false) => STORAGE_SCORE,
+        };
+        next.push((node.clone(), score, depth));
     }
-    while selection.displayed.len() < options.max_nodes {
+    // The nodes on a path to storage may yet be reached with a higher score.
+    let mut provisional: BTreeSet<Node> =
+        selection.nodes[subjects..].iter().map(|(node, _)| node.clone()).collect();
+    let mut too_large = BTreeSet::new();
+    while selection.displayed.len() < options.max_nodes && too_large.len() < MAX_MISFITS {
         for (node, score, depth) in next.drain(..) {
             let is_expanded = expanded.contains(&node);
             if options.max_depth.is_some_and(|limit| depth >= limit) && !is_expanded {
@@ -122,7 +148,16 @@ pub(super) fn callees(
         }
         let Some((_, Reverse(best))) = queue.pop() else { break };
         let (node, parent, score, depth) = &candidates[best];
-        if selection.add(node, Some(parent)) {
+        if provisional.remove(node) {
+            next.push((node.clone(), *score, *depth));
+        }
+        let mut larger = selection.clone();
+        if !too_large.contains(node) && larger.add(node, Some(parent)) {
+            if !fits(&larger) {
+                too_large.insert(node.clone());
+                continue;
+            }
+            selection = larger;
             // What lies behind one of many possible callbacks is speculation.
             let edges = program.edges(parent);
             let invoked = || edges.iter().filter(|edge| edge.kind == Relation::Invoke);
@@ -134,6 +169,41 @@ pub(super) fn callees(
     }
     selection.collapsed = count_collapsed(program, &selection);
     Ok(selection)
+}
+
+/// Returns the best path of calls from `roots` to a file, a socket or a storage service, and then the
+/// best one that avoids the second half of the first. Damping would end a chart long before it got there.
+fn storage_paths(program: &Program<'_>, roots: &[Node]) -> Vec<Vec<Node>> {
+    let mut paths: Vec<Vec<Node>> = Vec::new();
+    let mut avoided: Vec<Node> = Vec::new();
+    for _ in 0..2 {
+        let reached = dijkstra(roots, |node| {
+            let is_followed = |edge: &&Edge| {
+                edge.noise.is_none()
+                    && !matches!(
+                        edge.kind,
+                        Relation::Receive | Relation::Invoke | Relation::Store | Relation::Spawn
+                    )
+                    && !avoided.contains(&edge.to)
+            };
+            // Costs add where weights multiply, and each call costs a little besides.
+            let cost =
+                |edge: &Edge| (edge.to.clone(), (-100.0 * (edge.weight * MAX_SHARE).ln()) as u32);
+            program.edges(node).iter().filter(is_followed).map(cost).collect()
+        });
+        let is_storage = |node: &&Node| matches!(node, Node::Boundary(owner, name) if naming::is_storage(owner.as_deref(), name));
+        let Some(end) = reached.keys().filter(is_storage).min_by_key(|node| reached[*node].cost)
+        else {
+            break;
+        };
+        let path: Vec<Node> = path_to(&reached, end).into_iter().cloned().collect();
+        // The last call may be shared: most programs have one function that reads a file.
+        avoided.extend(
+            path.iter().take(path.len().saturating_sub(2)).skip(path.len() / 2 + 1).cloned(),
+        );
+        paths.push(path);
+    }
+    paths
 }
 
 /// Returns each callee once, in order, with the largest weight of its edges.
@@ -166,7 +236,12 @@ fn count_collapsed(program: &Program<'_>, selection: &Selection) -> Collapsed {
         }
     }
     let mut collapsed = Collapsed::default();
-    reasons.into_values().for_each(|reason| collapsed.add(reason));
+    for (node, reason) in reasons {
+        match (node, reason) {
+            (Node::Gap(..), None) => collapsed.unresolved += 1,
+            _ => collapsed.add(reason),
+        }
+    }
     collapsed
 }
 
@@ -180,7 +255,7 @@ pub(super) fn paths(
 ) -> Option<Selection> {
     let nodes =
         |functions: &[usize]| functions.iter().copied().map(Node::Function).collect::<Vec<_>>();
-    let is_target = |node: &Node| matches!(node.displayed_as(), Node::Function(function) if targets.contains(&function));
+    let is_target = |node: &Node| node.is_one_of(targets);
     let forward = dijkstra(&nodes(roots), |node| {
         if is_target(node) { Vec::new() } else { successors(program, node) }
     });
@@ -222,7 +297,7 @@ pub(super) fn callers(
         (0..program.model.graph.functions.len()).map(Node::Function).collect();
     let all = dijkstra(&functions, |node| successors(program, node));
     let before = predecessors(program, all.keys());
-    let is_target = |node: &&Node| matches!(node.displayed_as(), Node::Function(function) if targets.contains(&function));
+    let is_target = |node: &&Node| node.is_one_of(targets);
     let ends: Vec<Node> = all.keys().filter(is_target).cloned().collect();
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut nearest: Vec<(u32, &Node)> =
@@ -242,66 +317,4 @@ pub(super) fn callers(
     let all_callers: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
     selection.collapsed.others = all_callers.len() - selection.displayed.len();
     selection
-}
-
-/// Returns the nodes that `node` leads to, with the cost of each edge.
-fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
-    let cost = |edge: &Edge| match (edge.noise, edge.kind) {
-        (Some(Noise::Hidden), _) => None,
-        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => Some(NOISE_COST),
-        (_, Relation::Receive | Relation::ByName) => Some(INFERRED_COST),
-        _ => Some(CALL_COST),
-    };
-    program.edges(node).iter().filter_map(|edge| Some((edge.to.clone(), cost(edge)?))).collect()
-}
-
-/// Returns the reversed edges of `nodes`.
-fn predecessors<'n>(
-    program: &Program<'_>,
-    nodes: impl Iterator<Item = &'n Node>,
-) -> HashMap<Node, Vec<(Node, u32)>> {
-    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
-    for node in nodes {
-        for (next, cost) in successors(program, node) {
-            before.entry(next).or_default().push((node.clone(), cost));
-        }
-    }
-    before
-}
-
-/// The cheapest path to a node.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Reached {
-    cost: u32,
-    depth: usize,
-    previous: Option<Node>,
-}
-
-fn dijkstra(starts: &[Node], next: impl Fn(&Node) -> Vec<(Node, u32)>) -> BTreeMap<Node, Reached> {
-    let start =
-        |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
-    let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();
-    let mut reached = BTreeMap::new();
-    while let Some(Reverse((found, node))) = queue.pop() {
-        if reached.contains_key(&node) {
-            continue;
-        }
-        for (to, cost) in next(&node).into_iter().filter(|(to, _)| !reached.contains_key(to)) {
-            let previous = Some(node.clone());
-            queue.push(Reverse((
-                Reached { cost: found.cost + cost, depth: found.depth + 1, previous },
-                to,
-            )));
-        }
-        reached.insert(node, found);
-    }
-    reached
-}
-
-/// Returns the path from a start of the search to `node`.
-fn path_to<'r>(reached: &'r BTreeMap<Node, Reached>, node: &'r Node) -> Vec<&'r Node> {
-    let mut path: Vec<&Node> =
-        std::iter::successors(Some(node), |node| reached[*node].previous.as_ref()).collect();
-    path.reverse();
-    path
 }

@@ -3,7 +3,7 @@
 use super::*;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
 use crate::layout::{CallTree, Layout as _, layout_violations};
-use crate::{DrawOptions, Format, draw, sized};
+use crate::{DrawOptions, Format, draw, fitted_font_size, sized};
 
 const BAKERY: &str = r#"
 use std::sync::mpsc::{Receiver, Sender};
@@ -152,7 +152,16 @@ fn branches_are_clusters_and_structs_are_records() {
     assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
     assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
     let fields = ["weight: u32", "toppings: Vec<(String, u8)>"].map(str::to_owned).to_vec();
-    assert_eq!(node(&graph, "Order").kind, NodeKind::Struct { fields });
+    assert_eq!(node(&graph, "Order").kind, NodeKind::Struct { fields: Vec::new() });
+    assert_eq!(
+        node(&graph, "Job::Bake").kind,
+        NodeKind::Struct { fields: vec!["Order".to_owned()] }
+    );
+    let full = CallFlowOptions { notes: Notes::Full, ..options("Shop::take", "") };
+    assert_eq!(
+        node(&model(BAKERY).call_flow(&full).unwrap().graph, "Order").kind,
+        NodeKind::Struct { fields }
+    );
 }
 
 #[test]
@@ -189,6 +198,11 @@ fn a_path_crosses_a_channel_into_the_matching_arm_only() {
     let other_arm = model(BAKERY).call_flow(&options("Shop::take", "scrub"));
     assert!(matches!(other_arm, Err(CallFlowError::NoPath { .. })));
     assert!(names(&chart(BAKERY, "", "brown")).contains(&"Shop::take"));
+}
+
+#[test]
+fn a_trait_method_as_target_stands_for_its_implementations() {
+    assert!(names(&chart(BAKERY, "Shop::take", "Till::charge")).contains(&"Register::charge"));
 }
 
 #[test]
@@ -329,4 +343,170 @@ fn shortened_conditions_keep_their_meaning() {
         titles,
         ["else, open", "else, !open", "else, !(!a || b)", "else, no match: Some(x) = y"]
     );
+}
+
+fn titles(graph: &FlowGraph) -> Vec<&str> {
+    graph.nodes().map(|(_, node)| node.title.as_str()).collect()
+}
+
+/// Returns the edges as `tail -> head`, with any label after a colon.
+fn edges(graph: &FlowGraph) -> Vec<String> {
+    let describe = |(_, from, to, edge): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
+        let label = if edge.words.is_empty() {
+            String::new()
+        } else {
+            format!(": {}", edge.words.join(" "))
+        };
+        format!("{} -> {}{label}", graph.node(from).title, graph.node(to).title)
+    };
+    graph.edges().map(describe).collect()
+}
+
+#[test]
+fn the_type_argument_selects_an_impl_and_names_a_root() {
+    let source = "
+        struct Cold; struct Hot; struct Oven<S>(S);
+        impl Oven<Cold> { fn heat(self) -> Oven<Hot> { Oven(Hot) } fn open(self) { sweep(); self.heat().open() } }
+        impl Oven<Hot> { fn open(self) { vent() } }
+        fn any() { outside::make(Cold).open() }
+        fn sweep() {} fn vent() {}";
+    let cold = edges(&chart(source, "Oven<Cold>::open", ""));
+    assert!(cold.contains(&"Oven<Cold>::open -> Oven<Hot>::open".to_owned()), "{cold:?}");
+    assert_eq!(titles(&chart(source, "Oven::<Hot>::open", "")), ["Oven<Hot>::open", "vent"]);
+    assert!(titles(&chart(source, "any", "")).contains(&".open ?"));
+}
+
+#[test]
+fn cfg_alternatives_are_all_drawn_with_the_default_first() {
+    let source = r#"
+        #[cfg(windows)] mod iocp { pub fn wait() { helper() } fn helper() {} }
+        #[cfg(unix)] mod epoll { pub fn wait() { helper() } fn helper() {} }
+        #[cfg(windows)] use iocp::wait;
+        #[cfg(unix)] use epoll::wait;
+        fn run() { wait(); #[cfg(feature = "audit")] audit(); #[cfg(test)] check(); }
+        #[cfg(windows)] fn service() { wait() }
+        fn audit() {} fn check() {}"#;
+    let expected = [
+        "run -> epoll::wait: cfg(unix)",
+        "epoll::wait -> epoll::helper",
+        "run -> iocp::wait: cfg(windows)",
+        "iocp::wait -> iocp::helper",
+        "run -> audit: cfg(feature = \"audit\")",
+    ];
+    assert_eq!(edges(&chart(source, "run", "")), expected);
+    assert_eq!(titles(&chart(source, "service", "")), ["service", "wait", "helper"]);
+}
+
+#[test]
+fn pointers_futures_and_macro_impls_are_followed() {
+    let source = "
+        trait Flour { fn sift(&self); }
+        impl<T: Flour> Flour for Box<T> { fn sift(&self) { (**self).sift() } }
+        struct Rye; struct Oat;
+        macro_rules! flours { ($($t:ty => $f:ident),*) => { $(impl Flour for $t { fn sift(&self) { $f() } })* } }
+        flours!(Rye => coarse, Oat => fine);
+        struct Rising;
+        impl Future for Rising { type Output = Box<Rye>; fn poll(self: Pin<&mut Self>, cx: &mut Context) -> Poll<Box<Rye>> { ferment() } }
+        async fn knead() { Rising.await.sift() }
+        fn coarse() {} fn fine() {} fn ferment() {}";
+    assert_eq!(
+        titles(&chart(source, "knead", "")),
+        ["knead", "Rising::poll", "ferment", "Rye::sift", "coarse"]
+    );
+}
+
+#[test]
+fn a_tuple_reaches_its_arm_of_select() {
+    let source = "
+        enum Ask { Price, Stock }
+        fn ask(to: Sender<(Ask, Sender<u8>)>, ask: Ask, reply: Sender<u8>) { to.send((ask, reply)); }
+        impl Ask { fn serve(self) {} }
+        async fn counter(mut asks: Receiver<(Ask, Sender<u8>)>) {
+            tokio::select! { biased; Some((ask, _)) = asks.recv(), if true => { ask.serve() } else => close(), }
+        }
+        fn close() {}";
+    let graph = chart(source, "ask", "Ask::serve");
+    assert_eq!(names(&graph), ["ask", "Ask", "counter", "Ask::serve"]);
+    assert_eq!(frames(&chart(source, "counter", ""), "close"), ["else =>"]);
+}
+
+#[test]
+fn no_path_is_claimed_only_without_a_gap_that_could_lead_there() {
+    let model = model(
+        "struct A; struct B;
+         impl A { fn go(&self) { behind() } } impl B { fn go(&self) {} }
+         fn start() { let found = outside::find(A); found.go() }
+         fn behind() {} fn apart() {}",
+    );
+    let Err(CallFlowError::UnresolvedPath { gaps, .. }) =
+        model.call_flow(&options("start", "behind"))
+    else {
+        panic!("`found.go` could lead there")
+    };
+    assert!(
+        gaps.len() == 1
+            && gaps[0].starts_with("`found.go` in start (")
+            && gaps[0].ends_with("lib.rs:3)"),
+        "{gaps:?}"
+    );
+    assert!(matches!(
+        model.call_flow(&options("start", "apart")),
+        Err(CallFlowError::NoPath { .. })
+    ));
+}
+
+#[test]
+fn a_closure_is_drawn_where_it_runs() {
+    let source = "
+        fn bake() { with_oven(|| brown()) }
+        fn with_oven(body: impl Fn()) { heat(); body(); cool() }
+        fn heat() {} fn brown() {} fn cool() {}";
+    let expected = [
+        "bake -> with_oven",
+        "with_oven -> heat",
+        "with_oven -> brown: closure",
+        "with_oven -> cool",
+    ];
+    assert_eq!(edges(&chart(source, "bake", "")), expected);
+}
+
+#[test]
+fn a_shared_callee_has_its_condition_on_the_edge() {
+    let graph = chart("fn a(x: bool) { if x { c() } b() } fn b() { c() } fn c() {}", "a", "");
+    assert_eq!(edges(&graph), ["a -> c: if x", "a -> b", "b -> c"]);
+    assert!(frames(&graph, "c").is_empty());
+}
+
+#[test]
+fn wrappers_collapse_unless_expanded() {
+    let model = model("fn a() { mix() } fn mix() { mix_at(1) } fn mix_at(speed: u8) {}");
+    let graph = model.call_flow(&options("a", "")).unwrap().graph;
+    assert_eq!(names(&graph), ["a", "mix_at"]);
+    assert_eq!(node(&graph, "mix_at").note.as_deref(), Some("via mix"));
+    let expanded = CallFlowOptions { expand: vec!["wrappers".to_owned()], ..options("a", "") };
+    assert_eq!(names(&model.call_flow(&expanded).unwrap().graph), ["a", "mix", "mix_at"]);
+}
+
+#[test]
+fn deep_io_outranks_near_computation_and_the_chart_stays_legible() {
+    let estimate = |at| {
+        format!("fn size{at}(x: u8) -> u8 {{ size{}(x) + size{}(x) }}\n", 2 * at + 1, 2 * at + 2)
+    };
+    let layer = |at| {
+        format!(
+            "/// Layer number {at} of many.\nfn layer_{at}x(x: u8) {{ layer_{}x(x) }}\n",
+            at + 1
+        )
+    };
+    let source: String = (0..60).map(estimate).chain((0..9).map(layer)).collect();
+    let model = model(&format!(
+        "{source} fn layer_9x(x: u8) {{ std::fs::write(x) }} fn put(x: u8) {{ size0(x); layer_0x(x) }}"
+    ));
+    let options = CallFlowOptions { max_nodes: 100, ..options("put", "") };
+    let graph = model
+        .call_flow_within(&options, |graph| fitted_font_size(graph).unwrap() >= 11.9)
+        .unwrap()
+        .graph;
+    assert!(names(&graph).contains(&"fs::write") && graph.node_count() < 72, "{:?}", names(&graph));
+    assert!(fitted_font_size(&graph).unwrap() >= 11.9);
 }

@@ -31,7 +31,7 @@ use symbols::SymbolMap;
 /// Counts of the corrections made with an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CorrectionCounts {
-    /// Source functions in files that the index covers.
+    /// Source functions in files that the index covers, without those that only a macro declares.
     pub functions: usize,
     /// Those that the index has at the same line; fewer if the index is stale.
     pub known: usize,

@@ -37,8 +37,9 @@ impl<'a> SymbolMap<'a> {
             {
                 at_line.entry(occurrence.start.0 + 1).or_default().push(occurrence);
             }
+            let text = std::fs::read_to_string(&file).unwrap_or_default();
+            let lines: Vec<&str> = text.lines().collect();
             for number in in_file.get(file.as_str()).into_iter().flatten() {
-                symbols.functions += 1;
                 let function = &graph.functions[*number];
                 let name = short_name(&function.name);
                 let defined = at_line.get_mut(&function.line).and_then(|all| {
@@ -47,6 +48,8 @@ impl<'a> SymbolMap<'a> {
                         all.iter().position(|occurrence| index.names[occurrence.symbol] == name)?;
                     Some(all.remove(at))
                 });
+                symbols.functions +=
+                    usize::from(defined.is_some() || !is_generated(&lines, function.line, name));
                 if let Some(defined) = defined {
                     symbols.known += 1;
                     symbols.by_symbol.insert(defined.symbol, *number);
@@ -80,6 +83,23 @@ impl<'a> SymbolMap<'a> {
         };
         (0..graph.functions.len()).filter(is_implementation).collect()
     }
+}
+
+/// Whether a macro declares the function `name` on `line`, so that an index need not define it there:
+/// the line is an invocation, or is indented below a `macro_rules!`.
+fn is_generated(lines: &[&str], line: u32, name: &str) -> bool {
+    let Some((own, above)) = lines.get(..line as usize).and_then(<[&str]>::split_last) else {
+        return false;
+    };
+    let mut limit = usize::MAX;
+    let mut enclosing = std::iter::once(own).chain(above.iter().rev()).filter(|text| {
+        let indent = text.len() - text.trim_start().len();
+        let is_outer = indent < limit && !text.trim().is_empty();
+        limit = if is_outer { indent } else { limit };
+        is_outer
+    });
+    !(own.contains("fn ") && own.contains(name))
+        || enclosing.any(|text| text.contains("macro_rules!"))
 }
 
 /// `total` of `Cart::total`.

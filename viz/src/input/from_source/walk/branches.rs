@@ -83,18 +83,24 @@ impl Walker<'_, '_> {
                 ..Block::default()
             };
             let (_, ty) = self.in_block(block, |walker| {
-                walker.scoped(|walker| {
-                    let mentions = walker.collected.mentions.len();
-                    walker.bind(&arm.pat, &value);
-                    let (block, variants) =
-                        (walker.recorder.block, walker.variants_since(mentions));
-                    walker.recorder.outline.blocks[block].variants = variants;
-                    walker.expr(&arm.body)
+                walker.under_conditions(&arm.attrs, |walker| {
+                    walker.scoped(|walker| {
+                        walker.bind_arm(&arm.pat, &value);
+                        walker.expr(&arm.body)
+                    })
                 })
             });
             result = branch_type(result, Some(ty));
         }
         result
+    }
+
+    /// Binds the pattern of the arm whose block is open, and records the variants that it matches.
+    pub(super) fn bind_arm(&mut self, pattern: &Pat, value: &Ty) {
+        let mentions = self.collected.mentions.len();
+        self.bind(pattern, value);
+        let (block, variants) = (self.recorder.block, self.variants_since(mentions));
+        self.recorder.outline.blocks[block].variants = variants;
     }
 
     /// Walks an expression that decides a branch.

@@ -1,15 +1,14 @@
-//! Resolves the callee and infers the return type of each call.
+//! Resolves the callee and infers the return type of a call by path.
 
-use syn::{Expr, ExprCall, ExprMethodCall, GenericArgument};
+use syn::{Expr, ExprCall};
 
 use super::path::PathTarget;
 use super::pattern::merge_types;
 use super::record::CallRole;
-use super::{CallInfo, Walker, line, path_line};
+use super::{CallInfo, Walker, path_span};
 use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::lookup::MethodResolution;
 use crate::input::from_source::outline::StepKind;
-use crate::input::from_source::std_names::is_std;
 use crate::input::from_source::std_types;
 use crate::input::from_source::tables::{Owner, ReceiverKey};
 use crate::input::from_source::ty::{Substitutions, Ty, unify};
@@ -17,23 +16,54 @@ use crate::input::from_source::{CallKind, UnresolvedReason};
 
 type Args = syn::punctuated::Punctuated<Expr, syn::Token![,]>;
 
+/// Returns the result of an external function that has explicit type arguments, as in
+/// `downcast_ref::<T>()`: it probably holds a value of these types.
+pub(super) fn with_written_types(found: Ty, function: &str, written: Vec<Ty>) -> Ty {
+    if written.iter().all(Ty::is_opaque) || !(found.is_unknown() || found.is_opaque()) {
+        return found;
+    }
+    let end = |name: &str| Ty::Foreign(name.into(), written[..1].into());
+    match function {
+        "channel" | "sync_channel" | "unbounded_channel" | "bounded" | "unbounded" => {
+            Ty::Tuple([end("Sender"), end("Receiver")].into())
+        }
+        "get" | "get_mut" | "remove" | "downcast_ref" | "downcast_mut" => end("Option"),
+        "size_of" | "align_of" | "type_name" | "of" | "is" => found,
+        _ => Ty::Unknown,
+    }
+}
+
 impl Walker<'_, '_> {
     /// `f(..)`, `Type::f(..)`, `(self.f)(..)`.
     pub(super) fn call(&mut self, call: &ExprCall) -> Ty {
         let mut callee = &*call.func;
-        while let Expr::Paren(inner) = callee {
-            callee = &inner.expr;
+        while let Expr::Paren(syn::ExprParen { expr, .. })
+        | Expr::Group(syn::ExprGroup { expr, .. }) = callee
+        {
+            callee = expr;
         }
         let Expr::Path(path) = callee else {
-            let at = CallInfo { line: line(call.paren_token.span.open()), kind: CallKind::Direct };
+            let at = self.call_info(call.paren_token.span.open(), CallKind::Direct);
             let ty = self.expr(callee);
             self.arguments(&call.args, &self.inputs_of(&ty));
             self.call_step(StepKind::Invoke, at.line);
-            return self.value_call(&ty, "a value", at);
+            return match callee {
+                Expr::Field(syn::ExprField { member: syn::Member::Named(field), .. }) => {
+                    self.value_call(&ty, &ident_text(field), at)
+                }
+                _ => self.value_call(&ty, "a value", at),
+            };
         };
-        let at = CallInfo { line: path_line(&path.path), kind: CallKind::Direct };
+        let at = self.call_info(path_span(&path.path), CallKind::Direct);
         self.announce_call(&path.path);
         let uses = self.recorder.parameter_uses;
+        // The type arguments of a segment, counted from the last one.
+        let written = |walker: &Self, back: usize| {
+            let segment = path.path.segments.iter().nth_back(back);
+            segment
+                .map(|segment| walker.tables.arguments(&segment.arguments, walker.scope(), 0))
+                .unwrap_or_default()
+        };
         match self.resolve_path(path) {
             PathTarget::Variable(ty) => {
                 let name = path.path.get_ident().map(|ident| ident.to_string()).unwrap_or_default();
@@ -49,9 +79,11 @@ impl Walker<'_, '_> {
                 let inputs = self.tables.functions[index].inputs.clone();
                 let args = self.arguments(&call.args, &inputs);
                 self.record_call(index, at, None, false);
-                self.return_type(index, None, &args)
+                self.return_type_with(index, None, &args, &written(self, 0))
             }
-            PathTarget::Member(ty, name) => self.member_call(&ty, &name, &call.args, at),
+            PathTarget::Member(ty, name) => {
+                self.member_call(&ty, &name, &call.args, &written(self, 0), at)
+            }
             PathTarget::TraitMember(owner, name) => match self.tables.trait_method(owner, &name) {
                 Some(declared) => {
                     let args = self.arguments(&call.args, &[]);
@@ -107,12 +139,23 @@ impl Walker<'_, '_> {
                 self.value_call(&ty, "a constant", at)
             }
             PathTarget::External(qualifier, name) => {
-                self.external_call(qualifier.as_deref(), &name, &call.args, at)
+                let found = self.external_call(qualifier.as_deref(), &name, &call.args, at);
+                match (qualifier, written(self, 1), written(self, 0)) {
+                    (Some(owner), types, _)
+                        if !types.is_empty() && (found.is_named(&owner) || name == "new") =>
+                    {
+                        Ty::Foreign(owner.into(), types.into())
+                    }
+                    (_, _, types) => with_written_types(found, &name, types),
+                }
             }
             PathTarget::Unresolved => {
                 self.arguments(&call.args, &[]);
                 let names = crate::input::from_source::lower::segments(&path.path);
                 self.record_unresolved(names.join("::"), at.line, UnresolvedReason::Path);
+                let mut names = names.into_iter().rev();
+                let (name, owner) = (names.next().unwrap_or_default(), names.next());
+                self.boundary_step(owner, &name, at.line, true);
                 Ty::Unknown
             }
         }
@@ -159,7 +202,14 @@ impl Walker<'_, '_> {
     }
 
     /// `Type::f(..)`.
-    fn member_call(&mut self, ty: &Ty, name: &str, args: &Args, at: CallInfo) -> Ty {
+    fn member_call(
+        &mut self,
+        ty: &Ty,
+        name: &str,
+        args: &Args,
+        written: &[Ty],
+        at: CallInfo,
+    ) -> Ty {
         let ty = &self.tables.normalize(ty);
         match self.tables.method(self.module, ty, name) {
             MethodResolution::Function(index, _) => {
@@ -167,14 +217,40 @@ impl Walker<'_, '_> {
                 let inputs = self.inputs_with_self(index, &known);
                 let args = self.arguments(args, &inputs);
                 // The argument decides between `From<A>` and `From<B>`.
-                let index = self.select_overload(index, name, &args);
+                let index = self.select_overload(index, ty, name, &args);
                 self.record_call(index, at, None, false);
-                self.return_type(index, Some(ty), &args)
+                self.return_type_with(index, Some(ty), &args, written)
             }
             MethodResolution::Trait(declared, _) => {
                 let args = self.arguments(args, &[]);
                 self.record_trait_call(declared, at);
                 self.return_type(declared, Some(ty), &args)
+            }
+            MethodResolution::Unknown if matches!(ty, Ty::Local(..)) => {
+                let args = self.arguments(args, &[]);
+                // The arguments may decide what the type's arguments do not.
+                let Ty::Local(local, _) = ty else { return Ty::Unknown };
+                let named = self
+                    .tables
+                    .methods
+                    .get(&ReceiverKey::Local(*local))
+                    .and_then(|methods| methods.get(name));
+                let named = named.map_or(&[][..], Vec::as_slice);
+                let fitting: Vec<usize> = named
+                    .iter()
+                    .copied()
+                    .filter(|index| self.accepts_arguments(*index, ty, &args))
+                    .collect();
+                if let [index] = fitting[..] {
+                    self.record_call(index, at, None, false);
+                    return self.return_type_with(index, Some(ty), &args, written);
+                }
+                let candidates = named.len();
+                let owner = self.owner_name(ty);
+                let text = format!("{}::{name}", owner.as_deref().unwrap_or_default());
+                self.record_unresolved(text, at.line, UnresolvedReason::Receiver { candidates });
+                self.boundary_step(owner, name, at.line, true);
+                Ty::Unknown
             }
             MethodResolution::External(_) | MethodResolution::Unknown => {
                 let args = self.arguments(args, &[]);
@@ -206,33 +282,52 @@ impl Walker<'_, '_> {
 
     /// Selects, among several impls of one trait for one type, the function that accepts these
     /// arguments.
-    fn select_overload(&self, index: usize, name: &str, args: &[Ty]) -> usize {
+    pub(super) fn select_overload(
+        &self,
+        index: usize,
+        receiver: &Ty,
+        name: &str,
+        args: &[Ty],
+    ) -> usize {
         let Owner::Impl(owner) = self.tables.functions[index].owner else { return index };
+        let of_trait = |function: usize| &self.tables.public_functions[function].of_trait;
         let key = match &self.tables.impls[owner].self_ty {
+            _ if of_trait(index).is_none() => return index,
             Ty::Local(index, _) => ReceiverKey::Local(*index),
             Ty::Foreign(name, _) => ReceiverKey::Foreign(name.clone()),
             _ => return index,
         };
         let all = self.tables.methods.get(&key).and_then(|methods| methods.get(name));
         let Some(all) = all.filter(|all| all.len() > 1) else { return index };
-        let fits = |function: &&usize| {
-            let def = &self.tables.functions[**function];
-            let actual = if def.has_self { args.get(1..).unwrap_or(&[]) } else { args };
-            def.inputs.len() == actual.len()
-                && def.inputs.iter().zip(actual).all(|(expected, actual)| {
-                    let (expected, actual) =
-                        (self.unwrap_wrappers(expected), self.unwrap_wrappers(actual));
-                    match (&expected, &actual) {
-                        (Ty::Local(a, _), Ty::Local(b, _)) => a == b,
-                        (Ty::Foreign(a, _), Ty::Foreign(b, _)) => a == b,
-                        (Ty::Local(..), Ty::Foreign(..)) | (Ty::Foreign(..), Ty::Local(..)) => {
-                            false
-                        }
-                        _ => true,
-                    }
-                })
+        let fits = |function: &usize| {
+            of_trait(*function) == of_trait(index)
+                && self.accepts_arguments(*function, receiver, args)
         };
-        all.iter().find(fits).copied().unwrap_or(index)
+        all.iter().copied().find(fits).unwrap_or(index)
+    }
+
+    /// Whether a function of the type `receiver` may be called with `args`, which start with `self`.
+    fn accepts_arguments(&self, function: usize, receiver: &Ty, args: &[Ty]) -> bool {
+        let def = &self.tables.functions[function];
+        let actual = if def.has_self { args.get(1..).unwrap_or(&[]) } else { args };
+        let matches = |(expected, actual): (&Ty, &Ty)| {
+            self.tables.may_match(&self.unwrap_wrappers(expected), &self.unwrap_wrappers(actual), 0)
+        };
+        self.tables.accepts_receiver(function, receiver)
+            && def.inputs.len() == actual.len()
+            && def.inputs.iter().zip(actual).all(matches)
+    }
+
+    /// Whether a function that was found for an external type is what `Type::function` means. One from
+    /// a blanket impl is more likely the type's own, and so is a call of the enclosing function.
+    fn is_own_extension(&self, found: &MethodResolution, owner: &str) -> bool {
+        let MethodResolution::Function(index, _) = found else { return false };
+        let is_for_owner = |at: &usize| self.tables.impls[*at].self_ty.is_named(owner);
+        match self.tables.functions[*index].owner {
+            Owner::Impl(at) => *index != self.function && is_for_owner(&at),
+            Owner::Trait(at) => self.tables.traits[at].impls.iter().any(is_for_owner),
+            Owner::Module => false,
+        }
     }
 
     /// Handles a call of an external function.
@@ -247,11 +342,12 @@ impl Walker<'_, '_> {
             let ty = Ty::Foreign(qualifier.into(), std::rc::Rc::new([]));
             if let found @ (MethodResolution::Function(..) | MethodResolution::Trait(..)) =
                 self.tables.method(self.module, &ty, name)
+                && self.is_own_extension(&found, qualifier)
             {
                 let args = self.arguments(args, &[]);
                 let index = match found {
                     MethodResolution::Function(index, _) => {
-                        let index = self.select_overload(index, name, &args);
+                        let index = self.select_overload(index, &ty, name, &args);
                         self.record_call(index, at, None, false);
                         index
                     }
@@ -268,7 +364,18 @@ impl Walker<'_, '_> {
         }
         let args = self.arguments(args, &[]);
         let first = || args.first().cloned().unwrap_or(Ty::Unknown);
+        // `Trait::method(value)`, where the source implements another crate's trait.
+        if let MethodResolution::Function(index, owner) =
+            self.tables.method(self.module, &first(), name)
+            && self.tables.functions[index].has_self
+            && qualifier.is_some()
+            && self.tables.public_functions[index].of_trait.as_deref() == qualifier
+        {
+            self.record_call(index, at, None, false);
+            return self.return_type(index, Some(&owner), &args);
+        }
         match (qualifier, name) {
+            (_, "Ready") => return Ty::foreign("Poll", [first()]),
             (_, "Some") => return Ty::option(first()),
             (_, "Ok") => return Ty::foreign("Result", [first(), Ty::Unknown]),
             (_, "Err") => return Ty::foreign("Result", [Ty::Unknown, first()]),
@@ -286,6 +393,10 @@ impl Walker<'_, '_> {
             (_, "successors" | "once" | "repeat" | "repeat_n") => match name {
                 "successors" => Ty::iterator(first().argument(0)),
                 _ => Ty::iterator(first()),
+            },
+            (_, "poll_fn") => match first() {
+                Ty::Function(signature) => Ty::foreign("Future", [signature.output.argument(0)]),
+                _ => Ty::Unknown,
             },
             (_, "zip") => {
                 let second = args.get(1).cloned().unwrap_or(Ty::Unknown);
@@ -308,155 +419,17 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// `x.f(..)`.
-    pub(super) fn method_call(&mut self, call: &ExprMethodCall) -> Ty {
-        let (slots, pending) = (self.recorder.outline.slots.len(), self.recorder.closures.len());
-        let receiver = self.expr(&call.receiver);
-        self.recorder.closures.truncate(pending);
-        let receiver = self.tables.normalize(&receiver);
-        let name = ident_text(&call.method);
-        let at = CallInfo { line: line(call.method.span()), kind: CallKind::Method };
-        self.announce_method(call, &name, &receiver, slots);
-        match self.tables.method(self.module, &receiver, &name) {
-            MethodResolution::Function(index, owner) => {
-                let known = self.receiver_substitutions(index, &owner);
-                let inputs: Vec<Ty> = {
-                    let def = &self.tables.functions[index];
-                    def.inputs.iter().map(|ty| ty.substitute(&known)).collect()
-                };
-                let args = self.arguments(&call.args, &inputs);
-                let mut all = vec![owner.clone()];
-                all.extend(args);
-                let index = self.select_overload(index, &name, &all);
-                // An unknown wrapper holds a value with such a method.
-                let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
-                self.record_call(index, at, None, is_by_name);
-                self.return_type(index, Some(&owner), &all)
-            }
-            MethodResolution::Trait(declared, owner) => {
-                let inputs = self.tables.functions[declared].inputs.clone();
-                let mut all = vec![owner.clone()];
-                all.extend(self.arguments(&call.args, &inputs));
-                self.record_trait_call(declared, at);
-                self.return_type(declared, Some(&owner), &all)
-            }
-            MethodResolution::External(_) => self.external_method(call, &receiver, &name),
-            MethodResolution::Unknown => self.method_on_unknown_receiver(call, &name, at),
-        }
-    }
-
-    fn external_method(&mut self, call: &ExprMethodCall, receiver: &Ty, name: &str) -> Ty {
-        let outer = self.as_external(receiver);
-        let args =
-            self.arguments_with(&call.args, |at| std_types::closure_inputs(&outer, name, at));
-        self.record_external(name, line(call.method.span()));
-        self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
-        // Infer a list's element type from what is inserted.
-        if let Expr::Path(path) = &*call.receiver
-            && let Some(variable) = path.path.get_ident()
-            && matches!(name, "push" | "push_back" | "push_front" | "insert" | "extend")
-        {
-            let filled = match name {
-                "extend" => args.iter().map(std_types::item_type).collect(),
-                _ => args.clone(),
-            };
-            if let Ty::Foreign(outer, known) = receiver
-                && known.len() == filled.len()
-            {
-                let inferred = Ty::Foreign(outer.clone(), filled.into());
-                self.refine_variable(&ident_text(variable), &inferred);
-            }
-        }
-        let found = std_types::method_result(&outer, name, &args);
-        let turbofish = call.turbofish.as_ref().and_then(|generics| generics.args.first());
-        match turbofish {
-            Some(GenericArgument::Type(ty)) => {
-                let written = self.tables.lower(ty, self.scope());
-                match name {
-                    "parse" => Ty::foreign("Result", [written, Ty::Unknown]),
-                    "collect" | "into" | "sum" | "product" => merge_types(&written, &found),
-                    _ => found,
-                }
-            }
-            _ => found,
-        }
-    }
-
-    /// Resolves a method on a receiver of unknown type, which succeeds only if the name is unique.
-    fn method_on_unknown_receiver(
-        &mut self,
-        call: &ExprMethodCall,
-        name: &str,
-        at: CallInfo,
-    ) -> Ty {
-        let args = self.arguments(&call.args, &[]);
-        let count = call.args.len();
-        let tables = self.tables;
-        let candidates: Vec<usize> = tables
-            .by_name
-            .get(name)
-            .into_iter()
-            .flatten()
-            .copied()
-            .filter(|index| tables.functions[*index].inputs.len() == count)
-            .collect();
-        if candidates.is_empty() {
-            self.record_external(name, at.line);
-            self.boundary_step(None, name, at.line, false);
-            let unknown = std_types::method_result(&Ty::Unknown, name, &args);
-            return unknown;
-        }
-        if is_std(name) {
-            self.record_unresolved(format!(".{name}()"), at.line, UnresolvedReason::StdName);
-            self.boundary_step(None, name, at.line, true);
-            return Ty::Unknown;
-        }
-        // Implementations of one trait method count as one function.
-        let declared: Vec<Option<usize>> =
-            candidates.iter().map(|index| self.declaration(*index, name)).collect();
-        if let Some(Some(first)) = declared.first()
-            && declared.iter().all(|other| *other == Some(*first))
-        {
-            for to in tables.implementations(*first) {
-                self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(*first), true);
-            }
-            return self.return_type(*first, None, &args);
-        }
-        match candidates.as_slice() {
-            [only] => {
-                self.record_call(*only, at, None, true);
-                let mut all = vec![Ty::Unknown];
-                all.extend(args);
-                self.return_type(*only, None, &all)
-            }
-            several => {
-                let reason = UnresolvedReason::Receiver { candidates: several.len() };
-                self.record_unresolved(format!(".{name}()"), at.line, reason);
-                self.boundary_step(None, name, at.line, true);
-                Ty::Unknown
-            }
-        }
-    }
-
-    /// The declaration of a method that a trait of the source has.
-    fn declaration(&self, index: usize, name: &str) -> Option<usize> {
-        match self.tables.functions[index].owner {
-            Owner::Trait(_) => Some(index),
-            Owner::Impl(owner) => {
-                let owner = self.tables.impls[owner].of_trait?;
-                self.tables.trait_method(owner, name)
-            }
-            Owner::Module => None,
-        }
-    }
-
     /// Infers argument types; `expected` supplies the parameter types of closures.
     pub(super) fn arguments(&mut self, args: &Args, expected: &[Ty]) -> Vec<Ty> {
         let inputs: Vec<Vec<Ty>> = expected.iter().map(|ty| self.inputs_of(ty)).collect();
         self.arguments_with(args, |at| inputs.get(at).cloned().unwrap_or_default())
     }
 
-    fn arguments_with(&mut self, args: &Args, inputs: impl Fn(usize) -> Vec<Ty>) -> Vec<Ty> {
+    pub(super) fn arguments_with(
+        &mut self,
+        args: &Args,
+        inputs: impl Fn(usize) -> Vec<Ty>,
+    ) -> Vec<Ty> {
         self.with_call_site(|walker| {
             let argument = |(at, arg): (usize, &Expr)| match arg {
                 Expr::Closure(closure) => walker.closure(closure, &inputs(at)),
@@ -483,10 +456,30 @@ impl Walker<'_, '_> {
 
     /// Infers a function's return type from its receiver and arguments; the arguments start with
     /// `self`.
-    fn return_type(&self, index: usize, receiver: Option<&Ty>, args: &[Ty]) -> Ty {
+    pub(super) fn return_type(&self, index: usize, receiver: Option<&Ty>, args: &[Ty]) -> Ty {
+        self.return_type_with(index, receiver, args, &[])
+    }
+
+    /// As [`Self::return_type`], with the type arguments that the call has `written`.
+    pub(super) fn return_type_with(
+        &self,
+        index: usize,
+        receiver: Option<&Ty>,
+        args: &[Ty],
+        written: &[Ty],
+    ) -> Ty {
         let def = &self.tables.functions[index];
         let mut known =
             receiver.map(|ty| self.receiver_substitutions(index, ty)).unwrap_or_default();
+        let own = def
+            .generics
+            .iter()
+            .skip(def.generics.len() - def.signature.generics.type_params().count());
+        known.extend(
+            own.zip(written)
+                .filter(|(_, ty)| !ty.is_unknown())
+                .map(|((_, param), ty)| (*param, ty.clone())),
+        );
         let actual = if def.has_self { args.get(1..).unwrap_or(&[]) } else { args };
         for (expected, actual) in def.inputs.iter().zip(actual) {
             unify(expected, actual, &mut known);
@@ -498,6 +491,10 @@ impl Walker<'_, '_> {
                     }
                 }
             }
+        }
+        // What only the expected type would determine is unknown, not the callee's parameter.
+        for generic in def.generics.iter().filter(|generic| !self.generics.contains(generic)) {
+            known.entry(generic.1).or_insert(Ty::Unknown);
         }
         self.tables.normalize(&def.output.substitute(&known))
     }

@@ -24,41 +24,44 @@ impl Walker<'_, '_> {
         let mut last = Ty::Tuple(Rc::new([]));
         for statement in statements {
             let pending = self.recorder.closures.len();
-            last = match statement {
-                Stmt::Local(local) if cfg::is_excluded(&local.attrs) => continue,
-                Stmt::Local(local) => {
-                    let found = match &local.init {
-                        Some(init) => {
-                            let found = self.expr(&init.expr);
-                            if let Some((_, otherwise)) = &init.diverge {
-                                self.expr(otherwise);
-                            }
-                            found
-                        }
-                        None => Ty::Unknown,
-                    };
-                    let bound = self.variables.len();
-                    self.bind(&local.pat, &found);
-                    let closure = self.recorder.closures.get(pending).copied();
-                    if let (Some(closure), Some((name, _))) = (closure, self.variables.get(bound)) {
-                        self.recorder.closure_variables.push((name.clone(), closure));
-                    }
-                    Ty::Tuple(Rc::new([]))
-                }
-                Stmt::Item(_) => Ty::Tuple(Rc::new([])),
-                Stmt::Expr(expr, None) => self.expr(expr),
-                Stmt::Expr(expr, Some(_)) => {
-                    self.expr(expr);
-                    Ty::Tuple(Rc::new([]))
-                }
-                Stmt::Macro(statement) if cfg::is_excluded(&statement.attrs) => continue,
-                Stmt::Macro(statement) => self.macro_call(&statement.mac),
-            };
+            let attributes = cfg::statement_attributes(statement);
+            if cfg::is_excluded(attributes) {
+                continue;
+            }
+            last = self.under_conditions(attributes, |walker| walker.statement(statement));
             if !matches!(statement, Stmt::Expr(_, None)) {
                 self.recorder.closures.truncate(pending);
             }
         }
         last
+    }
+
+    fn statement(&mut self, statement: &Stmt) -> Ty {
+        match statement {
+            Stmt::Local(local) => {
+                let pending = self.recorder.closures.len();
+                let mut found = Ty::Unknown;
+                if let Some(init) = &local.init {
+                    found = self.expr(&init.expr);
+                    init.diverge.iter().for_each(|(_, otherwise)| drop(self.expr(otherwise)));
+                }
+                let bound = self.variables.len();
+                self.bind(&local.pat, &found);
+                let closure = self.recorder.closures.get(pending).copied();
+                if let (Some(closure), Some((name, _))) = (closure, self.variables.get(bound)) {
+                    self.recorder.closure_variables.push((name.clone(), closure));
+                }
+            }
+            Stmt::Item(_) => {}
+            Stmt::Expr(expr, None) => return self.expr(expr),
+            // A branch that ends like this has the type of the other branches.
+            Stmt::Expr(expr @ (Expr::Return(_) | Expr::Break(_) | Expr::Continue(_)), _) => {
+                return self.expr(expr);
+            }
+            Stmt::Expr(expr, Some(_)) => drop(self.expr(expr)),
+            Stmt::Macro(statement) => return self.macro_call(&statement.mac),
+        }
+        Ty::Tuple(Rc::new([]))
     }
 
     pub(super) fn expr(&mut self, expr: &Expr) -> Ty {
@@ -97,26 +100,22 @@ impl Walker<'_, '_> {
             }
             Expr::Await(expr) => {
                 let base = self.expr(&expr.base);
-                match self.as_external(&base) {
-                    Ty::Foreign(name, args) if &*name == "Future" => {
-                        args.first().cloned().unwrap_or(Ty::Unknown)
-                    }
-                    Ty::Foreign(name, args) if &*name == "JoinHandle" => {
-                        let ok = args.first().cloned().unwrap_or(Ty::Unknown);
-                        Ty::foreign("Result", [ok, Ty::opaque()])
-                    }
-                    Ty::Local(..) => match self.tables.assoc(&base, "Output", 0) {
-                        Ty::Assoc(..) => Ty::Unknown,
-                        output => output,
-                    },
-                    other => other,
-                }
+                self.awaited(&base, line(expr.await_token.span))
             }
             Expr::Try(expr) => {
                 let base = self.expr(&expr.expr);
                 match base {
                     Ty::Foreign(name, args) if matches!(&*name, "Option" | "Result") => {
                         args.first().cloned().unwrap_or(Ty::Unknown)
+                    }
+                    // `?` takes the error out of a `Poll<Result<T, E>>`.
+                    Ty::Foreign(name, args) if &*name == "Poll" => {
+                        let ready = args.first().cloned().unwrap_or(Ty::Unknown);
+                        let ok = match ready.is_named("Option") {
+                            true => Ty::option(ready.argument(0).argument(0)),
+                            false => ready.argument(0),
+                        };
+                        Ty::foreign("Poll", [ok])
                     }
                     // An alias of `Result` that is not known by its name.
                     Ty::Foreign(_, args) if !args.is_empty() => args[0].clone(),
@@ -138,8 +137,7 @@ impl Walker<'_, '_> {
             }),
             Expr::ForLoop(expr) => {
                 let def = self.expr(&expr.expr);
-                self.receive_from(&def);
-                let item = std_types::item_type(&self.as_external(&def));
+                let item = self.iterated(&def, line(expr.for_token.span));
                 self.scoped(|walker| {
                     walker.bind(&expr.pat, &item);
                     walker.block(&expr.body);
@@ -401,7 +399,7 @@ impl Walker<'_, '_> {
         let (bound, output) = self.scoped(|walker| {
             let mut bound = Vec::new();
             for (at, pat) in closure.inputs.iter().enumerate() {
-                let ty = inputs.get(at).cloned().unwrap_or(Ty::Unknown);
+                let ty = inputs.get(at).map_or(Ty::Unknown, |ty| walker.tables.normalize(ty));
                 walker.bind(pat, &ty);
                 bound.push(ty);
             }

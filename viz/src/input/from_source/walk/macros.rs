@@ -1,6 +1,5 @@
-//! Macro invocations: arguments that parse as expressions are walked as such, regardless of what
-//! the macro does with them. For a macro defined in the source, the calls in its expansion count
-//! too.
+//! Macro invocations. A macro of the source is expanded; of any other, and of one that only logs,
+//! the arguments that parse as expressions are walked as such.
 
 use std::collections::HashSet;
 
@@ -32,13 +31,13 @@ impl Walker<'_, '_> {
         let name = names.last().map(String::as_str).unwrap_or_default();
         let was_logging = self.recorder.context.is_logging;
         self.recorder.context.is_logging |= naming::is_diagnostic_macro(name);
-        let ty = self.macro_arguments(call, &names, at);
-        if !self.recorder.context.is_logging
-            && let Some((Def::Macro(index), [])) =
-                self.tables.resolve(self.module, &names, Namespace::Macro)
-        {
-            self.expand(index, &call.tokens, at);
-        }
+        let expanded = match self.tables.resolve(self.module, &names, Namespace::Macro) {
+            Some((Def::Macro(index), [])) if !naming::is_diagnostic_macro(name) => {
+                self.expand(index, call)
+            }
+            _ => None,
+        };
+        let ty = expanded.unwrap_or_else(|| self.macro_arguments(call, &names, at));
         self.recorder.context.is_logging = was_logging;
         ty
     }
@@ -50,6 +49,9 @@ impl Walker<'_, '_> {
         let is_own = self.record_expansion_calls(self.module, names, at, &mut HashSet::new());
         if !is_own {
             self.record_external(&format!("{name}!"), at);
+        }
+        if let Some(ty) = self.transparent_macro(name, call, at) {
+            return ty;
         }
         match name {
             "matches" | "assert_matches" => self.matches(&call.tokens, name, at),
@@ -64,9 +66,38 @@ impl Walker<'_, '_> {
         }
         self.logging_depth -= logging;
         match name {
-            "try_join" | "join" | "select" => Ty::Unknown,
-            // Methods are rarely called on a macro's result.
+            // These diverge, so a branch that ends with one has the type of the other branches.
+            "panic" | "unreachable" | "unimplemented" | "todo" | "bail" => Ty::Unknown,
+            _ if is_own && !naming::is_diagnostic_macro(name) => Ty::Unknown,
+            // Methods are rarely called on the result of another crate's macro.
             _ => Ty::opaque(),
+        }
+    }
+
+    /// Walks a common macro whose value comes from its arguments; `None` for any other.
+    fn transparent_macro(&mut self, name: &str, call: &Macro, at: u32) -> Option<Ty> {
+        let argument = || syn::parse2::<Expr>(call.tokens.clone()).ok();
+        match name {
+            "select" | "select_biased" => self.select(&call.tokens),
+            "ready" => Some(self.expr(&argument()?).argument(0)),
+            "pin" | "dbg" => Some(self.expr(&argument()?)),
+            "join" | "try_join" => {
+                let futures = Punctuated::<Expr, Token![,]>::parse_terminated
+                    .parse2(call.tokens.clone())
+                    .ok()?;
+                let outputs = futures.iter().map(|future| {
+                    let future = self.expr(future);
+                    let output = self.awaited(&future, at);
+                    if name == "join" { output } else { output.argument(0) }
+                });
+                let outputs = Ty::Tuple(outputs.collect());
+                Some(if name == "join" {
+                    outputs
+                } else {
+                    Ty::foreign("Result", [outputs, Ty::Unknown])
+                })
+            }
+            _ => None,
         }
     }
 
@@ -90,7 +121,12 @@ impl Walker<'_, '_> {
             if let Some((Def::Function(to), [])) =
                 tables.resolve(def.module, path, Namespace::Value)
             {
-                self.record_call(to, CallInfo { line: at, kind: CallKind::Macro }, None, false);
+                self.record_call(
+                    to,
+                    CallInfo { line: at, kind: CallKind::Macro, is_expanded: true },
+                    None,
+                    false,
+                );
             }
         }
         for inner in &def.macros {
@@ -206,6 +242,13 @@ impl Walker<'_, '_> {
                     before.map_or(String::new(), |token| token.to_string())
                 );
                 self.record_unresolved(text, at, UnresolvedReason::Macro);
+                self.forget_last_call();
+                self.boundary_step(
+                    None,
+                    &before.map(ToString::to_string).unwrap_or_default(),
+                    at,
+                    true,
+                );
             }
             self.depth += 1;
             if self.depth < super::MAX_DEPTH {
@@ -223,7 +266,7 @@ fn is_logging_macro(name: &str) -> bool {
 }
 
 /// Tokens between commas, semicolons and `=>`.
-pub(super) fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
+fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut arguments = vec![Vec::new()];
     let mut tokens = tokens.into_iter().peekable();
     while let Some(token) = tokens.next() {

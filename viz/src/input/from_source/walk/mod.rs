@@ -4,14 +4,20 @@ mod branches;
 mod calls;
 mod expand;
 mod expr;
+mod implicit;
 mod macros;
+mod methods;
 mod path;
 mod pattern;
 mod record;
+mod select;
 
 use std::rc::Rc;
 use std::sync::Arc;
 
+use proc_macro2::{LineColumn, Span};
+
+use super::cfg::{self, Condition, ConditionId};
 use super::declare::enclosing_scope;
 use super::lower::Scope;
 use super::outline::{Outlines, StepContext, StepKind};
@@ -30,7 +36,9 @@ pub(super) struct Collected {
     pub(super) calls: Vec<Call>,
     pub(super) mentions: Vec<Mention>,
     pub(super) external: Vec<External>,
-    pub(super) record_unresolved: Vec<Unresolved>,
+    pub(super) unresolved: Vec<Unresolved>,
+    /// Number of tokens that macros have expanded to.
+    expanded_tokens: usize,
     pub(super) outlines: Outlines,
 }
 
@@ -44,8 +52,9 @@ pub(super) fn function(tables: &Tables<'_>, index: usize, collected: &mut Collec
     let Some(body) = def.body else { return collected.outlines.functions.push(recorder.outline) };
     let mut walker = Walker {
         recorder,
-        expansions: 0,
-        expanding: Vec::new(),
+        macro_budget: expand::FUNCTION_BUDGET,
+        invocations: Vec::new(),
+        conditions: def.conditions.clone(),
         tables,
         collected,
         function: index,
@@ -71,7 +80,11 @@ pub(super) fn function(tables: &Tables<'_>, index: usize, collected: &mut Collec
         walker.bind(&input.pat, ty);
     }
     walker.recorder.parameters = walker.variables.len();
-    walker.block(body);
+    let result = walker.block(body);
+    // Callers see only `impl Future`, so the future's `poll` counts as called here.
+    if def.signature.asyncness.is_none() && walker.unwrap_wrappers(&def.output).is_named("Future") {
+        walker.implicit_call(&result, "Future", "poll", line(body.brace_token.span.close()));
+    }
     let mut outline = walker.recorder.outline;
     outline.blocks[0].steps = 0..outline.steps.len();
     collected.outlines.functions.push(outline);
@@ -94,9 +107,12 @@ pub(super) struct Walker<'t, 'a> {
     logging_depth: usize,
     depth: usize,
     recorder: Recorder,
-    /// Number of macros expanded in this body, and the macros being expanded.
-    expansions: usize,
-    expanding: Vec<usize>,
+    /// Number of tokens that macros may still expand to in this body.
+    macro_budget: usize,
+    /// Positions of the macro invocations that are being expanded.
+    invocations: Vec<LineColumn>,
+    /// The `cfg` conditions of the function and of the enclosing statements.
+    conditions: Vec<ConditionId>,
 }
 
 /// A call site being recorded.
@@ -104,6 +120,8 @@ pub(super) struct Walker<'t, 'a> {
 struct CallInfo {
     line: u32,
     kind: CallKind,
+    /// Whether the callee's name comes from the body of a macro.
+    is_expanded: bool,
 }
 
 impl<'t> Walker<'t, '_> {
@@ -115,19 +133,88 @@ impl<'t> Walker<'t, '_> {
         self.variables.iter().rev().find(|(known, _)| &**known == name).map(|(_, ty)| ty)
     }
 
-    /// Records a call.
+    /// Returns the call site whose callee is named at `span`.
+    fn call_info(&self, span: Span, kind: CallKind) -> CallInfo {
+        CallInfo { line: line(span), kind, is_expanded: self.is_expanded(span) }
+    }
+
+    /// Runs `inner` under the `cfg` conditions among `attributes`.
+    fn under_conditions<T>(
+        &mut self,
+        attributes: &[syn::Attribute],
+        inner: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let (count, outer) = (self.conditions.len(), self.recorder.context.condition);
+        for predicate in cfg::predicates(attributes) {
+            let manifest = self.tables.manifests[&self.tables.modules[self.module].root];
+            let Some(condition) = Condition::new(predicate, &manifest.default_features) else {
+                continue;
+            };
+            let known = &mut self.collected.outlines.conditions;
+            let id = known.iter().position(|other| *other == condition).unwrap_or(known.len());
+            known.extend((id == known.len()).then_some(condition));
+            self.conditions.push(id);
+            self.recorder.context.condition = Some(id);
+        }
+        let result = inner(self);
+        self.conditions.truncate(count);
+        self.recorder.context.condition = outer;
+        result
+    }
+
+    /// Whether code under `conditions` can be in the same build as the current statement.
+    fn is_compatible(&self, conditions: &[ConditionId]) -> bool {
+        let all = &self.collected.outlines.conditions;
+        !conditions.iter().any(|a| self.conditions.iter().any(|b| all[*a].contradicts(&all[*b])))
+    }
+
+    /// Records a call of `to`, and of its alternatives under other `cfg` conditions.
     fn record_call(&mut self, to: usize, at: CallInfo, declared: Option<usize>, is_by_name: bool) {
+        let tables = self.tables;
+        let own_module = tables.functions[self.function].module;
+        let alternatives = tables.alternatives.get(&to).filter(|all| {
+            declared.is_none()
+                && all.iter().all(|one| one.scope.is_none_or(|scope| scope == own_module))
+        });
+        let mut callees: Vec<(usize, &[ConditionId])> = match (alternatives, declared) {
+            (Some(all), _) => all.iter().map(|one| (one.function, &one.conditions[..])).collect(),
+            (None, Some(_)) => vec![(to, &tables.functions[to].conditions)],
+            (None, None) => return self.record_edge(to, at, declared, is_by_name),
+        };
+        // Code under one of the conditions calls only the alternative under the same condition.
+        let is_selected = |(_, conditions): &(usize, &[ConditionId])| {
+            conditions.iter().all(|id| self.conditions.contains(id))
+        };
+        if callees.iter().any(is_selected) {
+            callees.retain(is_selected);
+        }
+        callees.retain(|(_, conditions)| self.is_compatible(conditions));
+        let outer = self.recorder.context.condition;
+        for (callee, conditions) in callees {
+            let own = conditions.iter().rfind(|id| !self.conditions.contains(id));
+            self.recorder.context.condition = own.copied().or(outer);
+            self.record_edge(callee, at, declared, is_by_name);
+        }
+        self.recorder.context.condition = outer;
+    }
+
+    fn record_edge(&mut self, to: usize, at: CallInfo, declared: Option<usize>, is_by_name: bool) {
         let step = StepKind::Call { to, declared, is_by_name };
+        self.recorder.context.is_expanded = at.is_expanded;
         match at.kind {
             CallKind::Callback | CallKind::Value | CallKind::Macro => {
-                self.step(step, at.line, StepContext::default())
+                let is_reference = at.kind != CallKind::Macro;
+                self.step(step, at.line, StepContext { is_reference, ..StepContext::default() })
             }
             _ => self.call_step(step, at.line),
         }
+        self.recorder.context.is_expanded = false;
         // A call in a closure runs when the closure does; `declared` still identifies the possible
         // callees.
         let kind = match at.kind {
-            CallKind::Direct | CallKind::Method if self.logging_depth > 0 => CallKind::Macro,
+            CallKind::Direct | CallKind::Method if self.logging_depth > 0 || at.is_expanded => {
+                CallKind::Macro
+            }
             CallKind::Direct | CallKind::Method if self.closure_depth > 0 => CallKind::Closure,
             kind => kind,
         };
@@ -164,7 +251,7 @@ impl<'t> Walker<'t, '_> {
 
     fn record_unresolved(&mut self, text: String, line: u32, reason: UnresolvedReason) {
         let (from, file) = (self.function, self.file.clone());
-        self.collected.record_unresolved.push(Unresolved { from, text, file, line, why: reason });
+        self.collected.unresolved.push(Unresolved { from, text, file, line, why: reason });
     }
 
     /// Converts a type known only by its trait bounds to the equivalent external type: an
@@ -204,11 +291,16 @@ impl<'t> Walker<'t, '_> {
     }
 }
 
-fn line(span: proc_macro2::Span) -> u32 {
+fn line(span: Span) -> u32 {
     span.start().line as u32
+}
+
+/// The first segment of a path.
+fn path_span(path: &syn::Path) -> Span {
+    path.segments.first().map_or_else(Span::call_site, |segment| segment.ident.span())
 }
 
 /// The line that a path begins on.
 fn path_line(path: &syn::Path) -> u32 {
-    path.segments.first().map_or(0, |segment| line(segment.ident.span()))
+    line(path_span(path))
 }

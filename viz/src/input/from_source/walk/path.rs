@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use syn::ExprPath;
 
-use super::{CallInfo, Walker, path_line};
+use super::{Walker, path_span};
 use crate::input::from_source::CallKind;
 use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::lookup::MethodResolution;
@@ -122,7 +122,7 @@ impl Walker<'_, '_> {
 
     /// Handles a path that is not called: a function that it names is stored or passed.
     pub(super) fn path_value(&mut self, expr: &ExprPath, kind: CallKind) -> Ty {
-        let at = CallInfo { line: path_line(&expr.path), kind };
+        let at = self.call_info(path_span(&expr.path), kind);
         match self.resolve_path(expr) {
             PathTarget::Variable(ty) => {
                 if let Some(name) = expr.path.get_ident() {

@@ -128,16 +128,10 @@ impl Walker<'_, '_> {
     fn fields_of_path(&mut self, path: &syn::Path, ty: &Ty, at: u32) -> Option<Fields> {
         let names = segments(path);
         let last = names.last()?.clone();
-        // `Some`, `Ok` and `Err` are in the prelude.
-        let std_variant = |at: usize| Some(vec![("0".into(), ty.argument(at))]);
-        if names.len() == 1 {
-            match (last.as_str(), ty) {
-                ("Some" | "Ok" | "Ready" | "Break", Ty::Foreign(..)) => return std_variant(0),
-                ("Err", Ty::Foreign(..)) => return std_variant(1),
-                _ => {}
-            }
-        }
-        let (owner, fields) = self.struct_or_variant(&names, at)?;
+        let Some((owner, fields)) = self.struct_or_variant(&names, at) else {
+            let (name, payload) = ("0".into(), std_types::variant_payload(ty, &last)?);
+            return Some(vec![(name, payload)]);
+        };
         let known: Substitutions = match self.unwrap_wrappers(ty) {
             Ty::Local(index, args) if index == owner => {
                 self.tables.types[owner].params.iter().copied().zip(args.iter().cloned()).collect()

@@ -24,8 +24,6 @@ pub(super) struct Recorder {
     pub(super) block: usize,
     /// Flags of the enclosing expressions: `decides`, `is_logging`, `is_metric` and `is_expanded`.
     pub(super) context: StepContext,
-    /// The line of the macro invocation that is being expanded.
-    pub(super) macro_line: Option<u32>,
     /// Number of walker variables that are `self` and the parameters.
     pub(super) parameters: usize,
     /// Number of parameter references so far.
@@ -90,10 +88,10 @@ impl Walker<'_, '_> {
         let context = StepContext {
             passes_input: site.passes_input,
             is_on_self: site.is_on_self,
+            is_reference: site.is_reference,
             is_metric: site.is_metric || recorder.context.is_metric,
             ..recorder.context
         };
-        let line = recorder.macro_line.unwrap_or(line);
         recorder.outline.steps.push(Step { kind, block: recorder.block, line, context });
     }
 
@@ -105,6 +103,12 @@ impl Walker<'_, '_> {
             }
         }
         self.step(kind, line, self.recorder.last_call.context);
+    }
+
+    /// Makes the next step that of a call without arguments.
+    pub(super) fn forget_last_call(&mut self) {
+        self.recorder.last_call = CallSite::default();
+        self.recorder.last_call.context.passes_input = true;
     }
 
     /// Adds the step of a call that leaves the source.
@@ -169,12 +173,19 @@ impl Walker<'_, '_> {
         let recorder = &mut self.recorder;
         let (index, parent) = (recorder.outline.blocks.len(), recorder.block);
         let first = recorder.outline.steps.len();
-        // Text ranges inside a macro body refer to the macro's file, not to this one.
-        let has_text = !matches!(block.kind, BlockKind::Closure | BlockKind::Spawn);
-        let kind =
-            if has_text && recorder.macro_line.is_some() { BlockKind::Inline } else { block.kind };
-        let line = recorder.macro_line.unwrap_or(block.line);
-        recorder.outline.blocks.push(Block { parent, kind, line, ..block });
+        // The tokens of a macro's body share one position, so their conditions have no text.
+        let kind = match block.kind {
+            BlockKind::If(text)
+            | BlockKind::ElseIf(text)
+            | BlockKind::Else(text)
+            | BlockKind::Arm(text)
+                if text.start >= text.end =>
+            {
+                BlockKind::Inline
+            }
+            kind => kind,
+        };
+        recorder.outline.blocks.push(Block { parent, kind, ..block });
         recorder.block = index;
         let decides = std::mem::take(&mut recorder.context.decides);
         let result = inner(self);
@@ -289,6 +300,8 @@ impl Walker<'_, '_> {
 
     /// Records that the body receives from a value of type `channel`, if that is a channel.
     pub(super) fn receive_from(&mut self, channel: &Ty) {
+        self.recorder.outline.has_receiver |=
+            self.owner_name(channel).is_some_and(|name| naming::is_channel(&name));
         self.recorder.outline.receives.extend(self.tables.channel_items(channel));
     }
 
@@ -307,7 +320,14 @@ impl Walker<'_, '_> {
             }
             CallRole::Spawn => {
                 let first = self.recorder.outline.blocks.len();
-                let (block, types) = self.in_block(Block::default(), evaluate);
+                let (block, types) = self.in_block(Block::default(), |walker| {
+                    let types = evaluate(walker);
+                    let line = walker.recorder.outline.steps.last().map_or(0, |step| step.line);
+                    types
+                        .iter()
+                        .for_each(|ty| drop(walker.implicit_call(ty, "Future", "poll", line)));
+                    types
+                });
                 self.mark_spawned(block, first, pending, &types);
                 types
             }

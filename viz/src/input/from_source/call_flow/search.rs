@@ -1,0 +1,77 @@
+//! Shortest paths over calls and hand-offs, by Dijkstra's algorithm.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap, HashMap};
+
+use super::program::{Edge, Node, Program, Relation};
+use super::relevance::Noise;
+
+/// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
+pub(super) const CALL_COST: u32 = 2;
+const INFERRED_COST: u32 = 5;
+const NOISE_COST: u32 = 20;
+
+/// Returns the nodes that `node` leads to, with the cost of each edge.
+pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
+    let cost = |edge: &Edge| match (edge.noise, edge.kind) {
+        (Some(Noise::Hidden), _) => None,
+        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => Some(NOISE_COST),
+        (_, Relation::Receive | Relation::ByName) => Some(INFERRED_COST),
+        _ => Some(CALL_COST),
+    };
+    program.edges(node).iter().filter_map(|edge| Some((edge.to.clone(), cost(edge)?))).collect()
+}
+
+/// Returns the reversed edges of `nodes`.
+pub(super) fn predecessors<'n>(
+    program: &Program<'_>,
+    nodes: impl Iterator<Item = &'n Node>,
+) -> HashMap<Node, Vec<(Node, u32)>> {
+    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
+    for node in nodes {
+        for (next, cost) in successors(program, node) {
+            before.entry(next).or_default().push((node.clone(), cost));
+        }
+    }
+    before
+}
+
+/// The cheapest path to a node.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Reached {
+    pub(super) cost: u32,
+    pub(super) depth: usize,
+    pub(super) previous: Option<Node>,
+}
+
+pub(super) fn dijkstra(
+    starts: &[Node],
+    next: impl Fn(&Node) -> Vec<(Node, u32)>,
+) -> BTreeMap<Node, Reached> {
+    let start =
+        |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
+    let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();
+    let mut reached = BTreeMap::new();
+    while let Some(Reverse((found, node))) = queue.pop() {
+        if reached.contains_key(&node) {
+            continue;
+        }
+        for (to, cost) in next(&node).into_iter().filter(|(to, _)| !reached.contains_key(to)) {
+            let previous = Some(node.clone());
+            queue.push(Reverse((
+                Reached { cost: found.cost + cost, depth: found.depth + 1, previous },
+                to,
+            )));
+        }
+        reached.insert(node, found);
+    }
+    reached
+}
+
+/// Returns the path from a start of the search to `node`.
+pub(super) fn path_to<'r>(reached: &'r BTreeMap<Node, Reached>, node: &'r Node) -> Vec<&'r Node> {
+    let mut path: Vec<&Node> =
+        std::iter::successors(Some(node), |node| reached[*node].previous.as_ref()).collect();
+    path.reverse();
+    path
+}

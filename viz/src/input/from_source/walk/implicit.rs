@@ -1,0 +1,70 @@
+//! Calls that the syntax implies: `poll` of an awaited future, and `next` of a `for` loop.
+
+use super::{CallInfo, Walker};
+use crate::input::from_source::lookup::MethodResolution;
+use crate::input::from_source::ty::Ty;
+use crate::input::from_source::{CallKind, std_types};
+
+impl Walker<'_, '_> {
+    /// Records a call of `method`, if the source implements `of_trait` for `ty`, and returns the
+    /// method's return type.
+    pub(super) fn implicit_call(
+        &mut self,
+        ty: &Ty,
+        of_trait: &str,
+        method: &str,
+        line: u32,
+    ) -> Option<Ty> {
+        let ty @ Ty::Local(..) = self.unwrap_wrappers(ty) else { return None };
+        let MethodResolution::Function(function, owner) =
+            self.tables.method(self.module, &ty, method)
+        else {
+            return None;
+        };
+        if self.tables.public_functions[function].of_trait.as_deref() != Some(of_trait) {
+            return None;
+        }
+        self.forget_last_call();
+        self.record_call(
+            function,
+            CallInfo { line, kind: CallKind::Method, is_expanded: false },
+            None,
+            false,
+        );
+        Some(self.return_type(function, Some(&owner), &[]))
+    }
+
+    /// Records that a value of type `future` is awaited, and returns its output.
+    pub(super) fn awaited(&mut self, future: &Ty, line: u32) -> Ty {
+        self.recorder.outline.awaits = true;
+        let future =
+            self.implicit_call(future, "IntoFuture", "into_future", line).unwrap_or(future.clone());
+        if let Some(poll) = self.implicit_call(&future, "Future", "poll", line) {
+            return poll.argument(0);
+        }
+        match self.as_external(&self.unwrap_wrappers(&future)) {
+            Ty::Foreign(name, args) if &*name == "Future" => {
+                args.first().cloned().unwrap_or(Ty::Unknown)
+            }
+            ty @ Ty::Foreign(..) if ty.is_named("JoinHandle") || ty.is_named("Receiver") => {
+                Ty::foreign("Result", [ty.argument(0), Ty::opaque()])
+            }
+            // The methods of tokio's locks and channels are typed as those of std.
+            _ if future.is_named(std_types::LOCK_RESULT) => future,
+            Ty::Local(..) => Ty::Unknown,
+            _ => future,
+        }
+    }
+
+    /// Records that a value of type `iterable` is iterated over, and returns the type of its items.
+    pub(super) fn iterated(&mut self, iterable: &Ty, line: u32) -> Ty {
+        self.receive_from(iterable);
+        let iterator = self
+            .implicit_call(iterable, "IntoIterator", "into_iter", line)
+            .unwrap_or(iterable.clone());
+        match self.implicit_call(&iterator, "Iterator", "next", line) {
+            Some(next) => next.argument(0),
+            None => std_types::item_type(&self.as_external(&iterator)),
+        }
+    }
+}

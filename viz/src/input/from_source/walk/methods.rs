@@ -1,0 +1,209 @@
+//! Resolves the callee and infers the return type of a method call.
+
+use syn::{Expr, ExprMethodCall, GenericArgument};
+
+use super::calls::with_written_types;
+use super::pattern::merge_types;
+use super::{CallInfo, Walker, line};
+use crate::input::from_source::collect::ident_text;
+use crate::input::from_source::lookup::MethodResolution;
+use crate::input::from_source::std_names::is_std;
+use crate::input::from_source::tables::Owner;
+use crate::input::from_source::ty::Ty;
+use crate::input::from_source::{CallKind, UnresolvedReason, std_types};
+
+/// Whether a call looks like `KEY.with(|value| ..)`.
+fn is_thread_local_access(call: &ExprMethodCall) -> bool {
+    let is_static = |path: &syn::Path| {
+        path.segments
+            .last()
+            .is_some_and(|last| !last.ident.to_string().contains(char::is_lowercase))
+    };
+    ["with", "try_with", "with_borrow", "with_borrow_mut"].iter().any(|name| call.method == name)
+        && matches!(&*call.receiver, Expr::Path(receiver) if is_static(&receiver.path))
+}
+
+impl Walker<'_, '_> {
+    /// `x.f(..)`.
+    pub(super) fn method_call(&mut self, call: &ExprMethodCall) -> Ty {
+        let (slots, pending) = (self.recorder.outline.slots.len(), self.recorder.closures.len());
+        let receiver = self.expr(&call.receiver);
+        self.recorder.closures.truncate(pending);
+        let receiver = self.tables.normalize(&receiver);
+        let name = ident_text(&call.method);
+        let at = self.call_info(call.method.span(), CallKind::Method);
+        self.announce_method(call, &name, &receiver, slots);
+        let turbofish = call.turbofish.iter().flat_map(|generics| &generics.args);
+        let written: Vec<Ty> = turbofish
+            .filter_map(|argument| match argument {
+                GenericArgument::Type(ty) => Some(self.tables.lower(ty, self.scope())),
+                _ => None,
+            })
+            .collect();
+        match self.tables.method(self.module, &receiver, &name) {
+            _ if is_thread_local_access(call) => {
+                self.external_method(call, &receiver, &name, written)
+            }
+            // A function with other parameters only shares the name of the callee.
+            MethodResolution::Function(index, _) | MethodResolution::Trait(index, _)
+                if !self.accepts_call(index, call) =>
+            {
+                match receiver {
+                    Ty::Foreign(..) | Ty::Param(_) => {
+                        self.external_method(call, &receiver, &name, written)
+                    }
+                    _ => self.method_on_unknown_receiver(call, &name, at),
+                }
+            }
+            MethodResolution::Function(index, owner) => {
+                let inputs = self.inputs_on(index, &owner);
+                let args = self.arguments(&call.args, &inputs);
+                let mut all = vec![owner.clone()];
+                all.extend(args);
+                let index = self.select_overload(index, &owner, &name, &all);
+                // An unknown wrapper holds a value with such a method.
+                let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
+                self.record_call(index, at, None, is_by_name);
+                self.return_type_with(index, Some(&owner), &all, &written)
+            }
+            MethodResolution::Trait(declared, owner) => {
+                let inputs = self.inputs_on(declared, &owner);
+                let mut all = vec![owner.clone()];
+                all.extend(self.arguments(&call.args, &inputs));
+                self.record_trait_call(declared, at);
+                self.return_type_with(declared, Some(&owner), &all, &written)
+            }
+            MethodResolution::External(_) => self.external_method(call, &receiver, &name, written),
+            MethodResolution::Unknown => self.method_on_unknown_receiver(call, &name, at),
+        }
+    }
+
+    fn accepts_call(&self, index: usize, call: &ExprMethodCall) -> bool {
+        let def = &self.tables.functions[index];
+        // A parameter under `#[cfg]` may be absent.
+        let is_conditional = |input: &syn::FnArg| matches!(input, syn::FnArg::Typed(input) if !input.attrs.is_empty());
+        def.has_self
+            && (def.inputs.len() == call.args.len()
+                || def.signature.inputs.iter().any(is_conditional))
+    }
+
+    /// Returns the parameter types of a method that is called on `receiver`, with the signatures of
+    /// closures filled in.
+    fn inputs_on(&self, index: usize, receiver: &Ty) -> Vec<Ty> {
+        let known = self.receiver_substitutions(index, receiver);
+        let input = |ty: &Ty| match self.as_external(ty) {
+            function @ Ty::Function(_) => function.substitute(&known),
+            _ => ty.substitute(&known),
+        };
+        self.tables.functions[index].inputs.iter().map(input).collect()
+    }
+
+    fn external_method(
+        &mut self,
+        call: &ExprMethodCall,
+        receiver: &Ty,
+        name: &str,
+        written: Vec<Ty>,
+    ) -> Ty {
+        let outer = self.as_external(receiver);
+        let args = self.arguments_with(&call.args, |at| match name {
+            // A static in `thread_local!` is declared with the type of its value.
+            _ if is_thread_local_access(call) => {
+                vec![if name.contains("borrow") { receiver.argument(0) } else { receiver.clone() }]
+            }
+            _ => std_types::closure_inputs(&outer, name, at),
+        });
+        self.record_external(name, line(call.method.span()));
+        self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
+        // Infer a list's element type from what is inserted.
+        if let Expr::Path(path) = &*call.receiver
+            && let Some(variable) = path.path.get_ident()
+            && matches!(name, "push" | "push_back" | "push_front" | "insert" | "extend")
+        {
+            let filled = match name {
+                "extend" => args.iter().map(std_types::item_type).collect(),
+                _ => args.clone(),
+            };
+            if let Ty::Foreign(outer, known) = receiver
+                && known.len() == filled.len()
+            {
+                let inferred = Ty::Foreign(outer.clone(), filled.into());
+                self.refine_variable(&ident_text(variable), &inferred);
+            }
+        }
+        let found = std_types::method_result(&outer, name, &args);
+        match (name, written.first()) {
+            ("parse", Some(ty)) => Ty::foreign("Result", [ty.clone(), Ty::Unknown]),
+            ("collect" | "into" | "sum" | "product", Some(ty)) => merge_types(ty, &found),
+            _ => with_written_types(found, name, written),
+        }
+    }
+
+    /// Resolves a method on a receiver of unknown type, which succeeds only if the name is unique.
+    fn method_on_unknown_receiver(
+        &mut self,
+        call: &ExprMethodCall,
+        name: &str,
+        at: CallInfo,
+    ) -> Ty {
+        let args = self.arguments(&call.args, &[]);
+        let count = call.args.len();
+        let tables = self.tables;
+        let candidates: Vec<usize> = tables
+            .by_name
+            .get(name)
+            .into_iter()
+            .flatten()
+            .copied()
+            .filter(|index| tables.functions[*index].inputs.len() == count)
+            .collect();
+        if candidates.is_empty() {
+            self.record_external(name, at.line);
+            self.boundary_step(None, name, at.line, false);
+            let unknown = std_types::method_result(&Ty::Unknown, name, &args);
+            return unknown;
+        }
+        if is_std(name) {
+            self.record_unresolved(format!(".{name}()"), at.line, UnresolvedReason::StdName);
+            self.boundary_step(None, name, at.line, true);
+            return Ty::Unknown;
+        }
+        // Implementations of one trait method count as one function.
+        let declared: Vec<Option<usize>> =
+            candidates.iter().map(|index| self.declaration(*index, name)).collect();
+        if let Some(Some(first)) = declared.first()
+            && declared.iter().all(|other| *other == Some(*first))
+        {
+            for to in tables.implementations(*first) {
+                self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(*first), true);
+            }
+            return self.return_type(*first, None, &args);
+        }
+        match candidates.as_slice() {
+            [only] => {
+                self.record_call(*only, at, None, true);
+                let mut all = vec![Ty::Unknown];
+                all.extend(args);
+                self.return_type(*only, None, &all)
+            }
+            several => {
+                let reason = UnresolvedReason::Receiver { candidates: several.len() };
+                self.record_unresolved(format!(".{name}()"), at.line, reason);
+                self.boundary_step(None, name, at.line, true);
+                Ty::Unknown
+            }
+        }
+    }
+
+    /// The declaration of a method that a trait of the source has.
+    fn declaration(&self, index: usize, name: &str) -> Option<usize> {
+        match self.tables.functions[index].owner {
+            Owner::Trait(_) => Some(index),
+            Owner::Impl(owner) => {
+                let owner = self.tables.impls[owner].of_trait?;
+                self.tables.trait_method(owner, name)
+            }
+            Owner::Module => None,
+        }
+    }
+}
