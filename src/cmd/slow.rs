@@ -348,7 +348,8 @@ fn explain(
     let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
     let mut is_first = between != (None, None);
     while let Some(batch) = open.next_batch()? {
-        if std::mem::take(&mut is_first) {
+        // A metrics dump has no time.
+        if batch.spans.iter().any(|span| span.start_ns > 0) && std::mem::take(&mut is_first) {
             explainer.explain_only(period(between, &batch));
         }
         explainer.add(batch);

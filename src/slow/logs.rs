@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 use raftlens_tracer::explain::logged::{
     DigestTotals, Evidence, Example, LogFinding, LogReport, Logs, RecordKind,
 };
-use raftlens_tracer::explain::{Explained, Sketch};
-use raftlens_tracer::model::TraceId;
+use raftlens_tracer::explain::{Explained, Finding, Sketch};
 
 use crate::input_names::to_paste;
 use crate::output::note;
@@ -27,6 +26,9 @@ const PERCENTILE_CALLS: u64 = 5;
 /// Maximum length of a request or statement, in characters.
 const TEXT_CHARS_MAX: usize = 160;
 const DAY_NS: u64 = 86_400_000_000_000;
+
+/// A finding of the report, with its durations, digests and cited lines.
+type Detailed<'a> = (&'a Finding, &'a LogFinding);
 
 /// The table that follows the first line.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,14 +47,20 @@ fn analyze(explained: &Explained) -> LogReport {
     LogReport::new(explained.reads.logs(), explained.writes.logs())
 }
 
-/// Returns what was read, the table of causes, and one block per finding.
+/// Returns what was read, the table of causes, and one block for each of the report's `findings`.
 pub(crate) fn render(
     explained: &Explained,
+    findings: &[&Finding],
     inputs: &[&str],
     top: usize,
     grouping: Grouping,
 ) -> Report {
     let (found, logs) = (analyze(explained), explained.reads.logs());
+    let details = |finding: &Finding| {
+        found.findings.iter().find(|own| Some(own.diagnosis.cause) == finding.cause)
+    };
+    let findings: Vec<_> =
+        findings.iter().filter_map(|finding| Some((*finding, details(finding)?))).collect();
     let mut report = Report::new();
     report.summary(summary(&found)).blank();
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
@@ -62,21 +70,21 @@ pub(crate) fn render(
         }
         Grouping::Digest => report.table(digest_table(&found.digests, top, total_ns, true)),
         Grouping::Other => report.table(group_table(explained, top)),
-        Grouping::Cause if found.findings.len() > 1 => report.table(cause_table(&found, top)),
+        Grouping::Cause if findings.len() > 1 => report.table(cause_table(&findings, top)),
         Grouping::Cause => &mut report,
     };
-    for finding in found.findings.iter().take(top) {
+    for finding in findings.iter().take(top) {
         add_finding(
             &mut report,
-            finding,
+            *finding,
             inputs,
             (grouping != Grouping::Digest).then_some(total_ns),
         );
     }
-    if let more @ 1.. = found.findings.len().saturating_sub(top) {
+    if let more @ 1.. = findings.len().saturating_sub(top) {
         report.blank().paragraph(format!("{}: --top {}", count(more, "more finding"), top + more));
     }
-    if found.findings.is_empty() {
+    if findings.is_empty() {
         add_occurrences(&mut report, logs, top);
     }
     add_warnings(&mut report, &found);
@@ -86,7 +94,11 @@ pub(crate) fn render(
     for line in logs.measured_lines().into_iter().filter(|_| !is_quoted) {
         report.paragraph(format!("metrics of {line}"));
     }
-    for line in logs.clock_lines() {
+    if let slow @ 1.. = found.ordinary.count() {
+        let max = duration(found.ordinary.most_ns());
+        report.note(format!("no event or metric explains {} (max {max}), as in the latency tail of a healthy cluster", count(slow, "slow request")));
+    }
+    for line in logs.clock_lines().iter().chain(&found.limits) {
         report.note(line);
     }
     report
@@ -118,11 +130,16 @@ fn summary(found: &LogReport) -> Vec<String> {
         sources.join(", "),
         period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
     ];
+    if let traced @ 1.. = found.traced.count() {
+        let [p50, p99] = [0.5, 0.99].map(|share| quantile(&found.traced, share));
+        fields.push(format!("{} (p50 {p50}, p99 {p99})", count(traced, "traced request")));
+    }
     let requests: Vec<_> =
         found.durations.iter().filter(|(kind, _)| **kind != RecordKind::Event).collect();
     let name = match requests[..] {
         [] => {
             fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
+            fields.extend((found.failed > 0).then(|| format!("{} failed", found.failed)));
             let first = found.findings.first().map(|finding| finding.diagnosis.cause.as_str());
             fields.push(first.map_or("no findings".to_owned(), |cause| format!("cause: {cause}")));
             return fields;
@@ -140,6 +157,7 @@ fn summary(found: &LogReport) -> Vec<String> {
         _ => slow,
     });
     fields.push(format!("{} failed", found.failed));
+    fields.extend(found.findings.is_empty().then(|| "no findings".to_owned()));
     fields
 }
 
@@ -151,7 +169,7 @@ fn quantile(durations: &Sketch, quantile: f64) -> String {
     durations.quantile_ns(quantile).map(duration).unwrap_or_default()
 }
 
-fn cause_table(found: &LogReport, top: usize) -> Table {
+fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
     let mut table = Table::new([
         ("cause", Left),
         ("n", Right),
@@ -159,13 +177,13 @@ fn cause_table(found: &LogReport, top: usize) -> Table {
         ("confidence", Left),
         ("what happened", Left),
     ]);
-    for LogFinding { diagnosis, count, time_ns, .. } in found.findings.iter().take(top) {
+    for (finding, LogFinding { count, time_ns, .. }) in findings.iter().take(top) {
         table.row([
-            diagnosis.cause.as_str().to_owned(),
+            finding.label.to_owned(),
             if *count > 0 { count.to_string() } else { "-".to_owned() },
             if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
-            diagnosis.confidence.to_string(),
-            diagnosis.summary.clone(),
+            finding.confidence.to_string(),
+            finding.headline.clone(),
         ]);
     }
     table
@@ -243,24 +261,29 @@ fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
 }
 
 /// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
-fn add_finding(report: &mut Report, finding: &LogFinding, inputs: &[&str], total_ns: Option<u128>) {
-    let diagnosis = &finding.diagnosis;
-    let label = format!("cause[{}]", diagnosis.cause.as_str());
-    report.finding(label, format!("{} ({})", diagnosis.summary, diagnosis.confidence)).blank();
+fn add_finding(
+    report: &mut Report,
+    (finding, details): Detailed<'_>,
+    inputs: &[&str],
+    total_ns: Option<u128>,
+) {
+    let diagnosis = &details.diagnosis;
+    let label = format!("cause[{}]", finding.label);
+    report.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
     let rows = if is_verbose() { usize::MAX } else { ROWS_MAX };
-    match total_ns.filter(|_| finding.digests.iter().any(|digest| !digest.statement.is_empty())) {
+    match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
         Some(total_ns) => {
-            report.table(digest_table(&finding.digests, rows, total_ns, false));
-            if let more @ 1.. = finding.digests.len().saturating_sub(rows) {
+            report.table(digest_table(&details.digests, rows, total_ns, false));
+            if let more @ 1.. = details.digests.len().saturating_sub(rows) {
                 report.detail(format!("{}: --verbose", count(more, "more digest")));
             }
         }
-        None if finding.count > 1 => drop(report.table(duration_table(&finding.durations))),
+        None if details.count > 1 => drop(report.table(duration_table(&details.durations))),
         None => {}
     }
     report.blank();
-    // An event has no trace.
-    let example = finding.example.as_ref().filter(|example| example.trace_id != TraceId::default());
+    let example =
+        details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id));
     let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
     if let Some(text) = example.and_then(request_text) {
         report.detail(format!("slowest: {text}"));
@@ -277,7 +300,7 @@ fn add_finding(report: &mut Report, finding: &LogFinding, inputs: &[&str], total
     for text in diagnosis.notes.iter().cloned().chain(alternatives) {
         report.note(text);
     }
-    for text in &diagnosis.help {
+    for text in &finding.help {
         report.help(text);
     }
 }
@@ -345,12 +368,13 @@ fn add_occurrences(report: &mut Report, logs: &Logs, top: usize) {
 }
 
 fn add_warnings(report: &mut Report, found: &LogReport) {
-    // Beside findings they are context, and otherwise all that the log has.
+    // Beside findings they are context, and otherwise all that the log has. Errors are always listed.
     let rows = match (is_verbose(), found.findings.is_empty()) {
         (true, _) => usize::MAX,
         (false, true) => 4 * ROWS_MAX,
         (false, false) => ROWS_MAX,
     };
+    let rows = rows.max(found.warnings.iter().filter(|group| group.is_error).count());
     let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
     for group in found.warnings.iter().take(rows) {
         let (from_ns, to_ns) = group.period_ns;

@@ -55,7 +55,8 @@ pub(crate) fn period(
     (since, until): (Option<Moment>, Option<Moment>),
     first: &TraceSet,
 ) -> Range<u64> {
-    let first_ns = first.spans.iter().map(|span| span.start_ns).min().unwrap_or(0);
+    let first_ns =
+        first.spans.iter().map(|span| span.start_ns).filter(|ns| *ns > 0).min().unwrap_or(0);
     let since_ns = since.map_or(0, |moment| moment.ns(first_ns));
     since_ns..until.map_or(u64::MAX, |moment| moment.ns(first_ns.max(since_ns)))
 }

@@ -41,7 +41,7 @@ impl Text<'_> {
             budgets.filter(|budget| budget.population != Population::Requests).collect();
         budgets.sort_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
         if self.explained.has_logs() {
-            store = logs::render(self.explained, self.inputs, self.top, self.grouping);
+            store = logs::render(self.explained, &on_store, self.inputs, self.top, self.grouping);
             self.logged_budgets(&mut store, &budgets);
         } else if !budgets.is_empty() {
             self.store(&mut store, &budgets, &on_store);

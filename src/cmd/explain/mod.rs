@@ -139,7 +139,9 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
                 Some(Example::Trace(id)) => others.iter().position(|other| other.id == id),
                 None => None,
             };
-            if others.is_empty() {
+            if others.is_empty() && explained.has_logs() {
+                bail!("{}: it has no request and no finding; `raftlens slow` lists its events", source_names(inputs));
+            } else if others.is_empty() {
                 bail!("{}: there is no trace in it", source_names(inputs));
             }
             is_slowest = example.is_none_or(|at| at == 0);

@@ -32,6 +32,8 @@ pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec
     };
     let others =
         assembly.roots().filter(|root| reads.is_empty() || !is_store_work(assembly, *root));
+    let others = others
+        .filter(|root| spans.get(*root).is_some_and(|span| span.attribute("log.event").is_none()));
     let requests = reads.iter().map(of_read).chain(others.map(of_root));
     let mut longest: HashMap<TraceId, (u64, usize)> = HashMap::new();
     for (root, duration_ns) in requests {

@@ -41,6 +41,9 @@ pub(crate) fn as_json(explained: &Explained, top: usize, grouping: Grouping) -> 
     report["nodes"] =
         logs.nodes().map(|node| json!({"name": &*node.name, "file": &*node.file})).collect();
     report["measured"] = logs.measured_lines().into();
+    report["input_limits"] = found.limits.into();
+    report["failed_requests"] = found.failed.into();
+    report["traced_requests"] = found.traced.count().into();
     report["writes"] = explained.writes.count().into();
     report
 }
@@ -107,6 +110,7 @@ fn warning(group: &WarningGroup) -> Value {
     json!({
         "template": &*group.template,
         "count": group.count,
+        "is_error": group.is_error,
         "first_ns": group.period_ns.0,
         "last_ns": group.period_ns.1,
         "place": group.first.location(),

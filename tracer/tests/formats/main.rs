@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod chrome;
+mod cluster_logs;
 mod conversions;
 mod databases_on_raft;
 mod etcd_causes;

@@ -190,7 +190,9 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
     }
     let is_request = |at: &usize| {
         let is_in_store = resource(at).is_some_and(|resource| stores.contains(&resource));
-        !(is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
+        let is_event = spans.get(*at).is_some_and(|span| span.attribute("log.event").is_some());
+        !(is_event
+            || is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
     };
     let others = assembly.tops().iter().copied().filter(is_request).map(|top| (top, false));
     for (root, is_read) in reads.into_iter().map(|read| (read, true)).chain(others) {

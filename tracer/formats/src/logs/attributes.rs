@@ -130,19 +130,18 @@ fn without_rotation_time(stem: &str) -> &str {
 }
 
 /// Prepares traces for a chart, which distinguishes services but not nodes. If there are logs of
-/// several nodes, each node becomes a service. Node events without a duration are dropped.
+/// several nodes, or spans of several etcd members, each node becomes a service. Node events without
+/// a duration are dropped.
 pub fn tell_nodes_apart(traces: &mut TraceSet) {
     let is_short = |span: &Span| span.attribute(EVENT).is_some() && span.attribute(TOOK).is_none();
     traces.spans.retain(|span| !is_short(span));
-    let logs = traces.resources.iter().filter(|resource| is_of_log(resource));
+    let is_node =
+        |resource: &Resource| is_of_log(resource) || resource.service_name() == Some("etcd");
+    let logs = traces.resources.iter().filter(|resource| is_node(resource));
     let nodes: BTreeSet<Option<&str>> =
         logs.map(|resource| find(&resource.attributes, INSTANCE).and_then(Value::as_str)).collect();
     if nodes.len() > 1 {
-        traces
-            .resources
-            .iter_mut()
-            .filter(|resource| is_of_log(resource))
-            .for_each(name_after_node);
+        traces.resources.iter_mut().filter(|resource| is_node(resource)).for_each(name_after_node);
     }
 }
 

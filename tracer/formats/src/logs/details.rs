@@ -18,6 +18,13 @@ pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
 /// The tag of a request whose logged wait is queue time plus snapshot time.
 pub const UNDIVIDED_WAIT: &str = "undivided wait";
 
+/// The tag of unrecognized lines whose level is error or higher.
+pub const ERROR_LEVEL: &str = "error";
+/// The peer of an event that is about the node that logged it.
+pub const SELF: &str = "self";
+/// The text between the path of a request and its client's address.
+pub const FROM_CLIENT: &str = " from client ";
+
 /// Removes the attributes `log.detail.*` and the spans that only annotate a log, which leaves the
 /// requests and events. Exports use it, so that their content is the same in every version.
 pub fn strip_details(traces: &mut TraceSet) {
@@ -33,6 +40,5 @@ pub fn strip_details(traces: &mut TraceSet) {
 /// Returns whether a span only annotates a log.
 pub fn is_annotation(span: &Span) -> bool {
     let name = span.attribute(EVENT).and_then(Value::as_str);
-    let kinds = [EventKind::STARTUP, EventKind::LAST_LINE, EventKind::WARNING];
-    kinds.iter().any(|kind| name == Some(kind.as_str()))
+    EventKind::ANNOTATIONS.iter().any(|kind| name == Some(kind.as_str()))
 }

@@ -9,12 +9,12 @@ use super::kube_traces::{self, Traces};
 use super::line::{self, Body, Line};
 use super::matcher::{Pattern, StoreMatcher};
 use super::node::{Entry, NodeEvent};
-use super::schema::{EventKind, Field, MessageKind};
+use super::schema::{ErrorTag, EventKind, Field, MessageKind};
 use super::template::Values;
 use super::tidb::Statements;
 use super::time::{LogTime, YEAR_DAYS};
 use super::warnings::Warnings;
-use super::{kube_audit, pairs, spans};
+use super::{details, kube_audit, pairs, spans};
 use raftlens_model::{Happening, TraceSet};
 
 /// Number of leading bytes searched for the timestamp of a bracketed line.
@@ -60,7 +60,7 @@ impl Dispatcher {
     }
 
     /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
-    /// an unknown message.
+    /// a message that is to be listed as unrecognized.
     pub(super) fn take(
         &mut self,
         matcher: &StoreMatcher,
@@ -72,7 +72,7 @@ impl Dispatcher {
         let bracketed = match &line.body {
             Body::Text(text) if store.is_bracketed => Some(brackets::fields(text)?),
             // PD embeds etcd and logs its messages in PD's own format.
-            Body::Text(text) if text.starts_with('[') && !store.fields.is_empty() => {
+            Body::Text(text) if text.starts_with('[') && store.name == "etcd" => {
                 brackets::fields(text)
             }
             _ => None,
@@ -89,6 +89,12 @@ impl Dispatcher {
                 values.set(capture.field, Cow::Borrowed(value));
             }
         }
+        if store.is_hclog {
+            values.take_pairs(store, text);
+        }
+        if !store.id_prefix.is_empty() {
+            values.name_members(&store.id_prefix);
+        }
         match pattern.kind {
             MessageKind::Statement => {
                 let fields = bracketed.unwrap_or_else(|| pairs::fields(text));
@@ -104,12 +110,28 @@ impl Dispatcher {
         let source = line.source.as_deref();
         let node =
             self.nodes.identify(store, source, values.get(Field::Member), values.get(Field::Name));
+        if store.is_hclog {
+            node.note_aliases(pattern.kind, &values);
+        }
+        // The banner of a process start has no time.
+        if store.is_hclog && log_time.is_none() && pattern.kind == MessageKind::Identity {
+            return Some(true);
+        }
+        if pattern.message.is_about_self && values.get(Field::Peer).is_none() {
+            values.set(Field::Peer, Cow::Borrowed(details::SELF));
+        }
         // A line without a timestamp inherits the previous one.
         let (at_ns, resolution_ns) = log_time.map_or(
             (if node.last_ns() > 0 { node.last_ns() } else { self.day_ns }, u64::MAX),
             |log_time| (log_time.in_utc(self.utc_offset_ns).ns, log_time.resolution_ns),
         );
-        node.observe_line(at_ns, number);
+        let is_annotation = match pattern.kind {
+            MessageKind::Identity | MessageKind::Startup | MessageKind::GossipJoin => {
+                store.is_hclog
+            }
+            kind => kind == MessageKind::Event(EventKind::BECAME_FOLLOWER),
+        };
+        node.observe_line(at_ns, number, is_annotation);
         if let Some(version) = values.get(Field::Version) {
             node.identity.set_version(version);
         }
@@ -118,9 +140,24 @@ impl Dispatcher {
         {
             node.identity.infer_release(caller, store);
         }
-        let (kind, tag) = (pattern.kind, pattern.message.tag.as_deref());
+        let (kind, message) = (pattern.kind, pattern.message);
+        let has_error = |row: &&ErrorTag| row.errors.iter().any(|error| text.contains(error));
+        let tag =
+            message.tag.as_deref().or_else(|| Some(&store.error_tags.iter().find(has_error)?.tag));
+        if !node.run_timers(message, at_ns, &mut values) {
+            return Some(true);
+        }
         let entry = Entry { at_ns, resolution_ns, line: number, kind, store, quote, tag };
-        Some(node.take(&entry, &values, traces))
+        if let Some(event) = &message.also {
+            node.take(
+                &Entry { kind: MessageKind::Event(EventKind::new(event)), ..entry },
+                &values,
+                traces,
+            );
+        }
+        let has_duration = node.take(&entry, &values, traces);
+        // The request is counted, but its error is not understood.
+        (kind != MessageKind::Event(EventKind::FAILED_REQUEST)).then_some(has_duration)
     }
 
     /// Finds the message of a line and collects its `values`.

@@ -70,6 +70,7 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
             below.insert(request.trace_id, server.id);
         }
     }
+    replace_handler_spans(traces, &below);
     for span in &mut traces.spans {
         if let Some((trace_id, server)) = below.get(&span.trace_id) {
             span.trace_id = *trace_id;
@@ -77,6 +78,42 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
         }
     }
     below.into_iter().map(|(logged, (trace_id, _))| (logged, trace_id)).collect()
+}
+
+/// Removes etcd 3.7's own `range` or `put` span where a logged request takes its place below the server
+/// span. The logged request gets its name and events.
+fn replace_handler_spans(
+    traces: &mut TraceSet,
+    below: &HashMap<TraceId, (TraceId, SpanId), RandomState>,
+) {
+    let spans = &mut traces.spans;
+    let roots = spans.iter().enumerate().filter(|(_, span)| span.parent_span_id.is_none());
+    let logged: HashMap<_, _, RandomState> =
+        roots.filter_map(|(at, span)| Some((*below.get(&span.trace_id)?, at))).collect();
+    if logged.is_empty() {
+        return;
+    }
+    let parents: HashSet<_, RandomState> =
+        spans.iter().filter_map(|span| Some((span.trace_id, span.parent_span_id?))).collect();
+    let mut is_kept = vec![true; spans.len()];
+    for (at, is_kept) in is_kept.iter_mut().enumerate() {
+        let span = &spans[at];
+        let Some(&request) =
+            span.parent_span_id.and_then(|parent| logged.get(&(span.trace_id, parent)))
+        else {
+            continue;
+        };
+        if span.name.eq_ignore_ascii_case(&spans[request].name)
+            && !parents.contains(&(span.trace_id, span.span_id))
+        {
+            let (name, events) = (span.name.clone(), span.events.clone());
+            spans[request].name = name;
+            spans[request].events = events;
+            *is_kept = false;
+        }
+    }
+    let mut is_kept = is_kept.into_iter();
+    spans.retain(|_| is_kept.next().unwrap_or(true));
 }
 
 #[cfg(test)]
@@ -105,11 +142,19 @@ mod tests {
         };
         let servers = [server(1, 900_000_000), server(2, 400_000), server(3, 2_000_000)];
         traces.resources.push(Resource::default());
-        traces.spans.extend(servers);
+        let handler = Span {
+            span_id: SpanId(9),
+            parent_span_id: Some(SpanId(2)),
+            name: "range".into(),
+            kind: SpanKind::Internal,
+            ..servers[1].clone()
+        };
+        traces.spans.extend(servers.into_iter().chain([handler]));
         let joined = join(&mut traces);
         assert_eq!(joined, HashMap::from([(read.trace_id, TraceId(2))]));
         let root = traces.spans.iter().find(|span| span.span_id == read.span_id).unwrap();
         assert_eq!((root.trace_id, root.parent_span_id), (TraceId(2), Some(SpanId(2))));
         assert!(traces.spans.iter().all(|span| span.trace_id != read.trace_id));
+        assert_eq!(traces.spans.iter().filter(|span| &*span.name == "range").count(), 1);
     }
 }

@@ -1,10 +1,11 @@
 //! Strips the envelope from a log line: prefixes added by journald, containerd, `kubectl` and
-//! others, the JSON wrappers of Docker and journald, and table rows. `packed.rs` handles lines
+//! others, the JSON wrappers of Docker and journald, and table rows. `nested.rs` handles lines
 //! nested deeper in JSON.
 
 use std::borrow::Cow;
 
 use super::fields::JsonFields;
+use super::hclog;
 use super::nested::{Found, NestedLines, is_source, is_time, source_rank};
 use super::rows::{self, Columns};
 use super::time::{LogTime, parse_timestamp};
@@ -13,6 +14,9 @@ use super::time::{LogTime, parse_timestamp};
 const DEPTH_MAX: usize = 4;
 /// Keys under which JSON envelopes store the line.
 const NESTED_KEYS: [&str; 7] = ["log", "MESSAGE", "message", "line", "_raw", "body", "textPayload"];
+
+/// Words that label a record, where `talosctl logs` has the node.
+const NOT_NODES: [&str; 8] = ["log", "msg", "message", "data", "info", "warn", "warning", "error"];
 
 /// A log line without its envelope.
 #[derive(Debug, Default)]
@@ -168,6 +172,10 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &NestedLines<'_>) -> Line<'
             line.body = Body::Fields(inner);
             return line;
         }
+        if let Some(record) = hclog::as_text(&inner) {
+            text = Cow::Owned(record);
+            break;
+        }
         let mut best = usize::MAX;
         for (key, value) in &inner {
             if is_time(key) {
@@ -288,7 +296,7 @@ pub(super) fn start_of_last(lines: &[u8]) -> &[u8] {
 }
 
 /// Extracts the source from a prefix: `[pod/NAME/CONTAINER]` of `kubectl --prefix`, `NAME |` of
-/// Compose, or the syslog host.
+/// Compose, `NODE: ` of `talosctl logs`, or the syslog host.
 fn source_of(prefix: &str) -> Option<&str> {
     let prefix = prefix.trim_start();
     if let Some(pod) = prefix.strip_prefix("[pod/") {
@@ -301,6 +309,17 @@ fn source_of(prefix: &str) -> Option<&str> {
                 .bytes()
                 .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.'))
     };
+    // Talos names a node by its host name or its address, and its services log JSON.
+    if let Some((node, record)) = prefix.split_once(": ")
+        && (record.is_empty() || record.starts_with("{\""))
+        && is_source(node)
+        && !node.ends_with(".go")
+        && !NOT_NODES.iter().any(|word| node.eq_ignore_ascii_case(word))
+        && parse_timestamp(node.as_bytes(), 2000).is_none()
+        && !is_clock(node)
+    {
+        return Some(node);
+    }
     // `etcd1  | ` of Compose, and `10:53:19 etcd1 | ` of Foreman.
     if let Some((before, _)) = prefix.split_once('|') {
         let name = before.trim_end();
@@ -379,6 +398,9 @@ mod tests {
             (format!("2023-11-24T19:06:43.111490788Z {RECORD}"), None),
             (format!("[pod/etcd-cp1/etcd] {RECORD}"), Some("etcd-cp1")),
             (format!("etcd-1  | {RECORD}"), Some("etcd-1")),
+            (format!("cp-1: {RECORD}"), Some("cp-1")),
+            (format!("10.5.0.2: {RECORD}"), Some("10.5.0.2")),
+            (format!("Error: {RECORD}"), None),
             (
                 format!(
                     r#"{{"log":"{escaped}\n","stream":"stderr","time":"2023-11-24T19:06:43Z"}}"#

@@ -14,7 +14,7 @@ pub(super) const KUBERNETES: &str = "kube-apiserver";
 const CONTINUATION_LINES_MAX: usize = 20;
 
 /// The tables. Of two markers that start at the same byte, that of the earlier table wins.
-const SOURCES: [&str; 15] = [
+const SOURCES: [&str; 17] = [
     include_str!("stores/etcd.toml"),
     include_str!("stores/kubernetes.toml"),
     include_str!("stores/tidb_text.toml"),
@@ -30,6 +30,8 @@ const SOURCES: [&str; 15] = [
     include_str!("stores/kine.toml"),
     include_str!("stores/cockroach.toml"),
     include_str!("stores/kudu.toml"),
+    include_str!("stores/raft_rs.toml"),
+    include_str!("stores/openraft.toml"),
 ];
 
 /// Returns the parsed tables. A unit test ensures that none is invalid.
@@ -42,10 +44,11 @@ fn stores() -> &'static [Store] {
 #[doc(hidden)]
 pub fn event_kinds() -> impl Iterator<Item = EventKind> {
     let messages = stores().iter().flat_map(|store| &store.messages);
-    messages.filter_map(|message| match message.kind()? {
+    let events = messages.clone().filter_map(|message| match message.kind()? {
         MessageKind::Event(kind) => Some(kind),
         _ => None,
-    })
+    });
+    events.chain(messages.filter_map(|message| message.also.as_deref().map(EventKind::new)))
 }
 
 /// Returns whether `span_name` is that of a known store's server span.
@@ -97,8 +100,12 @@ impl Matcher {
             };
             let patterns: Vec<_> = store.messages.iter().filter_map(compile).collect();
             for Pattern { template, message, .. } in &patterns {
-                markers.push(message.marker.as_deref().unwrap_or_else(|| template.marker()));
-                owners.push(index);
+                let marker = message.marker.as_deref().unwrap_or_else(|| template.marker());
+                markers.push(marker.to_owned());
+                // In JSON, the message ends where the text has its first pair.
+                let words = message.template.split_once(": ").filter(|_| store.is_hclog);
+                markers.extend(words.map(|(words, _)| format!(r#""@message":"{words}""#)));
+                owners.resize(markers.len(), index);
             }
             matchers.push(StoreMatcher { store, patterns });
         }
@@ -111,6 +118,26 @@ impl Matcher {
         let found = self.markers.find(bytes)?;
         let owner = self.owners.get(found.pattern().as_usize())?;
         Some((found.start(), self.stores.get(*owner)?))
+    }
+
+    /// Returns the store that logged a line in which `find` found a marker of `owner`. etcd and TiKV
+    /// share messages with the Raft libraries, whose lines need one of their claims.
+    pub(super) fn writer<'a>(
+        &'a self,
+        line: &[u8],
+        owner: &'a StoreMatcher,
+    ) -> Option<&'a StoreMatcher> {
+        let has = |text: &str| memchr::memmem::find(line, text.as_bytes()).is_some();
+        let mut libraries = self.stores.iter();
+        let library = libraries.find(|known| known.store.claims.iter().any(|claim| has(claim)));
+        // TiKV adds the region to each line of raft-rs.
+        library.filter(|_| !has("region_id")).or(owner.store.claims.is_empty().then_some(owner))
+    }
+
+    /// Iterates over the stores that logged the lines of `bytes` that have a marker.
+    pub(super) fn writers<'a>(&'a self, bytes: &'a [u8]) -> impl Iterator<Item = &'static Store> {
+        let lines = bytes.split(|byte| *byte == b'\n');
+        lines.filter_map(|line| Some(self.writer(line, self.find(line)?.1)?.store))
     }
 }
 

@@ -16,8 +16,12 @@ use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 /// Maximum number of instances per dump; further ones are merged with the unnamed one.
 const INSTANCES_MAX: usize = 1_000;
 
+/// The metrics that give the node's own member id, each with the label that has it.
+const OWN_ID: [(&str, &str); 2] =
+    [("etcd_server_id", "server_id"), ("vault_raft_storage_stats_applied_index", "peer_id")];
+
 /// A metric that verdicts use.
-#[derive(Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Metric {
     /// Its Prometheus name.
@@ -33,11 +37,30 @@ pub struct Metric {
     scale: Option<f64>,
 }
 
+/// The file `stores/metrics.toml`.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Table {
+    metrics: Vec<Metric>,
+    /// The programs whose name replaces `{program}` in the name of a metric.
+    programs: Vec<String>,
+}
+
 /// Returns the metrics that verdicts use.
 pub fn known_metrics() -> &'static [Metric] {
-    static TABLE: OnceLock<BTreeMap<String, Vec<Metric>>> = OnceLock::new();
-    let parse = || toml::from_str(include_str!("stores/metrics.toml")).unwrap_or_default();
-    TABLE.get_or_init(parse).get("metrics").map_or(&[], Vec::as_slice)
+    static METRICS: OnceLock<Vec<Metric>> = OnceLock::new();
+    METRICS.get_or_init(|| {
+        let table: Table = toml::from_str(include_str!("stores/metrics.toml")).unwrap_or_default();
+        let (shared, mut metrics): (Vec<_>, Vec<_>) =
+            table.metrics.into_iter().partition(|metric| metric.name.contains("{program}"));
+        for program in &table.programs {
+            let name = |metric: &Metric| metric.name.replace("{program}", program);
+            metrics.extend(
+                shared.iter().map(|metric| Metric { name: name(metric), ..metric.clone() }),
+            );
+        }
+        metrics
+    })
 }
 
 /// Returns whether the input is a metrics dump: it starts with a comment or a store's metric.
@@ -48,7 +71,8 @@ pub(super) fn is_dump(prefix: &[u8]) -> bool {
         |starts: &[&str]| starts.iter().any(|text| first.starts_with(text.as_bytes()));
     let is_found = |metric: &Metric| memchr::memmem::find(prefix, metric.name.as_bytes()).is_some();
     starts_with(&["# HELP ", "# TYPE "])
-        || starts_with(&["etcd_", "tikv_", "grpc_server_"]) && known_metrics().iter().any(is_found)
+        || starts_with(&["etcd_", "tikv_", "grpc_server_", "vault_", "nomad_", "consul_"])
+            && known_metrics().iter().any(is_found)
 }
 
 /// Reads a dump line by line.
@@ -81,7 +105,7 @@ impl Metrics {
         let line = line.trim();
         let (name, rest) = line.split_at(line.find(['{', ' ']).unwrap_or(line.len()));
         let metric = known_metrics().iter().find(|metric| metric.name == name);
-        if metric.is_none() && name != "etcd_server_id" {
+        if metric.is_none() && !OWN_ID.iter().any(|(known, _)| *known == name) {
             return;
         }
         let (labels, value) = match rest.strip_prefix('{') {
@@ -111,7 +135,10 @@ impl Metrics {
         instance.pod = instance.pod.take().or_else(|| pod.map(str::to_owned));
         match metric {
             Some(metric) => instance.add(metric, labels, number),
-            None => instance.member = label(labels, "server_id").map(str::to_owned),
+            None => {
+                instance.member =
+                    OWN_ID.iter().find_map(|(_, id)| label(labels, id)).map(str::to_owned)
+            }
         }
     }
 

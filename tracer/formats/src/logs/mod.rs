@@ -4,7 +4,7 @@
 //! A line passes through these stages:
 //!
 //! 1. `reader.rs` selects relevant lines by marker substrings; `warnings.rs` groups other warnings.
-//! 2. `line.rs` strips the envelope, with `packed.rs` for JSON and `rows.rs` for tables.
+//! 2. `line.rs` strips the envelope, with `nested.rs` and `hclog.rs` for JSON and `rows.rs` for tables.
 //! 3. `matcher.rs` matches a message from a store's table in `stores/`; `schema.rs` defines the format.
 //! 4. `dispatch.rs` passes the message to the node that logged it (`node.rs`).
 //! 5. `request.rs` merges the lines about one request.
@@ -28,6 +28,7 @@ pub mod details;
 mod dispatch;
 mod fields;
 mod functions;
+mod hclog;
 mod identity;
 mod join;
 mod kube_audit;
@@ -70,6 +71,10 @@ pub(crate) use truncated::{count_truncated, truncation_width};
 /// Span name of a single store request, which TiDB logs separately from its statement.
 #[doc(hidden)]
 pub const STORE_REQUEST: &str = "request to a store";
+
+/// The `log.request` of a ReadIndex round in a log that has no read.
+#[doc(hidden)]
+pub const READ_ROUND: &str = "read round";
 
 /// Parses a log timestamp (a date and time, or seconds since 1970) to nanoseconds since the Unix
 /// epoch. A timestamp without a zone is read as UTC.

@@ -1,11 +1,13 @@
 //! Per-node state, which buffers each request until all of its log lines have been read.
 
-use std::collections::VecDeque;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 
+use super::details::SELF;
 use super::identity::Identity;
 use super::request::{Request, Round};
-use super::schema::{EventKind, Field, Kind, MessageKind, Store};
+use super::schema::{EventKind, Field, Kind, Message, MessageKind, Store};
 use super::spans;
 use super::template::Values;
 use super::time::parse_duration;
@@ -131,14 +133,27 @@ pub(super) struct Node {
     pending: Vec<NodeEvent>,
     /// Process starts. They are emitted last, when the node's name is known.
     startups: Vec<NodeEvent>,
+    /// Pairs of names that denote one member; the first may be [`SELF`].
+    aliases: BTreeSet<(String, String)>,
+    /// Whether it has started and not yet logged its own gossip name.
+    awaits_gossip_name: bool,
+    /// When each running timer started, in nanoseconds since the Unix epoch.
+    timers: BTreeMap<&'static str, u64>,
+    /// Whether it logged any read.
+    has_reads: bool,
     /// The time and the number of the first line that was read, and the time of the last one.
     first: Option<(u64, u64)>,
     last_ns: u64,
+    first_annotation: Option<(u64, u64)>,
 }
 
 impl Node {
-    /// Notes the time and the number of a line.
-    pub(super) fn observe_line(&mut self, at_ns: u64, line: u64) {
+    /// Notes the time and the number of a line. Annotations count only in a log that has nothing else.
+    pub(super) fn observe_line(&mut self, at_ns: u64, line: u64, is_annotation: bool) {
+        if is_annotation {
+            self.first_annotation.get_or_insert((at_ns, line));
+            return;
+        }
         let first = self.first.get_or_insert((at_ns, line));
         if at_ns < first.0 {
             *first = (at_ns, line);
@@ -151,6 +166,35 @@ impl Node {
         self.last_ns
     }
 
+    /// Notes the names that a message gives to the node or to its peer.
+    pub(super) fn note_aliases(&mut self, kind: MessageKind, values: &Values<'_>) {
+        self.awaits_gossip_name |= kind == MessageKind::Startup;
+        if kind == MessageKind::GossipJoin && !mem::take(&mut self.awaits_gossip_name) {
+            return;
+        }
+        let subject = values.get(Field::Peer).unwrap_or(SELF);
+        for (name, field) in [(SELF, Field::Member), (subject, Field::Alias)] {
+            if let Some(alias) = values.get(field).filter(|_| self.aliases.len() < KEPT_MAX) {
+                self.aliases.insert((name.to_owned(), alias.to_owned()));
+            }
+        }
+    }
+
+    /// Starts and stops the timers of a message. Returns `false` if it ends a step that was not slow.
+    pub(super) fn run_timers(
+        &mut self,
+        message: &'static Message,
+        at_ns: u64,
+        values: &mut Values<'_>,
+    ) -> bool {
+        self.timers.extend(message.starts.as_deref().map(|timer| (timer, at_ns)));
+        let Some((timer, slow_from_ms)) = &message.stops else { return true };
+        let took_ns =
+            self.timers.remove(&**timer).map_or(0, |start_ns| at_ns.saturating_sub(start_ns));
+        values.set(Field::Took, Cow::Owned(format!("{took_ns}ns")));
+        took_ns / 1_000_000 >= *slow_from_ms
+    }
+
     /// Takes a message; returns `false` if it is about a request and lacks its duration.
     pub(super) fn take(
         &mut self,
@@ -161,6 +205,7 @@ impl Node {
         let mut has_duration = values.get(Field::Took).and_then(parse_duration).is_some();
         match entry.kind {
             MessageKind::Startup => {
+                self.timers.clear();
                 // One start logs several such lines.
                 let is_new = |last: &NodeEvent| last.end_ns.abs_diff(entry.at_ns) > KEPT_NS;
                 if self.startups.last().is_none_or(is_new) && self.startups.len() < KEPT_MAX {
@@ -170,6 +215,7 @@ impl Node {
                 return true;
             }
             MessageKind::Identity
+            | MessageKind::GossipJoin
             | MessageKind::Trace
             | MessageKind::Audit
             | MessageKind::Statement => return true,
@@ -237,7 +283,13 @@ impl Node {
             return;
         };
         let took_ms = (request.end_ns - request.start_ns) / 1_000_000;
-        if took_ms < store.slow_from_ms || request.is_long_running(store) {
+        if request.is_long_running(store) {
+            return;
+        }
+        if took_ms < store.slow_from_ms {
+            if request.error.is_some() && store.is_hclog {
+                self.add_event(EventKind::FAILED_REQUEST, entry, values, traces);
+            }
             return;
         }
         let is_slow_apply = request.kind == Kind::Apply && !request.is_expensive(store);
@@ -250,6 +302,7 @@ impl Node {
 
     /// Adds a request, merging it if another line describes the same one.
     fn request(&mut self, request: Request) {
+        self.has_reads |= request.kind == Kind::Read;
         let mut earlier = self.requests.iter_mut().rev();
         match earlier.find(|earlier| earlier.is_same(&request)) {
             Some(earlier) => earlier.merge(request),
@@ -273,6 +326,7 @@ impl Node {
             return;
         }
         let took_ns = values.get(Field::Took).and_then(parse_duration);
+        let took_ns = took_ns.filter(|_| kind != EventKind::FAILED_REQUEST);
         // Clock skew is not elapsed time.
         let lasted_ns = took_ns.filter(|_| kind != Happening::ClockDrift).unwrap_or(0);
         let new = NodeEvent {
@@ -304,7 +358,7 @@ impl Node {
             earlier.end_ns = earlier.end_ns.max(new.end_ns);
             earlier.took_ns = earlier.took_ns.max(new.took_ns);
             earlier.count += 1;
-            earlier.tag = new.tag;
+            earlier.tag = new.tag.or(earlier.tag.filter(|_| kind == Happening::LostPeer));
             return;
         }
         let earlier = mem::replace(earlier, new);
@@ -328,21 +382,29 @@ impl Node {
             let event = self.pending.remove(at);
             spans::event(&mut self.identity, &event, traces);
         }
-        while self
-            .rounds
-            .front()
-            .is_some_and(|round| round.end_ns.saturating_add(KEPT_NS) <= until_ns)
-        {
-            self.rounds.pop_front();
+        let is_old = |round: &Round| round.end_ns.saturating_add(KEPT_NS) <= until_ns;
+        while self.rounds.front().is_some_and(is_old) {
+            // Some read waited for this round, even if the log has none.
+            if let Some(round) = self.rounds.pop_front().filter(|_| !self.has_reads) {
+                spans::request(&mut self.identity, &round.into_request(), &self.rounds, traces);
+            }
         }
     }
 
     /// Emits all remaining requests and events.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         self.emit_until(u64::MAX, traces);
-        let Some((start_ns, line)) = self.first.take() else { return };
-        let log = NodeEvent::new(Happening::Log, (start_ns.min(self.last_ns), self.last_ns), line);
-        for event in [log].into_iter().chain(mem::take(&mut self.startups)) {
+        let Some((start_ns, line)) = self.first.take().or(self.first_annotation.take()) else {
+            return;
+        };
+        let log = NodeEvent::new(Happening::Log, (start_ns, self.last_ns.max(start_ns)), line);
+        let aliases =
+            mem::take(&mut self.aliases).into_iter().zip(1..).map(|((name, alias), number)| {
+                // The line number only keeps the span ids apart.
+                let event = NodeEvent::new(EventKind::ALIAS, (start_ns, start_ns), number);
+                NodeEvent { peer: Some(name), term: Some(alias), ..event }
+            });
+        for event in [log].into_iter().chain(mem::take(&mut self.startups)).chain(aliases) {
             spans::event(&mut self.identity, &event, traces);
         }
     }

@@ -69,6 +69,8 @@ pub struct Deduplicator {
     held_resources: Vec<Resource>,
     /// Dropped records by pair of sources, the later one first.
     dropped: BTreeMap<(usize, usize), usize>,
+    /// The ids of the dumps and annotations that were kept.
+    weak_ids: HashSet<TraceId, RandomState>,
     hasher: RandomState,
 }
 
@@ -99,6 +101,8 @@ struct Source {
     name: ArcStr,
     /// Whether the log states the name; otherwise it comes from the file name.
     is_name_stated: bool,
+    /// Whether it is a metrics dump, whose file name must not become that of a node.
+    is_dump: bool,
     /// Empty if the log states none.
     member: ArcStr,
     /// The index of the first source of the same node.
@@ -111,6 +115,9 @@ struct Source {
 impl Source {
     /// Returns whether both are logs of one node, or `None` if their names and ids leave it open.
     fn is_same_node(&self, other: &Source) -> Option<bool> {
+        if self.is_dump != other.is_dump {
+            return Some(false);
+        }
         if !self.member.is_empty() && !other.member.is_empty() {
             return Some(self.member == other.member);
         }
@@ -229,6 +236,11 @@ impl Deduplicator {
                 self.held.push((source, Vec::new()));
             } else if !self.keep(source, &record, false) {
                 removed.insert(root.trace_id, None);
+            } else if (record.is_range || self.sources[source].is_dump)
+                && !self.weak_ids.insert(root.trace_id)
+            {
+                // Members that start together or are idle may have equal times or values, and so ids.
+                batch.spans[index].trace_id.0 ^= source as u128;
             }
         }
         let mut held_indices: HashMap<u32, u32, RandomState> = HashMap::default();
@@ -306,8 +318,9 @@ impl Deduplicator {
             else {
                 continue;
             };
-            let source = *sources[span.resource as usize]
-                .get_or_insert_with(|| self.source(input, resource));
+            let source = *sources[span.resource as usize].get_or_insert_with(|| {
+                self.source(input, resource, span.attribute("log.metrics").is_some())
+            });
             let known = &mut self.sources[source];
             known.first_end_ns = known.first_end_ns.min(span.end_ns);
             if is_log_range(span) {
@@ -318,7 +331,7 @@ impl Deduplicator {
         (roots, with_steps)
     }
 
-    fn source(&mut self, input: usize, resource: &Resource) -> usize {
+    fn source(&mut self, input: usize, resource: &Resource, is_dump: bool) -> usize {
         let [file, name, member] = identity(resource);
         let next = self.sources.len();
         let key = (input, [file.clone(), name.clone(), member.clone()]);
@@ -326,6 +339,7 @@ impl Deduplicator {
         if index == next {
             let mut source = Source {
                 is_name_stated: !name.is_empty() && *name != *node_of(&file),
+                is_dump,
                 file,
                 name,
                 member,

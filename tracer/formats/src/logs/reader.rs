@@ -20,8 +20,12 @@ const LINE_BYTES_MAX: usize = 4 << 20;
 /// Returns whether `prefix` has log lines of a known store.
 pub(crate) fn is_log(prefix: &[u8]) -> bool {
     let Some(matcher) = Matcher::get() else { return metrics::is_dump(prefix) };
-    let has_message =
-        |text: &[u8]| matcher.find(text).is_some() || store_by_signature(text).is_some();
+    // A `tracing` log with span close events is a trace, even if a Raft library wrote to it.
+    let has_spans = memchr::memmem::find(prefix, b"time.busy").is_some();
+    let has_message = |text: &[u8]| {
+        let mut stores = matcher.writers(text).chain(store_by_signature(text));
+        stores.any(|store| store.claims.is_empty() || !has_spans)
+    };
     // Wrapping may have broken every known message, at a space or inside a word.
     let has_wrapped_message = |separator: &[u8]| {
         let lines: Vec<&[u8]> = prefix.split(|byte| *byte == b'\n').take(WRAPPED_LINES).collect();
@@ -277,6 +281,9 @@ impl LogReader {
         before: &[u8],
         traces: &mut TraceSet,
     ) {
+        let Some(known) = self.matcher.and_then(|matcher| matcher.writer(bytes, known)) else {
+            return self.warnings.scan(bytes, self.lines + 1, self.dispatcher.year);
+        };
         let packed =
             NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let text = String::from_utf8_lossy(bytes);
@@ -329,8 +336,10 @@ impl LogReader {
         lines.sort_by_key(|(_, line)| line.log_time.map_or(0, |log_time| log_time.ns));
         for (number, line) in &lines {
             let Some(text) = line.message() else { continue };
-            if let Some((_, known)) = self.matcher.and_then(|matcher| matcher.find(text.as_bytes()))
-            {
+            let writer = |matcher: &'static Matcher| {
+                matcher.writer(text.as_bytes(), matcher.find(text.as_bytes())?.1)
+            };
+            if let Some(known) = self.matcher.and_then(writer) {
                 self.unread.skipped +=
                     usize::from(self.dispatcher.take(known, line, *number, traces) == Some(false));
             }

@@ -1,5 +1,8 @@
 //! Requests assembled from log lines, and the ReadIndex rounds that served reads.
 
+use std::borrow::Cow;
+
+use super::details::FROM_CLIENT;
 use super::node::Entry;
 use super::schema::{EventKind, Field, Kind, Number, Step, Store};
 use super::template::Values;
@@ -66,6 +69,27 @@ pub(super) struct Round {
     pub(super) numbers: Vec<Attribute>,
 }
 
+impl Round {
+    /// Converts the round to a request of its own.
+    pub(super) fn into_request(self) -> Request {
+        Request {
+            kind: Kind::ReadRound,
+            operation: None,
+            start_ns: self.start_ns,
+            end_ns: self.end_ns,
+            lines: vec![self.line],
+            request: None,
+            error: None,
+            numbers: self.numbers,
+            steps: Some(self.steps),
+            applied: None,
+            line_kinds: LineKind::Steps as u8,
+            logs_steps: false,
+            resolution_ns: 0,
+        }
+    }
+}
+
 impl Request {
     /// Parses a request that one line describes in full.
     pub(super) fn from_single_line(
@@ -87,7 +111,10 @@ impl Request {
             start_ns: entry.at_ns.saturating_sub(took_ns),
             end_ns: entry.at_ns,
             lines: vec![entry.line],
-            request: values.get(Field::Request).map(shortened),
+            request: values.get(Field::Request).map(|text| match values.get(Field::Client) {
+                Some(client) => format!("{}{FROM_CLIENT}{client}", shortened(text)),
+                None => shortened(text),
+            }),
             error: error.map(shortened),
             numbers: numbers_in(&store.numbers, response),
             steps: None,
@@ -203,8 +230,13 @@ impl Request {
         // The start has the same resolution as the end, but the duration is always exact to the
         // nanosecond.
         let start_ns = end_ns.saturating_sub(took_ns);
-        let steps = fields::texts(values.get(Field::Steps).unwrap_or_default());
-        let steps = steps.filter_map(|text| step_of(store, &text)).collect();
+        let mut steps = Cow::Borrowed(values.get(Field::Steps).unwrap_or_default());
+        // A round is all that a pasted, indented record may have. The exports of indented requests
+        // were released without their steps.
+        if known.is_some_and(|known| known.kind == Kind::ReadRound) {
+            steps = Cow::Owned(steps.replace(['\t', '\r', '\n'], " "));
+        }
+        let steps = fields::texts(&steps).filter_map(|text| step_of(store, &text)).collect();
         Some(Request {
             kind: known.map_or(if is_read { Kind::Read } else { Kind::Write }, |known| known.kind),
             operation: Some(operation.to_owned()),

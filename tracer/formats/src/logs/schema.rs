@@ -48,6 +48,10 @@ pub(super) enum Field {
     Region,
     /// The duration, as a number of milliseconds.
     TookMilliseconds,
+    /// Another name, id or address of the peer or, in a message without one, of the node itself.
+    Alias,
+    /// The address of the client.
+    Client,
     /// The member that wrote the log, as the leader.
     Leader,
 }
@@ -73,6 +77,21 @@ impl EventKind {
     pub const LAST_LINE: EventKind = EventKind::Named("last line");
     /// The warnings of one template that no table has. See [`strip_details`](super::strip_details).
     pub const WARNING: EventKind = EventKind::Named("unrecognized warning");
+    /// Two names of one member, in `log.peer` and `log.term`; the first may be [`SELF`](super::details::SELF).
+    pub const ALIAS: EventKind = EventKind::Named("member alias");
+    /// The events that only annotate a log.
+    pub const ANNOTATIONS: [EventKind; 6] = [
+        Self::STARTUP,
+        Self::LAST_LINE,
+        Self::WARNING,
+        Self::ALIAS,
+        Self::FAILED_REQUEST,
+        Self::BECAME_FOLLOWER,
+    ];
+    /// A node began to follow, whether or not it knows a leader.
+    pub const BECAME_FOLLOWER: EventKind = EventKind::Named("became follower");
+    /// A request that failed, and whose line has no duration or a short one.
+    pub const FAILED_REQUEST: EventKind = EventKind::Named("failed request");
 
     /// Returns the kind with this name.
     pub fn new(name: &'static str) -> EventKind {
@@ -120,6 +139,8 @@ pub(super) enum MessageKind {
     Identity,
     /// The node's identity, logged while its process starts.
     Startup,
+    /// A member joined the gossip pool. The first one after a process start is the node itself.
+    GossipJoin,
     /// A slow request.
     #[serde(skip)]
     Request(Kind),
@@ -163,6 +184,15 @@ pub(super) struct Message {
     pub(super) requires: Option<String>,
     /// A label that distinguishes it from other messages of the same event.
     pub(super) tag: Option<String>,
+    /// A second event that the line stands for.
+    pub(super) also: Option<String>,
+    /// Whether its peer is the node itself.
+    #[serde(default)]
+    pub(super) is_about_self: bool,
+    /// The name of a timer that it starts.
+    pub(super) starts: Option<String>,
+    /// The timer that gives the event its duration, and the milliseconds from which that is an event.
+    pub(super) stops: Option<(String, u64)>,
     /// Further values to take from anywhere in the line.
     #[serde(default)]
     pub(super) captures: Vec<Capture>,
@@ -194,6 +224,7 @@ impl Capture {
             Some(end) => line.split_once(&**end)?.0.rsplit_once(&*self.after)?,
             None => line.split_once(&*self.after)?,
         };
+        let rest = rest.trim_start_matches([':', '=', ' ']);
         rest.split(|character: char| !character.is_ascii_digit()).next()
     }
 }
@@ -278,6 +309,14 @@ pub(super) struct Release {
     pub(super) versions: String,
 }
 
+/// A tag for events whose line has one of some errors.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ErrorTag {
+    pub(super) tag: String,
+    pub(super) errors: Vec<String>,
+}
+
 /// The message table of a store.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -286,6 +325,13 @@ pub(super) struct Store {
     pub(super) name: String,
     /// Substrings that identify its lines, including irrelevant ones.
     pub(super) signatures: Vec<String>,
+    /// For a Raft library whose messages other stores log too: substrings of which its lines have one.
+    pub(super) claims: Vec<String>,
+    /// The text before a numeric member id that makes it a name.
+    pub(super) id_prefix: String,
+    /// Whether it logs with hclog; see `hclog.rs`.
+    pub(super) is_hclog: bool,
+    pub(super) error_tags: Vec<ErrorTag>,
     /// Slow request threshold in milliseconds, for logs that have every request.
     pub(super) slow_from_ms: u64,
     /// Whether it uses the bracketed format; see `brackets.rs`.

@@ -92,7 +92,8 @@ pub(super) fn request(
     let (kind, usual) = match request.kind {
         Kind::Write => ("write", "write"),
         Kind::Apply => ("apply", "apply"),
-        Kind::Read | Kind::ReadRound => ("read", "range"),
+        Kind::Read => ("read", "range"),
+        Kind::ReadRound => (super::READ_ROUND, "linearizableReadLoop"),
     };
     root.name = request.operation.as_deref().unwrap_or(usual).into();
     root.kind = SpanKind::Server;

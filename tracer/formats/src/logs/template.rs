@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::brackets::Pair;
 use super::fields::quoted;
+use super::hclog;
 use super::schema::{Field, Step, Store};
 use super::time::parse_duration;
 
@@ -68,6 +69,34 @@ impl<'a> Values<'a> {
             self.waits.extend(ns.map(|ns| (step, ns)));
         }
         self.set(Field::Response, Cow::Owned(text.to_owned()));
+    }
+
+    /// Collects the `key=value` pairs that the store's table lists, unless the template had them.
+    pub(super) fn take_pairs(&mut self, store: &Store, text: &'a str) {
+        for (key, value) in hclog::pairs(text) {
+            if let Some(field) = store.fields.get(key).filter(|field| self.get(**field).is_none()) {
+                self.set(*field, value);
+            }
+        }
+        // While Vault initializes, it calls itself by its id, and afterwards by its address.
+        if self.get(Field::Member).is_some_and(|member| !member.contains(':')) {
+            self.values[Field::Alias as usize] = self.values[Field::Member as usize].take();
+            self.values[Field::Peer as usize] = None;
+        }
+    }
+
+    /// Turns the ids of the member and the peer into names such as `node 7`.
+    pub(super) fn name_members(&mut self, prefix: &str) {
+        for (id, name) in [
+            (Field::Member, Field::Name),
+            (Field::Member, Field::Member),
+            (Field::Peer, Field::Peer),
+        ] {
+            if let Some(id) = self.get(id) {
+                let id = id.trim_end_matches(|last: char| !last.is_alphanumeric());
+                self.set(name, Cow::Owned(format!("{prefix}{id}")));
+            }
+        }
     }
 
     pub(super) fn get(&self, field: Field) -> Option<&str> {
@@ -172,6 +201,7 @@ fn field_of(name: &str) -> Option<Field> {
         ("version", Field::Version),
         ("region", Field::Region),
         ("leader", Field::Leader),
+        ("alias", Field::Alias),
         ("prefix", Field::Prefix),
         ("ms", Field::TookMilliseconds),
     ];

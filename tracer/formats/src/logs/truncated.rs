@@ -11,6 +11,10 @@ use super::wrapped::{MIN_WIDTH, begins_record, has_open_object, sample_lines, wi
 /// Truncation marks of `less -S`, `journalctl`, editors and web consoles.
 const MARKS: [&str; 4] = [">", "\u{2026}", "...", "$"];
 
+/// Without a mark, lines count as cut if 1/N of all lines, or this many, have the maximum width.
+const MIN_SHARE_DIVISOR: usize = 8;
+const MIN_LINES: usize = 10;
+
 /// Returns the width in characters at which the lines of a log were cut, if they were.
 pub(crate) fn truncation_width(prefix: &[u8]) -> Option<usize> {
     let lines = sample_lines(prefix);
@@ -26,7 +30,10 @@ pub(crate) fn truncation_width(prefix: &[u8]) -> Option<usize> {
     };
     let is_wrapped = 4 * at_max().filter(has_next_record).count() < 3 * longest.len();
     let is_open = longest.iter().all(|line| has_open_object(line));
-    let is_unmarked = !is_wrapped && (is_open || end_at_arbitrary_places(&longest));
+    // In a log of some length, a few intact lines share the maximum by chance.
+    let is_frequent =
+        longest.len() * MIN_SHARE_DIVISOR >= lines.len() || longest.len() >= MIN_LINES;
+    let is_unmarked = !is_wrapped && (is_open || is_frequent && end_at_arbitrary_places(&longest));
     (longest.len() >= 2 && (is_marked || is_unmarked)).then_some(max_width)
 }
 
@@ -47,4 +54,19 @@ fn end_at_arbitrary_places(lines: &[&str]) -> bool {
     lines.len() >= 3
         && 2 * closed.count() < lines.len()
         && lines.iter().map(punctuation).collect::<BTreeSet<_>>().len() > 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_few_lines_may_share_the_maximum_width() {
+        let line = |text: &str| format!("2026-01-01T00:00:00Z [INFO] raft: {text}\n");
+        let longest = ["peer=10.0.0.1 next=1", "peer=10.0.0.2 next=1", "some other words end"]
+            .map(line)
+            .concat();
+        assert_eq!(truncation_width(longest.as_bytes()), Some(54));
+        assert_eq!(truncation_width((line("short").repeat(30) + &longest).as_bytes()), None);
+    }
 }

@@ -10,16 +10,26 @@ use std::sync::OnceLock;
 use aho_corasick::AhoCorasick;
 
 use super::brackets;
+use super::details::ERROR_LEVEL;
 use super::line::{self, Body, Line};
 use super::nested::NestedLines;
 use super::node::NodeEvent;
 use super::schema::EventKind;
 
-/// The level of a warning or error in the formats of TiDB, zap, capnslog and older versions.
-const LEVELS: [&str; 15] = [
-    "] [WARN] [",
-    "] [ERROR] [",
-    "] [FATAL] [",
+/// The level of a warning or error in the formats of TiDB, hclog, NATS, zap, capnslog, `tracing`
+/// and slog.
+const LEVELS: &[&str] = &[
+    "[WARN] ",
+    "[ERROR] ",
+    "[FATAL] ",
+    "[WRN] ",
+    "[ERR] ",
+    r#""@level":"warn""#,
+    r#""@level":"error""#,
+    " WARN ",
+    " ERROR ",
+    " ERRO ",
+    " CRIT ",
     r#""level":"warn""#,
     r#""level":"error""#,
     r#""level":"fatal""#,
@@ -58,16 +68,15 @@ impl Warnings {
             number += memchr::memchr_iter(b'\n', &rest[..start]).count() as u64;
             let end = memchr::memchr(b'\n', &rest[start..]).map_or(rest.len(), |end| start + end);
             let packed = NestedLines { has_known_message: &|text| levels.is_match(text), year };
-            self.add(
-                &line::unwrap(String::from_utf8_lossy(&rest[start..end]), &packed),
-                number,
-                year,
-            );
+            let level = LEVELS[found.pattern().as_usize()].to_ascii_lowercase();
+            let is_error = !["warn", "wrn", " w |"].iter().any(|word| level.contains(word));
+            let line = line::unwrap(String::from_utf8_lossy(&rest[start..end]), &packed);
+            self.add(&line, is_error, number, year);
             rest = &rest[end..];
         }
     }
 
-    fn add(&mut self, line: &Line<'_>, number: u64, year: u64) {
+    fn add(&mut self, line: &Line<'_>, is_error: bool, number: u64, year: u64) {
         let (template, log_time) = match &line.body {
             Body::Fields(_) => (template(line.message().unwrap_or_default()), line.log_time),
             Body::Text(text) => {
@@ -93,6 +102,7 @@ impl Warnings {
             ..NodeEvent::new(EventKind::WARNING, (at_ns, at_ns), number)
         });
         group.count += 1;
+        group.tag = group.tag.or(is_error.then_some(ERROR_LEVEL));
         if at_ns > 0 {
             group.start_ns = if group.start_ns == 0 { at_ns } else { group.start_ns.min(at_ns) };
             group.end_ns = group.end_ns.max(at_ns);
@@ -111,5 +121,5 @@ fn template(message: &str) -> String {
     let mut words: Vec<&str> =
         words.map(|word| if is_variable(word) { "<*>" } else { word }).collect();
     words.dedup();
-    words.join(" ")
+    words.join(" ").trim_end_matches(':').to_owned()
 }

@@ -1,12 +1,14 @@
-//! The attributes of log spans that a stream's compact spans do not keep: SQL, digests and quotes.
+//! What a stream's compact spans do not keep of logs and of etcd's spans: SQL, digests, quotes and errors.
 
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
+use super::joined::{HELD_MAX, is_server_span};
 use raftlens_formats::logs::details::{MESSAGE, MISESTIMATED_TABLE, TAG, WEBHOOK};
 use raftlens_model::conventions::is_of_log;
-use raftlens_model::{ArcStr, Span, TraceId, TraceSet, Value};
+use raftlens_model::view::SpanView;
+use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, Value};
 
 /// The details of one request or node event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -49,11 +51,19 @@ impl Detail {
 
 /// The details of the records that wait to be explained. Each is removed when it is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(in crate::explain) struct Details(HashMap<TraceId, Detail, RandomState>);
+pub(in crate::explain) struct Details {
+    records: HashMap<TraceId, Detail, RandomState>,
+    /// The errors of etcd's server spans. Without its log they stay unused, so their number is bounded.
+    errors: HashMap<(TraceId, SpanId), ArcStr, RandomState>,
+}
 
 impl Details {
     /// Adds the details of the log records in `batch`.
     pub(in crate::explain) fn collect(&mut self, batch: &TraceSet) {
+        let failed = batch.spans.iter().filter(|span| is_server_span(*span) && span.has_failed());
+        self.add_errors(
+            failed.filter_map(|span| Some(((span.trace_id, span.span_id), span.failure()?))),
+        );
         if !batch.resources.iter().any(is_of_log) {
             return;
         }
@@ -62,23 +72,32 @@ impl Details {
                 && span.attribute("log.request").or_else(|| span.attribute("log.event")).is_some()
         };
         let records = batch.spans.iter().filter(is_record);
-        self.0.extend(records.map(|span| (span.trace_id, Detail::new(span))));
+        self.records.extend(records.map(|span| (span.trace_id, Detail::new(span))));
     }
 
     /// Moves all details of `other` here.
     pub(in crate::explain) fn append(&mut self, other: &mut Details) {
-        self.0.extend(other.0.drain());
+        self.records.extend(other.records.drain());
+        self.add_errors(other.errors.drain());
+    }
+
+    fn add_errors(&mut self, errors: impl Iterator<Item = ((TraceId, SpanId), ArcStr)>) {
+        self.errors.extend(errors.take(HELD_MAX.saturating_sub(self.errors.len())));
+    }
+
+    pub(super) fn take_error(&mut self, span: (TraceId, SpanId)) -> Option<ArcStr> {
+        self.errors.remove(&span)
     }
 
     pub(in crate::explain) fn take(&mut self, id: TraceId) -> Option<Detail> {
-        self.0.remove(&id)
+        self.records.remove(&id)
     }
 
     pub(in crate::explain) fn insert(&mut self, id: TraceId, detail: Option<Detail>) {
-        self.0.extend(detail.map(|detail| (id, detail)));
+        self.records.extend(detail.map(|detail| (id, detail)));
     }
 
     pub(super) fn get(&self, id: TraceId) -> Option<&Detail> {
-        self.0.get(&id)
+        self.records.get(&id)
     }
 }

@@ -9,6 +9,8 @@ use raftlens_model::ArcStr;
 
 /// Maximum number of alternatives; a longer list would say nothing.
 const ALTERNATIVES_MAX: usize = 2;
+/// The topic of a diagnosis that is no finding.
+const ORDINARY: &str = "ordinary";
 
 /// A log line, or a metrics dump, that supports a diagnosis.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,6 +82,8 @@ pub struct Diagnosis {
     pub alternatives: Vec<Alternative>,
     /// The next step, in the terms of the store.
     pub help: Vec<String>,
+    /// The members at fault, the most suspect first: a link has two ends.
+    pub(super) members: Vec<ArcStr>,
     /// The key of the advice, if it is more specific than the cause.
     pub(super) topic: Option<&'static str>,
     /// The wait state with the most time, and that time in nanoseconds.
@@ -96,6 +100,7 @@ impl Diagnosis {
             notes: Vec::new(),
             alternatives: Vec::new(),
             help: Vec::new(),
+            members: Vec::new(),
             topic: None,
             longest_wait: None,
         }
@@ -116,11 +121,30 @@ impl Diagnosis {
         Diagnosis::new(cause, Confidence::Possible, summary)
     }
 
+    /// No cause: the request is part of the latency tail of a healthy cluster.
+    pub(super) fn ordinary(reason: &str) -> Self {
+        Diagnosis::possible(Cause::Unknown, reason).with_topic(ORDINARY)
+    }
+
+    pub(super) fn is_ordinary(&self) -> bool {
+        self.topic == Some(ORDINARY)
+    }
+
+    /// Adds a member at fault, unless its name is unknown.
+    pub(super) fn on(mut self, member: &str) -> Self {
+        if !member.is_empty() && self.members.iter().all(|known| **known != *member) {
+            self.members.push(member.into());
+        }
+        self
+    }
+
     /// Adds lines that are not cited yet.
     pub(super) fn cite(mut self, lines: impl IntoIterator<Item = Evidence>) -> Self {
         for new in lines {
-            let is_same =
-                |old: &Evidence| new.line > 0 && (&old.node, old.line) == (&new.node, new.line);
+            let is_same = |old: &Evidence| {
+                (&old.node, old.line) == (&new.node, new.line)
+                    && (new.line > 0 || old.text == new.text)
+            };
             if !self.evidence.iter().any(is_same) {
                 self.evidence.push(new);
             }
@@ -184,13 +208,19 @@ impl Diagnosis {
 ///
 /// The most direct evidence wins, and of equals the earliest candidate, so callers list causes before
 /// their symptoms. Equally supported causes become alternatives, and then none counts as confirmed.
+/// The winner also cites the metrics of other rules for the same cause on the same member.
 pub(super) fn weigh(mut candidates: Vec<Diagnosis>) -> Option<Diagnosis> {
     let confidence = candidates.iter().map(|candidate| candidate.confidence).max()?;
-    candidates.retain(|candidate| candidate.confidence == confidence);
-    let mut candidates = candidates.into_iter();
-    let best = candidates.next()?;
-    let rivals: Vec<Cause> =
-        candidates.map(|rival| rival.cause).filter(|cause| *cause != best.cause).collect();
+    let mut best = candidates
+        .remove(candidates.iter().position(|candidate| candidate.confidence == confidence)?);
+    let mut rivals = Vec::new();
+    for other in candidates {
+        if other.cause != best.cause {
+            rivals.extend((other.confidence == confidence).then_some(other.cause));
+        } else if other.members == best.members {
+            best = best.cite(other.evidence.into_iter().filter(|cited| cited.line == 0));
+        }
+    }
     Some(if rivals.is_empty() { best } else { best.at_most(Confidence::Likely).or(rivals) })
 }
 

@@ -1,8 +1,10 @@
 //! Interprets etcd's metrics: disk latency, peer RTT, CPU throttling and authentication.
 
+use std::fmt;
+
 use super::diagnosis::Diagnosis;
-use super::logs::Dump;
-use super::metrics::{Metrics, Quantile};
+use super::logs::{Dump, Logs};
+use super::metrics::{Metrics, Quantile, SAMPLES_MIN};
 use crate::explain::{Cause, Confidence};
 use raftlens_model::duration::write_duration;
 
@@ -23,7 +25,7 @@ const THROTTLED_PERCENT: u64 = 10;
 /// Describes the first disk histogram whose p99 exceeds etcd's limit.
 pub(super) fn slow_disk(metrics: &Metrics) -> Option<(Quantile, String)> {
     DISK.iter().find_map(|(key, name, limit_ns)| {
-        let p99 = metrics.get(key, "")?.percentile(99)?;
+        let p99 = metrics.get(key, "")?.reliable_percentile(99)?;
         // If the lower buckets were not pasted, the first one is only an upper bound.
         let is_slow = p99.at_most_ns > *limit_ns && p99.above_ns > 0;
         is_slow
@@ -66,10 +68,37 @@ pub(super) fn has_fast_disk(metrics: &Metrics) -> bool {
         && fsync_outliers(metrics).is_none()
 }
 
-/// Returns the highest p99 RTT, with the id of that peer.
-pub(super) fn highest_rtt(metrics: &Metrics) -> Option<(Quantile, &str)> {
-    let peers = metrics.all("way").filter_map(|rtt| Some((rtt.percentile(99)?, &*rtt.label)));
-    peers.max_by_key(|(p99, _)| p99.at_most_ns)
+/// The RTT probes to one peer, of which etcd sends four a minute.
+pub(super) struct Rtt<'a> {
+    /// The member id of the peer.
+    pub(super) peer: &'a str,
+    /// The p99, which for a few probes is the slowest.
+    pub(super) p99: Quantile,
+    probes: u64,
+}
+
+impl Rtt<'_> {
+    /// Returns whether it can support a cause: a few probes do so only if one is clearly slow.
+    pub(super) fn is_evidence(&self) -> bool {
+        self.probes >= SAMPLES_MIN || self.p99.above_ns >= HIGH_RTT_NS
+    }
+}
+
+impl fmt::Display for Rtt<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.probes {
+            SAMPLES_MIN.. => write!(f, "p99 {}", self.p99),
+            probes => write!(f, "max {} (n={probes})", self.p99),
+        }
+    }
+}
+
+/// Returns the RTT to the slowest peer.
+pub(super) fn highest_rtt(metrics: &Metrics) -> Option<Rtt<'_>> {
+    let peers = metrics.all("way").filter_map(|rtt| {
+        Some(Rtt { peer: &rtt.label, p99: rtt.percentile(99)?, probes: rtt.count() })
+    });
+    peers.max_by_key(|rtt| rtt.p99.at_most_ns)
 }
 
 /// Describes the CPU throttling, if it is substantial.
@@ -83,13 +112,13 @@ pub(super) fn throttling(metrics: &Metrics) -> Option<String> {
 fn authentication(metrics: &Metrics) -> Option<(Quantile, String)> {
     let calls = metrics.get("grpc", "Authenticate")?;
     let all = metrics.all("grpc").map(|method| method.count()).fold(0, u64::saturating_add);
-    let p50 = calls.percentile(50).filter(|p50| p50.above_ns >= HIGH_RTT_NS)?;
+    let p50 = calls.reliable_percentile(50).filter(|p50| p50.above_ns >= HIGH_RTT_NS)?;
     let text = format!("{} of {all} gRPC calls were Authenticate, p50 {p50}", calls.count());
     (calls.count() >= all / 10 || p50.above_ns >= ELECTION_TIMEOUT_NS).then_some((p50, text))
 }
 
 /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
-pub(super) fn diagnose(dump: &Dump) -> Option<(Diagnosis, u64)> {
+pub(super) fn diagnose(dump: &Dump, logs: &Logs) -> Option<(Diagnosis, u64)> {
     let (metrics, node) = (&dump.metrics, &dump.name.name);
     let (diagnosis, ns, text) = if let Some((p99, text)) = slow_disk(metrics) {
         // The p99 may be anywhere in its bucket.
@@ -113,10 +142,12 @@ pub(super) fn diagnose(dump: &Dump) -> Option<(Diagnosis, u64)> {
     } else if let Some(text) = throttling(metrics) {
         (Diagnosis::confirmed(Cause::RuntimeStall, format!("{node} is CPU throttled")), 0, text)
     } else {
-        let (p99, peer) = highest_rtt(metrics).filter(|(p99, _)| p99.at_most_ns > HIGH_RTT_NS)?;
+        let rtt = highest_rtt(metrics)
+            .filter(|rtt| rtt.probes >= SAMPLES_MIN && rtt.p99.at_most_ns > HIGH_RTT_NS)?;
+        let peer = logs.member_name(&rtt.peer.into());
         let summary = format!("high network latency between {node} and {peer}");
         let diagnosis = Diagnosis::likely(Cause::QuorumNetwork, summary).or([Cause::RuntimeStall]);
-        (diagnosis, p99.at_most_ns, format!("RTT p99 {p99}"))
+        (diagnosis, rtt.p99.at_most_ns, format!("RTT {rtt}"))
     };
     Some((diagnosis.cite([dump.cite(text)]), ns))
 }
@@ -134,7 +165,7 @@ pub(super) fn describe(metrics: &Metrics) -> Vec<String> {
     });
     let mut parts: Vec<String> = disk.collect();
     parts.extend(fsync_outliers(metrics).map(|(_, text)| text));
-    parts.extend(highest_rtt(metrics).map(|(p99, _)| format!("peer RTT p99 {p99}")));
+    parts.extend(highest_rtt(metrics).map(|rtt| format!("peer RTT {rtt}")));
     let changes = metrics.number("leader_changes").filter(|count| *count > 0);
     parts.extend(changes.map(|count| format!("leader changes: {count}")));
     parts.extend(throttling(metrics));

@@ -7,7 +7,7 @@ use super::logs::Logs;
 use super::node_log::NodeLog;
 use super::report::LogFinding;
 use super::tables::{self, Meaning, Role};
-use super::{ETCD, EVENT, KUBERNETES, Logged};
+use super::{ETCD, EVENT, KUBERNETES, Logged, hashicorp};
 use crate::explain::{Attribution, Cause, Confidence};
 use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
@@ -58,13 +58,45 @@ fn store_of(node: &NodeLog, kind: EventKind) -> Option<&str> {
     }
 }
 
-/// Returns the kind of event that explains most of a log, with the nodes and stores that have it.
-pub(super) fn leading_event(logs: &Logs) -> Option<(EventKind, Vec<(&NodeLog, &str)>)> {
-    reasons().find_map(|(kind, _)| {
-        let nodes = logs.all().filter(|node| !node.all(kind).is_empty());
-        let nodes: Vec<_> = nodes.filter_map(|node| Some((node, store_of(node, kind)?))).collect();
-        (!nodes.is_empty()).then_some((kind, nodes))
-    })
+/// The events of one kind on a node, with the store whose advice applies.
+type OnNode<'a> = (&'a NodeLog, &'a str, Vec<&'a Event>);
+
+/// Returns the events of one kind that can be a finding, for each node that has any.
+fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Vec<OnNode<'a>> {
+    let (least, seconds) = meaning.at_least.unwrap_or((1, 0));
+    let within_ns = seconds.saturating_mul(1_000_000_000);
+    let is_cancelled = |event: &Event| {
+        let (kind, after) =
+            (meaning.unless.as_deref().map(EventKind::new), Window::new(event.start_ns, within_ns));
+        kind.is_some_and(|kind| {
+            logs.all().any(|node| node.events(kind).overlapping(after).next().is_some())
+        })
+    };
+    let on_node = |node: &'a NodeLog| {
+        let store = store_of(node, kind)?;
+        let is_notable = |event: &&Event| {
+            logs.is_selected(event.window(), event.took_ns)
+                && !is_cancelled(event)
+                && !hashicorp::has_judged(logs, node, kind, event)
+        };
+        let events: Vec<&Event> = node.all(kind).iter().filter(is_notable).collect();
+        let begins_run = |at: usize| {
+            let run = events[at..].iter().take(least as usize);
+            let run = run.take_while(|event| {
+                event.start_ns.saturating_sub(events[at].start_ns) <= within_ns
+            });
+            run.map(|event| event.count).fold(0, u64::saturating_add) >= least
+        };
+        (0..events.len()).any(begins_run).then_some((node, store, events))
+    };
+    logs.all().filter_map(on_node).collect()
+}
+
+/// Returns the kind of event that explains most of a log, with the nodes that have it.
+pub(super) fn leading_event(logs: &Logs) -> Option<(EventKind, Vec<OnNode<'_>>)> {
+    reasons()
+        .map(|(kind, meaning)| (kind, notable(logs, kind, meaning)))
+        .find(|(_, nodes)| !nodes.is_empty())
 }
 
 /// The events of one kind on one node within a window.
@@ -73,7 +105,9 @@ struct Occurred<'a> {
     node: &'a NodeLog,
     longest: &'a Event,
     count: u64,
-    peers: String,
+    /// The time from the first to the last, in nanoseconds.
+    period_ns: u64,
+    peers: Vec<&'a str>,
 }
 
 impl<'a> Occurred<'a> {
@@ -90,7 +124,8 @@ impl<'a> Occurred<'a> {
         peers.dedup();
         peers.truncate(CITED_MAX);
         let count = events.iter().map(|event| event.count).fold(0, u64::saturating_add);
-        Some(Occurred { meaning, node, longest, count, peers: peers.join(", ") })
+        let period_ns = events.last()?.end_ns.saturating_sub(events.first()?.start_ns);
+        Some(Occurred { meaning, node, longest, count, period_ns, peers })
     }
 
     /// Replaces the placeholders of a text from the table.
@@ -100,7 +135,14 @@ impl<'a> Occurred<'a> {
             "node" if self.node.name.name.is_empty() => "a node".to_owned(),
             "node" => self.node.name.name.to_string(),
             "peer" if self.peers.is_empty() => "a peer".to_owned(),
-            "peer" => self.peers.clone(),
+            "peer" => self.peers.join(", "),
+            "times" if self.count == 1 => "once".to_owned(),
+            "times" => format!("{} times", self.count),
+            "count" => self.count.to_string(),
+            "period" => write_duration(self.period_ns),
+            "index" => {
+                event.term.as_ref().map_or("an index".to_owned(), |index| format!("index {index}"))
+            }
             "region" => region_name(event.region),
             "txn" => event
                 .term
@@ -137,11 +179,14 @@ impl<'a> Occurred<'a> {
         };
         let diagnosis =
             self.meaning.diagnosis(self.fill(&self.meaning.summary)).cite([self.cite()]);
+        let members =
+            if self.meaning.blames_peer { &self.peers[..] } else { &[&*self.node.name.name][..] };
+        let diagnosis = members.iter().fold(diagnosis, |diagnosis, member| diagnosis.on(member));
         let symptoms = others.iter().filter(is_related).take(CITED_MAX).map(Occurred::cite);
         diagnosis.cite(symptoms).cite(self.context(logs))
     }
 
-    /// Cites the context events about the same region or transaction.
+    /// Cites the context events about the same region or transaction, and the symptoms of its cause.
     fn context(&self, logs: &Logs) -> Vec<Evidence> {
         let subject = self.longest;
         let is_same = |event: &&Event| {
@@ -150,10 +195,18 @@ impl<'a> Occurred<'a> {
         };
         let window = Window { from_ns: subject.start_ns, to_ns: subject.end_ns }
             .wider(6 * NEAR_NS, 6 * NEAR_NS);
-        let rows = tables::events().iter().filter(|(_, meaning)| meaning.role == Role::Context);
+        let rows = tables::events().iter().filter(|(_, meaning)| {
+            meaning.role == Role::Context
+                || meaning.role == Role::Symptom && meaning.cause() == self.meaning.cause()
+        });
         let find = |(kind, meaning): &(EventKind, &'static Meaning)| {
             logs.all().find_map(|node| {
-                Occurred::new(meaning, node, node.during(*kind, self.node, window).filter(is_same))
+                Occurred::new(
+                    meaning,
+                    node,
+                    node.during(*kind, self.node, window)
+                        .filter(|event| meaning.role == Role::Symptom || is_same(event)),
+                )
             })
         };
         rows.filter_map(find).map(|found| found.cite()).collect()
@@ -169,8 +222,8 @@ pub(super) fn region_name(region: Option<i64>) -> String {
 /// standalone events.
 pub(super) fn findings(logs: &Logs, has_requests: bool) -> Vec<LogFinding> {
     let of_kind = |(kind, meaning): (EventKind, &'static Meaning)| {
-        let nodes = logs.all().filter_map(|node| {
-            Some((store_of(node, kind)?, Occurred::new(meaning, node, node.all(kind).iter())?))
+        let nodes = notable(logs, kind, meaning).into_iter().filter_map(|(node, store, events)| {
+            Some((store, Occurred::new(meaning, node, events.into_iter())?))
         });
         let nodes: Vec<_> = nodes.collect();
         let count = nodes.iter().map(|(_, found)| found.count).fold(0, u64::saturating_add);
@@ -218,7 +271,10 @@ fn by_events(own: &NodeLog, logs: &Logs, window: Window, least_ns: u64) -> Optio
         let mut found = nodes.filter_map(|node| {
             Occurred::new(meaning, node, node.during::<EventKind>(kind, own, window))
         });
-        found.find(|found| found.longest.took_ns.is_none_or(|ns| ns >= least_ns))
+        found.find(|found| {
+            let is_frequent = found.meaning.at_least.is_none_or(|(least, _)| found.count >= least);
+            is_frequent && found.longest.took_ns.is_none_or(|ns| ns >= least_ns)
+        })
     };
     let occurred: Vec<_> = reasons().filter_map(of_kind).take(1 + CITED_MAX).collect();
     let (first, others) = occurred.split_first()?;

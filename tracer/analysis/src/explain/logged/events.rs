@@ -38,13 +38,22 @@ impl Event {
         self.term.as_deref().and_then(|term| term.parse().ok()).unwrap_or(0)
     }
 
+    pub(super) fn window(&self) -> Window {
+        Window { from_ns: self.start_ns, to_ns: self.end_ns }
+    }
+
+    /// Returns when its line was logged. The line of merged repetitions is the first.
+    pub(super) fn logged_ns(&self) -> u64 {
+        self.start_ns.saturating_add(self.took_ns.unwrap_or(0)).min(self.end_ns)
+    }
+
     pub(super) fn has_tag(&self, tag: &str) -> bool {
         self.tag.as_deref() == Some(tag)
     }
 }
 
 /// A closed time interval on the clock of one node, in nanoseconds since the Unix epoch.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Window {
     pub(super) from_ns: u64,
     pub(super) to_ns: u64,
@@ -69,6 +78,11 @@ impl Window {
             from_ns: self.from_ns.saturating_add_signed(ns),
             to_ns: self.to_ns.saturating_add_signed(ns),
         }
+    }
+
+    /// Returns whether an event lies wholly within the window.
+    pub(super) fn contains(self, event: &Event) -> bool {
+        self.from_ns <= event.start_ns && event.end_ns <= self.to_ns
     }
 
     /// Returns how long an event lasted within the window.
@@ -114,6 +128,11 @@ impl Events {
     pub(super) fn retain(&mut self, keep: impl FnMut(&Event) -> bool) {
         self.list.retain(keep);
         self.drop_indexes();
+    }
+
+    /// Replaces the peer of each event.
+    pub(super) fn rename_peers(&mut self, name: impl Fn(&ArcStr) -> ArcStr) {
+        self.list.iter_mut().for_each(|event| event.peer = event.peer.as_ref().map(&name));
     }
 
     /// Sorts the events by start.

@@ -4,7 +4,7 @@ use super::diagnosis::{Diagnosis, Evidence};
 use super::events::{Event, Window};
 use super::logs::Logs;
 use super::node_log::NodeLog;
-use super::{EVENT, Logged, NodeName, event_findings, tables};
+use super::{EVENT, HASHICORP, Logged, NodeName, event_findings, hashicorp, tables};
 use crate::explain::{Attribution, Facts, Share, WaitState};
 use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
@@ -63,7 +63,11 @@ pub(in crate::explain) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
             let is_planned = |event: &&Event| {
                 follows_shutdown && shutdown_before(logs, node, event.end_ns).is_some()
             };
-            for event in node.all(kind).iter().filter(|event| !is_planned(event)) {
+            for event in node
+                .all(kind)
+                .iter()
+                .filter(|event| !is_planned(event) && logs.is_selected(event.window(), None))
+            {
                 // An isolated member serves no reads until it has its leader again.
                 let again = node.find_same_event(event).filter(|_| kind == Happening::LostLeader);
                 let event = Event { end_ns: again.unwrap_or(event).end_ns, ..event.clone() };
@@ -74,18 +78,23 @@ pub(in crate::explain) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
             }
         }
     }
+    for problem in hashicorp::selected_problems(logs) {
+        let Some(first) = problem.diagnosis.evidence.first() else { continue };
+        let Window { from_ns: start_ns, to_ns: end_ns } =
+            Window::new(problem.start_ns(), problem.time_ns);
+        let event = Event { start_ns, end_ns, line: first.line, ..Event::default() };
+        found.push(stand_in(&first.node, HASHICORP, Happening::LostPeer.into(), &event));
+    }
     if found.is_empty()
         && let Some((kind, nodes)) = event_findings::leading_event(logs)
     {
-        for (node, store) in nodes {
-            found.extend(
-                node.all(kind).iter().map(|event| stand_in(&node.name, store, kind, event)),
-            );
+        for (node, store, events) in nodes {
+            found.extend(events.into_iter().map(|event| stand_in(&node.name, store, kind, event)));
         }
     }
     if found.is_empty() {
         found.extend(logs.undisputed_dumps().filter_map(|dump| {
-            let event = Event { end_ns: dump.diagnose()?.1, ..Event::default() };
+            let event = Event { end_ns: dump.diagnose(logs)?.1, ..Event::default() };
             Some(stand_in(&dump.name, &dump.store, Happening::Measured.into(), &event))
         }));
     }
@@ -100,7 +109,7 @@ pub(super) fn diagnose_metrics(
 ) -> Option<Diagnosis> {
     let is_dump = logged.line == 0 && request.facts.mode.as_deref() == Some(EVENT);
     let dump = logs.dumps().iter().find(|dump| is_dump && dump.name == logged.node)?;
-    Some(dump.diagnose()?.0)
+    Some(dump.diagnose(logs)?.0)
 }
 
 fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Attribution {

@@ -1,13 +1,19 @@
 //! The logs and metrics of all nodes: their events, the leader at any time, and clock offsets.
 
+use std::ops::Range;
+
 use super::details::{Detail, Details};
 use super::diagnosis::{Diagnosis, Evidence};
-use super::events::Event;
+use super::events::{Event, Window};
+use super::hashicorp::{self, Problem};
+use super::members::Members;
+use super::memo::Memo;
 use super::metrics::Metrics;
 use super::node_log::NodeLog;
 use super::summary::Summary;
 use super::waits_of_node::WaitsOfNodes;
-use super::{KUBERNETES, TIKV, etcd_metrics, tables, tikv_metrics};
+use super::{HASHICORP, KUBERNETES, LIBRARIES, TIKV, etcd_metrics, tables, tikv_metrics};
+use crate::explain::Sketch;
 use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::{Key, SpanView};
@@ -72,6 +78,8 @@ pub(super) struct Dump {
     pub(super) name: NodeName,
     pub(super) store: ArcStr,
     member: ArcStr,
+    /// The name that its file or its `instance` label gives to the node.
+    stem: ArcStr,
     pub(super) metrics: Metrics,
 }
 
@@ -81,22 +89,29 @@ impl Dump {
     }
 
     /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
-    pub(super) fn diagnose(&self) -> Option<(Diagnosis, u64)> {
-        match &*self.store {
+    pub(super) fn diagnose(&self, logs: &Logs) -> Option<(Diagnosis, u64)> {
+        let (diagnosis, ns) = match &*self.store {
             TIKV => tikv_metrics::diagnose(self),
-            _ => etcd_metrics::diagnose(self),
-        }
+            _ => etcd_metrics::diagnose(self, logs),
+        }?;
+        Some((diagnosis.on(&self.name.name), ns))
     }
 
     fn is_same_node(&self, other: &Dump) -> bool {
-        fn words(name: &str) -> impl Iterator<Item = &str> {
-            name.split(['-', '_', '.', '/']).filter(|word| !DUMP_WORDS.contains(word))
-        }
-        match self.member.is_empty() && other.member.is_empty() {
-            true => self.store == other.store && words(&self.name.name).eq(words(&other.name.name)),
+        match self.member.is_empty() || other.member.is_empty() {
+            true => self.store == other.store && self.stem == other.stem,
             false => self.member == other.member,
         }
     }
+}
+
+/// Removes the [`DUMP_WORDS`] from the name of a dump: `n1-after` is `n1`.
+fn dump_stem(name: &str) -> ArcStr {
+    const SEPARATORS: [char; 4] = ['-', '_', '.', '/'];
+    let words = name.split_inclusive(SEPARATORS);
+    let kept: String =
+        words.filter(|word| !DUMP_WORDS.contains(&word.trim_end_matches(SEPARATORS))).collect();
+    kept.trim_end_matches(SEPARATORS).into()
 }
 
 /// The logs and metrics of all nodes.
@@ -110,6 +125,16 @@ pub struct Logs {
     pub(in crate::explain) details: Details,
     /// The requests that were judged.
     pub(super) summary: Summary,
+    /// The time to report on, if it is restricted. Events outside of it remain evidence.
+    pub(super) period: Option<Window>,
+    /// The user's latency threshold, in nanoseconds.
+    pub(in crate::explain) threshold_ns: Option<u64>,
+    /// The durations of all server spans of etcd.
+    pub(super) traced: Sketch,
+    /// The number of requests that could not be compared with their second record.
+    pub(super) unjoined: u64,
+    members: Members,
+    pub(super) problems: Memo<Vec<Problem>>,
 }
 
 impl Logs {
@@ -125,6 +150,24 @@ impl Logs {
         logs
     }
 
+    /// Reports only on a period, in nanoseconds since the Unix epoch.
+    pub(in crate::explain) fn explain_only(&mut self, period_ns: &Range<u64>) {
+        self.period =
+            Some(Window { from_ns: period_ns.start, to_ns: period_ns.end.saturating_sub(1) });
+    }
+
+    /// Returns whether a request that starts at this time is in the period.
+    pub(in crate::explain) fn is_in_period(&self, start_ns: u64) -> bool {
+        self.is_selected(Window::new(start_ns, 0), None)
+    }
+
+    /// Returns whether an event touches the period, and has no duration below the threshold.
+    pub(super) fn is_selected(&self, event: Window, took_ns: Option<u64>) -> bool {
+        self.period
+            .is_none_or(|period| period.from_ns <= event.to_ns && event.from_ns <= period.to_ns)
+            && took_ns.zip(self.threshold_ns).is_none_or(|(ns, threshold_ns)| ns >= threshold_ns)
+    }
+
     /// Adds the span of a node event; others are ignored.
     pub(in crate::explain) fn add<'a>(
         &mut self,
@@ -138,7 +181,10 @@ impl Logs {
         let member = || text(resource, "raft.member_id");
         if kind == Happening::Measured {
             let metrics = Metrics::parse(span.text(Key::LogMetrics).map_or("", |text| text));
-            return self.add_dump(Dump { name, store, member: member(), metrics });
+            let stem = dump_stem(&name.name);
+            let name =
+                NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
+            return self.add_dump(Dump { name, store, member: member(), stem, metrics });
         }
         let event = Event {
             start_ns: span.start_ns(),
@@ -199,28 +245,47 @@ impl Logs {
     pub(super) fn dump_of(&self, node: &NodeLog) -> Option<&Dump> {
         let is_member = |dump: &&Dump| !dump.member.is_empty() && *dump.member == *node.member();
         let is_named = |dump: &&Dump| {
-            let name = &*dump.name.name;
+            let name = &*dump.stem;
             let mut words = name.split(|c: char| !c.is_alphanumeric() && c != '-');
             name.strip_prefix("metrics-").unwrap_or(name) == &*node.name.name
                 || words.any(|word| *word == *node.name.name)
         };
-        self.dumps.iter().find(is_member).or_else(|| self.dumps.iter().find(is_named))
+        // `n1/vault.log` and `n1/metrics.txt`.
+        fn directory(name: &str) -> Option<&str> {
+            Some(name.rsplit_once('/')?.0)
+        }
+        let own = directory(&node.name.name);
+        let is_alone =
+            || self.nodes.iter().filter(|other| directory(&other.name.name) == own).count() == 1;
+        let is_beside = |dump: &&Dump| {
+            own.is_some()
+                && directory(&dump.stem) == own
+                && dump.member.is_empty()
+                && dump.store == node.store
+                && self.nodes.len() > 1
+                && is_alone()
+        };
+        let dumps = || self.dumps.iter();
+        dumps()
+            .find(is_member)
+            .or_else(|| dumps().find(is_named))
+            .or_else(|| dumps().find(is_beside))
     }
 
     /// Summarizes each metrics dump in a line.
     pub fn measured_lines(&self) -> Vec<String> {
         let line = |dump: &Dump| {
-            let node = self.nodes.iter().find(|node| self.dump_of(node) == Some(dump));
             let parts = match &*dump.store {
                 TIKV => tikv_metrics::describe(&dump.metrics),
+                HASHICORP => hashicorp::describe(self, dump),
                 _ => etcd_metrics::describe(&dump.metrics),
             };
             let text = match (dump.metrics.is_empty(), parts.is_empty()) {
-                (true, _) => "has none of the etcd or TiKV metrics that raftlens uses".to_owned(),
+                (true, _) => "has none of the Raft metrics that raftlens uses".to_owned(),
                 (false, true) => "no disk, network or read path latencies".to_owned(),
                 (false, false) => parts.join("; "),
             };
-            format!("{}: {text}", node.map_or(&dump.name, |node| &node.name).name)
+            format!("{}: {text}", dump.name.name)
         };
         self.dumps.iter().map(line).collect()
     }
@@ -239,9 +304,41 @@ impl Logs {
         self.nodes.iter().map(|node| &node.name)
     }
 
-    /// Sorts the events and estimates the clock offsets. Call it before any verdict.
+    /// Gives each dump the name of its member.
+    fn name_dumps(&mut self) {
+        for at in 0..self.dumps.len() {
+            let dump = &self.dumps[at];
+            let is_own =
+                |node: &&NodeLog| self.dump_of(node).is_some_and(|own| std::ptr::eq(own, dump));
+            let node = self.nodes.iter().find(is_own).map(|node| node.name.name.clone());
+            // Vault's dump has the id by which its peers call it.
+            let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
+                .then(|| self.members.name(&dump.member));
+            if let Some(name) = node.or(by_id) {
+                self.dumps[at].name.name = name;
+            }
+        }
+    }
+
+    /// Returns the one name of the member with this id or address.
+    pub(super) fn member_name(&self, id: &ArcStr) -> ArcStr {
+        let logged = self.member(id).map(|node| &node.name);
+        let name =
+            logged.or_else(|| Some(&self.dumps.iter().find(|dump| dump.member == *id)?.name));
+        name.map(|name| name.name.clone())
+            .filter(|name| !name.is_empty())
+            .unwrap_or_else(|| self.members.name(id))
+    }
+
+    /// Sorts the events, names the members and estimates the clock offsets. Call it before any verdict.
     pub(crate) fn settle(&mut self) {
         self.nodes.iter_mut().for_each(NodeLog::settle);
+        hashicorp::drop_startup_events(&mut self.nodes);
+        let has_aliases =
+            |node: &&mut NodeLog| *node.store == *HASHICORP || LIBRARIES.contains(&&*node.store);
+        self.members.rename(&mut self.nodes.iter_mut().filter(has_aliases).collect::<Vec<_>>());
+        self.name_dumps();
+        self.problems = Memo::default();
         let Some((first, others)) = self.nodes.split_first_mut() else { return };
         for node in others {
             let ahead_ns = node.ahead_of(first).unwrap_or(0);
@@ -281,9 +378,12 @@ impl Logs {
         Some(&self.member(self.leader_at(node, request.start_ns)?)?.name)
     }
 
-    /// Returns a warning for each node that logged more events than are kept.
+    /// Returns a warning for each part of the input that exceeds a limit.
     pub fn warnings(&self) -> Vec<String> {
-        self.nodes.iter().filter_map(NodeLog::overflow_warning).collect()
+        let unjoined = (self.unjoined > 0).then(|| {
+            format!("{} requests may be missing or counted twice; select a shorter period with --since and --until", self.unjoined)
+        });
+        self.nodes.iter().filter_map(NodeLog::overflow_warning).chain(unjoined).collect()
     }
 
     /// Describes each clock offset that was corrected.
@@ -303,8 +403,7 @@ impl Logs {
 
 /// Looks up an event by the value of `log.event`.
 fn event_kind(name: &str) -> Option<EventKind> {
-    let annotations = [EventKind::STARTUP, EventKind::LAST_LINE, EventKind::WARNING];
-    let mut named = tables::events().iter().map(|(kind, _)| *kind).chain(annotations);
+    let mut named = tables::events().iter().map(|(kind, _)| *kind).chain(EventKind::ANNOTATIONS);
     Happening::of(name).map(EventKind::from).or_else(|| named.find(|kind| kind.as_str() == name))
 }
 

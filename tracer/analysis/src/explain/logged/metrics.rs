@@ -5,10 +5,15 @@ use std::fmt;
 use raftlens_formats::logs::known_metrics;
 use raftlens_model::duration::write_duration;
 
+/// Fewer samples than this have no percentile or mean that could be a finding.
+pub(super) const SAMPLES_MIN: u64 = 10;
+
 /// The metrics of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Metrics {
     series: Vec<Series>,
+    /// The earlier of two dumps.
+    earlier: Option<Box<Metrics>>,
 }
 
 /// A histogram or, with a single bucket, a counter or gauge.
@@ -57,6 +62,11 @@ impl Series {
         (rank > 0).then_some(Quantile { above_ns, at_most_ns, is_unbounded })
     }
 
+    /// Returns the bucket of a percentile, if there are enough observations for a finding.
+    pub(super) fn reliable_percentile(&self, percent: u64) -> Option<Quantile> {
+        self.percentile(percent).filter(|_| self.count() >= SAMPLES_MIN)
+    }
+
     /// Returns the first bucket bound of at least `ns`, and the number of observations above it.
     pub(super) fn count_above(&self, ns: u64) -> Option<(u64, u64)> {
         let (bound_ns, within) = self.buckets.iter().find(|(bound_ns, _)| *bound_ns >= ns)?;
@@ -89,11 +99,16 @@ impl Metrics {
             let buckets = rest.split(' ').filter_map(bucket).collect();
             Some(Series { key: key.to_owned(), label: label.to_owned(), buckets })
         };
-        Metrics { series: text.split(';').filter_map(series).collect() }
+        Metrics { series: text.split(';').filter_map(series).collect(), earlier: None }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.series.is_empty()
+    }
+
+    /// Returns the earlier dump, if these are the increase between two.
+    pub(super) fn earlier(&self) -> Option<&Metrics> {
+        self.earlier.as_deref()
     }
 
     /// Returns all series of a metric, by its key in `stores/metrics.toml`.
@@ -123,7 +138,8 @@ impl Metrics {
             let then = before.get(&now.key, &now.label).filter(|then| then.count() <= now.count());
             then.filter(|_| !now.is_gauge()).map_or_else(|| now.clone(), |then| now.since(then))
         };
-        Metrics { series: after.series.iter().map(increase).collect() }
+        let series = after.series.iter().map(increase).collect();
+        Metrics { series, earlier: Some(Box::new(before)) }
     }
 }
 

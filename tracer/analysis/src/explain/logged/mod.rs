@@ -2,11 +2,12 @@
 //!
 //! A log has little on each request but much on the nodes, so a verdict correlates a request with the
 //! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
-//! the findings of a whole input.
+//! the causes in a whole input with their details, and `findings.rs` puts them into the report.
 //!
 //! | input | rules |
 //! |---|---|
-//! | etcd, hashicorp/raft, NATS | `verdict.rs` weighs the evidence for each cause |
+//! | etcd, NATS | `verdict.rs` weighs the evidence for each cause |
+//! | hashicorp/raft | `hashicorp/` starts from the outages and the timers of the cluster |
 //! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
 //! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
 //! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
@@ -19,9 +20,13 @@ mod diagnosis;
 mod etcd_metrics;
 mod event_findings;
 mod events;
+mod findings;
+mod hashicorp;
 mod incidents;
+pub(super) mod joined;
 mod kube;
 mod logs;
+mod members;
 mod memo;
 mod metrics;
 mod node_log;
@@ -37,6 +42,7 @@ mod waits_of_node;
 
 pub(super) use details::Details;
 pub use diagnosis::{Alternative, Diagnosis, Evidence};
+pub(crate) use findings::findings;
 pub(super) use incidents::incidents;
 pub use logs::{Logs, NodeName};
 pub use occurrences::Occurrence;
@@ -49,7 +55,7 @@ pub use waits::{LoggedWait, LoggedWaits};
 pub(super) use waits_of_node::WaitsOfNodes;
 
 use crate::explain::{Attribution, Facts, Verdict};
-use raftlens_formats::logs::STORE_REQUEST;
+use raftlens_formats::logs::{READ_ROUND, STORE_REQUEST};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, Value, find};
@@ -58,16 +64,18 @@ use raftlens_model::{ArcStr, Value, find};
 const ETCD: &str = "etcd";
 const KUBERNETES: &str = "kube-apiserver";
 const TIKV: &str = "TiKV";
+const HASHICORP: &str = "hashicorp/raft";
+const LIBRARIES: [&str; 2] = ["raft-rs", "openraft"];
 
 /// The [`Facts::mode`] of a write's apply phase on one member.
 pub(crate) const APPLY: &str = "apply";
 /// The [`Facts::mode`] of a node event or a metrics dump that stands in for a request.
 const EVENT: &str = "event";
 
-/// Returns whether a mode is only a part of a request: every member applies a write, and a statement
-/// sends many store requests.
+/// Returns whether a mode is only a part of a request: every member applies a write, a statement
+/// sends many store requests, and a read waits for a ReadIndex round.
 pub(crate) fn is_part(mode: &str) -> bool {
-    matches!(mode, APPLY | STORE_REQUEST)
+    matches!(mode, APPLY | STORE_REQUEST | READ_ROUND)
 }
 
 /// The origin and size of a logged request.
@@ -115,9 +123,9 @@ pub(super) fn attribute<S: SpanSet>(
         node: NodeName::from_resource(resource),
         line: span.number(Key::LogLine).unwrap_or(0),
         // Statements are compared with one another, whether they write or not.
-        is_write: span
-            .text(Key::LogRequest)
-            .is_some_and(|kind| !matches!(&**kind, "read" | "statement" | STORE_REQUEST)),
+        is_write: span.text(Key::LogRequest).is_some_and(|kind| {
+            !matches!(&**kind, "read" | "statement" | STORE_REQUEST | READ_ROUND)
+        }),
         bytes: span.number(Key::ResponseBytes),
         keys: span.number(Key::Keys),
     };
@@ -151,6 +159,10 @@ pub(super) fn judge(request: &Attribution, logged: &Logged, logs: &Logs) -> Verd
 fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if let Some(waits) = &request.facts.waits {
         steps::find_cause(request, logged, waits, logs)
+    } else if *logged.store == *HASHICORP
+        && let Some(diagnosis) = hashicorp::diagnose(request, logged, logs)
+    {
+        diagnosis
     } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
         diagnosis
     } else if event_findings::applies(request, logged) {

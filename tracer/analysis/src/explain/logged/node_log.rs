@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::diagnosis::{Diagnosis, Evidence};
 use super::events::{Event, Events, Window};
 use super::memo::Memo;
-use super::{ETCD, NodeName};
+use super::{ETCD, HASHICORP, LIBRARIES, NodeName};
 use raftlens_formats::logs::EventKind;
 use raftlens_model::{ArcStr, Happening};
 
@@ -56,17 +56,53 @@ impl NodeLog {
     pub(super) fn settle(&mut self) {
         self.events.values_mut().for_each(Events::sort);
         self.event_diagnosis = Memo::default();
-        let startups = self.startups();
-        let is_starting = |event: &Event| {
-            let earlier = startups.partition_point(|startup| startup.from_ns <= event.start_ns);
-            startups[..earlier].last().is_some_and(|startup| event.end_ns <= startup.to_ns)
-        };
-        for kind in [Happening::NoLeader, Happening::LostPeer, Happening::FullBuffer] {
-            if let Some(events) = self.events.get_mut(&kind.into()).filter(|_| !startups.is_empty())
-            {
-                events.retain(|event| !is_starting(event));
+        if LIBRARIES.contains(&&*self.store) {
+            // Followers do not log who won, so a start ends after a fixed time.
+            let starts = self.all(EventKind::STARTUP).iter();
+            let startups: Vec<Window> =
+                starts.map(|start| Window::new(start.start_ns, STARTUP_NS)).collect();
+            let kinds = [Happening::NoLeader, Happening::LostPeer, Happening::Election]
+                .map(EventKind::from);
+            for kind in kinds.into_iter().chain([EventKind::Named("RPC failed")]) {
+                self.drop_within(kind, &startups);
+            }
+            self.retain(Happening::Election, |event| {
+                event.term.is_none() || event.term_number() >= BOOTSTRAP_TERM
+            });
+        } else if *self.store != *HASHICORP {
+            let startups = self.startups();
+            for kind in [Happening::NoLeader, Happening::LostPeer, Happening::FullBuffer] {
+                self.drop_within(kind.into(), &startups);
             }
         }
+    }
+
+    /// Drops the events of a kind that lie within one of `periods`, which are sorted by start.
+    pub(super) fn drop_within(&mut self, kind: EventKind, periods: &[Window]) {
+        if !periods.is_empty() {
+            self.retain(kind, |event| {
+                let earlier = periods.partition_point(|period| period.from_ns <= event.start_ns);
+                !periods[..earlier].last().is_some_and(|period| period.contains(event))
+            });
+        }
+    }
+
+    pub(super) fn retain(&mut self, kind: impl Into<EventKind>, keep: impl FnMut(&Event) -> bool) {
+        if let Some(events) = self.events.get_mut(&kind.into()) {
+            events.retain(keep);
+        }
+    }
+
+    /// Iterates over the peers that its events refer to.
+    pub(super) fn peers(&self) -> impl Iterator<Item = &ArcStr> {
+        self.events.values().flat_map(Events::all).filter_map(|event| event.peer.as_ref())
+    }
+
+    /// Makes its name its member id, and replaces the peers of its events.
+    pub(super) fn rename_members(&mut self, name: impl Fn(&ArcStr) -> ArcStr) {
+        self.member = self.name.name.clone();
+        let events = self.events.iter_mut().filter(|(kind, _)| **kind != EventKind::ALIAS);
+        events.for_each(|(_, events)| events.rename_peers(&name));
     }
 
     /// Returns the periods from each process start until the node had a leader and, shortly after,
@@ -111,8 +147,7 @@ impl NodeLog {
         Evidence {
             node: NodeName { name: self.name.name.clone(), file: event.file.clone() },
             line: event.line,
-            // The line of merged repetitions is the first.
-            time_ns: event.start_ns.saturating_add(event.took_ns.unwrap_or(0)).min(event.end_ns),
+            time_ns: event.logged_ns(),
             text: text.into(),
             quote: event.message.clone(),
         }
@@ -140,6 +175,10 @@ impl NodeLog {
     /// Returns the time from its first known line to its last line.
     pub(super) fn period(&self) -> Option<Window> {
         let from_ns = self.all(Happening::Log).first()?.start_ns;
+        let from_ns = self
+            .all(EventKind::STARTUP)
+            .first()
+            .map_or(from_ns, |start| from_ns.min(start.start_ns));
         let ends = self.all(Happening::Log).iter().chain(self.all(EventKind::LAST_LINE));
         Some(Window { from_ns, to_ns: ends.map(|event| event.end_ns).max()? })
     }

@@ -35,7 +35,11 @@ impl Logs {
                 let (EventKind::Standard(what), Some(cause)) = (*kind, meaning.cause()) else {
                     continue;
                 };
-                let events = node.all(what);
+                let events = node
+                    .all(what)
+                    .iter()
+                    .filter(|event| self.is_selected(event.window(), event.took_ns));
+                let events: Vec<_> = events.collect();
                 let Some(longest) = events.iter().max_by_key(|event| event.took_ns) else {
                     continue;
                 };

@@ -62,7 +62,8 @@ pub(super) fn find_cause(
         let note = "the longest phase has no details; the cause is that of the phase that has them";
         diagnosis = Case { wait, ..case }.diagnose().at_most(Confidence::Likely).note(note);
     }
-    Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..case.with_statistics(diagnosis) }
+    let diagnosis = case.with_statistics(diagnosis).on(&wait.store);
+    Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..diagnosis }
 }
 
 /// Puts the request's longest waits, plan and error before the other evidence.

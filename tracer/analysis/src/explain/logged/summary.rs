@@ -83,6 +83,8 @@ pub(super) struct CauseTotals {
 pub(super) struct Summary {
     pub(super) causes: BTreeMap<Cause, CauseTotals>,
     pub(super) failed: u64,
+    /// The durations of the requests that are part of the ordinary latency tail.
+    pub(super) ordinary: BTreeMap<RecordKind, Sketch>,
     /// The store of each node that served a request, by node name.
     pub(super) nodes: BTreeMap<ArcStr, ArcStr>,
     /// The first and last second of each request, since the Unix epoch.
@@ -124,6 +126,9 @@ impl Summary {
             if self.seconds.len() < SECONDS_MAX {
                 self.seconds.insert((start_ns / 1_000_000_000, end_ns / 1_000_000_000));
             }
+        }
+        if diagnosis.is_ordinary() {
+            return self.ordinary.entry(kind).or_default().add(duration_ns);
         }
         let (cause, wait_ns) = (diagnosis.cause, diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
         let Detail { operation, request: text, digest, .. } = detail;

@@ -12,7 +12,7 @@ use crate::explain::{Cause, Confidence};
 use raftlens_formats::logs::EventKind;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
-const ADVICE: [&str; 8] = [
+const ADVICE: [&str; 9] = [
     include_str!("stores/kubernetes.toml"),
     include_str!("stores/etcd.toml"),
     include_str!("stores/tidb.toml"),
@@ -21,6 +21,7 @@ const ADVICE: [&str; 8] = [
     include_str!("stores/kine.toml"),
     include_str!("stores/cockroach.toml"),
     include_str!("stores/kudu.toml"),
+    include_str!("stores/libraries.toml"),
 ];
 const EVENTS: &str = include_str!("stores/events.toml");
 
@@ -45,6 +46,7 @@ pub(super) enum Role {
     Standalone,
     Listed,
     Context,
+    Symptom,
 }
 
 /// The meaning of a node event, or of backoff kinds.
@@ -63,6 +65,12 @@ pub(super) struct Meaning {
     pub(super) peer: Option<String>,
     topic: Option<String>,
     note: Option<String>,
+    /// Whether the event's peer is at fault, and not the node that logged it.
+    pub(super) blames_peer: bool,
+    /// The event counts only if it occurs this many times within so many seconds.
+    pub(super) at_least: Option<(u64, u64)>,
+    /// An event that cancels this one if any node logs it within those seconds afterwards.
+    pub(super) unless: Option<String>,
 }
 
 impl Meaning {
@@ -153,6 +161,8 @@ struct Advice {
     versioned: Vec<Versioned>,
     advice: BTreeMap<String, Help>,
     checks: BTreeMap<String, String>,
+    /// Parts of the errors that the store is at fault for, and not its client.
+    server_errors: Vec<String>,
 }
 
 fn advice_files(store: &str) -> impl Iterator<Item = &'static Advice> {
@@ -178,6 +188,11 @@ pub(super) fn help(store: &str, version: &str, name: &str) -> Option<&'static He
 /// Returns the metric that confirms or rules out `cause` in this store.
 pub(super) fn check(store: &str, cause: Cause) -> Option<&'static str> {
     advice_files(store).find_map(|file| file.checks.get(cause.as_str())).map(String::as_str)
+}
+
+/// Returns whether the store is at fault for an error, and not its client.
+pub(super) fn is_server_error(store: &str, error: &str) -> bool {
+    advice_files(store).flat_map(|file| &file.server_errors).any(|part| error.contains(part))
 }
 
 /// Returns the advice for the cause of a logged request, in the terms of its store.

@@ -179,7 +179,9 @@ pub(super) fn cite_read_path(dump: &Dump) -> impl Iterator<Item = Evidence> {
 /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
 pub(super) fn diagnose(dump: &Dump) -> Option<(Diagnosis, u64)> {
     let (metrics, store) = (&dump.metrics, &*dump.name.name);
-    let slow = |key, label| p99(metrics, key, label).filter(|p99| p99.above_ns >= SLOW_P99_NS);
+    let slow = |key, label| {
+        metrics.get(key, label)?.reliable_percentile(99).filter(|p99| p99.above_ns >= SLOW_P99_NS)
+    };
     let snapshot = BRANCHES.iter().filter_map(|(label, ..)| slow("async", label));
     if let Some(ns) = snapshot.map(|p99| p99.at_most_ns).max() {
         let diagnosis = explain_snapshot(dump, store, ns).unwrap_or_else(|| {

@@ -13,12 +13,14 @@ mod sparse_logs;
 mod stalled;
 mod work;
 
+pub(super) use sparse_logs::waited_for_quorum;
+
 use super::diagnosis::{Diagnosis, Evidence, weigh};
 use super::events::{Event, Window};
 use super::logs::Logs;
 use super::node_log::NodeLog;
 use super::{EVENT, Logged, incidents};
-use crate::explain::{Attribution, Cause, WaitState};
+use crate::explain::{Attribution, Cause, Confidence, WaitState};
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
@@ -31,6 +33,19 @@ const MOMENT_NS: u64 = 100_000_000;
 /// A request that failed after this many nanoseconds did not wait for a disk: the leader would have
 /// been replaced by then.
 const NO_DISK_NS: u64 = 5_000_000_000;
+
+/// The causes that lie with the member that served the request.
+const LOCAL_CAUSES: [Cause; 9] = [
+    Cause::ApplyLagLeader,
+    Cause::ApplyLagReplica,
+    Cause::SnapshotInstall,
+    Cause::Compaction,
+    Cause::Defragmentation,
+    Cause::Authentication,
+    Cause::OutOfSpace,
+    Cause::DamagedData,
+    Cause::LargeRange,
+];
 
 const UNLOGGED_FSYNCS: &str = "inferred; etcd logs an fsync only above 1 s";
 
@@ -69,6 +84,15 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     let node = logs.node(&logged.node).filter(|_| request.facts.mode.as_deref() == Some(EVENT));
     let event = node.and_then(|node| incidents::cite_event(request, logged, node));
     let mut diagnosis = find_cause(request, logged, logs);
+    // etcd logs what is slow inside of it, so a guess about a span that it did not log has no support.
+    let is_unlogged =
+        logged.line == 0 && request.facts.error.is_none() && logs.node(&logged.node).is_some();
+    if is_unlogged && diagnosis.confidence == Confidence::Possible && logs.threshold_ns.is_none() {
+        diagnosis = Diagnosis::ordinary("the member logged nothing about it");
+    }
+    if diagnosis.members.is_empty() && LOCAL_CAUSES.contains(&diagnosis.cause) {
+        diagnosis = diagnosis.on(&logged.node.name);
+    }
     let others = std::mem::replace(&mut diagnosis.evidence, vec![event.unwrap_or(own)]);
     Diagnosis { longest_wait, ..diagnosis }.cite(others)
 }

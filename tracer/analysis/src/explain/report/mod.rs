@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub use budget::{Budget, BudgetRow, Population};
 pub use verdicts::{ReadVerdict, ReadVerdicts};
 
-use crate::explain::logged::LogReport;
+use crate::explain::logged;
 use crate::explain::requests::Finding;
 use crate::explain::stream::explainer::Explained;
 use raftlens_model::redact::Redaction;
@@ -72,7 +72,7 @@ impl Explained {
             return report.clone();
         }
         let mut findings = match self.has_logs() {
-            true => log_findings(self),
+            true => logged::findings(self),
             false => causes::findings(&self.reads, &self.writes),
         };
         findings.extend(self.paths.reasons().findings.iter().cloned());
@@ -98,13 +98,4 @@ impl Explained {
     pub fn has_logs(&self) -> bool {
         !self.reads.logs().is_empty() || self.reads.has_logged || self.writes.has_logged
     }
-}
-
-fn log_findings(explained: &Explained) -> Vec<Finding> {
-    let report = LogReport::new(explained.reads.logs(), explained.writes.logs());
-    let findings = report.findings.iter().map(|found| {
-        let diagnosis = &found.diagnosis;
-        Finding::from_cause(diagnosis.cause, diagnosis.summary.clone(), diagnosis.confidence)
-    });
-    findings.collect()
 }

@@ -264,10 +264,13 @@ impl Explainer {
     }
 
     /// Explains only requests that start in a period, in nanoseconds since the Unix epoch. Earlier
-    /// requests form the baseline.
+    /// requests form the baseline; in logs, events outside the period remain evidence.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
         self.is_default = false;
-        self.findings.get().paths.explain_only(period_ns);
+        let mut findings = self.findings.get();
+        findings.reads.logs().explain_only(&period_ns);
+        findings.writes.logs().explain_only(&period_ns);
+        findings.paths.explain_only(period_ns);
     }
 
     /// Explains only the requests and Raft reads that pass a filter. Call it before
@@ -311,6 +314,7 @@ impl Explainer {
         let mut round = intake.next_round(true, &mut self.findings, &self.threads);
         let mut found = mem::replace(&mut *self.findings.get(), Settings::default().findings());
         found.explain_round(&mut round);
+        let traced: Vec<_> = found.joined.traces().collect();
         found.judge_rest_of_logs();
         found.paths.finish(mem::take(&mut found.attributes), &self.threads);
         if !found.spare.filter.is_empty() {
@@ -319,6 +323,7 @@ impl Explainer {
         let (reads, writes) = (found.reads.finish(), found.writes.finish());
         let mut judged = reads.traces_with_specific_cause();
         judged.append(&mut writes.traces_with_specific_cause());
+        judged.extend(traced);
         found.paths.set_judged_reads(judged);
         let mut explained = Explained {
             spans: self.spans,

@@ -10,6 +10,7 @@ use foldhash::fast::RandomState;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
 use crate::explain::defects::{self, Repair};
+use crate::explain::logged::joined::{self, Joined, Record};
 use crate::explain::logged::{Details, incidents, is_part};
 use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
 use crate::explain::requests::Attributes;
@@ -72,6 +73,8 @@ pub(super) struct Findings {
     /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
     /// whole request.
     partial_requests: Vec<(Attribution, SpanId)>,
+    /// Logged requests that may have a second record, in etcd's traces or in another log.
+    pub(super) joined: Joined,
     pub(super) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
@@ -92,6 +95,7 @@ impl Findings {
             reads,
             writes,
             partial_requests: Vec::new(),
+            joined: Joined::default(),
             paths,
             attributes: AttributeIds::default(),
             sent_again: 0,
@@ -130,6 +134,8 @@ impl Findings {
     /// If the logs contain no whole request, judges their partial requests, or else their
     /// incidents.
     pub(super) fn judge_rest_of_logs(&mut self) {
+        let records = mem::take(&mut self.joined).finish(self.reads.logs());
+        records.into_iter().for_each(|record| self.add_logged(record));
         let (writes, reads) = mem::take(&mut self.partial_requests)
             .into_iter()
             .partition::<Vec<_>, _>(|(request, _)| is_write(request));
@@ -244,6 +250,12 @@ impl Findings {
             self.writes.observe(assemblies);
         }
         let has_logs = round.records.resources.iter().any(is_of_log);
+        let has_etcd_log = joined::has_etcd_log(&round.records.resources);
+        for set in assemblies.iter().filter(|_| has_etcd_log).map(Assembly::traces) {
+            for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
+                self.joined.add_span(set, at, self.reads.logs(), &mut self.log_details);
+            }
+        }
         for (assembly, reads) in
             threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
         {
@@ -275,6 +287,8 @@ impl Findings {
             for (assembly, requests) in &mut parts {
                 let is_store_request = |request: &mut WalkedRequest| {
                     has_reads && is_store_work(assembly, request.path.root)
+                        || has_etcd_log
+                            && joined::is_etcd_span(assembly.traces(), request.path.root)
                 };
                 for walked in requests.extract_if(.., is_store_request) {
                     self.paths.add_stacks(assembly, &walked.path);
@@ -290,22 +304,31 @@ impl Findings {
     }
 
     fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
-        let is_logged = read.facts.logged.is_some();
-        let is_partial = is_logged && read.facts.mode.as_deref().is_some_and(is_part);
-        let detail = is_logged.then(|| self.log_details.take(read.trace_id)).flatten();
-        if !is_partial || self.partial_requests.len() < PARTS_MAX {
-            let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
-            judge.logs().details.insert(read.trace_id, detail);
-        }
         let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
-        let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
-        match is_write(&read) {
-            _ if is_partial && self.partial_requests.len() < PARTS_MAX => {
-                self.partial_requests.push((read, span));
-            }
-            _ if is_partial => {}
-            true => self.writes.add(read, span, stored_verdict),
-            false => self.reads.add(read, span, stored_verdict),
+        if read.facts.logged.is_none() {
+            let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
+            let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
+            return judge.add(read, span, stored_verdict);
+        }
+        let detail = self.log_details.take(read.trace_id);
+        if self.reads.logs().is_in_period(read.start_ns)
+            && let Some(record) = self.joined.hold((read, span, detail))
+        {
+            self.add_logged(record);
+        }
+    }
+
+    fn add_logged(&mut self, (request, span, detail): Record) {
+        let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
+        if is_partial && self.partial_requests.len() >= PARTS_MAX {
+            return;
+        }
+        let judge = if is_write(&request) { &mut self.writes } else { &mut self.reads };
+        judge.logs().details.insert(request.trace_id, detail);
+        let stored_verdict = self.stored_verdicts.remove(&(request.trace_id, span));
+        match is_partial {
+            true => self.partial_requests.push((request, span)),
+            false => judge.add(request, span, stored_verdict),
         }
     }
 

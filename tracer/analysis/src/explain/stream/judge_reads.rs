@@ -79,7 +79,8 @@ impl KindLatencies {
 
 impl ReadJudge {
     /// Creates a judge that counts reads in `totals`.
-    pub(crate) fn new(threshold_ns: Option<u64>, totals: ReadTotals) -> Self {
+    pub(crate) fn new(threshold_ns: Option<u64>, mut totals: ReadTotals) -> Self {
+        totals.logs.threshold_ns = threshold_ns;
         ReadJudge {
             threshold_ns,
             totals,

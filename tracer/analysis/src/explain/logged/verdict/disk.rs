@@ -29,7 +29,7 @@ fn gap(late: &Event) -> Window {
 impl Case<'_> {
     fn slow_disk_on(&self, node: &NodeLog, confidence: Confidence) -> Diagnosis {
         let summary = format!("slow disk on {}", self.name_with_role(node));
-        let diagnosis = Diagnosis::new(Cause::DiskSync, confidence, summary);
+        let diagnosis = Diagnosis::new(Cause::DiskSync, confidence, summary).on(&node.name.name);
         diagnosis.or((confidence < Confidence::Confirmed).then_some(Cause::RuntimeStall))
     }
 
@@ -37,9 +37,13 @@ impl Case<'_> {
         self.window.wider(6 * NEAR_NS, 6 * NEAR_NS)
     }
 
-    /// A needed member logged slow fsyncs during the request.
+    /// A needed member logged slow fsyncs during the request. Any may be, if the leader is unknown.
     pub(super) fn slow_fsync(&self) -> Option<Diagnosis> {
-        self.needed().find_map(|node| self.slow_fsync_on(node))
+        self.needed().find_map(|node| self.slow_fsync_on(node)).or_else(|| {
+            let mut others =
+                self.all().filter(|_| self.leader.is_none() && self.leader_id.is_none());
+            Some(others.find_map(|node| self.slow_fsync_on(node))?.at_most(Confidence::Likely))
+        })
     }
 
     pub(super) fn own_slow_fsync(&self) -> Option<Diagnosis> {
@@ -95,6 +99,7 @@ impl Case<'_> {
         let stall = |confidence| {
             let summary = format!("the leader, {name}, stalled");
             Diagnosis::new(Cause::RuntimeStall, confidence, summary)
+                .on(name)
                 .cite(heartbeat.clone())
                 .or([Cause::DiskSync])
         };

@@ -18,15 +18,6 @@ const LEADERLESS_NS: u64 = 10_000_000_000;
 /// A member counts as new for this many nanoseconds after it was added.
 const NEW_MEMBER_NS: u64 = 600_000_000_000;
 
-/// Counts distinct peers: some messages name one as `n2`, others as `{Voter n2 10.0.0.2:8300}`.
-fn count_distinct(peers: &BTreeSet<&str>) -> usize {
-    let is_part = |peer: &&&str| {
-        let mut words = peers.iter().flat_map(|other| other.split([' ', '{', '}']).skip(1));
-        words.any(|word| word == **peer)
-    };
-    peers.iter().filter(|peer| !is_part(peer)).count()
-}
-
 impl Case<'_> {
     /// A voter was added and is not running yet, but already counts towards the quorum.
     pub(super) fn new_voter(&self) -> Option<Diagnosis> {
@@ -50,6 +41,7 @@ impl Case<'_> {
             );
             Some(
                 Diagnosis::new(Cause::NewVoter, confidence, summary)
+                    .on(peer)
                     .cite([self.cite(node, added, "member added")])
                     .cite(lost),
             )
@@ -89,7 +81,7 @@ impl Case<'_> {
             "{} was partitioned from the others and had no leader for {took}",
             self.name(self.node)
         );
-        Some(Diagnosis::likely(Cause::QuorumNetwork, summary).cite([
+        Some(Diagnosis::likely(Cause::QuorumNetwork, summary).on(&self.node.name.name).cite([
             self.cite(self.node, peer, "lost a peer"),
             self.cite(self.node, lost, "lost the leader"),
             self.cite(self.node, again, "same leader in the same term"),
@@ -114,9 +106,10 @@ impl Case<'_> {
             .into_iter()
             .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
         let found = self.planned_restart().or_else(|| self.returned_member());
-        let found = found.or_else(|| self.stepped_down_late()).or_else(|| self.why_leader_failed());
+        let found = found.or_else(|| self.why_leader_failed());
+        let is_elected = elected.is_some() || lost.is_none() && error.contains("leader changed");
         let mut diagnosis =
-            found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), elected.is_some()));
+            found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), is_elected));
         let others = std::mem::replace(&mut diagnosis.evidence, lines.collect());
         Some(diagnosis.cite(others))
     }
@@ -140,14 +133,17 @@ impl Case<'_> {
             let summary =
                 format!("{} lost all its peers at once, and with them the leader", line.node.name);
             return Diagnosis::likely(Cause::QuorumNetwork, summary)
+                .on(&line.node.name)
                 .cite([line])
                 .or([Cause::RuntimeStall]);
         }
-        let old = self.leader.map_or(String::new(), |leader| format!(", {},", self.name(leader)));
+        let name = self.leader.map(|leader| self.name(leader)).or(self.leader_id);
+        let old = name.map_or(String::new(), |name| format!(", {name},"));
         Diagnosis::likely(
             Cause::LeaderChange,
             format!("the leader{old} was lost and another was elected"),
         )
+        .on(name.unwrap_or_default())
     }
 
     /// A member was shut down, or the serving node was starting and had no leader yet.
@@ -168,7 +164,12 @@ impl Case<'_> {
             Cause::LeaderChange,
             format!("leader change during the {what} of {}", self.name(node)),
         );
-        Some(diagnosis.cite([node.cite(event, what)]).with_topic("planned_restart"))
+        Some(
+            diagnosis
+                .on(&node.name.name)
+                .cite([node.cite(event, what)])
+                .with_topic("planned_restart"),
+        )
     }
 
     /// There was no leader when the request arrived, nor when it ended.
@@ -216,7 +217,7 @@ impl Case<'_> {
         let summary = format!(
             "{peer} rejoined with a higher term and forced the leader, {name}, to step down"
         );
-        let mut diagnosis = Diagnosis::likely(Cause::LeaderChange, summary);
+        let mut diagnosis = Diagnosis::likely(Cause::LeaderChange, summary).on(peer);
         diagnosis.help.push("--pre-vote prevents this; it is the default from 3.5 on".to_owned());
         Some(diagnosis.cite([self.cite(node, event, &format!("higher term from {peer}"))]))
     }
@@ -226,7 +227,8 @@ impl Case<'_> {
         let window = self.window.wider(2 * NEAR_NS, 0);
         self.needed().find_map(|node| {
             let lost = node.during(Happening::LostPeer, self.node, window);
-            let count = count_distinct(&lost.filter_map(|event| event.peer.as_deref()).collect());
+            let count =
+                lost.filter_map(|event| event.peer.as_deref()).collect::<BTreeSet<_>>().len();
             let event = self.first(node, Happening::LostPeer, window)?;
             (count > 1).then(|| self.cite(node, event, &format!("lost {count} peers at once")))
         })
@@ -235,7 +237,7 @@ impl Case<'_> {
     pub(super) fn stalled_until_election(&self, leader: &NodeLog) -> Diagnosis {
         let summary =
             format!("the leader, {}, stalled until another was elected", self.name(leader));
-        Diagnosis::likely(Cause::RuntimeStall, summary)
+        Diagnosis::likely(Cause::RuntimeStall, summary).on(&leader.name.name)
     }
 
     /// Finds the reason for an election in the former leader's log: its disk, a partition or a stall.
@@ -245,7 +247,10 @@ impl Case<'_> {
         if let Some(line) = self.cite_longest(leader, Happening::SlowSync, window, "slow fsync") {
             let summary = format!("slow disk on the leader, {name}, which lost its leadership");
             return Some(
-                Diagnosis::likely(Cause::DiskSync, summary).cite([line]).or([Cause::RuntimeStall]),
+                Diagnosis::likely(Cause::DiskSync, summary)
+                    .on(name)
+                    .cite([line])
+                    .or([Cause::RuntimeStall]),
             );
         }
         if is_back_to_back(&self.heartbeat_gaps(leader))
@@ -270,7 +275,8 @@ impl Case<'_> {
             true => Diagnosis::likely(
                 Cause::QuorumNetwork,
                 format!("the leader, {name}, was partitioned from its followers"),
-            ),
+            )
+            .on(name),
             false => self.stalled_until_election(leader).or([Cause::DiskSync]),
         };
         Some(diagnosis.cite(

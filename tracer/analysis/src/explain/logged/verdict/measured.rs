@@ -32,6 +32,7 @@ impl Case<'_> {
             let line = dump.cite(etcd_metrics::throttling(&dump.metrics)?);
             Some(
                 Diagnosis::likely(Cause::RuntimeStall, format!("{name} was CPU throttled"))
+                    .on(name)
                     .cite([line]),
             )
         })
@@ -42,6 +43,7 @@ impl Case<'_> {
             let (_, text) = etcd_metrics::slow_disk(&dump.metrics)?;
             self.explains(etcd_metrics::typical_disk_ns(&dump.metrics)).then(|| {
                 Diagnosis::likely(Cause::DiskSync, format!("slow disk on {name}"))
+                    .on(name)
                     .cite([dump.cite(text)])
             })
         })
@@ -49,13 +51,17 @@ impl Case<'_> {
 
     pub(super) fn measured_rtt(&self) -> Option<Diagnosis> {
         let diagnosis = self.dumps().into_iter().find_map(|(name, dump)| {
-            let (p99, peer) = etcd_metrics::highest_rtt(&dump.metrics)
-                .filter(|(p99, _)| self.explains(p99.at_most_ns))?;
-            let peer = self.logs.member(peer).map_or(peer, |node| self.name(node));
+            let rtt = etcd_metrics::highest_rtt(&dump.metrics)
+                .filter(|rtt| rtt.is_evidence() && self.explains(rtt.p99.at_most_ns))?;
+            let peer = self.logs.member_name(&rtt.peer.into());
+            // The requests of a follower with a slow link are slow; those of its leader need not be.
+            let ends = if *peer == *self.node.name.name { [&*peer, name] } else { [name, &*peer] };
             let summary = format!("network delay between {name} and {peer}");
             Some(
                 Diagnosis::likely(Cause::QuorumNetwork, summary)
-                    .cite([dump.cite(format!("RTT to {peer} p99 {p99}"))]),
+                    .cite([dump.cite(format!("RTT to {peer} {rtt}"))])
+                    .on(ends[0])
+                    .on(ends[1]),
             )
         })?;
         // Probes to a stalled or disconnected member take long, too.

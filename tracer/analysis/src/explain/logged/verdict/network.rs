@@ -89,6 +89,8 @@ impl Case<'_> {
         let line = self.cite(node, event, &format!("lost {peer}"));
         Some(
             Diagnosis::new(Cause::QuorumNetwork, confidence, summary)
+                .on(peer)
+                .on(&node.name.name)
                 .cite([line])
                 .or([Cause::RuntimeStall]),
         )
@@ -128,7 +130,7 @@ impl Case<'_> {
         // A dead peer is a fact, but it need not explain a request: the others may form a quorum.
         let is_subject = event.has_tag("peer inactive") && event.line == self.logged.line;
         let confidence = if is_subject { Confidence::Likely } else { Confidence::Possible };
-        Some(Diagnosis { confidence, ..diagnosis }.cite([self.cite(
+        Some(Diagnosis { confidence, ..diagnosis }.on(peer).cite([self.cite(
             node,
             event,
             &format!("dropped messages to {peer}"),

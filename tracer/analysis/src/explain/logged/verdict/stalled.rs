@@ -16,6 +16,7 @@ impl Case<'_> {
             Cause::RuntimeStall,
             format!("the process of {} stalled", self.name(self.node)),
         )
+        .on(&self.node.name.name)
     }
 
     /// The serving node's retry timer fired late.

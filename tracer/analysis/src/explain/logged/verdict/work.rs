@@ -79,7 +79,7 @@ impl Case<'_> {
                 Some(line) => Diagnosis::likely(Cause::DiskSync, summary).cite([line]),
                 None => Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS),
             };
-            Some(diagnosis.or([Cause::RuntimeStall]))
+            Some(diagnosis.on(&self.node.name.name).or([Cause::RuntimeStall]))
         })
     }
 
@@ -109,7 +109,8 @@ impl Case<'_> {
             let diagnosis = Diagnosis::likely(
                 Cause::DiskSync,
                 format!("slow disk on {name}, which also slowed a compaction"),
-            );
+            )
+            .on(name);
             return Some(
                 diagnosis
                     .cite(line)
