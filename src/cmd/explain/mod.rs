@@ -140,7 +140,10 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
                 None => None,
             };
             if others.is_empty() && explained.has_logs() {
-                bail!("{}: it has no request and no finding; `raftlens slow` lists its events", source_names(inputs));
+                bail!(
+                    "{}: it has no request and no finding; `raftlens slow` lists its events",
+                    source_names(inputs)
+                );
             } else if others.is_empty() {
                 bail!("{}: there is no trace in it", source_names(inputs));
             }
