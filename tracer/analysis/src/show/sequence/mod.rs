@@ -58,6 +58,7 @@ fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
     let explained = Explained::from_traces(traces.clone());
     let (report, verdicts) = (explained.report(), explained.verdicts());
     let mut traces = traces.clone();
+    crate::explain::defects::repair_by_trace(&mut traces);
     clocks::correct(&mut traces);
     let assembly = Assembly::new(&traces);
     let background = Background::new(&assembly);
@@ -66,8 +67,9 @@ fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
         Some(Example::Events(diagnosis)) => return Some(background.draw_events(&diagnosis)),
         None => {
             let roots = assembly.tops().iter().map(|root| &traces.spans[*root]);
-            let requests = roots.filter(|span| !span.has(Key::LogEvent));
-            requests.max_by_key(|span| span.duration_ns())?.trace_id
+            let roots = roots.filter(|span| !span.has(Key::LogEvent));
+            let raft = background.requests.all.iter().map(|it| (it.duration_ns, it.trace_id));
+            roots.map(|span| (span.duration_ns(), span.trace_id)).chain(raft).max()?.1
         }
     };
     background.draw(&assembly, id, &report.findings, &verdicts)
