@@ -110,7 +110,7 @@ fn a_source_chart_takes_a_trace_without_a_chart_and_warns_in_one_line() {
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
     };
     let [dot, said] = run(&["--trace", "run.json"]);
-    for expected in ["Feeds the animals.", "Barn::open_gate", "7.00 / 7.00 ms"] {
+    for expected in ["Feeds the animals.", "Barn::open_gate", "7.00 ms"] {
         assert!(dot.contains(expected), "{expected}: {dot}{said}");
     }
     assert_eq!(run(&["--root", "feed"])[1].lines().count(), 1);

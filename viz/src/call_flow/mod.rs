@@ -21,7 +21,10 @@ use thiserror::Error;
 
 use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::FlowGraph;
+use crate::graph::style::TITLE_SIZE;
+use crate::graph::units::pluralize;
 use crate::input::from_trace::{FromTraceError, Options, RootOperation, Scope, root_operations};
+use crate::output::legible::fitted_font_size;
 use reads::ReadFlow;
 use requests::RequestFlow;
 
@@ -233,7 +236,7 @@ fn narrow(
     }
     let mut options = options.clone();
     if let [only] = &operations[..drawn] {
-        let requests = crate::graph::units::pluralize(only.traces.len(), "request", "requests");
+        let requests = pluralize(only.traces.len(), "request", "requests");
         options.spans.title = format!("{}: {requests} in {}", only.name, options.spans.title);
     }
     let (mut flow, drawn) = match first.with_workers(traces) {
@@ -248,11 +251,7 @@ fn narrow(
             let scope = Scope::new(traces, &options.spans, |span| ids.contains(&span.trace_id))?;
             let mut flow = RequestFlow::new(assembly, &scope, &options.spans, finding)?;
             let others = operations.len() - drawn;
-            let others = crate::graph::units::pluralize(
-                others,
-                "other root operation",
-                "other root operations",
-            );
+            let others = pluralize(others, "other root operation", "other root operations");
             flow.graph.annotations.legend.push(format!("not drawn: {others}"));
             (flow, Drawn::Operations { all: operations, drawn })
         }
@@ -275,5 +274,15 @@ fn collapse(graph: &FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph, E
         return graph.collapsed(&limits);
     }
     let connected = |graph: &FlowGraph| requests::without_isolated_nodes(graph, &options.expand);
-    Ok(connected(&connected(graph).collapsed_until_legible(&limits)?))
+    let mut graph = connected(graph);
+    // Wrappers are not worth any smaller text.
+    let is_automatic = options.expand.is_empty() && options.max_depth.is_none();
+    let is_shrunk = || {
+        graph.node_count() > DEFAULT_MAX_NODES
+            || fitted_font_size(&graph).is_ok_and(|size| size < TITLE_SIZE)
+    };
+    if is_automatic && is_shrunk() {
+        graph = graph.without_wrappers().unwrap_or(graph);
+    }
+    Ok(connected(&graph.collapsed_until_legible(&limits)?))
 }

@@ -117,8 +117,7 @@ pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
     let mut callees: Vec<Vec<(u128, NodeId)>> = vec![Vec::new(); graph.node_count()];
     let mut is_called = vec![false; graph.node_count()];
     for (id, from, to, edge) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        let total_ns = graph.timings.start_offsets_ns.get(&id).copied().unwrap_or(0);
-        callees[from.index()].push((total_ns / u128::from(edge.count.max(1)), to));
+        callees[from.index()].push((graph.mean_start_offset_ns(id).unwrap_or(0), to));
         is_called[to.index()] |= edge.via.as_deref() != Some("callback");
     }
     callees.iter_mut().for_each(|callees| callees.order());

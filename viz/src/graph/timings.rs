@@ -81,6 +81,11 @@ impl FlowGraph {
         Some(*path_ns as f64 / total_ns as f64)
     }
 
+    /// Returns the mean time from the start of an edge's tail to that of its head, in nanoseconds.
+    pub(crate) fn mean_start_offset_ns(&self, id: EdgeId) -> Option<u128> {
+        self.timings.start_offsets_ns.get(&id)?.checked_div(u128::from(self.edge(id).count))
+    }
+
     /// Whether the latencies of nodes were measured from spans.
     pub(crate) fn is_from_spans(&self) -> bool {
         !self.timings.self_times.is_empty() || self.is_report()

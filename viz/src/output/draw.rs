@@ -7,6 +7,7 @@ use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::layout::{
     self, CallTree, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph,
 };
+use crate::output::call_order;
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
 use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
@@ -79,6 +80,8 @@ fn draw_placed(
         hints.previous = previous.positions(graph, hints.direction);
     }
     let placed = layout(graph, &mut scene.sized)?;
+    let numbered = call_order::number(graph, &mut scene, &placed);
+    let graph = numbered.as_ref().unwrap_or(graph);
     Ok(match options.format {
         Format::LayoutJson => layout::layout_json(&scene.sized, &placed, &dot::node_names(graph)),
         Format::Svg | Format::Dot | Format::Mermaid => svg::write(graph, &scene, &placed, options),

@@ -1,5 +1,7 @@
 //! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
 
+use std::collections::HashSet;
+
 use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::style::TITLE_SIZE;
@@ -57,9 +59,10 @@ pub(super) fn place_on_screen(
     vertical.hints.direction = Direction::TopDown;
     // A call to another cluster may stay in its caller's rank, which shortens a chain of services.
     let mut stepped = sized.clone();
+    let callers: HashSet<_> = graph.edges().map(|(_, from, ..)| from).collect();
     for ((_, from, to, _), edge) in graph.edges().zip(&mut stepped.arrows) {
         let [tail, head] = [from, to].map(|end| graph.node(end).owner.first());
-        if tail != head && tail.is_some() {
+        if tail != head && tail.is_some() && callers.contains(&to) {
             edge.hints.min_len = 0;
         }
     }

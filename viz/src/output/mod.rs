@@ -1,5 +1,6 @@
 //! Graph output: measurement, then SVG, DOT, Mermaid or a raster image.
 
+mod call_order;
 pub(crate) mod draw;
 pub(crate) mod draw_options;
 pub(crate) mod interactive;

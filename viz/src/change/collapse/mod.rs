@@ -48,6 +48,11 @@ pub struct ExpandError {
 }
 
 impl FlowGraph {
+    /// Returns the graph with its wrappers merged into their callers; `None` if it has none.
+    pub(crate) fn without_wrappers(&self) -> Option<FlowGraph> {
+        wrappers::collapse(self, &vec![false; self.node_count()]).map(|(graph, _)| graph)
+    }
+
     /// Collapses the graph to the node limit in `options`. A graph within the limit is unchanged.
     ///
     /// # Errors

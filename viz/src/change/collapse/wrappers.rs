@@ -31,12 +31,19 @@ pub(super) fn collapse(
         new_ids[id.index()] = Some(new_id);
         old_ids.push(id);
     }
+    // The mean time from the start of the remaining caller to that of each wrapper.
+    let mut offsets_ns = vec![0_u128; graph.node_count()];
     // A caller precedes its wrapper, so it has its new ID by then.
     for (id, node) in graph.nodes() {
         let Some(host) = callers[id.index()].and_then(|caller| new_ids[caller.index()]) else {
             continue;
         };
         new_ids[id.index()] = Some(host);
+        if let Some(caller) = callers[id.index()] {
+            let offset_ns =
+                graph.edges_between(caller, id).find_map(|edge| graph.mean_start_offset_ns(edge));
+            offsets_ns[id.index()] = offsets_ns[caller.index()] + offset_ns.unwrap_or(0);
+        }
         let timings = &mut collapsed.timings;
         timings.wrappers.entry(host).or_default().push(node.identity.clone());
         // The self time of a client span is transit time, which its edge shows.
@@ -45,9 +52,11 @@ pub(super) fn collapse(
         }
     }
     for (id, from, to, edge) in graph.edges().filter(|edge| callers[edge.2.index()].is_none()) {
+        let earlier_ns = offsets_ns[from.index()] * u128::from(edge.count);
         let (Some(from), Some(to)) = (new_ids[from.index()], new_ids[to.index()]) else { continue };
         let new_id = collapsed.add_edge(from, to, edge.clone());
         collapsed.merge_edge_data(new_id, graph, id);
+        *collapsed.timings.start_offsets_ns.entry(new_id).or_default() += earlier_ns;
     }
     Some((collapsed, old_ids))
 }
