@@ -8,7 +8,8 @@ use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    ComparedPart, Comparison, Explained, Finding, PartChange, Reasons, clocks, compare_requests,
+    Budget, ComparedPart, Comparison, Explained, Finding, PartChange, Reasons, clocks,
+    compare_requests,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
@@ -27,7 +28,7 @@ use crate::input_names::{short_name, source_name};
 use crate::output::{self, say};
 use crate::picture::PictureArgs;
 use crate::report::Report;
-use crate::slow::findings;
+use crate::slow::{budget, findings, json};
 use crate::two_reads::TwoReads;
 use crate::{analysis, charts, overlay};
 
@@ -35,6 +36,8 @@ use crate::{analysis, charts, overlay};
 const SAME_SHARE: f64 = 0.1;
 /// Maximum number of differing parts listed for two requests.
 const PARTS_MAX: usize = 10;
+/// Rows of a time budget, as in `raftlens slow`.
+const BUDGET_ROWS: usize = 4;
 
 /// The arguments of `raftlens diff`.
 #[derive(Debug, Args)]
@@ -62,7 +65,8 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
     if draws {
         args.picture.check(false)?;
     }
-    let Read { graphs: [before, after], reads, requests, reasons, are_many, marked } = read(args)?;
+    let Read { graphs: [before, after], reads, requests, reasons, budgets, are_many, marked } =
+        read(args)?;
     let title =
         args.picture.title.clone().unwrap_or_else(|| {
             format!("{} to {}", short_name(&args.before), short_name(&args.after))
@@ -83,6 +87,7 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
     match (&reads, &requests) {
         _ if args.json => {
             let mut report = report(&difference, requests.as_ref(), &reasons);
+            report["budgets"] = json::budgets(&budgets, PARTS_MAX);
             if let Some(reads) = &reads {
                 report["reads"] = reads.report();
             }
@@ -92,12 +97,19 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
         (Some(reads), _) => reads.print(),
         (None, Some(requests)) => print_requests(requests),
         (None, None) => {
+            let mut report = Report::new();
             if !reasons.findings.is_empty() {
-                let mut report = Report::new();
                 findings::render(&mut report, &reasons, &[&args.after], reasons.findings.len());
+            }
+            for budget in &budgets {
+                budget::summary(&mut report, budget);
+                report.table(budget::table(budget, &reasons.findings, BUDGET_ROWS));
+            }
+            if !report.is_empty() {
                 report.print();
                 say!("");
-            } else if are_many && !difference.changes.is_empty() {
+            }
+            if reasons.findings.is_empty() && are_many && !difference.changes.is_empty() {
                 say!("no cause identified; changed operations:");
             }
             print(&difference);
@@ -122,6 +134,8 @@ struct Read {
     reads: Option<TwoReads>,
     requests: Option<Comparison>,
     reasons: Reasons,
+    /// Where the time of the later input went, and how much of it is new.
+    budgets: Vec<Budget>,
     /// Whether the inputs have enough requests to be analysed for findings.
     are_many: bool,
     /// Both runs and the first new finding, which the chart marks.
@@ -150,6 +164,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
             reads: None,
             requests: None,
             reasons: Reasons::default(),
+            budgets: Vec::new(),
             are_many: false,
             marked: None,
         });
@@ -168,16 +183,17 @@ fn read(args: &DiffArgs) -> Result<Read> {
     let reads = if is_whole { TwoReads::from_traces(&traces) } else { None };
     let requests = if boxes.is_none() { compare(&mut traces, args.root.as_deref()) } else { None };
     let are_many = is_whole && reads.is_none() && requests.is_none();
-    let (mut reasons, mut marked) = (Reasons::default(), None);
+    let (mut reasons, mut budgets, mut marked) = (Reasons::default(), Vec::new(), None);
     if are_many {
         let [before, after] = explain_both(traces);
         reasons = after.paths.reasons().clone();
         let report = after.report();
         let finding = report.first_finding().cloned();
         reasons.set_findings(report.findings);
+        budgets = report.budgets;
         marked = before.whole.zip(after.whole).map(<[TraceSet; 2]>::from).zip(finding);
     }
-    Ok(Read { graphs, reads, requests, reasons, are_many, marked })
+    Ok(Read { graphs, reads, requests, reasons, budgets, are_many, marked })
 }
 
 /// Finds the changes between two runs, as `raftlens slow --baseline` does.

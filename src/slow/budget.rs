@@ -21,7 +21,7 @@ fn noun(population: Population) -> &'static str {
 }
 
 /// Adds the summary line. Figures that are not known for all requests are omitted.
-pub(super) fn summary(report: &mut Report, budget: &Budget) {
+pub(crate) fn summary(report: &mut Report, budget: &Budget) {
     let period = budget.period_ns.as_ref();
     let period = period.map(|period| format!(", {}", time_range(period.start, period.end)));
     let percentile = |name: &str, ns: Option<u64>| {
@@ -37,7 +37,7 @@ pub(super) fn summary(report: &mut Report, budget: &Budget) {
 }
 
 /// Returns the first `rows` components and the rest, each with the labels of its findings.
-pub(super) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table {
+pub(crate) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table {
     let rows = budget.top(rows);
     // Without normal requests, as in a slow log, all time is excess time.
     let has_reference = budget.has_baseline || budget.slow + budget.failed < budget.requests;

@@ -66,15 +66,20 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
 
 /// Adds the findings and time budgets of every kind of input.
 pub(crate) fn with_report(mut object: Value, report: &Report, top: usize) -> Value {
+    object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
+    object["budgets"] = budgets(&report.budgets, top);
+    object["scope"] = json!(report.scope);
+    object
+}
+
+/// Time budgets, each with its first `top` rows and the rest.
+pub(crate) fn budgets(budgets: &[Budget], top: usize) -> Value {
     let budget = |budget: &Budget| {
         let mut object = json!(budget);
         object["rows"] = json!(budget.top(top));
         object
     };
-    object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
-    object["budgets"] = report.budgets.iter().map(budget).collect();
-    object["scope"] = json!(report.scope);
-    object
+    budgets.iter().map(budget).collect()
 }
 
 /// Adds the report on ordinary requests to that on a store, if the input has both.

@@ -1,7 +1,7 @@
 //! Output of `raftlens slow`: text (`text`), JSON (`json`), charts (`charts`) and exit status
 //! (`gate`).
 
-mod budget;
+pub(crate) mod budget;
 pub(crate) mod charts;
 pub(crate) mod database;
 pub(crate) mod findings;
