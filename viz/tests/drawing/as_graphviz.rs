@@ -251,21 +251,30 @@ fn byte_order_mark_is_skipped() {
     assert_eq!(ours("\u{feff}#define TO ->\ndigraph{a TO b}".as_bytes()), plain);
 }
 
+const LATIN_1: [&str; 3] = ["charset=latin1;", "graph[ charset = \"ISO-8859-1\" ]", "CHARSET=l1"];
+
+/// Returns a graph in Latin-1 that begins with the statement `charset`.
+fn latin_1_file(charset: &str) -> Vec<u8> {
+    [format!("digraph{{{charset} \"caf").as_bytes(), b"\xe9\" -> b}"].concat()
+}
+
+#[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
+fn graphviz_accepts_declared_latin_1() {
+    for charset in LATIN_1 {
+        assert!(graphviz("nop", &[], &latin_1_file(charset)).status.success(), "{charset}");
+    }
+}
+
 #[test]
 fn declared_latin_1_is_decoded() {
-    let file = |charset: &str| {
-        let mut bytes = format!("digraph{{{charset} \"caf").into_bytes();
-        bytes.extend(b"\xe9\" -> b}");
-        bytes
-    };
-    for charset in ["charset=latin1;", "graph[ charset = \"ISO-8859-1\" ]", "CHARSET=l1"] {
-        let seen = ours(&file(charset));
+    for charset in LATIN_1 {
+        let seen = ours(&latin_1_file(charset));
         assert!(seen.edges.contains_key(&("café".to_owned(), "b".to_owned())), "{charset}");
-        let Some(output) = graphviz("nop", &[], &file(charset)) else { continue };
-        assert!(output.status.success(), "{charset}");
     }
     for charset in ["", "charset=utf8", "charset=latin15", "charset latin1"] {
-        let error = FlowGraph::from_dot(&file(charset), &DotOptions::default()).unwrap_err();
+        let error =
+            FlowGraph::from_dot(&latin_1_file(charset), &DotOptions::default()).unwrap_err();
         let column = "digraph{".len() + charset.len() + " \"caf".len() + 1;
         assert_eq!((error.line, error.column), (1, column), "{charset}");
         assert!(error.to_string().contains("charset=latin1"), "{error}");
@@ -274,6 +283,7 @@ fn declared_latin_1_is_decoded() {
 
 /// Every colour of every scheme, painted by both.
 #[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn colour_schemes_match_graphviz() {
     let schemes: Vec<Vec<&str>> = include_str!("../../src/input/from_dot/brewer.txt")
         .lines()
@@ -300,7 +310,7 @@ fn colour_schemes_match_graphviz() {
     assert_eq!(ours.len(), schemes.iter().map(|scheme| scheme.len() - 1).sum::<usize>());
     assert!(ours.len() > 1_500, "{}", ours.len());
     assert_eq!(graph.left_out.colors, 0);
-    let Some(output) = graphviz("dot", &["-Tsvg"], text.as_bytes()) else { return };
+    let output = graphviz("dot", &["-Tsvg"], text.as_bytes());
     let svg = String::from_utf8_lossy(&output.stdout);
     let mut seen = 0;
     for part in svg.split("<title>").skip(1) {
@@ -408,10 +418,11 @@ const TEXTS: &[&str] = &[
 ];
 
 #[test]
+#[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn accepts_the_same_inputs_as_graphviz() {
     let mut other = Vec::new();
     for text in TEXTS {
-        let Some(output) = graphviz("nop", &[], text.as_bytes()) else { return };
+        let output = graphviz("nop", &[], text.as_bytes());
         let ours = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default());
         if ours.is_ok() != output.status.success() {
             let theirs = String::from_utf8_lossy(&output.stderr).into_owned();
