@@ -150,10 +150,10 @@ pub(super) fn mark_wait(graph: &mut FlowGraph, finding: &Finding) {
     }
 }
 
-/// Gives a node the accent, and the cause and place of a finding on a Raft store as its note.
+/// Gives a node the accent, and the cause of a finding on a Raft store as its note. The title has the
+/// place of the cause, which need not be the store that waited.
 pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
-    let place = finding.place.as_ref().map(|place| format!(": {place}")).unwrap_or_default();
-    graph.node_mut(id).add_note(format!("{}{place}", finding.label));
+    graph.node_mut(id).add_note(finding.label.to_owned());
     graph.emphasis.finding_nodes.insert(id);
     graph.emphasis.main_targets.insert(id);
 }

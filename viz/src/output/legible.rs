@@ -1,9 +1,9 @@
 //! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
-use crate::graph::flow_graph::FlowGraph;
+use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
 use crate::layout::{
     CallTree, Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
@@ -60,9 +60,17 @@ pub(super) fn place_on_screen(
     // A call to another cluster may stay in its caller's rank, which shortens a chain of services.
     let mut stepped = sized.clone();
     let callers: HashSet<_> = graph.edges().map(|(_, from, ..)| from).collect();
-    for ((_, from, to, _), edge) in graph.edges().zip(&mut stepped.arrows) {
-        let [tail, head] = [from, to].map(|end| graph.node(end).owner.first());
-        if tail != head && tail.is_some() && callers.contains(&to) {
+    let cluster = |id: NodeId| graph.node(id).owner.first();
+    let mut entries: HashMap<Option<&String>, usize> = HashMap::new();
+    for (_, _, to, _) in graph.edges().filter(|edge| cluster(edge.1) != cluster(edge.2)) {
+        *entries.entry(cluster(to)).or_default() += 1;
+    }
+    let is_main = graph.main_path();
+    for ((id, from, to, _), edge) in graph.edges().zip(&mut stepped.arrows) {
+        let leaves_cluster = cluster(from).is_some() && cluster(from) != cluster(to);
+        // Several such edges into one cluster would run over each other.
+        let is_alone = is_main[id.index()] || entries.get(&cluster(to)) == Some(&1);
+        if leaves_cluster && is_alone && callers.contains(&to) {
             edge.hints.min_len = 0;
         }
     }

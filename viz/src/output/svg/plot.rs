@@ -93,7 +93,9 @@ fn caption(out: &mut Markup, (group, series): (usize, &Series), at: Point, width
     let mut latency = Latency::new();
     series.samples.iter().for_each(|sample| latency.record(sample.duration_ns));
     let Some(p50_ns) = latency.p50_ns() else { return };
-    let figures = format!(": {}×, p50 {}", units::count(latency.count()), units::duration(p50_ns));
+    let median =
+        if p50_ns > 0 { format!(", p50 {}", units::duration(p50_ns)) } else { String::new() };
+    let figures = format!(": {}×{median}", units::count(latency.count()));
     let name_width = width - LINE - Line::new(&figures, FONT.size).max_width;
     let name = Line::truncated(&series.name, FONT.size, name_width).text;
     let swatch = Rect { x: at.x, y: at.y - 8.0, width: 8.0, height: 8.0 };
