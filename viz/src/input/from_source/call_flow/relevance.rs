@@ -23,7 +23,8 @@ const UNRELATED: f64 = 0.75;
 const ON_SELF: f64 = 0.9;
 /// Weight of a function that calls nothing; it grows to 1 with the work below it.
 const LEAF: f64 = 0.7;
-/// Factor for a function that only computes a value: it has no effect, and neither decides nor fails.
+/// Factor for a function that only computes a number or a string: it has no effect, neither decides nor
+/// fails, and returns no type of the source.
 const COMPUTATION: f64 = 0.6;
 /// Least weight of a call whose result decides a branch.
 const DECISION: f64 = 0.9;
@@ -145,7 +146,7 @@ impl<'a> Relevance<'a> {
         let work = self.work_weight((to, 0));
         let purpose = if decides || step.context.decides {
             work.max(DECISION)
-        } else if outline.returns_value && self.work.effect((to, 0)) == 0.0 {
+        } else if outline.returns_value && outline.returns.is_empty() && self.work.effect((to, 0)) == 0.0 {
             work * COMPUTATION
         } else {
             work
