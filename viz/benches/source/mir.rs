@@ -51,12 +51,20 @@ pub(crate) fn calls(text: &str, root: &Path, source: &Path, graph: &SourceGraph)
     // A closure follows its function, and its calls count as the function's.
     let mut names: HashMap<&str, Option<String>> = HashMap::new();
     let mut caller: Option<String> = None;
-    for line in text.lines() {
+    let mut rest = text.lines().peekable();
+    while let Some(line) = rest.next() {
         if let Some(head) = line.strip_prefix("fn ") {
             let (path, signature) = head.split_at(head.find('(').unwrap_or(0));
             let function = path.split("::{").next().unwrap_or(path);
             if function == path {
-                names.insert(function, namer.name(function, signature));
+                names.insert(
+                    function,
+                    namer.name(
+                        function,
+                        signature,
+                        rest.peek().is_some_and(|next| next.contains("debug self ")),
+                    ),
+                );
             }
             modules.extend(path.split("::").next());
             caller = names.get(function).cloned().flatten();
@@ -169,7 +177,7 @@ fn location(place: &str) -> Option<(&str, usize, usize)> {
 impl Namer<'_> {
     /// Returns the name of the function with this path; `None` for one that a derive or another crate's
     /// macro generates.
-    fn name(&mut self, path: &str, signature: &str) -> Option<String> {
+    fn name(&mut self, path: &str, signature: &str, has_self: bool) -> Option<String> {
         let Some((_, place)) = path.rsplit_once("<impl at ") else {
             let mut segments = path.rsplit("::");
             let name = segments.next().filter(|name| !name.starts_with(char::is_uppercase))?;
@@ -191,9 +199,16 @@ impl Namer<'_> {
         }
         if self_type.contains('$') {
             // The type is a macro argument, so it can only be inferred from the signature.
-            let receiver =
-                signature.strip_prefix("(_1: ").filter(|first| first.starts_with(['&', '(']));
-            let ty = receiver.or(signature.rsplit_once(") -> ").map(|(_, output)| output))?;
+            let output = signature.rsplit_once(") -> ").map(|(_, output)| {
+                let wrappers = [
+                    "std::result::Result<",
+                    "core::result::Result<",
+                    "std::option::Option<",
+                    "core::option::Option<",
+                ];
+                wrappers.iter().find_map(|wrapper| output.strip_prefix(wrapper)).unwrap_or(output)
+            });
+            let ty = signature.strip_prefix("(_1: ").filter(|_| has_self).or(output)?;
             let ty = if self_type.starts_with('$') { last(ty) } else { last(&self_type) };
             return Some(format!("{ty}::{method}"));
         }
