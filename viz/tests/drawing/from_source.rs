@@ -384,3 +384,19 @@ fn guards_and_polls_keep_the_type_of_their_value() {
         found.iter().filter_map(|call| call.strip_suffix(" -> A::push Method")).collect();
     assert_eq!(callers, ["with_std", "with_parking_lot", "with_tokio", "with_ready"]);
 }
+
+#[test]
+fn pins_adapters_and_thread_locals_add_no_false_call() {
+    let found = calls_of(
+        "trait Sink { fn drain(self: Pin<&mut Self>); }
+         impl<P: DerefMut> Sink for Pin<P> { fn drain(self: Pin<&mut Self>) {} }
+         struct Tub; impl Sink for Tub { fn drain(self: Pin<&mut Self>) {} }
+         impl bytes::Buf for Tub { fn remaining(&self) {} }
+         impl dyn Sink { fn plug(&self) {} }
+         thread_local!(static SINK: Box<dyn Sink> = make());
+         fn pinned(tub: Tub) { Pin::new(&mut tub).drain() }
+         fn adapted(both: bytes::Chain<Tub, Bytes>) { both.remaining() }
+         fn local() { SINK.with(|sink| sink.plug()) }",
+    );
+    assert_eq!(found, ["pinned -> Tub::drain Method", "local -> Sink::plug Closure"]);
+}

@@ -71,6 +71,10 @@ fn wrapped_items(call: &Macro) -> Option<Vec<Item>> {
     } else {
         all.parse2(call.tokens.clone())
     };
+    // `thread_local!(static KEY: u8 = 0)` may omit the semicolon.
+    let semicolon = TokenTree::from(Punct::new(';', Spacing::Alone));
+    let items =
+        items.or_else(|_| all.parse2(call.tokens.clone().into_iter().chain([semicolon]).collect()));
     items.ok().filter(|items| !items.is_empty())
 }
 

@@ -244,10 +244,18 @@ impl Tables<'_> {
         if is_std(name) && super::std_types::is_known(outer) && !super::naming::is_io(name) {
             return MethodResolution::External(ty.clone());
         }
+        let is_own = super::std_types::has_method(outer, name);
+        // A method that takes `self: Pin<&mut Self>` comes before an impl for `Pin` itself.
+        if &**outer == "Pin"
+            && !is_own
+            && let found @ (MethodResolution::Function(..) | MethodResolution::Trait(..)) =
+                self.method_at(&ty.argument(0), name, depth + 1)
+        {
+            return found;
+        }
         if let Some(found) = self.impl_method(&ReceiverKey::Foreign(outer.clone()), ty, name) {
             return found;
         }
-        let is_own = super::std_types::has_method(outer, name);
         if is_wrapper(outer) && !is_own {
             let inner = self.method_at(&ty.argument(0), name, depth + 1);
             match inner {
@@ -264,7 +272,16 @@ impl Tables<'_> {
                 })
                 .collect();
             if inside.len() == 1 {
-                return if is_std(name) { MethodResolution::Unknown } else { inside.remove(0) };
+                return match inside.remove(0) {
+                    _ if is_std(name) => MethodResolution::Unknown,
+                    // An adapter usually implements the trait of its contents itself.
+                    MethodResolution::Function(index, _)
+                        if self.implements_foreign_trait(index) =>
+                    {
+                        MethodResolution::Unknown
+                    }
+                    found => found,
+                };
             }
         }
         self.impl_method(&ReceiverKey::Blanket, ty, name)
@@ -298,6 +315,11 @@ impl Tables<'_> {
         }
         self.impl_method(&ReceiverKey::Blanket, ty, name)
             .unwrap_or_else(|| MethodResolution::External(ty.clone()))
+    }
+
+    /// Whether a function implements a trait of another crate, which may have other implementations.
+    pub(super) fn implements_foreign_trait(&self, function: usize) -> bool {
+        matches!(self.functions[function].owner, Owner::Impl(at) if self.impls[at].syntax.trait_.is_some() && self.impls[at].of_trait.is_none())
     }
 
     /// Finds a method's declaration in a trait or its supertraits.

@@ -122,6 +122,15 @@ fn impl_type_name(syntax: &syn::Type, ty: &Ty) -> String {
         }
         (syn::Type::Reference(inner), ty) => impl_type_name(&inner.elem, ty),
         (syn::Type::Group(inner), ty) => impl_type_name(&inner.elem, ty),
+        (syn::Type::TraitObject(object), _) => {
+            let name = |bound: &syn::TypeParamBound| match bound {
+                syn::TypeParamBound::Trait(bound) => {
+                    Some(bound.path.segments.last()?.ident.to_string())
+                }
+                _ => None,
+            };
+            object.bounds.iter().find_map(name).unwrap_or_default()
+        }
         (_, Ty::Tuple(_)) => "(,)".to_owned(),
         (_, Ty::Function(_)) => "fn".to_owned(),
         _ => "_".to_owned(),

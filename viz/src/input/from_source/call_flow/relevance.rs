@@ -146,7 +146,10 @@ impl<'a> Relevance<'a> {
         let work = self.work_weight((to, 0));
         let purpose = if decides || step.context.decides {
             work.max(DECISION)
-        } else if outline.returns_value && outline.returns.is_empty() && self.work.effect((to, 0)) == 0.0 {
+        } else if outline.returns_value
+            && outline.returns.is_empty()
+            && self.work.effect((to, 0)) == 0.0
+        {
             work * COMPUTATION
         } else {
             work

@@ -180,7 +180,7 @@ impl Walker<'_, '_> {
             return self.return_type(*first, None, &args);
         }
         match candidates.as_slice() {
-            [only] => {
+            [only] if !tables.implements_foreign_trait(*only) => {
                 self.record_call(*only, at, None, true);
                 let mut all = vec![Ty::Unknown];
                 all.extend(args);
