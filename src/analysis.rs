@@ -2,7 +2,7 @@
 
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{Explainer, Finding, Settings};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 
 /// Returns an explainer whose window holds any input, so that it returns the spans afterwards.
 pub(crate) fn explainer() -> Explainer {
@@ -11,8 +11,13 @@ pub(crate) fn explainer() -> Explainer {
 }
 
 /// Returns the findings on `traces`, and corrects their clock skew. With `lists_requests`, each
-/// finding has all of its requests.
-pub(crate) fn explain(traces: &mut TraceSet, lists_requests: bool) -> Vec<Finding> {
+/// finding has all of its requests. If `trace` is a slow or failed read, the finding of its cause
+/// states the verdict on that read, whose place may not be the most frequent one.
+pub(crate) fn explain(
+    traces: &mut TraceSet,
+    lists_requests: bool,
+    trace: Option<TraceId>,
+) -> Vec<Finding> {
     let mut explainer = explainer();
     if lists_requests {
         explainer.keep_requests();
@@ -20,6 +25,19 @@ pub(crate) fn explain(traces: &mut TraceSet, lists_requests: bool) -> Vec<Findin
     explainer.add(std::mem::take(traces));
     let mut explained = explainer.finish();
     explained.explain_few();
+    let mut findings = explained.report().findings;
+    let verdicts = trace.map(|_| explained.verdicts()).unwrap_or_default();
     *traces = explained.whole.take().unwrap_or_default();
-    explained.report().findings
+    let mut spans = traces.spans.iter().filter(|span| Some(span.trace_id) == trace);
+    if let Some(read) = spans.find_map(|span| verdicts.get(span)) {
+        for finding in
+            findings.iter_mut().filter(|finding| finding.cause == Some(read.verdict.cause))
+        {
+            finding.headline.clone_from(&read.verdict.sentence);
+            finding.wait_state = read.verdict.state;
+            finding.requests = trace.into_iter().collect();
+            (finding.share, finding.affected) = (0.0, 0);
+        }
+    }
+    findings
 }

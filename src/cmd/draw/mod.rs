@@ -187,13 +187,16 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     {
         return Ok(code);
     }
-    let spans =
-        Options { title: default_title(args), trace_id, root: args.root.clone(), boxes: None };
+    let title = match trace_id {
+        Some(id) => format!("trace {id} in {}", default_title(args)),
+        None => default_title(args),
+    };
+    let spans = Options { title, trace_id, root: args.root.clone(), boxes: None };
     if !charts.is_empty() && !args.picture.is_dir() {
         return draw_documented(args, &charts, &traces, spans);
     }
     let is_selection = trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
-    let findings = analysis::explain(&mut traces, is_selection);
+    let findings = analysis::explain(&mut traces, is_selection, trace_id);
     tell_nodes_apart(&mut traces);
     let mut options = CallFlowOptions::default();
     let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());

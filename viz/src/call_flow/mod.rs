@@ -24,7 +24,7 @@ use crate::graph::flow_graph::FlowGraph;
 use crate::graph::style::TITLE_SIZE;
 use crate::graph::units::pluralize;
 use crate::input::from_trace::{FromTraceError, Options, RootOperation, Scope, root_operations};
-use crate::output::legible::fitted_font_size;
+use crate::output::legible::{fitted_font_size, is_legible};
 use reads::ReadFlow;
 use requests::RequestFlow;
 
@@ -145,15 +145,10 @@ impl CallFlow {
         let mut flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
         let full_node_count = flow.graph.node_count();
         if draws_reads(&assembly, &reads, finding, options) {
-            let mut read_flow = ReadFlow::new(&assembly, &reads, finding);
+            let graph = read_graph(&assembly, &reads, finding, options);
             // A higher limit asks for the functions between the stages.
-            if options.max_nodes.is_none_or(|max| max <= read_flow.graph.node_count()) {
-                read_flow.describe(finding, options);
-                return Ok(CallFlow {
-                    graph: read_flow.graph,
-                    drawn: Drawn::Reads,
-                    full_node_count,
-                });
+            if options.max_nodes.is_none_or(|max| max <= graph.node_count()) {
+                return Ok(CallFlow { graph, drawn: Drawn::Reads, full_node_count });
             }
         }
         flow.describe(finding, options);
@@ -188,6 +183,22 @@ impl CallFlow {
             node.add_note(note.to_owned());
         }
     }
+}
+
+/// Returns the graph of Raft reads, with as many of their minor waits as are legible.
+fn read_graph(
+    assembly: &Assembly<'_>,
+    reads: &[usize],
+    finding: Option<&Finding>,
+    options: &CallFlowOptions,
+) -> FlowGraph {
+    let build = |min_wait_share: f64| {
+        let mut flow = ReadFlow::new(assembly, reads, finding, min_wait_share);
+        flow.describe(finding, options);
+        flow.graph
+    };
+    let [more @ .., fewest] = reads::MIN_WAIT_SHARES;
+    more.into_iter().map(build).find(is_legible).unwrap_or_else(|| build(fewest))
 }
 
 /// Whether the chart is about Raft reads: its finding is, or without one most reads are requests of

@@ -37,8 +37,9 @@ const STAGES: [&str; 9] = [
 ];
 /// The waits that are drawn whenever they occur.
 const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
-/// Minimum share of the time for any other wait. Each adds a rank, which makes all text smaller.
-const MIN_WAIT_SHARE: f64 = 0.05;
+/// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
+/// adds a rank, which makes all text smaller.
+pub(super) const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
 /// The waits before `propose`.
 const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
 /// The waits for a confirmed and applied read index, in their order.
@@ -77,12 +78,13 @@ impl ReadFlow {
         assembly: &Assembly<'_>,
         roots: &[usize],
         finding: Option<&Finding>,
+        min_wait_share: f64,
     ) -> ReadFlow {
         let reads: Vec<Attribution> =
             roots.iter().filter_map(|root| attribute(assembly, *root)).collect();
         let affected: HashSet<_> = finding.iter().flat_map(|finding| &finding.requests).collect();
         let state = finding.and_then(|finding| marked_state(&reads, finding.wait_state, &affected));
-        let mut builder = Builder::new(assembly, &reads, state);
+        let mut builder = Builder::new(assembly, &reads, state, min_wait_share);
         reads.iter().for_each(|read| builder.add_read(read));
         builder.add_legend();
         builder.drop_rare_message_edges();
@@ -158,7 +160,12 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(assembly: &'a Assembly<'a>, reads: &[Attribution], marked: Option<WaitState>) -> Self {
+    fn new(
+        assembly: &'a Assembly<'a>,
+        reads: &[Attribution],
+        marked: Option<WaitState>,
+        min_share: f64,
+    ) -> Self {
         let mut graph = FlowGraph::new("");
         let mut totals_ns: BTreeMap<WaitState, u128> = BTreeMap::new();
         for share in reads.iter().flat_map(|read| &read.shares) {
@@ -169,7 +176,7 @@ impl<'a> Builder<'a> {
         let is_drawn = |(state, ns): &(WaitState, u128)| {
             MAIN_WAITS.contains(state)
                 || marked == Some(*state)
-                || *ns as f64 >= total_ns as f64 * MIN_WAIT_SHARE
+                || *ns as f64 >= total_ns as f64 * min_share
         };
         let drawn = totals_ns.into_iter().filter(is_drawn).map(|(state, _)| state).collect();
         let (state_nodes, named) = (BTreeMap::new(), HashMap::new());
@@ -407,7 +414,7 @@ impl<'a> Builder<'a> {
         let mut dropped = 0;
         for (id, from, to, edge) in all.edges() {
             let head = all.node(to);
-            let is_rare = edge.count * RARE_DIVISOR < head.calls || from == to;
+            let is_rare = edge.count * RARE_DIVISOR < head.calls;
             if is_rare && head.owner == [MESSAGES] {
                 dropped += edge.count;
             } else {

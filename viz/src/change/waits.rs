@@ -40,7 +40,7 @@ impl FlowGraph {
                     latency: latency.clone(),
                     ..FlowEdge::new(EdgeKind::Call)
                 };
-                let wait = self.add_wait_node(id, &name, latency);
+                let wait = self.add_wait_node(id, id, &name, latency);
                 self.add_edge(id, wait, edge);
             }
         }
@@ -83,7 +83,11 @@ impl FlowGraph {
             };
             // Every hand-off passes the wait, also those that lost no time in it.
             (latency.count()..count).for_each(|_| latency.record(0));
-            let wait = self.add_wait_node(target, name, latency);
+            // The critical path may count the wait for the read's root span, which repeats it.
+            let repeating = waits.iter().filter(|(_, waits)| waits.contains_key(*name));
+            let path_ns = |id: &NodeId| self.timings.path_ns.get(id).copied();
+            let holder = repeating.map(|(id, _)| *id).chain([target]).max_by_key(path_ns);
+            let wait = self.add_wait_node(target, holder.unwrap_or(target), name, latency);
             self.emphasis.pinned.insert(wait);
             self.add_edge(wait, next, FlowEdge { count, ..FlowEdge::new(EdgeKind::Data) });
             next = wait;
@@ -94,8 +98,15 @@ impl FlowGraph {
         }
     }
 
-    /// Adds the node of the wait `name` that node `of` records.
-    fn add_wait_node(&mut self, of: NodeId, name: &str, latency: Latency) -> NodeId {
+    /// Adds the node of the wait `name` that node `of` records, and moves its share of the critical
+    /// paths there from node `holder`.
+    fn add_wait_node(
+        &mut self,
+        of: NodeId,
+        holder: NodeId,
+        name: &str,
+        latency: Latency,
+    ) -> NodeId {
         let waiting = self.node(of);
         let title = format!("{} wait", name.replace('_', " "));
         let identity = format!("{title} of {}", waiting.identity);
@@ -111,8 +122,7 @@ impl FlowGraph {
             ..FlowNode::default()
         };
         let wait = self.add_node(node);
-        // The critical path counts a wait as time of the span that records it.
-        if let Some(own_ns) = self.timings.path_ns.get_mut(&of) {
+        if let Some(own_ns) = self.timings.path_ns.get_mut(&holder) {
             let wait_ns = latency.sum_ns().min(*own_ns);
             *own_ns -= wait_ns;
             self.timings.path_ns.insert(wait, wait_ns);

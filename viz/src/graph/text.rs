@@ -180,7 +180,7 @@ fn bounded_prefix(text: &str) -> &str {
 /// Returns the length in bytes of `text` up to the first line break opportunity.
 ///
 /// Lines may break after spaces and word separators in names, and between ideographs, but never
-/// before closing or after opening punctuation.
+/// inside a number, before closing or after opening punctuation.
 fn next_break(text: &str) -> usize {
     let mut clusters = text.grapheme_indices(true).peekable();
     while let Some((at, cluster)) = clusters.next() {
@@ -193,7 +193,10 @@ fn next_break(text: &str) -> usize {
             && !is_opening_punctuation(cluster)
             && !is_closing_punctuation(next);
         let before_wide = is_wide(next) == Some(2) && cluster == " ";
-        if (joins && !both_marks) || between || before_wide {
+        let is_in_number = matches!(cluster, "." | "," | ":")
+            && text[..at].ends_with(|before: char| before.is_ascii_digit())
+            && next.starts_with(|after: char| after.is_ascii_digit());
+        if (joins && !both_marks && !is_in_number) || between || before_wide {
             return end;
         }
     }

@@ -144,7 +144,9 @@ impl PageLayout {
         let min_width = if has_plot {
             MAX_REPORT_HEADING
         } else {
-            text_width.clamp(MIN_WIDTH, MAX_REPORT_HEADING)
+            // A tall graph leaves a window's width unused.
+            let window_width = placed.size.height * SCREEN.width / SCREEN.height;
+            text_width.clamp(MIN_WIDTH, MAX_REPORT_HEADING.max(window_width))
         };
         let mut inner = (placed.size.width + beside_width).max(min_width);
         if is_beside {
