@@ -133,6 +133,8 @@ pub(super) struct Node {
     pending: Vec<NodeEvent>,
     /// Process starts. They are emitted last, when the node's name is known.
     startups: Vec<NodeEvent>,
+    /// Changes to the follower state, which a start logs too. They are emitted last as well.
+    follows: Vec<NodeEvent>,
     /// Pairs of names that denote one member; the first may be [`SELF`].
     aliases: BTreeSet<(String, String)>,
     /// Whether it has started and not yet logged its own gossip name.
@@ -219,6 +221,12 @@ impl Node {
             | MessageKind::Trace
             | MessageKind::Audit
             | MessageKind::Statement => return true,
+            MessageKind::Event(kind)
+                if kind == EventKind::BECAME_FOLLOWER && self.follows.len() < KEPT_MAX =>
+            {
+                self.follows.push(NodeEvent::new(kind, (entry.at_ns, entry.at_ns), entry.line));
+                return true;
+            }
             MessageKind::Event(kind) => {
                 has_duration = true;
                 // A lost peer may in fact have been rejected, and a rejection can have many reasons.
@@ -404,7 +412,12 @@ impl Node {
                 let event = NodeEvent::new(EventKind::ALIAS, (start_ns, start_ns), number);
                 NodeEvent { peer: Some(name), term: Some(alias), ..event }
             });
-        for event in [log].into_iter().chain(mem::take(&mut self.startups)).chain(aliases) {
+        for event in [log]
+            .into_iter()
+            .chain(mem::take(&mut self.startups))
+            .chain(mem::take(&mut self.follows))
+            .chain(aliases)
+        {
             spans::event(&mut self.identity, &event, traces);
         }
     }

@@ -24,9 +24,8 @@ pub(crate) fn findings(explained: &Explained) -> Vec<Finding> {
             finding.suspects = members.iter().map(ToString::to_string).collect();
         }
         finding.wait_state = found.diagnosis.longest_wait.map(|(state, _)| state);
-        // The first line is that of the slowest request, on the node at which it waited.
-        let node = found.diagnosis.evidence.first().map(|line| line.node.name.to_string());
-        finding.waits.extend(finding.wait_state.zip(node));
+        finding.waits =
+            found.waits.iter().map(|(state, node)| (*state, node.to_string())).collect();
         finding.excess_ns = found.time_ns;
         finding.share = found.time_ns as f64 / total_ns.max(1.0);
         finding.affected = requests(found.durations.iter());

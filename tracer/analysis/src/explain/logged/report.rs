@@ -8,7 +8,7 @@ use super::events::Window;
 use super::logs::Logs;
 use super::summary::{CauseTotals, DigestTotals, Example, RecordKind};
 use super::{HASHICORP, event_findings, hashicorp, tables};
-use crate::explain::{Cause, Confidence, Sketch};
+use crate::explain::{Cause, Confidence, Sketch, WaitState};
 use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::ERROR_LEVEL;
 use raftlens_model::ArcStr;
@@ -35,6 +35,8 @@ pub struct LogFinding {
     pub example: Option<Example>,
     /// The statements by digest, highest total first.
     pub digests: Vec<DigestTotals>,
+    /// The wait states and nodes in which its requests spent most of their time.
+    pub(super) waits: Vec<(WaitState, ArcStr)>,
 }
 
 /// Warnings or errors of one template that no message table has.
@@ -145,6 +147,7 @@ impl LogReport {
                 let total_ns = u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX);
                 finding.time_ns = finding.time_ns.saturating_add(total_ns);
             }
+            finding.waits.extend(totals.waits.iter().cloned());
             finding.digests.extend(totals.digests.values().cloned());
             finding.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
             totals
@@ -225,8 +228,8 @@ impl LogReport {
 
 impl LogFinding {
     pub(super) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
-        let (durations, digests) = Default::default();
-        LogFinding { diagnosis, durations, count, time_ns, example: None, digests }
+        let (durations, digests, waits) = Default::default();
+        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits }
     }
 
     /// Returns its time in nanoseconds, halved if the cause is only a guess.

@@ -5,13 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::details::Detail;
 use super::diagnosis::Diagnosis;
 use super::{APPLY, ETCD, EVENT, Logged};
-use crate::explain::{Attribution, Cause, Sketch};
+use crate::explain::{Attribution, Cause, Sketch, WaitState};
 use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{ArcStr, TraceId};
 
 /// Maximum number of digests per cause; further ones are merged under an empty digest.
 const DIGESTS_MAX: usize = 2_000;
+/// Maximum number of pairs of a wait state and a node per cause.
+const WAITS_MAX: usize = 64;
 /// Maximum number of distinct seconds that are kept to count bursts.
 const SECONDS_MAX: usize = 100_000;
 
@@ -74,6 +76,8 @@ pub(super) struct CauseTotals {
     pub(super) durations: BTreeMap<RecordKind, Sketch>,
     /// By digest or, without one, by statement.
     pub(super) digests: BTreeMap<ArcStr, DigestTotals>,
+    /// The longest wait state of each request, with the node that served it.
+    pub(super) waits: Vec<(WaitState, ArcStr)>,
     /// Whether these are events that `event_findings.rs` reports by itself, or metrics.
     pub(super) is_stand_in: bool,
 }
@@ -131,6 +135,7 @@ impl Summary {
             return self.ordinary.entry(kind).or_default().add(duration_ns);
         }
         let (cause, wait_ns) = (diagnosis.cause, diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
+        let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
         let Detail { operation, request: text, digest, .. } = detail;
         if self.is_slowest(request, cause) {
             let trace_id = request.trace_id;
@@ -138,15 +143,20 @@ impl Summary {
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
             let is_stand_in =
                 kind == RecordKind::Event && (*logged.store != *ETCD || logged.line == 0);
-            let (durations, digests) = match self.causes.remove(&cause) {
-                Some(totals) => (totals.durations, totals.digests),
+            let (durations, digests, waits) = match self.causes.remove(&cause) {
+                Some(totals) => (totals.durations, totals.digests, totals.waits),
                 None => Default::default(),
             };
-            self.causes
-                .insert(cause, CauseTotals { diagnosis, example, durations, digests, is_stand_in });
+            self.causes.insert(
+                cause,
+                CauseTotals { diagnosis, example, durations, digests, waits, is_stand_in },
+            );
         }
         let Some(totals) = self.causes.get_mut(&cause) else { return };
         totals.durations.entry(kind).or_default().add(duration_ns);
+        let wait =
+            wait.filter(|wait| totals.waits.len() < WAITS_MAX && !totals.waits.contains(wait));
+        totals.waits.extend(wait);
         if kind == RecordKind::Statement {
             let digest = totals.digest(digest, text.as_deref().unwrap_or_default());
             digest.durations.add(duration_ns);
