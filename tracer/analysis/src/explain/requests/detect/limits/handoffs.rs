@@ -83,10 +83,11 @@ impl Flights<'_> {
             let before_ns = call.start_ns.saturating_sub(tolerance_ns);
             let next = self.ended.get(self.ended_by(before_ns))?;
             // In a sequential loop too, each call starts when the previous one ends.
-            let is_handoff = (next.request != call.request || call.is_parallel)
+            let is_handoff = (next.request != call.request || call.is_parallel && slots > 1)
                 && next.start_ns < before_ns
                 && next.end_ns <= call.start_ns.saturating_add(tolerance_ns)
-                && self.at(before_ns) >= slots;
+                && self.at(before_ns) >= slots
+                && self.at(call.start_ns.saturating_add(tolerance_ns)) <= slots;
             is_handoff.then_some(*next)
         };
         let predecessors: Vec<Option<Usage>> = self.started.iter().map(predecessor).collect();
