@@ -48,8 +48,15 @@ impl Text {
         let (size, factor) =
             if is_finding { (FINDING_SIZE, BOLD_FACTOR) } else { (LABEL_SIZE, 1.0) };
         let max_width = max_width * FALLBACK_FACTOR;
-        let lines = wrap(&label.text, size, max_width / factor, 3).into_iter();
-        let lines = lines.map(|line| Line { width: line.width * factor, ..line });
+        // A number stays on the line of its unit.
+        let join = |text: String, unit| text.replace(&format!(" {unit}"), &format!("\u{a0}{unit}"));
+        let joined = ["ms", "µs"].into_iter().fold(label.text.clone(), join);
+        let lines = wrap(&joined, size, max_width / factor, 3).into_iter();
+        let lines = lines.map(|line| Line {
+            text: line.text.replace('\u{a0}', " "),
+            width: line.width * factor,
+            ..line
+        });
         text.rows.extend(lines.map(|line| Row { line, size, is_detail: false }));
         for detail in label.details.iter().take(MAX_DETAILS) {
             let lines = wrap(detail, DETAIL_SIZE, max_width, 2).into_iter();

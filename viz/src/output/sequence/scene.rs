@@ -117,7 +117,7 @@ impl Scene {
         let frame = Rect { x, y, width: right + BAR_WIDTH - x, height: last[1].y + 6.0 - y };
         let width = Line::new(&repeated.text, DETAIL_SIZE).width;
         let middle = (first[1].y + last[0].y) / 2.0;
-        let has_room = last[0].y - first[1].y > 20.0;
+        let has_room = last[0].y - first[1].y > 20.0 && width < right - left - 2.0 * BAR_WIDTH;
         let height = if has_room { 18.0 } else { 0.0 };
         Some([frame, Rect { x: left + BAR_WIDTH, y: middle - 9.0, width, height }])
     }

@@ -308,7 +308,8 @@ impl Drawing<'_> {
             text += &format!(", via {}", counted(group.skipped, "more call"));
         }
         let (mut emphasis, mut label) = (self.emphasis(group), Label::new(text));
-        let name = if is_message { "queue wait" } else { "network or queue" };
+        let is_queued = is_message || self.focus.is_limit() && self.focus.transits.contains(&first);
+        let name = if is_queued { "queue wait" } else { "network or queue" };
         let back_ns = calls.span(call.server).end_ns..outer_ns.end;
         if self.focus.transits.contains(&first) && length(&time_ns) >= length(&back_ns) / 4 {
             emphasis = Emphasis::Finding;
@@ -425,17 +426,21 @@ impl Drawing<'_> {
             .pattern
             .filter(|it| !matches!(it, Pattern::RepeatedCalls | Pattern::Retries));
         let (name, detail) = match (wait, self.step_name(step)) {
+            (Some(Pattern::ConcurrencyLimit), _) => {
+                ("queued".to_owned(), format!("in {operation}"))
+            }
             (Some(pattern), _) => (pattern.label().to_owned(), format!("in {operation}")),
             (None, name) if name == "self time" => (operation, name),
             (None, name) => (name, String::new()),
         };
-        let parts = if count > 1 { format!(" in {count} parts") } else { String::new() };
+        let parts = if count > 1 { format!("in {count} parts") } else { String::new() };
         let gap = self.calls.span(step.span).longest_gap().filter(|gap| {
             overlap(&(gap.from_ns..gap.to_ns), &(step.from_ns..step.to_ns)) > step.duration_ns() / 2
         });
-        Label::new(format!("{name} {}{parts}", write_duration(total_ns)))
-            .with([detail])
-            .with(gap.map(|gap| gap.words()))
+        let detail = [detail, parts].into_iter().filter(|part| !part.is_empty());
+        Label::new(format!("{name} {}", write_duration(total_ns)))
+            .with([detail.collect::<Vec<_>>().join(", ")])
+            .with(gap.filter(|_| count == 1).map(|gap| gap.words()))
             .with(self.details(step.span))
     }
 
@@ -495,7 +500,7 @@ impl Drawing<'_> {
         let rank =
             |at: &usize| (is_near(*at), is_same(*at), shared_ns(*at), length(&calls.time_ns(*at)));
         let Some(span) = spans.filter(|at| shared_ns(*at) > 0).max_by_key(rank) else { return };
-        let lifeline = self.sequence.lifeline("another request");
+        let lifeline = self.sequence.lifeline("other trace");
         self.sequence.lifelines[lifeline].role = format!("on {}", calls.service(span));
         let verb = match self.focus.pattern {
             Some(Pattern::HeldLock) => "holds the lock",
