@@ -68,7 +68,7 @@ pub(super) struct Outline {
     pub(super) has_receiver: bool,
     /// Whether it returns `bool` or an `Option`.
     pub(super) is_predicate: bool,
-    /// Whether it returns a plain value: not `()`, `bool`, an `Option` or a `Result`.
+    /// Whether it returns a plain value: not `()`, `bool` or a `Result`.
     pub(super) returns_value: bool,
     /// Whether it returns an error type itself, not wrapped in a `Result`.
     pub(super) returns_error: bool,

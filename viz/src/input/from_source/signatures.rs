@@ -96,7 +96,7 @@ pub(super) fn signature(
             Ty::Tuple(parts) => {
                 !parts.is_empty() && !parts.iter().any(|part| part.is_named("Result"))
             }
-            _ => !matches!(output_name, "Result" | "bool" | "Option"),
+            _ => !matches!(output_name, "Result" | "bool"),
         },
         returns_error: naming::is_error_type(output_name),
         has_accessor_shape: function.has_self

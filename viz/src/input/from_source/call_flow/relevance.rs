@@ -28,6 +28,8 @@ const LEAF: f64 = 0.7;
 const COMPUTATION: f64 = 0.6;
 /// Least weight of a call whose result decides a branch.
 const DECISION: f64 = 0.9;
+/// Strength of the effect of I/O or a hand-off that is at most three calls away.
+const NEAR_IO: f64 = 0.9;
 /// Weight of an unresolved call.
 const GAP: f64 = 0.45;
 /// A function with more callers than this is a utility, and its weight falls with their number.
@@ -154,7 +156,14 @@ impl<'a> Relevance<'a> {
         } else {
             work
         };
-        let weight = purpose * fan_in / (alternatives as f64).sqrt();
+        // A call that leads to I/O is part of the request even if no parameter visibly flows into it.
+        let is_unrelated = !step.context.passes_input && !step.context.is_on_self;
+        let relation = if is_unrelated && self.work.effect((to, 0)) >= NEAR_IO {
+            ON_SELF / UNRELATED
+        } else {
+            1.0
+        };
+        let weight = purpose * relation * fan_in / (alternatives as f64).sqrt();
         let noise = if self.is_test_double(to) && !self.is_test_double(from) {
             Some(Noise::TestDouble)
         } else if naming::is_metric(&declared.name) || naming::is_metric(&declared.module) {
