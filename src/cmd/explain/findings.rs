@@ -26,11 +26,13 @@ pub(super) fn analyze(traces: TraceSet) -> Explained {
 pub(super) struct Context<'a> {
     found: &'a Reasons,
     inputs: Vec<&'a str>,
+    /// Whether the verdict on a Raft read or write within the request explains it.
+    pub(super) has_verdict: bool,
 }
 
 impl<'a> Context<'a> {
     pub(super) fn new(found: &'a Reasons, inputs: &'a [String]) -> Self {
-        Context { found, inputs: inputs.iter().map(String::as_str).collect() }
+        Context { found, inputs: inputs.iter().map(String::as_str).collect(), has_verdict: false }
     }
 
     /// The median duration of a root operation, if it has other requests.
@@ -64,7 +66,7 @@ impl<'a> Context<'a> {
         });
         let is_own = |finding: &Finding| patterns.iter().any(|reason| reason.kind == finding.kind);
         let mut advice = Vec::new();
-        let mut is_explained = !patterns.is_empty();
+        let mut is_explained = self.has_verdict || !patterns.is_empty();
         for finding in shared {
             advice.extend(finding.help.iter().cloned());
             if !is_own(finding) {

@@ -184,13 +184,20 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let mut report = Report::new();
-    if requests.longest().is_some() {
-        requests.render(&mut report, &Context::new(explained.paths.reasons(), inputs));
+    let mut context = Context::new(explained.paths.reasons(), inputs);
+    // The verdict on a Raft request that took most of the time replaces the caller's self time.
+    let request_ns = requests.longest().map(|path| path.duration_ns());
+    let is_dominant = |read: &Attribution| request_ns.is_some_and(|ns| read.duration_ns >= ns / 2);
+    context.has_verdict = stories.iter().any(|(read, _)| is_dominant(read));
+    if request_ns.is_some() && !context.has_verdict {
+        requests.render(&mut report, &context);
     }
     for story @ (read, _) in &stories {
-        let usual = background.requests.baseline(read);
-        let p50_ns = usual.answered_ns.get(&read.facts.asked).copied().filter(|_| all.len() > 1);
+        let p50_ns = background.requests.p50_ns(read).filter(|_| all.len() > 1);
         read::render(&mut report, &assembly, story, p50_ns);
+    }
+    if context.has_verdict {
+        requests.render(report.blank(), &context);
     }
     warnings::clock_skew(&mut report, &clocks);
     others::render(&mut report, &others, is_slowest);

@@ -35,6 +35,14 @@ impl RaftRequests {
         if is_traced_write(request) { &self.writes } else { &self.reads }
     }
 
+    /// Returns the median latency of the requests of the same kind, in nanoseconds. A tail-sampled
+    /// input has none, because its median is that of the slow requests.
+    pub fn p50_ns(&self, request: &Attribution) -> Option<u64> {
+        let baseline = self.baseline(request);
+        let is_sampled = baseline.around.spans.selection(request).is_some();
+        baseline.answered_ns.get(&request.facts.asked).copied().filter(|_| !is_sampled)
+    }
+
     /// Returns the events in the nodes' logs.
     pub(super) fn logs(&self) -> &Logs {
         &self.reads.around.logs

@@ -61,7 +61,7 @@ pub struct Surroundings {
     follower_reads: BTreeMap<(i64, i64), Vec<(u64, bool)>>,
     /// Whether any read has the span of a handled message.
     has_steps: bool,
-    pub(in crate::explain) spans: SpanContext,
+    pub(crate) spans: SpanContext,
     /// The events in the nodes' logs.
     pub(crate) logs: Logs,
     /// The waits of reads from logs.

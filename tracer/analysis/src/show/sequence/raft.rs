@@ -45,7 +45,7 @@ pub(super) fn draw(
     (read, verdict): (&Attribution, &Verdict),
     Background { requests, work }: &Background,
 ) -> Sequence {
-    let baseline = requests.baseline(read);
+    let (baseline, p50_ns) = (requests.baseline(read), requests.p50_ns(read));
     let (read, activity) = blocker(read, verdict.state, baseline);
     let (read, facts) = (&read, &read.facts);
     let steps = messages::steps(assembly, read);
@@ -74,8 +74,7 @@ pub(super) fn draw(
     let what = noun(read);
     sequence.title =
         verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
-    let p50 =
-        baseline.answered_ns.get(&facts.asked).filter(|ns| ![0, read.duration_ns].contains(*ns));
+    let p50 = p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
     let mode = facts
         .mode
         .as_deref()
@@ -84,7 +83,7 @@ pub(super) fn draw(
         .unwrap_or_default();
     let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
     sequence.subtitle = vec![verdict.label().to_owned(), format!("{what}{place}{mode}")];
-    sequence.subtitle.extend(p50.map(|ns| format!("p50 {}", write_duration(*ns))));
+    sequence.subtitle.extend(p50.map(|ns| format!("p50 {}", write_duration(ns))));
     sequence.subtitle.push(trace(read.trace_id));
     sequence
 }

@@ -346,7 +346,10 @@ impl Drawing<'_> {
             emphasis = Emphasis::Finding;
             label = timed("response in transit", &time_ns).with(self.focus.details.clone());
         } else if calls.span(client).has_failed() && group.calls.len() == 1 {
-            label = timed("failed after", &outer_ns);
+            // A caller that ended first got no response.
+            let outcome =
+                if outer_ns.end < server.end_ns { "abandoned after" } else { "failed after" };
+            label = timed(outcome, &outer_ns);
         } else if is_slow {
             label = timed("response in transit", &time_ns);
         }
