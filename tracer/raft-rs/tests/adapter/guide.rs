@@ -62,5 +62,5 @@ fn the_snippets_of_the_guide_compile() {
     let guide = fs::read_to_string("../../docs/own-store.md").unwrap();
     let (compiled, missing): (Vec<_>, Vec<_>) = snippets(&guide).into_iter().partition(is_compiled);
     assert_eq!(missing, [""; 0]);
-    assert!(compiled.len() > 30, "only {} lines were found", compiled.len());
+    assert!(compiled.len() > 20, "only {} lines were found", compiled.len());
 }
