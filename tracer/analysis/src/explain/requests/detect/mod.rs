@@ -55,3 +55,10 @@ pub(super) fn label(row: &mut Row, detectors: &[&dyn Detector]) {
     detectors.iter().for_each(|detector| detector.detect(row, &mut labels));
     row.labels = labels;
 }
+
+/// Returns the median of durations in nanoseconds; zero without any.
+fn median_ns(all: impl Iterator<Item = u64>) -> u64 {
+    let mut all: Vec<u64> = all.collect();
+    let middle = all.len() / 2;
+    if all.is_empty() { 0 } else { *all.select_nth_unstable(middle).1 }
+}

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::Detector;
+use super::{Detector, median_ns};
 use crate::explain::critical_path::{CriticalPath, StepKind};
 use crate::explain::requests::extract::attributes::AttributeIds;
 use crate::explain::requests::extract::called_systems::CalledSystem;
@@ -45,6 +45,8 @@ struct Activity {
     /// Span boundaries of the current period; for a backend, its responses.
     events: Vec<u64>,
     waits: Vec<Wait>,
+    /// For a backend, the durations of the period's calls in nanoseconds.
+    calls_ns: Vec<u64>,
     stall: Stall,
     /// The number of waits in pauses, and their time in nanoseconds.
     delayed: usize,
@@ -119,6 +121,7 @@ impl Timeline {
             Activity { stall, ..Activity::default() }
         });
         activity.events.push(call.end_ns());
+        activity.calls_ns.push(call.duration_ns());
         self.events += 1;
         if call.duration_ns() >= TUNING.min_wait_ns {
             let (from_ns, to_ns, trace_id) = (call.start_ns(), call.end_ns(), call.trace_id());
@@ -136,7 +139,10 @@ impl Timeline {
     pub(crate) fn end_period(&mut self, least_ns: u64) {
         let mut space = WAITS_MAX;
         for activity in self.subjects.values_mut() {
-            activity.find_pauses(least_ns.max(TUNING.min_wait_ns));
+            // A backend that is always slow is silent for as long as a call takes.
+            let usual_ns = median_ns(std::mem::take(&mut activity.calls_ns).into_iter());
+            let silence_ns = (usual_ns as f64 * TUNING.slow_ratio) as u64;
+            activity.find_pauses(least_ns.max(silence_ns).max(TUNING.min_wait_ns));
             (activity.events, activity.waits) = (Vec::new(), Vec::new());
             activity.stall.pauses.truncate(space);
             space -= activity.stall.pauses.len();

@@ -14,6 +14,9 @@ use crate::explain::requests::extract::row::Limit;
 use crate::explain::requests::statistics::ln_normal_tail;
 use crate::explain::requests::tuning::TUNING;
 
+/// For each call, its wait in nanoseconds and the index of the call whose slot it gets.
+type Waits = Vec<(u64, usize)>;
+
 /// Returns the limit of `calls`, if their waits add up to `least_ns` nanoseconds.
 pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     if calls.iter().map(|call| call.self_ns as f64).sum::<f64>() < least_ns {
@@ -21,7 +24,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     }
     calls.sort_unstable_by_key(|call| (call.start_ns, call.end_ns));
     let calls: &[Usage] = calls;
-    let mut best: Option<(f64, Limit, Vec<(u64, usize)>)> = None;
+    let mut best: Option<(f64, Limit, Waits)> = None;
     for slots in 1..=SLOTS_MAX {
         let mut waits = replay(calls, slots);
         let total_ns: f64 = waits.iter().map(|wait| wait.0 as f64).sum();
@@ -57,8 +60,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     is_limit.then_some(queue)
 }
 
-/// Returns the wait of each call in nanoseconds, and the index of the call whose slot it gets.
-fn replay(calls: &[Usage], slots: usize) -> Vec<(u64, usize)> {
+fn replay(calls: &[Usage], slots: usize) -> Waits {
     let mut free: BinaryHeap<Reverse<(u64, usize)>> = vec![Reverse((0, 0)); slots].into();
     let serve = |(at, call): (usize, &Usage)| {
         let Reverse((free_ns, before)) = free.pop().unwrap_or_default();

@@ -4,6 +4,8 @@
 //! generator with three clients has one too. The proof is the handoff: a call that was due while
 //! all slots were taken starts just when one becomes free. A binomial test rules out coincidence.
 
+use std::ops::Range;
+
 use super::{Queue, Usage, by_end, median_ns};
 use crate::explain::requests::extract::row::Limit;
 use crate::explain::requests::statistics::ln_binomial_tail;
@@ -18,11 +20,38 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     if delayed < TUNING.min_queued || total_ns < least_ns {
         return None;
     }
-    let ended = by_end(calls);
-    let flights = Flights { started: calls, ended: &ended };
-    flights.ceilings().into_iter().find_map(|slots| {
-        flights.queue(slots, is_fan_out).filter(|queue| queue.total_ns() >= least_ns)
-    })
+    let search = |calls: &mut [Usage]| {
+        let ended = by_end(calls);
+        let flights = Flights { started: calls, ended: &ended };
+        flights.ceilings().into_iter().find_map(|slots| {
+            flights.queue(slots, is_fan_out).filter(|queue| queue.total_ns() >= least_ns)
+        })
+    };
+    if let Some(queue) = search(calls) {
+        return Some(queue);
+    }
+    // The limit may apply for a part of the input only.
+    let stretch = most_delayed(calls, is_fan_out);
+    let is_part = (TUNING.min_queued..calls.len()).contains(&stretch.len());
+    if is_part { search(&mut calls[stretch]) } else { None }
+}
+
+/// Returns the stretch of calls, which are in order of their start, in which long delays are densest:
+/// the maximum subarray (Kadane), with each long delay worth three others.
+fn most_delayed(calls: &[Usage], is_fan_out: bool) -> Range<usize> {
+    let delay_ns = |call: &Usage| call.start_ns - ready_ns(call, is_fan_out);
+    let long_ns = (median_ns(calls.iter().map(delay_ns)) as f64 * TUNING.slow_ratio)
+        .max(TUNING.min_excess_ns);
+    let (mut best, mut most, mut from, mut sum) = (0..0, 0_i64, 0, 0_i64);
+    for (at, call) in calls.iter().enumerate() {
+        sum += if delay_ns(call) as f64 >= long_ns { 3 } else { -1 };
+        if sum <= 0 {
+            (from, sum) = (at + 1, 0);
+        } else if sum > most {
+            (best, most) = (from..at + 1, sum);
+        }
+    }
+    best
 }
 
 /// Returns when a call could have started, in nanoseconds since the Unix epoch.

@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::Detector;
+use super::{Detector, median_ns};
 use crate::explain::critical_path::ends_before;
 use crate::explain::requests::extract::attributes::{AttributeIds, NONE};
 use crate::explain::requests::extract::called_systems::CalledSystem;
@@ -358,13 +358,6 @@ impl Detector for Limits {
             });
         }
     }
-}
-
-/// Returns the median of durations or times in nanoseconds; zero without any.
-fn median_ns(all: impl Iterator<Item = u64>) -> u64 {
-    let mut all: Vec<u64> = all.collect();
-    let middle = all.len() / 2;
-    if all.is_empty() { 0 } else { *all.select_nth_unstable(middle).1 }
 }
 
 /// Sorts calls by their start, and returns them by their end.
