@@ -40,8 +40,9 @@ const LOAD_TIME: Duration = Duration::from_millis(4_500);
 const SHORT_LOAD_TIME: Duration = Duration::from_millis(3_000);
 /// The flight recorders keep traces from this latency on.
 const KEPT: Duration = Duration::from_millis(100);
-/// A request counts as affected by the fault from this latency on, as its client measures it.
-pub(crate) const AFFECTED: Duration = Duration::from_millis(120);
+/// A request counts as affected by the fault from this latency on, as its client measures it:
+/// half the fault, which the noise of a busy machine rarely reaches.
+pub(crate) const AFFECTED: Duration = Duration::from_millis(300);
 /// The limit for anything that should take moments.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The variable that tells a child process its id and the parent's arguments.

@@ -14,7 +14,7 @@ use crate::harness::{AFFECTED, Request, Run};
 
 /// The required share of affected requests with the right verdict, in percent; the count is rounded down.
 const MIN_PERCENT_RIGHT: usize = 95;
-/// A fault affects about 30 reads and 10 writes; with fewer than this, it was not injected properly.
+/// A fault affects about 20 reads and 6 writes; with fewer than this, it was not injected properly.
 const MIN_AFFECTED: usize = 10;
 /// Maximum number of runs per fault and kind of recording.
 const MAX_RUNS: usize = 3;
