@@ -30,9 +30,7 @@ pub(crate) fn explain(
     *traces = explained.whole.take().unwrap_or_default();
     let mut spans = traces.spans.iter().filter(|span| Some(span.trace_id) == trace);
     if let Some(read) = spans.find_map(|span| verdicts.get(span)) {
-        for finding in
-            findings.iter_mut().filter(|finding| finding.cause == Some(read.verdict.cause))
-        {
+        for finding in findings.iter_mut().filter(|finding| finding.label == read.verdict.label()) {
             finding.headline.clone_from(&read.verdict.sentence);
             finding.wait_state = read.verdict.state;
             finding.requests = trace.into_iter().collect();

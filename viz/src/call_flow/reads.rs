@@ -142,6 +142,8 @@ struct Stages<'a> {
     nodes: HashMap<&'a str, NodeId>,
     /// The stage that started last, other than a message.
     last: Option<(u64, NodeId)>,
+    /// The number of stages and messages so far.
+    count: usize,
 }
 
 struct Builder<'a> {
@@ -219,13 +221,13 @@ impl<'a> Builder<'a> {
                     );
                     let from = stage("raft.read_index").unwrap_or(last);
                     let wait = self.add_wait(state, ns, Vec::new());
-                    let offset_ns = read.shares.iter().find(|share| share.state == state);
-                    let offset_ns = offset_ns.map_or(0, |share| share.from_ns - read.start_ns);
+                    let position = read.shares.iter().position(|share| share.state == state);
+                    let position = STAGES.len() + position.unwrap_or(0);
                     self.connect(
                         if is_of_root { root } else { from },
                         wait,
                         EdgeKind::Data,
-                        offset_ns,
+                        position,
                     );
                 }
                 None => self.undrawn_ns += u128::from(ns),
@@ -281,10 +283,9 @@ impl<'a> Builder<'a> {
                 }
                 let kind_of_edge = if is_step { EdgeKind::Data } else { kind };
                 // Messages come after the waits that they end.
-                let offset_ns = if is_step { read.duration_ns } else { 0 };
-                let offset_ns =
-                    offset_ns.saturating_add(span.start_ns.saturating_sub(read.start_ns));
-                self.connect(from, id, kind_of_edge, offset_ns);
+                let position = stages.count + if is_step { STAGES.len() } else { 0 };
+                stages.count += 1;
+                self.connect(from, id, kind_of_edge, position);
                 if !is_step {
                     stages.nodes.insert(&span.name, id);
                     stages.last = stages.last.max(Some((span.start_ns, id)));
@@ -331,7 +332,7 @@ impl<'a> Builder<'a> {
                 let owner =
                     if BEFORE_PROPOSE.contains(&state) { Vec::new() } else { owner.clone() };
                 let wait = self.add_wait(state, left.remove(&state).unwrap_or(0), owner);
-                self.connect(from, wait, EdgeKind::Data, 0);
+                self.connect(from, wait, EdgeKind::Data, STAGES.len());
                 from = wait;
             }
         }
@@ -396,10 +397,10 @@ impl<'a> Builder<'a> {
         *self.graph.timings.path_ns.entry(id).or_default() += u128::from(ns);
     }
 
-    /// Counts one traversal of an edge whose head starts `offset_ns` nanoseconds into the read.
-    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, offset_ns: u64) {
+    /// Counts one traversal of an edge whose head is at `position` in the order of the read.
+    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, position: usize) {
         let id = self.graph.add_edge(from, to, FlowEdge { count: 1, ..FlowEdge::new(kind) });
-        *self.graph.timings.start_offsets_ns.entry(id).or_default() += u128::from(offset_ns);
+        *self.graph.timings.call_positions.entry(id).or_default() += position as u128;
     }
 
     /// Removes the edges that bring few of a message's steps, such as retries, and notes them in the

@@ -111,13 +111,13 @@ fn add_shares(graph: &mut FlowGraph, assembly: &Assembly<'_>, scope: &Scope<'_>,
         path_ns.into_iter().enumerate().map(|(at, ns)| (NodeId::new(at), ns)).collect();
 }
 
-/// Returns the graph with its nodes in depth-first order, and the callees of each by their mean
-/// start time. The layout keeps siblings in that order.
+/// Returns the graph with its nodes in depth-first order, and the callees of each in the order
+/// of their calls. The layout keeps siblings in that order.
 pub(super) fn in_time_order(graph: &FlowGraph) -> FlowGraph {
     let mut callees: Vec<Vec<(u128, NodeId)>> = vec![Vec::new(); graph.node_count()];
     let mut is_called = vec![false; graph.node_count()];
     for (id, from, to, edge) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        callees[from.index()].push((graph.mean_start_offset_ns(id).unwrap_or(0), to));
+        callees[from.index()].push((graph.mean_call_position(id).unwrap_or(0), to));
         is_called[to.index()] |= edge.via.as_deref() != Some("callback");
     }
     callees.iter_mut().for_each(|callees| callees.order());

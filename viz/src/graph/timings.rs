@@ -10,6 +10,9 @@ use crate::graph::units;
 /// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
 pub(crate) const SIGNIFICANCE_DIVISOR: u128 = 10;
 
+/// The distance between two consecutive call positions. It leaves room for the calls of wrappers.
+pub(crate) const POSITION_UNIT: u128 = 1 << 30;
+
 /// The additional times of a graph made from spans.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timings {
@@ -22,8 +25,9 @@ pub(crate) struct Timings {
     pub(crate) path_ns: HashMap<NodeId, u128>,
     /// The identities of the wrappers that were collapsed into a node.
     pub(crate) wrappers: HashMap<NodeId, Vec<String>>,
-    /// The total time from the start of the tail to the start of the head, in nanoseconds.
-    pub(crate) start_offsets_ns: HashMap<EdgeId, u128>,
+    /// The sum of an edge's positions among the calls of its tail, in units of [`POSITION_UNIT`].
+    /// Unlike start times, positions do not depend on which requests were slow.
+    pub(crate) call_positions: HashMap<EdgeId, u128>,
     /// Edges of span events. Their time is only the position of the event in its span.
     pub(crate) untimed_edges: HashSet<EdgeId>,
     /// Hand-offs from one trace to another.
@@ -52,8 +56,8 @@ impl Timings {
         if let Some(times) = other.transits.get(&from) {
             self.transits.entry(to).or_default().merge(times);
         }
-        if let Some(offset_ns) = other.start_offsets_ns.get(&from) {
-            *self.start_offsets_ns.entry(to).or_default() += offset_ns;
+        if let Some(position) = other.call_positions.get(&from) {
+            *self.call_positions.entry(to).or_default() += position;
         }
         self.untimed_edges.extend(other.untimed_edges.contains(&from).then_some(to));
         self.cross_trace_edges.extend(other.cross_trace_edges.contains(&from).then_some(to));
@@ -81,9 +85,9 @@ impl FlowGraph {
         Some(*path_ns as f64 / total_ns as f64)
     }
 
-    /// Returns the mean time from the start of an edge's tail to that of its head, in nanoseconds.
-    pub(crate) fn mean_start_offset_ns(&self, id: EdgeId) -> Option<u128> {
-        self.timings.start_offsets_ns.get(&id)?.checked_div(u128::from(self.edge(id).count))
+    /// Returns the mean position of an edge among the calls of its tail.
+    pub(crate) fn mean_call_position(&self, id: EdgeId) -> Option<u128> {
+        self.timings.call_positions.get(&id)?.checked_div(u128::from(self.edge(id).count))
     }
 
     /// Whether the latencies of nodes were measured from spans.

@@ -12,17 +12,19 @@ use crate::output::measure::Scene;
 const MAX_CALLS: usize = 9;
 
 /// Labels the calls of each node of a report whose callees are not placed in the order of their
-/// mean start time. Returns the graph with a legend for those labels, if there are any.
+/// mean position. Returns the graph with a legend for those labels, if there are any.
 pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> Option<FlowGraph> {
     if !graph.is_report() {
         return None;
     }
     let mut calls: Vec<Vec<(u128, EdgeId, NodeId)>> = vec![Vec::new(); graph.node_count()];
     for (id, from, to, edge) in graph.edges() {
-        let is_single_call =
-            edge.kind == EdgeKind::Call && from != to && graph.collapsed_group(to).is_none();
-        if let Some(offset_ns) = graph.mean_start_offset_ns(id).filter(|_| is_single_call) {
-            calls[from.index()].push((offset_ns, id, to));
+        let is_single_call = edge.kind == EdgeKind::Call
+            && !graph.timings.untimed_edges.contains(&id)
+            && from != to
+            && graph.collapsed_group(to).is_none();
+        if let Some(position) = graph.mean_call_position(id).filter(|_| is_single_call) {
+            calls[from.index()].push((position, id, to));
         }
     }
     let is_horizontal =
@@ -34,7 +36,10 @@ pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> O
     let mut is_numbered = false;
     for calls in calls.iter_mut().filter(|calls| calls.len() <= MAX_CALLS) {
         calls.order();
-        if calls.windows(2).any(|pair| across(pair[0].2) > across(pair[1].2)) {
+        if calls
+            .windows(2)
+            .any(|pair| pair[0].0 < pair[1].0 && across(pair[0].2) > across(pair[1].2))
+        {
             for (at, (_, id, _)) in calls.iter().enumerate() {
                 scene.end_labels[id.index()][1] =
                     vec![Line::new(&(at + 1).to_string(), EDGE_LABEL_SIZE)];

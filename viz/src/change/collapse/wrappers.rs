@@ -8,6 +8,9 @@ use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, 
 /// no label either.
 const SELF_TIME_DIVISOR: u128 = 10;
 
+/// The number of calls of a wrapper that fit between two call positions of its caller.
+const MAX_WRAPPED_CALLS: u128 = 16;
+
 /// Returns the graph with each wrapper merged into its caller, and for each remaining node its ID
 /// in `graph`; `None` if it has no wrapper.
 ///
@@ -31,8 +34,9 @@ pub(super) fn collapse(
         new_ids[id.index()] = Some(new_id);
         old_ids.push(id);
     }
-    // The mean time from the start of the remaining caller to that of each wrapper.
-    let mut offsets_ns = vec![0_u128; graph.node_count()];
+    // The position of each wrapper among the calls of its remaining caller, and the divisor that
+    // fits its own calls in there.
+    let mut positions = vec![(0_u128, 1_u128); graph.node_count()];
     // A caller precedes its wrapper, so it has its new ID by then.
     for (id, node) in graph.nodes() {
         let Some(host) = callers[id.index()].and_then(|caller| new_ids[caller.index()]) else {
@@ -40,9 +44,11 @@ pub(super) fn collapse(
         };
         new_ids[id.index()] = Some(host);
         if let Some(caller) = callers[id.index()] {
-            let offset_ns =
-                graph.edges_between(caller, id).find_map(|edge| graph.mean_start_offset_ns(edge));
-            offsets_ns[id.index()] = offsets_ns[caller.index()] + offset_ns.unwrap_or(0);
+            let own =
+                graph.edges_between(caller, id).find_map(|edge| graph.mean_call_position(edge));
+            let (start, divisor) = positions[caller.index()];
+            positions[id.index()] =
+                (start + own.unwrap_or(0) / divisor, divisor.saturating_mul(MAX_WRAPPED_CALLS));
         }
         let timings = &mut collapsed.timings;
         timings.wrappers.entry(host).or_default().push(node.identity.clone());
@@ -52,11 +58,16 @@ pub(super) fn collapse(
         }
     }
     for (id, from, to, edge) in graph.edges().filter(|edge| callers[edge.2.index()].is_none()) {
-        let earlier_ns = offsets_ns[from.index()] * u128::from(edge.count);
+        let (start, divisor) = positions[from.index()];
+        let position = start + graph.mean_call_position(id).unwrap_or(0) / divisor;
         let (Some(from), Some(to)) = (new_ids[from.index()], new_ids[to.index()]) else { continue };
         let new_id = collapsed.add_edge(from, to, edge.clone());
+        let earlier = collapsed.timings.call_positions.get(&new_id).copied().unwrap_or(0);
         collapsed.merge_edge_data(new_id, graph, id);
-        *collapsed.timings.start_offsets_ns.entry(new_id).or_default() += earlier_ns;
+        collapsed
+            .timings
+            .call_positions
+            .insert(new_id, earlier + position * u128::from(edge.count));
     }
     Some((collapsed, old_ids))
 }

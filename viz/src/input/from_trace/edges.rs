@@ -11,13 +11,15 @@ use super::node_map::event_text;
 use super::scope::Scope;
 use super::times::{self, Coverage};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
+use crate::graph::timings::POSITION_UNIT;
 
 /// Adds all edges of the selected spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, node_map: &NodeMap) {
     let coverage = vec![Coverage::default(); traces.spans.len()];
     let mut builder = EdgeBuilder {
         coverage,
-        start_offsets_ns: Vec::new(),
+        last_calls: vec![(0, None); traces.spans.len()],
+        call_positions: Vec::new(),
         index: HashMap::new(),
         graph,
         traces,
@@ -35,9 +37,9 @@ pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, n
             builder.event(*index, position, node_id);
         }
     }
-    let offsets = builder.start_offsets_ns.iter().enumerate();
-    builder.graph.timings.start_offsets_ns =
-        offsets.map(|(at, ns)| (EdgeId::new(at), *ns)).collect();
+    let positions = builder.call_positions.iter().enumerate();
+    builder.graph.timings.call_positions =
+        positions.map(|(at, sum)| (EdgeId::new(at), *sum)).collect();
     times::add(builder.graph, traces, scope, node_map, &builder.coverage);
 }
 
@@ -49,8 +51,10 @@ struct EdgeBuilder<'a> {
     index: HashMap<(NodeId, NodeId, EdgeKey<'a>), EdgeId>,
     /// By span index.
     coverage: Vec<Coverage>,
+    /// The position and the node of the latest call of each span.
+    last_calls: Vec<(u32, Option<NodeId>)>,
     /// By edge index.
-    start_offsets_ns: Vec<u128>,
+    call_positions: Vec<u128>,
     traces: &'a TraceSet,
     scope: &'a Scope<'a>,
     node_map: &'a NodeMap,
@@ -72,7 +76,12 @@ impl<'a> EdgeBuilder<'a> {
         self.graph.add_edge_failures(edge, u64::from(span.has_failed()));
         let parent_span = &self.traces.spans[parent];
         self.coverage[parent].add(parent_span, span);
-        self.add_start_offset(edge, span.start_ns.saturating_sub(parent_span.start_ns));
+        // Repeated calls share a position.
+        let (position, previous) = &mut self.last_calls[parent];
+        *position +=
+            u32::from(previous.replace(node_id).is_some_and(|previous| previous != node_id));
+        let position = *position;
+        self.add_position(edge, position);
         if let Some(transit_ns) = times::transit_ns(self.traces, parent_span, span) {
             self.graph.timings.transits.entry(edge).or_default().record(transit_ns);
         }
@@ -91,15 +100,14 @@ impl<'a> EdgeBuilder<'a> {
         let key = EdgeKey { via, ..EdgeKey::new(EdgeKind::Data) };
         let edge = self.record(from, node_id, key, wait);
         self.graph.timings.cross_trace_edges.extend(is_cross_trace.then_some(edge));
-        let followed_ns = self.traces.spans[followed].start_ns;
-        self.add_start_offset(edge, span.start_ns.saturating_sub(followed_ns));
+        self.add_position(edge, self.last_calls[followed].0 + 1);
     }
 
-    fn add_start_offset(&mut self, edge: EdgeId, offset_ns: u64) {
-        if self.start_offsets_ns.len() <= edge.index() {
-            self.start_offsets_ns.resize(edge.index() + 1, 0);
+    fn add_position(&mut self, edge: EdgeId, position: u32) {
+        if self.call_positions.len() <= edge.index() {
+            self.call_positions.resize(edge.index() + 1, 0);
         }
-        self.start_offsets_ns[edge.index()] += u128::from(offset_ns);
+        self.call_positions[edge.index()] += u128::from(position) * POSITION_UNIT;
     }
 
     /// Adds the edge to an event's node, from the span's function or the node that the event names.
@@ -123,7 +131,6 @@ impl<'a> EdgeBuilder<'a> {
         let offset_ns = event.time_ns.saturating_sub(since_ns);
         let edge = self.record(from, node_id, key, offset_ns);
         self.graph.timings.untimed_edges.insert(edge);
-        self.add_start_offset(edge, offset_ns);
     }
 
     /// Records one traversal of an edge, creating the edge if needed.
