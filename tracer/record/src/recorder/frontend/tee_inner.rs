@@ -28,6 +28,9 @@ thread_local! {
 /// The latest answers of other subscribers to `enabled` on this thread, as bitmasks of their tees.
 struct Answers {
     callsite: Identifier,
+    /// The address of the target, if the question was `Log::enabled`, which has no source location.
+    /// `tracing-log` then asks again about the record itself.
+    precheck: Option<usize>,
     asked: u64,
     enabled: u64,
 }
@@ -86,14 +89,26 @@ impl<S: Subscriber> OtherSubscriber<S> {
     /// It must not be asked again: a filter may count its calls, and `tracing-log` gives the target
     /// of a record only here. The event that follows has the target `log`.
     pub(crate) fn enabled(&self, metadata: &Metadata<'_>, is_recorded: bool) -> bool {
-        let is_enabled = self.call(|other| other.enabled(metadata));
+        let (callsite, target) = (metadata.callsite(), metadata.target().as_ptr().addr());
+        let is_precheck = metadata.line().is_none();
+        let before = ANSWERS.take();
+        // Alone, the other subscriber is not asked about a record after it refused the precheck.
+        let was_refused = before.as_ref().is_some_and(|answers| {
+            (&answers.callsite, answers.precheck) == (&callsite, Some(target))
+                && answers.asked & !answers.enabled & self.bit != 0
+        });
+        ANSWERS.set(before);
+        let is_asked = is_precheck || !was_refused;
+        let is_enabled = is_asked && self.call(|other| other.enabled(metadata));
         if is_enabled || is_recorded {
-            let callsite = metadata.callsite();
             let known = ANSWERS.take().filter(|answers| answers.callsite == callsite);
-            let mut answers = known.unwrap_or(Answers { callsite, asked: 0, enabled: 0 });
-            answers.asked |= self.bit;
-            answers.enabled = answers.enabled & !self.bit | if is_enabled { self.bit } else { 0 };
-            ANSWERS.set(Some(answers));
+            let (asked, enabled) = known.map_or((0, 0), |known| (known.asked, known.enabled));
+            ANSWERS.set(Some(Answers {
+                callsite,
+                precheck: is_precheck.then_some(target),
+                asked: asked | self.bit,
+                enabled: if is_enabled { enabled | self.bit } else { enabled & !self.bit },
+            }));
         }
         is_enabled || is_recorded
     }
