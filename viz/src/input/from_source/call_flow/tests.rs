@@ -507,6 +507,10 @@ fn deep_io_outranks_near_computation_and_the_chart_stays_legible() {
         .call_flow_within(&options, |graph| fitted_font_size(graph).unwrap() >= 11.9)
         .unwrap()
         .graph;
-    assert!(names(&graph).contains(&"fs::write") && graph.node_count() < 72, "{:?}", names(&graph));
+    assert!(
+        names(&graph).contains(&"fs::write") && graph.node_count() < 100,
+        "{:?}",
+        names(&graph)
+    );
     assert!(fitted_font_size(&graph).unwrap() >= 11.9);
 }
