@@ -113,10 +113,9 @@ pub(super) fn mark(
         }
         culprit => {
             marked.iter().for_each(|id| graph.node_mut(*id).add_note(note.clone()));
-            if let Some(culprit) = culprit {
-                let is_lock = finding.pattern == Some(Pattern::HeldLock);
-                let role = if is_lock { "holds the lock" } else { "blocks the others" };
-                graph.node_mut(culprit).add_note(role.to_owned());
+            // The request ahead in a queue is no different from those behind it.
+            if let Some(culprit) = culprit.filter(|_| finding.pattern == Some(Pattern::HeldLock)) {
+                graph.node_mut(culprit).add_note("holds the lock".to_owned());
                 graph.emphasis.pinned.insert(culprit);
             }
         }
