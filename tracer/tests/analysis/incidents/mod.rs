@@ -131,7 +131,7 @@ fn measure(system: fn(u64) -> System) -> impl Fn(&str) -> f64 {
 #[test]
 fn limits_cache_misses_and_handled_errors_come_first() {
     let rate = measure(System::with_storage);
-    assert!(rate("fault first") >= 0.8);
+    assert!(rate("fault first") >= 0.89, "measured on seeds 0 to 59: 33 of 37");
     assert!(rate("quiet on fault-free pairs") >= 0.99);
     assert!(rate("quiet on fault-free single recordings") >= 0.99);
 }
@@ -139,7 +139,7 @@ fn limits_cache_misses_and_handled_errors_come_first() {
 #[test]
 fn injected_faults_come_first_and_confirmed_findings_are_right() {
     let rate = measure(System::new);
-    assert!(rate("fault first") >= 0.8, "some faults are at the limit of detection");
+    assert!(rate("fault first") >= 0.84, "measured on seeds 0 to 59: 27 of 32");
     assert!(rate("quiet on fault-free pairs") >= 0.99);
     assert!(rate(&format!("first findings that are {}", Confidence::Confirmed)) >= 0.98);
 }
