@@ -2,7 +2,7 @@
 //! per function, and with recording off. The cases alternate on one thread and one embedded
 //! cluster.
 //!
-//! `cargo bench --bench spans` prints a table, or with `-- --json` one object per row.
+//! `cargo bench --features rocksdb --bench spans` prints a table, or with `-- --json` one object per row.
 
 #![allow(clippy::print_stdout)]
 
