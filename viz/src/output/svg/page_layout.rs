@@ -16,7 +16,7 @@ pub(crate) const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
 const MAX_ZOOM: f64 = 1.5;
 
 /// Margin around the chart, in points.
-const MARGIN: f64 = 20.0;
+pub(super) const MARGIN: f64 = 20.0;
 /// Height reserved for the title, in points.
 const HEADING: f64 = 34.0;
 /// Minimum width, so that the title and legend fit.

@@ -1,5 +1,6 @@
 //! Tests that text fits its node, row, label or cluster in the widest fallback font.
 
+use super::page_layout::MARGIN;
 use super::*;
 use crate::DotOptions;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeKind};
