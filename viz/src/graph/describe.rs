@@ -48,7 +48,8 @@ pub(crate) fn distinct_edge_label(graph: &FlowGraph, id: EdgeId, head: NodeId) -
     if edge.count > 0 && edge.count != head.calls {
         lines.push(format!("{}×", units::count(edge.count)));
     }
-    let is_on_head = edge.kind == EdgeKind::Call && head.calls > 0;
+    let is_on_head =
+        edge.kind == EdgeKind::Call && (head.latency.count() > 0 || edge.count == head.calls);
     if edge.count > 0 && !is_on_head && !graph.timings.untimed_edges.contains(&id) {
         lines.extend(units::p50_p99(&edge.latency));
     }

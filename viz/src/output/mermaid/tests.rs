@@ -34,7 +34,7 @@ flowchart LR
     b0["propose"]
     b1(["Local"])
   end
-  b0 -->|"1×<br/>1.50 / 1.50 µs"| b1
+  b0 -->|"1×<br/>1.50 µs"| b1
   b0 -.-> b2
   classDef function fill:#ffffff,stroke:#7c93a8
   class b0 function
