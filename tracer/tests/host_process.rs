@@ -200,8 +200,9 @@ fn assert_distinct_ids(stderr: &str, count: usize) {
     assert_eq!(ids.collect::<std::collections::BTreeSet<_>>().len(), 2 * count, "{stderr}");
 }
 
+#[allow(clippy::print_stderr, reason = "the parent process reads it")]
 fn print_context(context: TraceContext) {
-    writeln!(std::io::stderr(), "{context}").unwrap();
+    eprintln!("{context}");
 }
 
 #[test]

@@ -23,6 +23,7 @@ use tracing::Dispatch;
 const REPLICAS: usize = 5;
 const STEPS: u32 = 1_200;
 
+#[allow(clippy::large_enum_variant, reason = "a run has five replicas")]
 enum Replica {
     Plain(RawNode<MemStorage>),
     Traced(TracedNode<MemStorage>, ApplyTracer),
