@@ -85,7 +85,7 @@ pub(super) fn find(tables: &Tables<'_>) -> HashMap<usize, Rc<[Alternative]>> {
 
 /// Returns the conditional imports that compete with another one, by the path of their target.
 fn conditional_imports<'t>(tables: &'t Tables<'_>) -> HashMap<String, Import<'t>> {
-    let mut by_name: BTreeMap<(usize, &str), Vec<(String, &[ConditionId])>> = BTreeMap::new();
+    let mut by_name: BTreeMap<(usize, &str), Vec<(String, _)>> = BTreeMap::new();
     for (module, name, def, conditions) in &tables.conditional_names {
         let target = match def {
             Def::Use(path) => [Namespace::Type, Namespace::Value].into_iter().find_map(|space| {
@@ -105,7 +105,7 @@ fn conditional_imports<'t>(tables: &'t Tables<'_>) -> HashMap<String, Import<'t>
             },
             _ => continue,
         };
-        by_name.entry((*module, name)).or_default().push((path, conditions));
+        by_name.entry((*module, name)).or_default().push((path, conditions.as_slice()));
     }
     let mut imports = HashMap::default();
     for ((module, _), targets) in &by_name {

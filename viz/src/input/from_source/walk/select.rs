@@ -18,7 +18,7 @@ struct Arm {
 
 enum Operation {
     /// `pattern = future, if guard`.
-    Await(Pat, Expr, Option<Expr>),
+    Await(Pat, Expr, Option<Box<Expr>>),
     /// `recv(channel) -> pattern`.
     Receive(Expr, Pat),
     /// `default`, `else`, `complete` or `send(channel, value) -> result`.
