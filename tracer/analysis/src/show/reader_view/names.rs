@@ -94,8 +94,8 @@ fn reject(reason: &str) -> String {
 pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribute> {
     let matters = |attribute: &&Attribute| {
         let key = &*attribute.key;
-        !(key.starts_with("code.") || key.starts_with("wait.") || key == "owner")
-            && !key.starts_with(crate::explain::stored::PREFIX)
+        let hidden = ["code.", "wait.", crate::explain::stored::PREFIX];
+        key != "owner" && !hidden.iter().any(|prefix| key.starts_with(prefix))
     };
     attributes.iter().filter(matters).map(|attribute| {
         match (attribute.key.strip_suffix("_ns"), &attribute.value) {
