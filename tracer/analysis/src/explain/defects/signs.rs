@@ -29,6 +29,9 @@ const SPAWN_NS: u64 = MS / 10;
 /// Shortest time over which orphans show an open parent: the default export delay of the SDKs.
 const EXPORT_DELAY_NS: u64 = 5_000 * MS;
 
+/// The start, the end and the index of each span with one missing parent.
+type Orphans = Vec<(u64, u64, usize)>;
+
 /// Returns the defects of a span set, in time linear in its spans.
 pub(crate) fn find<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<Occurrence> {
     let (signs, mut found) = (Signs { assembly }, Vec::new());
@@ -217,7 +220,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
 
     /// Server spans with one missing parent only have a caller that is not traced.
     fn open_parents(&self) -> Vec<Occurrence> {
-        let mut families: BTreeMap<(TraceId, SpanId), Vec<(u64, u64, usize)>> = BTreeMap::new();
+        let mut families: BTreeMap<(TraceId, SpanId), Orphans> = BTreeMap::new();
         for at in self.assembly.orphans() {
             if let Some(span) = self.view(at)
                 && let Some(parent) = span.parent_span_id()
@@ -229,7 +232,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
                 families.entry((span.trace_id(), parent)).or_default().push(member);
             }
         }
-        let occurrence = |((_, parent), members): ((TraceId, SpanId), Vec<(u64, u64, usize)>)| {
+        let occurrence = |((_, parent), members): ((TraceId, SpanId), Orphans)| {
             let (start_ns, _, first) = *members.iter().min()?;
             let ns = members.iter().map(|member| member.1).max()? - start_ns;
             let others = (members.len() > 1 && ns >= EXPORT_DELAY_NS).then(|| members.len() - 1)?;
