@@ -109,7 +109,7 @@ test-clickhouse: setup
 test-etcd: setup
 	@$(TEST_SCRIPT) .ci/etcd
 
-## The same for Vault, Nomad, Consul and NATS, in about 5 minutes. Needs micromamba, Go and strace.
+## The same for Vault, Nomad, Consul and NATS, in about 20 minutes on an idle machine. Needs micromamba, Go and strace.
 test-stores: setup
 	@$(TEST_SCRIPT) .ci/stores
 

@@ -15,9 +15,6 @@ use super::servers::{Program, Servers};
 /// The duration of a fault: more than the longest heartbeat timeout, 10 s.
 const FAULT: Duration = Duration::from_secs(13);
 
-/// The clusters of one program that run concurrently. They mostly wait.
-const CLUSTERS_AT_ONCE: usize = 4;
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fault {
     Nothing,
@@ -143,21 +140,11 @@ fn faults_are_found(program: Program, variable: &str) {
     let runs = RUNS
         .into_iter()
         .filter(|(fault, ..)| (program, *fault) != (Program::Consul, Fault::SlowLink));
-    let runs: Vec<(usize, Run)> = (program as usize..).zip(runs).collect();
-    let binary = Path::new(&binary);
-    let mut wrong = 0;
-    for batch in runs.chunks(CLUSTERS_AT_ONCE) {
-        scope(|scope| {
-            let start = |&(number, run): &(usize, Run)| {
-                scope.spawn(move || is_found(program, binary, run, number % 2 == 1))
-            };
-            let threads: Vec<_> = batch.iter().map(start).collect();
-            wrong += threads
-                .into_iter()
-                .map(|thread| usize::from(!thread.join().unwrap_or(false)))
-                .sum::<usize>();
-        });
-    }
+    // One cluster at a time: concurrent ones share the disk and the CPUs, and so slow each other.
+    let runs = (program as usize..).zip(runs);
+    let wrong = runs
+        .filter(|(number, run)| !is_found(program, Path::new(&binary), *run, number % 2 == 1))
+        .count();
     assert_eq!(wrong, 0);
 }
 
