@@ -3,7 +3,7 @@
 //!
 //! | openraft | Cargo feature | tracer |
 //! |---|---|---|
-//! | 0.9 | `openraft-0_9`, the default | `raftlens_openraft::Tracer` |
+//! | 0.9 | none; it is always built | `raftlens_openraft::Tracer` |
 //! | 0.10 | `openraft-0_10` | `raftlens_openraft::v0_10::Tracer` |
 //!
 //! A tracer records the spans of the raftlens span convention with `tracing`. A host makes six
@@ -26,11 +26,9 @@ mod node;
 mod rounds;
 #[cfg(feature = "openraft-0_10")]
 pub mod v0_10;
-#[cfg(feature = "openraft-0_9")]
 mod v0_9;
 mod writes;
 
-#[cfg(feature = "openraft-0_9")]
 pub use v0_9::{ReadError, ReadLogIds, Tracer, WriteError};
 
 /// Converts an id, an index or a duration to the signed integer of a span attribute.
