@@ -11,6 +11,8 @@ use raftlens_tracer::format;
 use raftlens_tracer::logs::{Deduplicator, moment_ns, name_file};
 use serde_json::json;
 
+/// Messages, each at some second.
+type Lines<'a> = &'a [(f64, &'a str)];
 type Files = Vec<(&'static str, String)>;
 
 fn explain_with(files: &Files, threshold_ms: Option<u64>, period: Option<Range<u64>>) -> Explained {
@@ -261,7 +263,7 @@ fn json_logs_give_the_same_findings() {
 #[test]
 fn a_member_that_cannot_catch_up_is_named() {
     let installed = "Installed remote snapshot";
-    let cases: [(&[(f64, &str)], Option<&str>); 7] = [
+    let cases: [(Lines<'_>, Option<&str>); 7] = [
         (
             &[(1.0, r#"failed to send snapshot to: peer="{Voter west 10.0.0.2:8201}" error=EOF"#)],
             Some("snapshot_install: west cannot catch up: s failed once"),
