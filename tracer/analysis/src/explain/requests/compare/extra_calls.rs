@@ -76,7 +76,15 @@ fn candidate(cx: &Context<'_>, operation: u32, mut rows: Vec<u32>, ns: f64) -> O
         && effect.ln_p_value < TUNING.strict_alpha.ln()
         && effect.ratio().min(after_ns / before_ns) >= TUNING.slow_ratio
         && ns >= effect.excess_ns * TUNING.agreement;
-    if !is_cause {
+    // Requests that call the same operation on another replica instead make no fewer calls.
+    let calls_replica = |request: &Observation| {
+        let mut calls = data.row(request.row).calls.iter().skip(1);
+        calls.any(|it| it.operation != operation && data.name(it.operation) == data.name(operation))
+    };
+    let is_usual = |group: &[Observation]| {
+        group.iter().filter(|request| calls_replica(request)).count() * 2 > group.len()
+    };
+    if !is_cause || is_usual(&reference) && !is_usual(&target) {
         return None;
     }
     let mut claims = Vec::new();
