@@ -20,6 +20,8 @@ const MAX_SUMS: usize = 4_096;
 pub(crate) enum Place {
     Unknown,
     Store(i64),
+    /// A follower whose ReadIndex request has no spans on the leader.
+    Follower(i64),
     /// The link from one store to another.
     Link(i64, i64),
     /// The node whose log has the request.
@@ -34,6 +36,9 @@ impl Place {
             (Some(logged), ..) => Place::Node(logged.node.name.clone()),
             (_, WaitState::AskLeader, Some(store), Some(leader)) => Place::Link(store, leader),
             (_, WaitState::LeaderAnswer, Some(store), Some(leader)) => Place::Link(leader, store),
+            (_, WaitState::Quorum, Some(store), None) if facts.asked_leader() => {
+                Place::Follower(store)
+            }
             (_, WaitState::Quorum, _, Some(store)) | (_, _, Some(store), _) => Place::Store(store),
             _ => Place::Unknown,
         }
@@ -44,7 +49,7 @@ impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Place::Unknown => Ok(()),
-            Place::Store(store) => write!(f, "store {store}"),
+            Place::Store(store) | Place::Follower(store) => write!(f, "store {store}"),
             Place::Link(from, to) => write!(f, "store {from} -> store {to}"),
             Place::Node(name) => f.write_str(name),
         }
@@ -139,6 +144,7 @@ impl WaitTotals {
             let (label, service) = (wait_label(state), place.to_string());
             let name = match place {
                 Place::Unknown => label.to_owned(),
+                Place::Follower(_) => format!("ReadIndex wait on {service} (link or quorum)"),
                 Place::Link(..) => format!("{label}, {service}"),
                 Place::Store(_) | Place::Node(_) => format!("{label} on {service}"),
             };
