@@ -81,10 +81,9 @@ fn candidate(cx: &Context<'_>, operation: u32, mut rows: Vec<u32>, ns: f64) -> O
         let mut calls = data.row(request.row).calls.iter().skip(1);
         calls.any(|it| it.operation != operation && data.name(it.operation) == data.name(operation))
     };
-    let is_usual = |group: &[Observation]| {
-        group.iter().filter(|request| calls_replica(request)).count() * 2 > group.len()
-    };
-    if !is_cause || is_usual(&reference) && !is_usual(&target) {
+    let [with, without] = [&target, &reference]
+        .map(|group| group.iter().filter(|request| calls_replica(request)).count());
+    if !is_cause || without >= TUNING.min_requests && with * 2 < target.len() {
         return None;
     }
     let mut claims = Vec::new();
