@@ -181,7 +181,7 @@ fn convert_filters_traces() {
     let full = shown(&folder.join("e.jaeger.json"));
     assert!(full.spans.iter().any(|span| &*span.name == "async_snapshot"));
     assert_eq!(viewer::check(&viewer::hide_ambiguous_links(&full)), []);
-    for nothing in [["--service", "store-9"], ["--trace-id", "12"]] {
+    for nothing in [["--service", "store-9"], ["--trace-id", &format!("{:032x}", 0x12)]] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
         command.args(["convert", "traces.otlp.jsonl", "-o", "f.jaeger.json"]).args(nothing);
         let output = command.current_dir(folder).output().unwrap();
