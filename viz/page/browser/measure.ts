@@ -64,7 +64,7 @@ const STEPS: Step[] = [
   {
     what: "open the chart",
     click: ".tabs button:nth-child(2)",
-    done: ".box",
+    done: ".box, .picture",
     back: ".tabs button:first-child",
   },
   {

@@ -145,7 +145,7 @@ test("a saved page opens from disk without a network, and is the same", async ()
   await saved.page.click(".whys .link");
   await saved.page.waitForSelector(".request .line");
   await saved.page.keyboard.press("2");
-  await saved.page.waitForSelector(".box");
+  await explore(saved.page);
   assert.deepEqual(saved.faults, []);
   const written = join(folder, "written.html");
   raftlens("view", traces, "-o", written);
@@ -168,7 +168,7 @@ test("nothing is out of reach of a keyboard or a screen reader, light or dark", 
         bypassCSP: true,
         colorScheme,
       });
-      await page.waitForSelector(".row, .box, .compare tr, .chart, .sortable");
+      await page.waitForSelector(".row, .box, .picture, .compare tr, .chart, .sortable");
       if (address === "request") {
         await page.keyboard.press("Enter");
         await page.click("text=Processes");
@@ -243,6 +243,7 @@ test("whatever stands in names and attributes stays text", async () => {
       6: ".frames button",
     })) {
       await page.keyboard.press(tab);
+      if (shown === ".box") await explore(page);
       await page.waitForSelector(shown);
     }
     assert.equal(await page.title(), title);

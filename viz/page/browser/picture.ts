@@ -24,7 +24,7 @@ const PARTS: [string, (page: Page) => Promise<unknown>][] = [
     "view-flow",
     async (page) => {
       await page.keyboard.press("2");
-      await page.waitForSelector(".box");
+      await page.waitForSelector(".box, .picture");
     },
   ],
   [
