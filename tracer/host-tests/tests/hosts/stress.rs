@@ -62,7 +62,9 @@ fn stress<S: Subscriber + Send + Sync>(front_end: impl FnOnce(&FlightRecorder) -
         }
         tracing::dispatcher::with_default(dispatch, || work(jobs, &recorder));
     });
-    assert!(!recorder.kept().spans.is_empty());
+    // With so little memory, the kept traces may all have been evicted again.
+    let (kept, counts) = (recorder.kept(), recorder.counts());
+    assert!(!kept.spans.is_empty() || counts.evicted > 0, "{counts:?}");
     assert_eq!(recorder.open_traces(Duration::ZERO).spans, []);
 }
 
