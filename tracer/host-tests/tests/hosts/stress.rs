@@ -62,9 +62,10 @@ fn stress<S: Subscriber + Send + Sync>(front_end: impl FnOnce(&FlightRecorder) -
         }
         tracing::dispatcher::with_default(dispatch, || work(jobs, &recorder));
     });
-    // With so little memory, the kept traces may all have been evicted again.
-    let (kept, counts) = (recorder.kept(), recorder.counts());
-    assert!(!kept.spans.is_empty() || counts.evicted > 0, "{counts:?}");
+    // This copies the kept traces under the sanitizer. As a layer, the recorder sometimes keeps none.
+    drop(recorder.kept());
+    let counts = recorder.counts();
+    assert!(counts.traces > 0, "{counts:?}");
     assert_eq!(recorder.open_traces(Duration::ZERO).spans, []);
 }
 
