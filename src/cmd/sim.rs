@@ -24,7 +24,9 @@ use crate::output::{note, say};
 use crate::report::figures::count;
 use crate::sim::search::{Found, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
-use crate::sim::{explain, parse, planted, planted_in_stores, proof, questions, scripted, words};
+use crate::sim::{
+    explain, injection, injection_in_stores, labels, parse, proof, questions, scripted,
+};
 
 /// Arguments of `raftlens sim`.
 #[derive(Debug, Args)]
@@ -200,15 +202,19 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
     // Real clusters run sequentially, or they would slow each other down.
     let jobs = if args.real { 1 } else { jobs(args)? };
-    let seeds =
-        planted::Seeds { seeds: &seeds, jobs, stop: &stop, done: &|count| bar.set_position(count) };
+    let seeds = injection::Seeds {
+        seeds: &seeds,
+        jobs,
+        stop: &stop,
+        done: &|count| bar.set_position(count),
+    };
     let ran = if args.real {
-        planted_in_stores::check(&plant).map_err(|error| Usage(format!("--inject: {error}")))?;
-        let recording = planted_in_stores::record()?;
-        let run = |seed| planted_in_stores::run(seed, &plant, &recording);
-        planted::write(&seeds, &folder, &run)?
+        injection_in_stores::check(&plant).map_err(|error| Usage(format!("--inject: {error}")))?;
+        let recording = injection_in_stores::record()?;
+        let run = |seed| injection_in_stores::run(seed, &plant, &recording);
+        injection::write(&seeds, &folder, &run)?
     } else {
-        planted::write(&seeds, &folder, &|seed| planted::simulate(seed, &plant))?
+        injection::write(&seeds, &folder, &|seed| injection::simulate(seed, &plant))?
     };
     bar.finish_and_clear();
     let shown = folder.display();
@@ -356,11 +362,11 @@ fn explain_all(
 /// Diagram title: the violation and any disabled rules.
 fn title(violation: &Violation, rules_off: &[Rule]) -> String {
     let what = match (proof::proof(&violation.operations), violation.invariant) {
-        (Some(proof), _) => format!("A stale read of {}", words::text(&proof.stale.key)),
+        (Some(proof), _) => format!("A stale read of {}", labels::text(&proof.stale.key)),
         (None, Invariant::LeaseExclusive) => "Two leases at once".to_owned(),
         (None, other) => format!("A violation of {}", other.as_str()),
     };
-    words::titled(&what, rules_off)
+    labels::titled(&what, rules_off)
 }
 
 /// The flags needed to reproduce a seed's run.

@@ -7,7 +7,7 @@ use raftlens_core::LeaseState;
 use raftlens_core::sim::{Asked, Happening, Message, OpId, Scene, Story};
 use raftlens_viz::{ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
 
-use super::words;
+use super::labels;
 
 /// An event in the diagram.
 #[derive(Clone, Debug)]
@@ -157,10 +157,10 @@ impl<'a> Picture<'a> {
         let is_order = matches!(operation.asked, Asked::Transfer(_) | Asked::Change(_));
         let who = match is_order {
             true => "somebody".to_owned(),
-            false => words::who(operation.client, self.letters),
+            false => labels::who(operation.client, self.letters),
         };
         self.letters += usize::from(!is_order);
-        let (asked, result) = (words::asked(operation), words::result(&operation.result));
+        let (asked, result) = (labels::asked(operation), labels::result(&operation.result));
         let of_op = |scene: &&Scene| match &scene.what {
             Happening::Called(called) => *called == op,
             // Omit the response to a transfer or change: its effects appear as other events.
@@ -179,7 +179,7 @@ impl<'a> Picture<'a> {
                     };
                     let id = self.add(scene.at_ns, node, title, NodeKind::Function);
                     self.rank(id, scene);
-                    self.note(id, words::state(state));
+                    self.note(id, labels::state(state));
                     self.answers.insert(op, id);
                 }
                 _ if is_at_once => {}
@@ -266,7 +266,7 @@ impl<'a> Picture<'a> {
         let mut last: BTreeMap<String, NodeId> = BTreeMap::new();
         for (row, place) in order.into_iter().enumerate() {
             let moment = &self.moments[place];
-            let time = words::ms(moment.at_ns as i64 - self.zero_ns as i64);
+            let time = labels::ms(moment.at_ns as i64 - self.zero_ns as i64);
             let note = match &moment.note {
                 Some(note) => format!("{time} · {note}"),
                 None => time,
@@ -299,7 +299,7 @@ impl<'a> Picture<'a> {
 /// Describes a lease state.
 pub(crate) fn lease(state: LeaseState, left_ns: i64, by: &str) -> String {
     match state {
-        LeaseState::Valid => format!("lease renewed by {by}, for {}", words::ms(left_ns)),
+        LeaseState::Valid => format!("lease renewed by {by}, for {}", labels::ms(left_ns)),
         LeaseState::Suspect => "lease is suspect: there may be another leader soon".to_owned(),
         LeaseState::Expired => "lease is over".to_owned(),
     }

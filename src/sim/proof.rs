@@ -2,7 +2,7 @@
 
 use raftlens_core::history::Op;
 
-use super::words;
+use super::labels;
 
 /// Two operations that together violate linearizability.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,15 +48,15 @@ impl Proof<'_> {
 
     /// Describes the contradiction in three lines.
     pub(crate) fn lines(&self) -> Vec<String> {
-        let newer = words::value(self.newer.value());
+        let newer = labels::value(self.newer.value());
         let verb = if self.newer.is_write() { "was acknowledged" } else { "had been read" };
         vec![
             format!("{newer} {verb}"),
             match self.gap_ns() {
                 0..1000 => "before this read was called,".to_owned(),
-                gap => format!("{} before this read was called,", words::ms(gap)),
+                gap => format!("{} before this read was called,", labels::ms(gap)),
             },
-            format!("and it still saw {}", words::value(self.stale.value())),
+            format!("and it still saw {}", labels::value(self.stale.value())),
         ]
     }
 }

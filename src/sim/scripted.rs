@@ -13,7 +13,7 @@ use raftlens_tracer::simulated::Recorder;
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
-use super::{explain, proof, words};
+use super::{explain, labels, proof};
 
 /// The message types that a diagram shows.
 pub(crate) type Shown<'a> = &'a [&'a str];
@@ -96,7 +96,7 @@ pub(crate) fn run(
             .with_context(|| format!("cannot create {}", folder.display()))?;
         let story = world.story();
         let title = path.file_name().map(|name| name.to_string_lossy().replace('_', " "));
-        let title = words::titled(&title.unwrap_or_default(), rules_off);
+        let title = labels::titled(&title.unwrap_or_default(), rules_off);
         let graph = told(world, &story, OF_SCRIPTS).graph(&title);
         explain::write_graph(&folder.join("script"), &graph, &mut written)?;
         let traces = recorder.take(explain::SERVICE);

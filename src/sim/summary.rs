@@ -9,7 +9,7 @@ use raftlens_core::sim::Violation;
 use serde_json::{Value, json};
 
 use super::search::Found;
-use super::{proof, words};
+use super::{labels, proof};
 use crate::report::figures::count;
 
 /// A violation with its artifacts.
@@ -31,7 +31,7 @@ impl Explained {
     pub(crate) fn text(&self) -> String {
         let violation = &self.violation;
         let mut out = String::new();
-        let (name, at) = (violation.invariant.as_str(), words::seconds(violation.at_ns));
+        let (name, at) = (violation.invariant.as_str(), labels::seconds(violation.at_ns));
         // Writing to a string cannot fail.
         let _ = writeln!(out, "violation of {name}, seed {}, found at {at}", self.seed);
         if let Some(proof) = proof::proof(&violation.operations) {
@@ -44,9 +44,9 @@ impl Explained {
         let mut operations = violation.operations.clone();
         operations.sort_by_key(|op| op.invoked_ns);
         for op in &operations {
-            let returned = op.returned_ns.map_or_else(|| "-".to_owned(), words::seconds);
+            let returned = op.returned_ns.map_or_else(|| "-".to_owned(), labels::seconds);
             let client = usize::try_from(op.client).ok().filter(|client| *client < 1_000_000);
-            let (called, what) = (words::seconds(op.invoked_ns), words::op(op));
+            let (called, what) = (labels::seconds(op.invoked_ns), labels::op(op));
             let client = client.map_or_else(|| "-".to_owned(), |client| client.to_string());
             let _ = writeln!(out, "  {called:>12}  {returned:>12}  {client:>9}  {what}");
         }
@@ -75,9 +75,9 @@ impl Explained {
             .map(|op| {
                 json!({
                     "client": op.client,
-                    "key": words::text(&op.key),
+                    "key": labels::text(&op.key),
                     "kind": if op.is_write() { "write" } else { "read" },
-                    "value": op.value().map(words::text),
+                    "value": op.value().map(labels::text),
                     "invoked_ns": op.invoked_ns,
                     "returned_ns": op.returned_ns,
                 })

@@ -4,8 +4,8 @@
 
 mod basics;
 mod examples;
+mod injected_real;
 mod never_taken;
-mod planted_real;
 mod reader_view;
 mod readme;
 mod slow;

@@ -15,7 +15,7 @@ use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind, Opt
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
 use super::scripted::{Shown, told};
-use super::{explain, words};
+use super::{explain, labels};
 use crate::usage::Usage;
 
 /// A question, named after its diagram.
@@ -167,11 +167,11 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
         let Happening::Answered(_, state) = &scene.what else { continue };
         let until = |left: Option<i64>| left.unwrap_or(0) + (scene.at_ns - from_ns) as i64;
         let (own, told) = (until(state.lease_left_ns), until(state.reader_lease_left_ns));
-        let title = format!("a write renews the lease, until {}", words::ms(own));
+        let title = format!("a write renews the lease, until {}", labels::ms(own));
         let renewed = picture.add_in("raft thread", scene.at_ns, title, NodeKind::Function);
         if told != readers_until {
             readers_until = told;
-            let title = format!("are told: until {}", words::ms(told));
+            let title = format!("are told: until {}", labels::ms(told));
             let readers = picture.add_in("reader threads", scene.at_ns, title, NodeKind::Case);
             picture.arrow(renewed, readers, &["more than max_drift", "behind: refreshed"]);
         }

@@ -9,10 +9,10 @@
 // A benchmark reads the clock and prints.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used, unreachable_pub)]
 
-#[path = "../../tests/made_reads/mod.rs"]
-mod made_reads;
 mod memory;
 mod peers;
+#[path = "../../tests/synthetic_reads/mod.rs"]
+mod synthetic_reads;
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,7 @@ use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format::{Format, stream, write};
 use raftlens_tracer::model::TraceSet;
 
-use made_reads::Reads;
+use synthetic_reads::Reads;
 
 /// The number of reads per batch, which has about as many spans as a batch from a file.
 const BATCH: usize = 100;

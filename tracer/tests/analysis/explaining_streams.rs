@@ -10,7 +10,7 @@ use raftlens_tracer::explain::{
 };
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
-use crate::made_reads::Reads;
+use crate::synthetic_reads::Reads;
 
 const MIB: usize = 1 << 20;
 

@@ -9,12 +9,12 @@ mod defects;
 mod explaining;
 mod explaining_streams;
 mod incidents;
-#[path = "../made_reads/mod.rs"]
-mod made_reads;
-#[path = "../made_services/mod.rs"]
-mod made_services;
 mod own_store;
 mod path_totals;
 mod reader_view;
 mod services;
+#[path = "../synthetic_reads/mod.rs"]
+mod synthetic_reads;
+#[path = "../synthetic_services/mod.rs"]
+mod synthetic_services;
 mod viewer;

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::made_reads::Reads;
+use crate::synthetic_reads::Reads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Attribution, WaitState, attribute, reads};
 use raftlens_tracer::format::{self, Format};

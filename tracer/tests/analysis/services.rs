@@ -1,11 +1,11 @@
 //! Findings on generated services, against the injected cause. The rules were written with these
 //! seeds, so the test detects regressions but does not measure accuracy. `SEEDS=FIRST..LAST`
-//! selects others; `cargo test --test cli planted_services::` prints the confusion matrix.
+//! selects others; `cargo test --test cli injected_services::` prints the confusion matrix.
 
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-use crate::made_services::{Cause, make, make_with};
+use crate::synthetic_services::{Cause, make, make_with};
 use raftlens_tracer::explain::{Explained, Explainer, ReasonKind, Settings};
 use raftlens_tracer::model::TraceSet;
 

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::ugly::Maker;
+use crate::edge_case_traces::Maker;
 use raftlens_tracer::format::{Detail, Fate, Format, losses, read, write};
 use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_tracer::viewer::Parents;
@@ -104,7 +104,7 @@ fn reported_losses_match_actual_losses() {
 
 /// A set with each detail once, and nothing else of the kind.
 fn example(detail: Detail) -> TraceSet {
-    let mut set = read(&include_bytes!("../ugly/plain.json")[..]).unwrap().traces;
+    let mut set = read(&include_bytes!("../edge_case_traces/plain.json")[..]).unwrap().traces;
     let link = set.spans[0].links[0].clone();
     let span = &mut set.spans[1];
     match detail {
@@ -190,7 +190,7 @@ fn losses_display_as_one_line() {
     assert_eq!(said.to_string(), "lost: 1 resource without spans");
     let said = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
     assert_eq!(said.to_string(), "only raftlens reads back: 1 time finer than a microsecond");
-    let plain = read(&include_bytes!("../ugly/plain.json")[..]).unwrap().traces;
+    let plain = read(&include_bytes!("../edge_case_traces/plain.json")[..]).unwrap().traces;
     for format in WRITTEN {
         assert!(losses(&plain, format).is_none());
         assert_same(&through(&plain, format), &plain, &format.to_string());

@@ -5,18 +5,20 @@ mod chrome;
 mod cluster_logs;
 mod conversions;
 mod databases_on_raft;
+#[path = "../edge_case_traces/mod.rs"]
+mod edge_case_traces;
 mod etcd_causes;
 mod exported_spans;
 mod generic;
 mod jobs_and_builds;
 mod kubernetes_logs;
 mod log_findings;
-#[path = "../made/mod.rs"]
-mod made;
 mod mappings;
 mod missing_fields;
 mod otlp_json;
 mod otlp_protobuf;
+#[path = "../random_traces/mod.rs"]
+mod random_traces;
 mod rejected_files;
 mod round_trips;
 mod store_logs;
@@ -25,8 +27,6 @@ mod tables;
 mod third_party_files;
 mod threads;
 mod tidb_logs;
-#[path = "../ugly/mod.rs"]
-mod ugly;
 mod vendor_formats;
 mod zipkin;
 

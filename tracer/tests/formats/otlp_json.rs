@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use raftlens_tracer::format::{Format, FormatError, read, read_partial, stream};
 use raftlens_tracer::model::{SpanId, SpanKind, Status, TraceId};
 
-use crate::made::{Maker, content, written};
+use crate::random_traces::{Maker, content, written};
 
 /// A request on one line.
 fn request(seed: u64) -> String {

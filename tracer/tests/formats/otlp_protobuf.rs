@@ -7,7 +7,7 @@ use raftlens_tracer::model::TraceSet;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::made::{Maker, content, written};
+use crate::random_traces::{Maker, content, written};
 
 fn sample(name: &str) -> Vec<u8> {
     let folder = "../../shared/samples/otlp/";

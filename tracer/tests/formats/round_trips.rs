@@ -5,7 +5,7 @@ use raftlens_tracer::model::{Attribute, Link, Span, SpanId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::made::{Maker, content};
+use crate::random_traces::{Maker, content};
 
 /// The writable text formats.
 const WRITTEN: [Format; 4] =

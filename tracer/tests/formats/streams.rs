@@ -14,7 +14,7 @@ use raftlens_tracer::model::TraceSet;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::made::{Maker, content, written};
+use crate::random_traces::{Maker, content, written};
 
 /// The formats that are streamed.
 const STREAMED: [Format; 4] =

@@ -9,7 +9,7 @@ use raftlens_tracer::explain::{CriticalPath, Explainer, Settings, critical_path}
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;
-use crate::ugly::Maker;
+use crate::edge_case_traces::Maker;
 use crate::workload::{MS, Workload, workloads};
 
 /// How a tracer with a coarse wall clock records a span. Its duration stays exact.

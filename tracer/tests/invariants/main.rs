@@ -8,14 +8,14 @@ mod accounting;
 mod analysis;
 mod archives;
 mod critical_path;
+#[path = "../edge_case_traces/mod.rs"]
+mod edge_case_traces;
 mod encoding;
 mod logs;
 mod reading;
 mod round_trip;
 mod runner;
 mod tables;
-#[path = "../ugly/mod.rs"]
-mod ugly;
 mod workload;
 
 use runner::config;

@@ -6,9 +6,9 @@ use raftlens_tracer::format::{Format, losses};
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;
+use crate::edge_case_traces::Maker;
 use crate::encoding::{canonical, difference, write};
 use crate::reading::deliveries;
-use crate::ugly::Maker;
 use crate::workload::workloads;
 
 /// Realistic traces, or small sets of extreme ids, times, keys and values.

@@ -4,7 +4,7 @@ use std::io::{self, BufReader, Read};
 
 use raftlens_tracer::format::{Format, stream};
 
-use crate::made::{Maker, written};
+use crate::random_traces::{Maker, written};
 use crate::{ALLOCATOR, lock_allocator};
 
 const MIB: usize = 1 << 20;

@@ -3,8 +3,8 @@
 
 mod flat_memory;
 mod fuzz_seeds;
-#[path = "../made/mod.rs"]
-mod made;
+#[path = "../random_traces/mod.rs"]
+mod random_traces;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

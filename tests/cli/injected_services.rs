@@ -2,14 +2,14 @@
 //! confusion matrix. The seeds are fixed; `SEEDS=FIRST..LAST` selects others:
 //!
 //! ```text
-//! SEEDS=1000..1500 cargo test --test cli planted_services:: -- --nocapture
+//! SEEDS=1000..1500 cargo test --test cli injected_services:: -- --nocapture
 //! ```
 
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-#[path = "../../tracer/tests/made_services/mod.rs"]
-mod made_services;
+#[path = "../../tracer/tests/synthetic_services/mod.rs"]
+mod synthetic_services;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -40,7 +40,7 @@ fn planted_causes_are_found_and_nothing_is_said_of_clean_runs() {
     for seeds in seeds.chunks(AT_ONCE) {
         let folder = tempfile::tempdir().unwrap();
         let run = |seed: &u64| {
-            let made = made_services::make(*seed);
+            let made = synthetic_services::make(*seed);
             let name = format!("seed-{seed}.otlp.pb");
             write_file(&made.traces, &folder.path().join(&name), Format::OtlpProtobuf).unwrap();
             json!({"trace": name, "causes": made.causes})

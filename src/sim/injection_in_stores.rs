@@ -7,7 +7,7 @@ use raftlens_tracer::{Guard, init};
 use tracing::level_filters::LevelFilter;
 
 use crate::propagation::OtelPropagator;
-use crate::sim::planted::Run;
+use crate::sim::injection::Run;
 
 /// Span capacity per run: a few thousand requests with their heartbeat rounds and messages.
 const SPANS_MAX: usize = 1_000_000;
