@@ -39,8 +39,10 @@ pub(super) fn applies(request: &Attribution, logged: &Logged) -> bool {
 /// Returns whether a node of [`STORES`] logged an event near the request.
 pub(super) fn has_event_near(request: &Attribution, logs: &Logs) -> bool {
     let window = Window::new(request.start_ns, request.duration_ns).wider(NEAR_NS, NEAR_NS);
-    let mut nodes = logs.all().filter(|node| STORES.contains(&&*node.store));
-    nodes.any(|node| reasons().any(|(kind, _)| node.during(kind, node, window).next().is_some()))
+    reasons().any(|(kind, _)| {
+        let mut nodes = logs.with(kind).filter(|node| STORES.contains(&&*node.store));
+        nodes.any(|node| node.during(kind, node, window).next().is_some())
+    })
 }
 
 fn reasons() -> impl Iterator<Item = (EventKind, &'static Meaning)> {
@@ -69,7 +71,7 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         let (kind, after) =
             (meaning.unless.as_deref().map(EventKind::new), Window::new(event.start_ns, within_ns));
         kind.is_some_and(|kind| {
-            logs.all().any(|node| node.events(kind).overlapping(after).next().is_some())
+            logs.with(kind).any(|node| node.events(kind).overlapping(after).next().is_some())
         })
     };
     let on_node = |node: &'a NodeLog| {
@@ -89,7 +91,7 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         };
         (0..events.len()).any(begins_run).then_some((node, store, events))
     };
-    logs.all().filter_map(on_node).collect()
+    logs.with(kind).filter_map(on_node).collect()
 }
 
 /// Returns the kind of event that explains most of a log, with the nodes that have it.
@@ -200,7 +202,7 @@ impl<'a> Occurred<'a> {
                 || meaning.role == Role::Symptom && meaning.cause() == self.meaning.cause()
         });
         let find = |(kind, meaning): &(EventKind, &'static Meaning)| {
-            logs.all().find_map(|node| {
+            logs.with(*kind).find_map(|node| {
                 Occurred::new(
                     meaning,
                     node,
@@ -266,11 +268,10 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
 
 /// Explains a window by its events that lasted at least `least_ns`, preferring those of `own`.
 fn by_events(own: &NodeLog, logs: &Logs, window: Window, least_ns: u64) -> Option<Diagnosis> {
-    let of_kind = |(kind, meaning)| {
-        let nodes = [own].into_iter().chain(logs.others(&own.name));
-        let mut found = nodes.filter_map(|node| {
-            Occurred::new(meaning, node, node.during::<EventKind>(kind, own, window))
-        });
+    let of_kind = |(kind, meaning): (EventKind, &'static Meaning)| {
+        let nodes = [own].into_iter().chain(logs.others_with(kind, &own.name));
+        let mut found =
+            nodes.filter_map(|node| Occurred::new(meaning, node, node.during(kind, own, window)));
         found.find(|found| {
             let is_frequent = found.meaning.at_least.is_none_or(|(least, _)| found.count >= least);
             is_frequent && found.longest.took_ns.is_none_or(|ns| ns >= least_ns)

@@ -49,7 +49,7 @@ pub(super) fn shutdown_before<'a>(
 ) -> Option<(&'a NodeLog, &'a Event)> {
     let window = Window::new(at_ns, 0).wider(SHUTDOWN_NS, ROUNDING_NS);
     let stops = logs
-        .all()
+        .with(Happening::Stopped)
         .filter_map(|node| Some((node, node.during(Happening::Stopped, clock, window).last()?)));
     stops.max_by_key(|(node, stop)| node.on_clock_of(stop.end_ns, clock))
 }

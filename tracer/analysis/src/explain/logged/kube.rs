@@ -96,7 +96,7 @@ fn failed_webhook<'a>(
     logs: &'a Logs,
 ) -> Option<(Option<&'a str>, Evidence)> {
     let window = Window::new(request.start_ns, request.duration_ns).wider(0, LOG_DELAY_NS);
-    logs.all().find_map(|node| {
+    logs.with(Happening::WebhookFailed).find_map(|node| {
         let event = node.during(Happening::WebhookFailed, node, window).next()?;
         Some((event.peer.as_deref(), node.cite(event, "webhook call failed")))
     })

@@ -10,6 +10,7 @@ use super::members::Members;
 use super::memo::Memo;
 use super::metrics::Metrics;
 use super::node_log::NodeLog;
+use super::nodes::Nodes;
 use super::summary::Summary;
 use super::waits_of_node::WaitsOfNodes;
 use super::{HASHICORP, KUBERNETES, LIBRARIES, TIKV, etcd_metrics, tables, tikv_metrics};
@@ -117,7 +118,7 @@ fn dump_stem(name: &str) -> ArcStr {
 /// The logs and metrics of all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logs {
-    nodes: Vec<NodeLog>,
+    nodes: Nodes,
     dumps: Vec<Dump>,
     /// The distribution of each node's quorum waits.
     pub(in crate::explain) waits: WaitsOfNodes,
@@ -199,13 +200,9 @@ impl Logs {
             tag: detail.and_then(|detail| detail.tag.clone()),
             count: detail.and_then(|detail| detail.count).unwrap_or(1),
         };
-        let known = self.nodes.iter().position(|node| node.name.name == name.name);
-        let index = known.unwrap_or_else(|| {
-            let version = text(resource, "service.version");
-            self.nodes.push(NodeLog::new(name, store.clone(), member(), version));
-            self.nodes.len() - 1
+        let node = self.nodes.entry(name.name.clone(), || {
+            NodeLog::new(name, store.clone(), member(), text(resource, "service.version"))
         });
-        let node = &mut self.nodes[index];
         // Where the API server and its data store share a file, the store decides the rules.
         if *node.store == *KUBERNETES {
             node.store = store;
@@ -225,7 +222,7 @@ impl Logs {
 
     /// Returns whether the log of any etcd member covers a part of this time.
     pub(super) fn covers_etcd(&self, from_ns: u64, to_ns: u64) -> bool {
-        let members = self.nodes.iter().filter(|node| node.is_etcd());
+        let members = self.all().filter(|node| node.is_etcd());
         let mut logs = members.flat_map(|node| node.all(Happening::Log));
         logs.any(|log| log.start_ns <= to_ns && log.end_ns >= from_ns)
     }
@@ -237,7 +234,7 @@ impl Logs {
     /// Returns the dumps that can be findings by themselves. etcd logs every slow request, so its
     /// log overrules its metrics; TiKV logs no request that only waited.
     pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
-        let has_etcd_log = self.nodes.iter().any(NodeLog::is_etcd);
+        let has_etcd_log = self.all().any(NodeLog::is_etcd);
         self.dumps.iter().filter(move |dump| *dump.store == *TIKV || !has_etcd_log)
     }
 
@@ -256,13 +253,13 @@ impl Logs {
         }
         let own = directory(&node.name.name);
         let is_alone =
-            || self.nodes.iter().filter(|other| directory(&other.name.name) == own).count() == 1;
+            || self.all().filter(|other| directory(&other.name.name) == own).count() == 1;
         let is_beside = |dump: &&Dump| {
             own.is_some()
                 && directory(&dump.stem) == own
                 && dump.member.is_empty()
                 && dump.store == node.store
-                && self.nodes.len() > 1
+                && self.nodes.all().len() > 1
                 && is_alone()
         };
         let dumps = || self.dumps.iter();
@@ -292,30 +289,43 @@ impl Logs {
 
     /// Returns whether neither a log nor metrics were read.
     pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty() && self.dumps.is_empty()
+        self.nodes.all().is_empty() && self.dumps.is_empty()
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &NodeLog> + Clone {
-        self.nodes.iter()
+        self.nodes.all().iter()
+    }
+
+    /// Returns the nodes that have an event of this kind. A rule that runs for each request uses
+    /// this instead of [`Logs::all`], whose length may be the number of files.
+    pub(super) fn with(
+        &self,
+        kind: impl Into<EventKind>,
+    ) -> impl Iterator<Item = &NodeLog> + Clone {
+        self.nodes.with(kind.into())
     }
 
     /// Returns the nodes whose logs were read.
     pub fn nodes(&self) -> impl Iterator<Item = &NodeName> {
-        self.nodes.iter().map(|node| &node.name)
+        self.all().map(|node| &node.name)
     }
 
     /// Gives each dump the name of its member.
     fn name_dumps(&mut self) {
-        for at in 0..self.dumps.len() {
-            let dump = &self.dumps[at];
-            let is_own =
-                |node: &&NodeLog| self.dump_of(node).is_some_and(|own| std::ptr::eq(own, dump));
-            let node = self.nodes.iter().find(is_own).map(|node| node.name.name.clone());
+        let mut owners = vec![None; self.dumps.len()];
+        for node in self.all() {
+            let own = self.dump_of(node);
+            let at = own.and_then(|own| self.dumps.iter().position(|dump| std::ptr::eq(own, dump)));
+            if let Some(at) = at {
+                owners[at].get_or_insert_with(|| node.name.name.clone());
+            }
+        }
+        for (dump, node) in self.dumps.iter_mut().zip(owners) {
             // Vault's dump has the id by which its peers call it.
             let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
                 .then(|| self.members.name(&dump.member));
             if let Some(name) = node.or(by_id) {
-                self.dumps[at].name.name = name;
+                dump.name.name = name;
             }
         }
     }
@@ -332,14 +342,16 @@ impl Logs {
 
     /// Sorts the events, names the members and estimates the clock offsets. Call it before any verdict.
     pub(crate) fn settle(&mut self) {
-        self.nodes.iter_mut().for_each(NodeLog::settle);
-        hashicorp::drop_startup_events(&mut self.nodes);
+        self.nodes.all_mut().iter_mut().for_each(NodeLog::settle);
+        hashicorp::drop_startup_events(self.nodes.all_mut());
         let has_aliases =
             |node: &&mut NodeLog| *node.store == *HASHICORP || LIBRARIES.contains(&&*node.store);
-        self.members.rename(&mut self.nodes.iter_mut().filter(has_aliases).collect::<Vec<_>>());
+        self.members
+            .rename(&mut self.nodes.all_mut().iter_mut().filter(has_aliases).collect::<Vec<_>>());
+        self.nodes.reindex();
         self.name_dumps();
         self.problems = Memo::default();
-        let Some((first, others)) = self.nodes.split_first_mut() else { return };
+        let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };
         for node in others {
             let ahead_ns = node.ahead_of(first).unwrap_or(0);
             node.ahead_ns =
@@ -348,22 +360,31 @@ impl Logs {
     }
 
     pub(super) fn node(&self, name: &NodeName) -> Option<&NodeLog> {
-        self.nodes.iter().find(|node| node.name.name == name.name)
+        self.nodes.named(&name.name)
     }
 
     /// Returns the log of the member with this id.
     pub(super) fn member(&self, id: &str) -> Option<&NodeLog> {
-        self.nodes.iter().find(|node| !node.member().is_empty() && node.member() == id)
+        self.nodes.member(id)
     }
 
     /// Returns the logs of all nodes but one.
     pub(super) fn others<'a>(&'a self, name: &'a NodeName) -> impl Iterator<Item = &'a NodeLog> {
-        self.nodes.iter().filter(move |node| node.name.name != name.name)
+        self.all().filter(move |node| node.name.name != name.name)
+    }
+
+    /// Returns the nodes, except one, that have an event of this kind.
+    pub(super) fn others_with<'a>(
+        &'a self,
+        kind: impl Into<EventKind>,
+        name: &'a NodeName,
+    ) -> impl Iterator<Item = &'a NodeLog> {
+        self.nodes.with(kind.into()).filter(move |node| node.name.name != name.name)
     }
 
     /// Returns the member id of the leader at a time on the clock of `clock`, by all logs.
     pub(super) fn leader_at(&self, clock: &NodeLog, at_ns: u64) -> Option<&ArcStr> {
-        let elections = self.nodes.iter().filter_map(|node| {
+        let elections = self.with(Happening::NewLeader).filter_map(|node| {
             let at_ns = clock.on_clock_of(at_ns, node);
             let event = node.events(Happening::NewLeader).highest_term_by(at_ns)?;
             Some((node.on_clock_of(event.end_ns, clock), event))
@@ -383,12 +404,12 @@ impl Logs {
         let unjoined = (self.unjoined > 0).then(|| {
             format!("{} requests may be missing or counted twice; select a shorter period with --since and --until", self.unjoined)
         });
-        self.nodes.iter().filter_map(NodeLog::overflow_warning).chain(unjoined).collect()
+        self.all().filter_map(NodeLog::overflow_warning).chain(unjoined).collect()
     }
 
     /// Describes each clock offset that was corrected.
     pub fn clock_lines(&self) -> Vec<String> {
-        let Some(first) = self.nodes.first() else { return Vec::new() };
+        let Some(first) = self.all().next() else { return Vec::new() };
         let line = |node: &NodeLog| {
             let offset = write_duration(node.ahead_ns.unsigned_abs());
             let side = if node.ahead_ns < 0 { "behind" } else { "ahead of" };
@@ -397,7 +418,7 @@ impl Logs {
                 "clock skew corrected: {node} is {offset} {side} {first}, by the times of elections"
             )
         };
-        self.nodes.iter().filter(|node| node.ahead_ns != 0).map(line).collect()
+        self.all().filter(|node| node.ahead_ns != 0).map(line).collect()
     }
 }
 

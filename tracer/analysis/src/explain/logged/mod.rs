@@ -30,6 +30,7 @@ mod members;
 mod memo;
 mod metrics;
 mod node_log;
+mod nodes;
 mod occurrences;
 mod report;
 mod steps;

@@ -93,6 +93,11 @@ impl NodeLog {
         }
     }
 
+    /// Iterates over the kinds of which it has an event.
+    pub(super) fn kinds(&self) -> impl Iterator<Item = EventKind> {
+        self.events.iter().filter(|(_, events)| !events.all().is_empty()).map(|(kind, _)| *kind)
+    }
+
     /// Iterates over the peers that its events refer to.
     pub(super) fn peers(&self) -> impl Iterator<Item = &ArcStr> {
         self.events.values().flat_map(Events::all).filter_map(|event| event.peer.as_ref())

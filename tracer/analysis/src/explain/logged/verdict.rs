@@ -109,7 +109,7 @@ pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) ->
 
 /// Returns the only node that logged late heartbeats, which must have been the leader.
 fn only_heartbeat_sender(logs: &Logs) -> Option<&NodeLog> {
-    let mut senders = logs.all().filter(|node| !node.all(Happening::LateHeartbeat).is_empty());
+    let mut senders = logs.with(Happening::LateHeartbeat);
     senders.next().filter(|_| senders.next().is_none())
 }
 
@@ -178,14 +178,14 @@ impl Case<'_> {
     /// any member.
     fn needed(&self) -> impl Iterator<Item = &NodeLog> {
         let leader = self.leader.filter(|leader| leader.name != self.node.name);
-        let is_unknown = self.node.name.name.is_empty();
-        let any = self.logs.all().filter(move |node| is_unknown && !self.is_leader(node));
+        let any = self.node.name.name.is_empty().then(|| self.logs.all());
+        let any = any.into_iter().flatten().filter(move |node| !self.is_leader(node));
         leader.into_iter().chain([self.node]).chain(any)
     }
 
-    /// Returns all nodes, the serving one first.
-    fn all(&self) -> impl Iterator<Item = &NodeLog> {
-        [self.node].into_iter().chain(self.logs.others(&self.node.name))
+    /// Returns the serving node, and then the others that have an event of this kind.
+    fn candidates(&self, kind: Happening) -> impl Iterator<Item = &NodeLog> {
+        [self.node].into_iter().chain(self.logs.others_with(kind, &self.node.name))
     }
 
     fn is_leader(&self, node: &NodeLog) -> bool {
@@ -242,7 +242,7 @@ impl Case<'_> {
         if self.has_sparse_log() {
             return self.unexplained_in_sparse_log();
         }
-        let late = self.all().find_map(|node| {
+        let late = self.candidates(Happening::LateHeartbeat).find_map(|node| {
             self.cite_longest(node, Happening::LateHeartbeat, self.near(), "late heartbeat nearby")
         });
         let note = match (self.leader, self.leader_id) {

@@ -34,7 +34,7 @@ impl Case<'_> {
         accept: impl Fn(&NodeLog, &Event) -> bool,
     ) -> Option<(&NodeLog, &Event)> {
         let clock = self.logs.node(&self.logged.node)?;
-        self.logs.all().find_map(|node| {
+        self.logs.with(kind).find_map(|node| {
             Some((node, node.during(kind, clock, window).find(|event| accept(node, event))?))
         })
     }

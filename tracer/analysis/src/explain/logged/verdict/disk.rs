@@ -40,8 +40,9 @@ impl Case<'_> {
     /// A needed member logged slow fsyncs during the request. Any may be, if the leader is unknown.
     pub(super) fn slow_fsync(&self) -> Option<Diagnosis> {
         self.needed().find_map(|node| self.slow_fsync_on(node)).or_else(|| {
-            let mut others =
-                self.all().filter(|_| self.leader.is_none() && self.leader_id.is_none());
+            let mut others = self
+                .candidates(Happening::SlowSync)
+                .filter(|_| self.leader.is_none() && self.leader_id.is_none());
             Some(others.find_map(|node| self.slow_fsync_on(node))?.at_most(Confidence::Likely))
         })
     }
@@ -120,7 +121,11 @@ impl Case<'_> {
         let same_time = self.window.wider(SHARED_DISK_NS, SHARED_DISK_NS);
         let slow_apply =
             |node| self.cite_longest(node, Happening::SlowApply, same_time, "slow apply");
-        let elsewhere: Vec<_> = self.logs.others(&leader.name).filter_map(slow_apply).collect();
+        let elsewhere: Vec<_> = self
+            .logs
+            .others_with(Happening::SlowApply, &leader.name)
+            .filter_map(slow_apply)
+            .collect();
         // A pause also stretches an apply, but only one that lies within a gap.
         let is_in_gap = |apply: &Event| {
             let mut gaps = gaps.iter().map(|gap| gap.wider(MOMENT_NS, MOMENT_NS));

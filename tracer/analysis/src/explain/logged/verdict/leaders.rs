@@ -25,7 +25,7 @@ impl Case<'_> {
             return None;
         }
         let window = self.window.wider(NEW_MEMBER_NS, 0);
-        self.all().find_map(|node| {
+        self.candidates(Happening::MemberAdded).find_map(|node| {
             let mut added = node.during(Happening::MemberAdded, self.node, window);
             let added = added.find(|event| self.is_new_voter(node, event))?;
             let peer = added.peer.as_deref()?;
@@ -91,7 +91,9 @@ impl Case<'_> {
     /// There was an election, or no leader.
     pub(super) fn leader_change(&self) -> Option<Diagnosis> {
         let window = self.window.wider(MOMENT_NS, MOMENT_NS);
-        let find = |kind| self.all().find_map(|node| Some((node, self.first(node, kind, window)?)));
+        let find = |kind| {
+            self.candidates(kind).find_map(|node| Some((node, self.first(node, kind, window)?)))
+        };
         let (lost, elected) = (find(Happening::LostLeader), find(Happening::NewLeader));
         let error = self.request.facts.error.as_deref().unwrap_or_default();
         if lost.is_none()
@@ -120,7 +122,7 @@ impl Case<'_> {
         let next = |node: &NodeLog| {
             Some(node.events(Happening::NewLeader).first_ending_from(since_ns)?.end_ns - since_ns)
         };
-        let leaderless_ns = self.all().filter_map(next).min();
+        let leaderless_ns = self.candidates(Happening::NewLeader).filter_map(next).min();
         let lost_peers = self.lost_all_peers();
         if !is_elected && leaderless_ns.is_none_or(|ns| ns > LEADERLESS_NS) {
             let how_long = leaderless_ns.map_or("until the end of the logs".to_owned(), |ns| {
@@ -197,7 +199,7 @@ impl Case<'_> {
     /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
     fn returned_member(&self) -> Option<Diagnosis> {
         let window = self.window.wider(NEAR_NS, MOMENT_NS);
-        let (node, event) = self.all().find_map(|node| {
+        let (node, event) = self.candidates(Happening::LostLeader).find_map(|node| {
             let lost = self.first(node, Happening::LostLeader, window)?;
             lost.peer.as_deref().filter(|leader| *leader == node.member() && !leader.is_empty())?;
             let mut higher = node.during(Happening::HigherTerm, self.node, window);
@@ -208,8 +210,9 @@ impl Case<'_> {
         })?;
         // A candidate that won had the votes of others, who had lost the leader too.
         let after = Window::new(event.end_ns, NEAR_NS).wider(MOMENT_NS, 0);
-        let mut elections =
-            self.all().flat_map(|node| node.events(Happening::NewLeader).overlapping(after));
+        let mut elections = self
+            .candidates(Happening::NewLeader)
+            .flat_map(|node| node.events(Happening::NewLeader).overlapping(after));
         if event.peer.is_none() || elections.any(|election| election.peer == event.peer) {
             return None;
         }
@@ -260,10 +263,11 @@ impl Case<'_> {
             return Some(self.disk_or_stall(leader, late));
         }
         // A member that is running and connected learns of a new term at once.
-        let elected = self.logs.others(&leader.name).filter_map(|node| {
-            let event = self.first(node, Happening::NewLeader, window)?;
-            Some((node.on_clock_of(event.end_ns, leader), event.term.as_ref()))
-        });
+        let elected =
+            self.logs.others_with(Happening::NewLeader, &leader.name).filter_map(|node| {
+                let event = self.first(node, Happening::NewLeader, window)?;
+                Some((node.on_clock_of(event.end_ns, leader), event.term.as_ref()))
+            });
         let (elected_ns, term) = elected.min_by_key(|(at_ns, _)| *at_ns)?;
         let noticed = leader.events(Happening::NewLeader).with_term(term).next()?;
         let late_ns = noticed.end_ns.checked_sub(elected_ns).filter(|ns| *ns >= LATE_TIMER_NS)?;

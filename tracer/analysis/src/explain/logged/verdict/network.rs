@@ -24,7 +24,7 @@ impl Case<'_> {
             let peer = event.peer.as_deref().and_then(|id| self.logs.member(id));
             peer.is_some_and(|peer| peer.name == self.node.name)
         };
-        self.logs.others(&self.node.name).find_map(|peer| {
+        self.logs.others_with(kind, &self.node.name).find_map(|peer| {
             let event = peer.during(kind, self.node, window).find(is_about_node)?;
             Some(self.cite(peer, event, &format!("{text} {}", self.name(self.node))))
         })
@@ -82,7 +82,7 @@ impl Case<'_> {
         }
         let peer = self.peer_name(event);
         let is_late = self
-            .all()
+            .candidates(Happening::LateHeartbeat)
             .any(|node| self.longest(node, Happening::LateHeartbeat, self.near()).is_some());
         let confidence = if is_late { Confidence::Possible } else { Confidence::Likely };
         let summary = format!("the connection between {} and {peer} was lost", self.name(node));

@@ -79,7 +79,7 @@ impl Case<'_> {
     }
 
     fn has_logged_retry(&self) -> bool {
-        self.all().any(|node| !node.all(Happening::ReadIndexRetried).is_empty())
+        self.logs.with(Happening::ReadIndexRetried).next().is_some()
     }
 
     /// The request ended just as an overdue timer fired, as when a stalled process resumes.
