@@ -102,7 +102,7 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
         .collect();
     let most = request.spans.iter().enumerate().max_by_key(|(_, node)| node.own_ns);
     if let Some((at, node)) = most.filter(|entry| {
-        entry.1.own_ns as f64 >= request.duration_ns as f64 * 3.0 * TUNING.label_share
+        entry.1.own_ns as f64 >= request.duration_ns as f64 * TUNING.self_time_share
     }) && !found.iter().any(|reason| reason.span == node.span && reason.ns > node.own_ns / 2)
     {
         let is_before_query =

@@ -2,7 +2,9 @@
 //!
 //! Values marked "generator" were set by judgement, not by a parameter sweep, and checked on seeds
 //! 0 to 399 of `tracer/tests/analysis/incidents`.
-//! Bounds on memory and work are not thresholds; they stand beside the code that they bound.
+//! The first groups and `agreement` are shared by several detectors on purpose; the other fields have
+//! one purpose each. Bounds on memory and work are not thresholds;
+//! they stand beside the code that they bound.
 
 const MS: f64 = 1e6;
 
@@ -70,14 +72,80 @@ pub(crate) struct Tuning {
 
     /// Least share of a request's time for a wait to be labelled.
     pub(crate) label_share: f64,
-    /// Least share of their requests' time for a pattern to be a finding without a comparison.
-    pub(crate) dominant_share: f64,
+    /// Least share of a request's time that a finding must add to count it as affected.
+    pub(crate) noticeable_share: f64,
+    /// Least share of one request's time for the self time of a span to be its reason.
+    pub(crate) self_time_share: f64,
+    /// Least share of an operation's requests for a pattern to be its usual behaviour.
+    pub(crate) prevalent_share: f64,
+    /// Least ratio of a wait to the rest of its requests' time, for a finding without a comparison.
+    /// At 0.5 the wait is a third of the whole.
+    pub(crate) dominant_ratio: f64,
     /// Least share of their requests' time for an N+1 or a concurrency limit, which are measured
     /// and not inferred; the same as for one request in `explain`.
     pub(crate) measured_share: f64,
-    /// Shortest wait that is reported as a stall, lock wait or dominant wait, in nanoseconds: one
-    /// scheduler time slice or a young-generation GC is shorter.
-    pub(crate) min_wait_ns: u64,
+    /// Shortest median of a dominant wait, in nanoseconds: two scheduler time slices.
+    pub(crate) min_dominant_wait_ns: u64,
+    /// Shortest wait of a Raft request that stands out from the latency tail, in nanoseconds.
+    pub(crate) min_store_wait_ns: u64,
+    /// Quantile up to which the calls of a contended component count as not having waited.
+    pub(crate) uncontended_quantile: f64,
+    /// Least ratio of the median of its other calls to that of the uncontended ones.
+    pub(crate) contention_ratio: f64,
+    /// Least share of all time that a component could explain, for it to be searched for a split.
+    pub(crate) min_potential_share: f64,
+    /// Least share of outliers among the calls with an attribute, for it to explain them.
+    pub(crate) outlier_share: f64,
+    /// Least median slowdown of all components, as a ratio, for everything to be slower alike.
+    pub(crate) uniform_ratio: f64,
+
+    /// Least share of a candidate's time that stronger ones claim, for it to be merged into one.
+    pub(crate) duplicate_share: f64,
+    /// Least impact of a merged candidate relative to the stronger one, to remain a facet of it.
+    pub(crate) facet_ratio: f64,
+    /// A change point within this many first requests is the filling of a queue, not a regression.
+    pub(crate) max_ramp_up_requests: usize,
+    /// Least share of its requests that a finding further down explains, for an outcome to repeat it.
+    pub(crate) echo_share: f64,
+    /// Least share of a finding's time that one label must have to describe it.
+    pub(crate) common_label_share: f64,
+    /// Most callers outside a split, relative to its reference, for it to select just the callers.
+    pub(crate) max_unaffected_ratio: f64,
+    /// Largest share of the earlier calls that a version may have and still be a deployment.
+    pub(crate) max_early_version_share: f64,
+
+    /// Largest fraction of the baseline's calls with an outcome, for that outcome to be new.
+    pub(crate) max_baseline_rate: f64,
+    /// Least rise of the median seriality of child calls: 0 is parallel, and 1 sequential.
+    pub(crate) min_seriality_rise: f64,
+    /// Most time that those calls may have gained, relative to the time lost to their order.
+    pub(crate) max_added_time_ratio: f64,
+    /// Least number of parallel runs of the same calls, relative to the sequential ones.
+    pub(crate) parallel_share: f64,
+    /// Most growth of all calls, relative to that of one callee's, for traffic to be rerouted.
+    pub(crate) max_rerouted_growth: f64,
+
+    /// Shortest stall, in nanoseconds: one scheduler time slice or a young-generation GC is shorter.
+    pub(crate) min_stall_ns: u64,
+    /// Most time lost in transit, relative to that inside a service, for requests to have entered a stall.
+    pub(crate) max_transit_ratio: f64,
+    /// Shortest wait for a lock, and shortest transaction that holds one, in nanoseconds.
+    pub(crate) min_lock_wait_ns: u64,
+    /// Least share of a statement's wait time that must end with a holder's commit.
+    pub(crate) blocked_share: f64,
+    /// Least share of the calls that were due when a slot became free and started then.
+    pub(crate) handoff_share: f64,
+    /// A handoff follows within this fraction of the mean time between free slots.
+    pub(crate) handoff_fraction: f64,
+    /// Largest share of queueing behind unusually long calls, which are a pause and not a limit.
+    pub(crate) max_paused_share: f64,
+    /// Least share of queueing behind the request's own calls, for the limit to be self-inflicted.
+    pub(crate) self_inflicted_share: f64,
+    /// A wait may seem this many nanoseconds shorter than its timeout, since its baseline varies.
+    pub(crate) timer_early_ns: u64,
+    /// A timer may fire this many nanoseconds late, beyond 1% of its timeout.
+    pub(crate) timer_late_ns: u64,
+
     /// Fewest sequential calls of an N+1.
     pub(crate) min_repeats: usize,
     /// Fewest parallel calls among which one is a straggler, and fewest waits behind a stall or lock.
@@ -133,9 +201,44 @@ pub(crate) const TUNING: Tuning = Tuning {
     min_global_services: 2,
 
     label_share: 0.1,
-    dominant_share: 0.5,
+    noticeable_share: 0.1,
+    self_time_share: 0.3,
+    prevalent_share: 0.5,
+    dominant_ratio: 0.5,
     measured_share: 0.2,
-    min_wait_ns: 10_000_000,
+    min_dominant_wait_ns: 20_000_000,
+    min_store_wait_ns: 10_000_000,
+    uncontended_quantile: 0.1,
+    contention_ratio: 10.0,
+    min_potential_share: 0.01,
+    outlier_share: 0.5,
+    uniform_ratio: 1.2,
+
+    duplicate_share: 0.5,
+    facet_ratio: 0.5,
+    max_ramp_up_requests: 24,
+    echo_share: 0.5,
+    common_label_share: 0.5,
+    max_unaffected_ratio: 0.1,
+    max_early_version_share: 0.1,
+
+    max_baseline_rate: 0.1,
+    min_seriality_rise: 0.1,
+    max_added_time_ratio: 0.5,
+    parallel_share: 0.1,
+    max_rerouted_growth: 0.5,
+
+    min_stall_ns: 10_000_000,
+    max_transit_ratio: 0.1,
+    min_lock_wait_ns: 10_000_000,
+    blocked_share: 0.5,
+    handoff_share: 0.5,
+    handoff_fraction: 0.1,
+    max_paused_share: 0.5,
+    self_inflicted_share: 0.5,
+    timer_early_ns: 10_000_000,
+    timer_late_ns: 20_000_000,
+
     min_repeats: 5,
     min_peers: 4,
     min_queued: 12,

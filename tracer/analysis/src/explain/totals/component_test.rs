@@ -96,7 +96,7 @@ impl StoreSpans {
     pub(crate) fn noise_ns(&self, cause: Cause) -> u64 {
         let is_separate =
             matches!(cause, Cause::QuorumNetwork | Cause::ApplyLagLeader | Cause::ApplyLagReplica);
-        if self.has_stalls && is_separate { MIN_RECORDED_STALL_NS } else { TUNING.min_wait_ns }
+        if self.has_stalls && is_separate { MIN_RECORDED_STALL_NS } else { TUNING.min_stall_ns }
     }
 
     /// Describes each store whose fsyncs have a second mode, or are slow compared with those of the
@@ -115,8 +115,8 @@ impl StoreSpans {
             let normal_ns = references.into_iter().flatten().min()?;
             let threshold_ns = threshold_ns(normal_ns);
             let beyond = |ns: u64| all.count_above(ns - 1);
-            has_second_mode((threshold_ns, TUNING.min_wait_ns), beyond(threshold_ns), beyond).then(|| {
-                let limit_ns = threshold_ns.max(TUNING.min_wait_ns);
+            has_second_mode((threshold_ns, TUNING.min_store_wait_ns), beyond(threshold_ns), beyond).then(|| {
+                let limit_ns = threshold_ns.max(TUNING.min_store_wait_ns);
                 let [limit, max, normal] = [limit_ns, all.most_ns(), normal_ns].map(write_duration);
                 let (slow, count) = (beyond(limit_ns), all.count());
                 format!(

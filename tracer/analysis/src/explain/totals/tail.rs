@@ -80,7 +80,7 @@ impl TailTest {
             || latency_ns >= MIN_EXTREME_NS && latency >= median * TUNING.extreme_slowdown;
         self.reads += 1;
         for (count, width) in self.beyond.iter_mut().zip(WIDTHS) {
-            let limit_ns = threshold_ns.saturating_mul(width).max(TUNING.min_wait_ns);
+            let limit_ns = threshold_ns.saturating_mul(width).max(TUNING.min_store_wait_ns);
             *count += u64::from(latency_ns >= limit_ns);
         }
     }

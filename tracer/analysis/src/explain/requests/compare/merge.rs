@@ -55,11 +55,11 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             owner.into_iter().for_each(|owner| taken_ns[*owner] += claim.ns);
         }
         let is_taken = taken_ns.iter().sum::<f64>()
-            >= claims().map(|claim| claim.ns).sum::<f64>() * TUNING.dominant_share;
+            >= claims().map(|claim| claim.ns).sum::<f64>() * TUNING.duplicate_share;
         let owner = (0..merged.len()).max_by(|a, b| taken_ns[*a].total_cmp(&taken_ns[*b]));
         let owner = owner.filter(|_| is_taken && candidate.basis != Basis::Global);
         let is_facet = |owner: usize| {
-            cx.impact_ns(&candidate) >= cx.impact_ns(&merged[owner]) * TUNING.dominant_share
+            cx.impact_ns(&candidate) >= cx.impact_ns(&merged[owner]) * TUNING.facet_ratio
         };
         match owner {
             Some(owner) if is_facet(owner) => merged[owner].absorb(cx, candidate),
@@ -163,7 +163,9 @@ impl Candidate {
         let start_ns = cx.data.current().get(TUNING.min_requests).map(|row| row.start_ns);
         let is_ramp_up = |window: Window| {
             let before = cx.data.current().partition_point(|row| row.start_ns < window.since_ns);
-            window.until_ns.is_none() && first_ns <= start_ns && before < 2 * TUNING.min_queued
+            window.until_ns.is_none()
+                && first_ns <= start_ns
+                && before < TUNING.max_ramp_up_requests
         };
         if self.is_limit() && other.window.is_some_and(is_ramp_up) {
             return;

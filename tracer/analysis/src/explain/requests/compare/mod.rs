@@ -62,7 +62,7 @@ pub(super) fn candidates(
             call.path_ns >= cx.total_ns / cx.requests * TUNING.outlier_slowdown
                 && call.score >= TUNING.extreme_slowdown.ln()
         };
-        let can_matter = series.potential_ns >= cx.total_ns * TUNING.min_share / 2.0
+        let can_matter = series.potential_ns >= cx.total_ns * TUNING.min_potential_share
             || series.current().iter().any(is_extreme);
         if can_matter { series.potential_ns } else { 0.0 }
     };

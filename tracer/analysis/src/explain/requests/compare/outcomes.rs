@@ -112,7 +112,7 @@ pub(super) fn missing_calls(cx: &Context<'_>, periods: Periods) -> Vec<Candidate
         let echoes = rows
             .clone()
             .filter(|claims| claims.iter().any(|claim| is_inner(claim.row, claim.call)));
-        (echoes.count() as f64) < rows.count() as f64 * TUNING.dominant_share
+        (echoes.count() as f64) < rows.count() as f64 * TUNING.echo_share
     });
     found
 }
@@ -139,7 +139,7 @@ fn truncated(
     });
     let rates = [1, 0].map(|side| own.spans[side] / total[side].max(1.0));
     if usual.spans[1] < total[1] * TUNING.min_share
-        || before.fraction() > TUNING.label_share
+        || before.fraction() > TUNING.max_baseline_rate
         || rates[1] - rates[0] < TUNING.min_share
         || !now.exceeds(before, alpha)
     {

@@ -58,7 +58,7 @@ fn candidate(cx: &Context<'_>, periods: Periods, series: &Series) -> Option<Cand
     };
     let [now, before] = all(|it| it.seriality);
     let (auc, usual) = (now.superiority(&before), before.median());
-    if auc < TUNING.confirmed_auc || now.median() - usual < TUNING.label_share {
+    if auc < TUNING.confirmed_auc || now.median() - usual < TUNING.min_seriality_rise {
         return None;
     }
     let lost_ns = |it: &Children| ((it.seriality - usual) * it.range_ns).max(0.0);
@@ -68,7 +68,7 @@ fn candidate(cx: &Context<'_>, periods: Periods, series: &Series) -> Option<Cand
         .map(|groups| groups.map(|group| group.median()));
     let variance = (1.0 / now.len() as f64 + 1.0 / before.len() as f64) / 12.0;
     // Calls that got slower, or additional ones, shift the scale too.
-    if totals_ns[0] - totals_ns[1] > median_ns * TUNING.dominant_share
+    if totals_ns[0] - totals_ns[1] > median_ns * TUNING.max_added_time_ratio
         || counts[0] > counts[1] * (1.0 + TUNING.diffuse_slowdown)
         || ln_normal_tail((auc - 0.5) / variance.sqrt()) > TUNING.strict_alpha.ln()
     {

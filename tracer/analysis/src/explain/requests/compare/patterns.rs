@@ -74,10 +74,10 @@ fn candidate(
         labels.chunk_by(|a, b| a.0 == b.0).map(|of_row| data.row(of_row[0].0).weight).sum();
     let median_ns =
         labels.iter().map(|(_, label)| (label.ns as f64, 1.0)).collect::<Distribution>().median();
-    let is_prevalent = requests >= callers * TUNING.dominant_share;
+    let is_prevalent = requests >= callers * TUNING.prevalent_share;
     let is_dominant = is_prevalent
-        && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_share
-        && median_ns >= 2.0 * TUNING.min_wait_ns as f64;
+        && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_ratio
+        && median_ns >= TUNING.min_dominant_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
         || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
         || pattern == Pattern::Standstill && is_shared_wait(cx, &labels)
@@ -93,7 +93,7 @@ fn candidate(
         .map(|of_row| data.row(of_row[0].0))
         .map(|row| row.weight * row.duration_ns as f64)
         .sum();
-    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_share
+    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_ratio
         || matches!(pattern, Pattern::RepeatedCalls | Pattern::ConcurrencyLimit)
             && excess_ns >= normal_ns * TUNING.measured_share
             && cx.is_large(&candidate);
@@ -113,7 +113,7 @@ fn candidate(
     let [now, before] = rates(cx, pattern, &labels, all);
     candidate.is_chronic = (pattern == Pattern::RepeatedCalls
         || limit.is_some_and(|limit| limit.is_self_inflicted))
-        && now.fraction() > TUNING.dominant_share;
+        && now.fraction() > TUNING.prevalent_share;
     candidate.is_in_baseline = Some(is_similar(now, before));
     let is_absent = before.all == 0.0 || now.exceeds(before, TUNING.alpha);
     candidate.is_new = !data.has_baseline()
@@ -227,7 +227,7 @@ fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool
             .is_some_and(|call| concurrency(row, call) >= least && operations(row, call) == wanted)
     });
     parallel.count() as f64
-        >= (labels.len() as f64 * TUNING.label_share).max(TUNING.min_requests as f64)
+        >= (labels.len() as f64 * TUNING.parallel_share).max(TUNING.min_requests as f64)
 }
 
 /// Whether a process was only idle because all its requests waited in one span. A pause stops requests
@@ -287,5 +287,5 @@ fn admitted_requests(
     let period_ns = starts_ns().max().unwrap_or(0) - starts_ns().min().unwrap_or(0);
     let caught = called_ns / stall.total_ns.max(1) as f64;
     let expected = (normal_ns / period_ns.max(1) as f64).max(1.0);
-    transit_ns < inside_ns * TUNING.label_share && caught >= expected * TUNING.novelty_ratio
+    transit_ns < inside_ns * TUNING.max_transit_ratio && caught >= expected * TUNING.novelty_ratio
 }

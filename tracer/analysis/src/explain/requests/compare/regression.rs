@@ -250,6 +250,6 @@ fn is_global(effects: &[Effect], found: &[Candidate]) -> bool {
     let all: Distribution = measurable.map(|effect| (effect.ratio(), 1.0)).collect();
     let median = if all.len() >= TUNING.min_requests { all.median() } else { 0.0 };
     let ratios = found.iter().filter_map(|candidate| candidate.effects.first()).map(Effect::ratio);
-    median >= 1.0 + 2.0 * TUNING.min_slowdown
+    median >= TUNING.uniform_ratio
         && ratios.into_iter().all(|ratio| ratio < median * TUNING.split_ratio)
 }

@@ -162,7 +162,7 @@ fn cause(cx: &Context<'_>, operation: u32, parents: &[Placed]) -> Cause {
     });
     match () {
         () if own <= expected * TUNING.volume_ratio => Cause::Parent,
-        () if all - all_expected < (own - expected) * TUNING.dominant_share => Cause::Routing,
+        () if all - all_expected < (own - expected) * TUNING.max_rerouted_growth => Cause::Routing,
         () => Cause::MoreCalls,
     }
 }

@@ -141,7 +141,7 @@ fn best_attribute(
     splits.into_iter().find_map(|split| {
         let [target, reference] = cx.splitter.partition(split.condition, observations);
         let explains_mode = outliers(&target) >= outliers(observations) * TUNING.agreement
-            || outliers(&target) >= target.len() as f64 * TUNING.dominant_share;
+            || outliers(&target) >= target.len() as f64 * TUNING.outlier_share;
         let effect = compare(key, &target, &reference).filter(|_| explains_mode)?;
         let is_clean = effect.auc >= TUNING.confirmed_auc;
         let is_cause = effect.ratio()
@@ -252,20 +252,20 @@ fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
 /// as a queue for a lock, a pool or a CPU is. Such waits have no second mode.
 fn contention(cx: &Context<'_>, series: &Series) -> Option<Candidate> {
     let is_dominant =
-        series.potential_ns >= (cx.total_ns - series.potential_ns) * TUNING.dominant_share;
+        series.potential_ns >= (cx.total_ns - series.potential_ns) * TUNING.dominant_ratio;
     if series.key == ComponentKey::REQUEST || !is_dominant {
         return None;
     }
     let scores: Distribution =
         series.current().iter().map(|call| (call.score, call.weight)).collect();
-    let fast = scores.quantile(TUNING.label_share);
+    let fast = scores.quantile(TUNING.uncontended_quantile);
     let (reference, target): (Vec<_>, Vec<_>) =
         series.current().iter().partition(|call| call.score <= fast);
     let effect = compare(series.key, &target, &reference)?;
     let is_wait = effect.ratio() >= TUNING.extreme_slowdown
         && effect.latency[1].p50_ns as f64
-            >= effect.latency[0].p50_ns as f64 * TUNING.extreme_slowdown / 2.0
-        && effect.latency[1].p50_ns >= 2 * TUNING.min_wait_ns;
+            >= effect.latency[0].p50_ns as f64 * TUNING.contention_ratio
+        && effect.latency[1].p50_ns >= TUNING.min_dominant_wait_ns;
     let candidate = is_wait.then(|| Candidate::from_effects(Basis::DominantWait, vec![effect]))?;
     Some(Candidate {
         confidence: Confidence::Possible,

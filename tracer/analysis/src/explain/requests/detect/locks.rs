@@ -68,7 +68,7 @@ impl Locks {
                 continue;
             }
             let (from_ns, to_ns, trace_id) = (call.start_ns(), call.end_ns(), call.trace_id());
-            let is_long = |end_ns: u64| end_ns >= from_ns.saturating_add(TUNING.min_wait_ns);
+            let is_long = |end_ns: u64| end_ns >= from_ns.saturating_add(TUNING.min_lock_wait_ns);
             let parent = request.parent(at).filter(|_| is_write(call.name())).and_then(|parent| {
                 let parent = &request.spans[parent];
                 Some((parent.operation, spans.view(parent.span)?.end_ns()))
@@ -107,7 +107,7 @@ impl Locks {
 impl Detector for Locks {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         for (at, call) in row.calls.iter().enumerate() {
-            if call.duration_ns >= TUNING.min_wait_ns
+            if call.duration_ns >= TUNING.min_lock_wait_ns
                 && call.children.is_empty()
                 && let Some((trace_id, operation)) =
                     self.holders.get(&(row.trace_id, call.start_ns))
@@ -153,7 +153,7 @@ fn blocked<'a>(
     let length_ns = |wait: &Statement| (wait.to_ns - wait.from_ns) as f64;
     let blocked_ns: f64 = blocked.iter().map(|(wait, _)| length_ns(wait)).sum();
     let is_lock = blocked.len() >= TUNING.min_peers
-        && blocked_ns >= waits.iter().map(length_ns).sum::<f64>() * TUNING.dominant_share
+        && blocked_ns >= waits.iter().map(length_ns).sum::<f64>() * TUNING.blocked_share
         && ln_binomial_tail(blocked.len() as u64, waits.len() as u64, coincidence)
             < TUNING.alpha.ln();
     is_lock.then_some(blocked)
@@ -166,7 +166,7 @@ fn holder_of<'a>(
     ending: impl Iterator<Item = &'a Transaction>,
 ) -> Option<&'a Transaction> {
     let had_written = |transaction: &Transaction| {
-        transaction.write.to_ns.saturating_add(TUNING.min_wait_ns) <= wait.to_ns
+        transaction.write.to_ns.saturating_add(TUNING.min_lock_wait_ns) <= wait.to_ns
     };
     let candidates = ending.filter(|transaction| {
         had_written(transaction) || transaction.write.from_ns <= wait.from_ns

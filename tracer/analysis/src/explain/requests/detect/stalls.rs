@@ -86,7 +86,7 @@ impl Timeline {
             activity.events.extend([span.start_ns(), span.end_ns()]);
             self.events += 2;
         }
-        let is_long = |ns: u64| ns >= TUNING.min_wait_ns;
+        let is_long = |ns: u64| ns >= TUNING.min_stall_ns;
         for step in path
             .steps
             .iter()
@@ -123,7 +123,7 @@ impl Timeline {
         activity.events.push(call.end_ns());
         activity.calls_ns.push(call.duration_ns());
         self.events += 1;
-        if call.duration_ns() >= TUNING.min_wait_ns {
+        if call.duration_ns() >= TUNING.min_stall_ns {
             let (from_ns, to_ns, trace_id) = (call.start_ns(), call.end_ns(), call.trace_id());
             activity.waits.push(Wait { from_ns, to_ns, trace_id });
             self.waits += 1;
@@ -142,7 +142,7 @@ impl Timeline {
             // A backend that is always slow is silent for as long as a call takes.
             let usual_ns = median_ns(std::mem::take(&mut activity.calls_ns).into_iter());
             let silence_ns = (usual_ns as f64 * TUNING.slow_ratio) as u64;
-            activity.find_pauses(least_ns.max(silence_ns).max(TUNING.min_wait_ns));
+            activity.find_pauses(least_ns.max(silence_ns).max(TUNING.min_stall_ns));
             (activity.events, activity.waits) = (Vec::new(), Vec::new());
             activity.stall.pauses.truncate(space);
             space -= activity.stall.pauses.len();
@@ -230,7 +230,7 @@ impl Detector for Stalls<'_> {
             return;
         }
         for (at, call) in row.calls.iter().enumerate() {
-            if call.path_ns < TUNING.min_wait_ns {
+            if call.path_ns < TUNING.min_stall_ns {
                 continue;
             }
             let ends = std::iter::once(call).chain(row.call(call.callee));

@@ -12,17 +12,17 @@ const STEPS_NS: [(u64, u64); 2] = [(10_000 * MS, 5_000 * MS), (0, 500 * MS)];
 /// Returns the timeout that would end a wait of `ns` nanoseconds. A timer fires late by a scheduling
 /// delay plus 1% of slack, and the baseline that was subtracted from the wait varies a little.
 pub(crate) fn timeout_of(ns: u64) -> Option<u64> {
-    let latest_ns = ns.saturating_add(TUNING.min_wait_ns);
+    let latest_ns = ns.saturating_add(TUNING.timer_early_ns);
     let (_, step_ns) = STEPS_NS.iter().find(|(from_ns, _)| latest_ns >= *from_ns)?;
     let timeout_ns = latest_ns / step_ns * step_ns;
-    let slack_ns = 2 * TUNING.min_wait_ns + timeout_ns / 100;
+    let slack_ns = TUNING.timer_late_ns + timeout_ns / 100;
     (timeout_ns >= SHORTEST_NS && ns <= timeout_ns.saturating_add(slack_ns)).then_some(timeout_ns)
 }
 
 /// Returns the timeout that ends most of the long waits, in nanoseconds.
 pub(crate) fn common_timeout(waits_ns: impl Iterator<Item = u64>) -> Option<u64> {
     let mut counts: BTreeMap<Option<u64>, usize> = BTreeMap::new();
-    for ns in waits_ns.filter(|ns| *ns >= SHORTEST_NS - TUNING.min_wait_ns) {
+    for ns in waits_ns.filter(|ns| *ns >= SHORTEST_NS - TUNING.timer_early_ns) {
         *counts.entry(timeout_of(ns)).or_default() += 1;
     }
     let long: usize = counts.values().sum();

@@ -58,7 +58,7 @@ impl Details {
                 let callers = series.current().chunk_by(|a: &Observation, b| a.row == b.row);
                 let callers: f64 = callers.map(|calls| calls[0].weight).sum();
                 let [others, affected] = effect.latency.map(|group| group.count as f64);
-                callers - affected < others * TUNING.label_share
+                callers - affected < others * TUNING.max_unaffected_ratio
             });
         let self_time = common_self_time(cx, own()).filter(|_| key.part == Part::SelfTime);
         Details {
@@ -183,7 +183,7 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
         }
     }
     let least_ns =
-        candidate.claims.iter().map(|claim| claim.ns).sum::<f64>() * TUNING.dominant_share;
+        candidate.claims.iter().map(|claim| claim.ns).sum::<f64>() * TUNING.common_label_share;
     groups
         .into_values()
         .find(|(ns, _)| *ns >= least_ns)

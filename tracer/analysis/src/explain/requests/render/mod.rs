@@ -26,7 +26,7 @@ const PARTS_MAX: usize = 32;
 pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32, f64)> {
     let mut rows = candidate.per_request(cx.data);
     let is_noticeable =
-        |(row, ns): &(u32, f64)| *ns >= cx.data.row(*row).net_ns() as f64 * TUNING.label_share;
+        |(row, ns): &(u32, f64)| *ns >= cx.data.row(*row).net_ns() as f64 * TUNING.noticeable_share;
     if !candidate.is_outcome() && rows.iter().any(is_noticeable) {
         rows.retain(is_noticeable);
     }

@@ -368,7 +368,7 @@ impl Text<'_> {
         let known = before.iter().filter(|version| *version == new).count();
         let old = before
             .get(before.len() / 2)
-            .filter(|_| (known as f64) < before.len() as f64 * TUNING.label_share)?;
+            .filter(|_| (known as f64) < before.len() as f64 * TUNING.max_early_version_share)?;
         Some([old.clone(), new.clone()])
     }
 

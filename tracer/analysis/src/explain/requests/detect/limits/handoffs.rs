@@ -105,7 +105,7 @@ impl Flights<'_> {
         let work_ns = median_ns(self.started.iter().map(Usage::duration_ns));
         // While all slots are taken, one becomes free after this time on average.
         let turn_ns = (work_ns / slots as u64).max(1);
-        let tolerance_ns = ((turn_ns as f64 * TUNING.label_share) as u64)
+        let tolerance_ns = ((turn_ns as f64 * TUNING.handoff_fraction) as u64)
             .clamp(TUNING.noise_floor_ns as u64, TUNING.simultaneous_ns);
         let delay_ns = |call: &Usage| call.start_ns - ready_ns(call, is_fan_out);
         let predecessor = |call: &Usage| {
@@ -140,7 +140,7 @@ impl Flights<'_> {
         let handoffs = waits.len() as f64 / due.max(1) as f64;
         let coincidence = 1.0 - (-2.0 * tolerance_ns as f64 / turn_ns as f64).exp();
         let is_limit = waits.len() >= TUNING.min_queued
-            && handoffs >= TUNING.dominant_share
+            && handoffs >= TUNING.handoff_share
             && ln_binomial_tail(waits.len() as u64, due, coincidence) < TUNING.strict_alpha.ln();
         let handoffs = Some((handoffs, tolerance_ns));
         let limit = Limit { slots, work_ns, handoffs, is_fan_out, ..Limit::default() };

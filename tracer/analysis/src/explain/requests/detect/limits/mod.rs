@@ -133,7 +133,7 @@ impl Queue {
                 paused_ns += ns;
             }
         }
-        paused_ns > all_ns * TUNING.dominant_share
+        paused_ns > all_ns * TUNING.max_paused_share
     }
 }
 
@@ -288,7 +288,7 @@ impl Limits {
         }
         let [waited_ns, own_ns] =
             [0, 1].map(|at| times_ns.values().map(|times| times[at] as f64).sum::<f64>());
-        limit.is_self_inflicted = own_ns >= waited_ns * TUNING.dominant_share;
+        limit.is_self_inflicted = own_ns >= waited_ns * TUNING.self_inflicted_share;
         let limit = Arc::new(limit);
         for (call, ns, before) in waits.iter().filter(|wait| caller(&wait.0).is_sampled) {
             self.fan_outs.extend(limit.is_fan_out.then_some(call.operation));
