@@ -159,7 +159,7 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in tracer/host-tests tracer/openraft; do \
+	for package in core/loom tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/fuzz viz/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens

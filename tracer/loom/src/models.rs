@@ -11,12 +11,12 @@ use loom::thread;
 
 use super::memory::address::SpanRef;
 use super::memory::block::{Block, CELL_WORDS, Cells, HEAD_ROOT, HEAD_STATE, State};
-use super::memory::claim::{ClaimError, Claim};
-use super::memory::copy::{TraceCopy, BlockCopy, copy, copy_open};
+use super::memory::claim::{Claim, ClaimError};
+use super::memory::copy::{BlockCopy, TraceCopy, copy, copy_open};
 use super::memory::entry::{Kind, Tag};
-use super::rules::parked::Parked;
-use super::memory::pool::{TraceEndHandler, Pool};
+use super::memory::pool::{Pool, TraceEndHandler};
 use super::memory::thread::Thread;
+use super::rules::parked::Parked;
 
 /// The expected result of a model.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,11 +39,7 @@ pub(crate) fn run() -> ExitCode {
         ("a finished trace is kept or evicted, not both", Expected::Holds, parked_once),
         ("a copy of an open trace is never torn", Expected::Holds, copied_until_it_ends),
         ("  without validation after the copy", Expected::Fails, copied_unchecked),
-        (
-            "a copy has only complete entries",
-            Expected::Holds,
-            copied_while_it_grows,
-        ),
+        ("a copy has only complete entries", Expected::Holds, copied_while_it_grows),
     ];
     let mut is_sound = true;
     let only = std::env::args().nth(1).unwrap_or_default();
@@ -166,7 +162,8 @@ fn child_in_place(pool: &Pool, within: SpanRef, thread: &Thread, ends: &EndCheck
     if pool.lease(within, thread, ends).is_err() {
         return false;
     }
-    let leased = thread.lease.leased_cells(pool, within).expect("a lease has cells, and is of this trace");
+    let leased =
+        thread.lease.leased_cells(pool, within).expect("a lease has cells, and is of this trace");
     leased.words_after(1)[0].store(VALUE, Ordering::Relaxed);
     let at = thread.lease.take(&leased, 1);
     let tag = Tag::new(at.generation(), Kind::Span, 1, 0);
