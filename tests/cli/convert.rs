@@ -106,8 +106,8 @@ fn conversion_losses_are_reported() {
     let folder = folder();
     let output = convert(folder.path(), &["in.json", "-o", "out.jaeger.json", "--json"]);
     let said = text(&output.stderr);
-    let losses = "only raftlens reads back: 2 times finer than a microsecond, \
-                  1 link with details of its own, 1 attribute that is a list or map";
+    let losses = "kept in tags that only raftlens reads: 2 times finer than a microsecond, \
+                  1 link with attributes or flags, 1 attribute that is a list or map";
     assert!(said.contains(losses), "{said}");
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&summary["from"], &summary["to"]), (&"otlp-json".into(), &"jaeger".into()));

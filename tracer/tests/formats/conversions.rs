@@ -189,7 +189,10 @@ fn losses_display_as_one_line() {
     let said = losses(&example(Detail::UnusedResources), Format::JaegerJson);
     assert_eq!(said.to_string(), "lost: 1 resource without spans");
     let said = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
-    assert_eq!(said.to_string(), "only raftlens reads back: 1 time finer than a microsecond");
+    assert_eq!(
+        said.to_string(),
+        "kept in tags that only raftlens reads: 1 time finer than a microsecond"
+    );
     let plain = read(&include_bytes!("../edge_case_traces/plain.json")[..]).unwrap().traces;
     for format in WRITTEN {
         assert!(losses(&plain, format).is_none());

@@ -15,15 +15,12 @@ pub enum FormatError {
     Io(#[source] io::Error),
 
     /// The input is empty.
-    #[error("the trace is empty: expected OTLP, Jaeger JSON, Chrome trace events or Zipkin JSON")]
+    #[error("the input is empty: expected traces or logs")]
     Empty,
 
     /// The input is in no known format.
     #[error(
-        "this is not a trace ({found}): expected OTLP JSON (`resourceSpans`), its JSON lines, \
-         OTLP protobuf, Jaeger JSON (`data` or `spans`), Chrome trace events (`traceEvents`), \
-         Zipkin JSON (`traceId` and `id`), or objects or rows with a trace_id, a span_id, a name, \
-         a start_time and an end_time or duration_ms; for other JSON or CSV, write a mapping \
+        "not a trace or log in a known format ({found}); for other JSON or CSV, write a mapping \
          (--mapping FILE)"
     )]
     Unknown {

@@ -220,7 +220,13 @@ impl fmt::Display for Fate {
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (one, many) = self.detail.names();
+        // `Detail::name` is a released value of `convert --json`.
+        let (one, many) = match self.detail {
+            Detail::LinkDetails => {
+                ("link with attributes or flags", "links with attributes or flags")
+            }
+            detail => detail.names(),
+        };
         write!(f, "{} {}", self.count, if self.count == 1 { one } else { many })
     }
 }
@@ -240,10 +246,12 @@ impl fmt::Display for Losses {
         match (self.lost.is_empty(), self.own_tags.is_empty()) {
             (true, true) => f.write_str("nothing is lost"),
             (false, true) => write!(f, "lost: {}", list(&self.lost)),
-            (true, false) => write!(f, "only raftlens reads back: {}", list(&self.own_tags)),
+            (true, false) => {
+                write!(f, "kept in tags that only raftlens reads: {}", list(&self.own_tags))
+            }
             (false, false) => {
                 let (lost, own_tags) = (list(&self.lost), list(&self.own_tags));
-                write!(f, "lost: {lost}; only raftlens reads back: {own_tags}")
+                write!(f, "lost: {lost}; kept in tags that only raftlens reads: {own_tags}")
             }
         }
     }

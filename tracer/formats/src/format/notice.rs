@@ -151,8 +151,10 @@ impl fmt::Display for Notice {
             Notice::OtherSignals(count) => {
                 write!(f, "skipped {count} log records, metrics or groups of them")
             }
-            Notice::NoSpans(1) => f.write_str("skipped 1 entry that holds no span"),
-            Notice::NoSpans(count) => write!(f, "skipped {count} entries that hold no span"),
+            Notice::NoSpans(1) => f.write_str("skipped 1 line or record that is not a span"),
+            Notice::NoSpans(count) => {
+                write!(f, "skipped {count} lines or records that are not spans")
+            }
             Notice::WithoutUnit(count) => write!(
                 f,
                 "{} with a duration that has no unit, read as nanoseconds; if that is wrong, set \

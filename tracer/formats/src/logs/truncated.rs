@@ -50,7 +50,12 @@ fn end_at_arbitrary_places(lines: &[&str]) -> bool {
         let end = line.chars().rev().take(12);
         end.map(|char| if char.is_alphanumeric() { 'a' } else { char }).collect()
     };
-    let closed = lines.iter().filter(|line| line.ends_with(['|', '+', ';', '}', ']', ')', '"']));
+    // A sample of a metrics dump ends with its labels and a number.
+    let is_sample =
+        |line: &str| line.rsplit_once("} ").is_some_and(|(_, value)| value.parse::<f64>().is_ok());
+    let closed = lines
+        .iter()
+        .filter(|line| line.ends_with(['|', '+', ';', '}', ']', ')', '"']) || is_sample(line));
     lines.len() >= 3
         && 2 * closed.count() < lines.len()
         && lines.iter().map(punctuation).collect::<BTreeSet<_>>().len() > 1
@@ -59,6 +64,15 @@ fn end_at_arbitrary_places(lines: &[&str]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn samples_of_equal_length_are_not_truncated() {
+        let sample = |(bound, count)| {
+            format!("etcd_disk_wal_fsync_duration_seconds_bucket{{le=\"{bound}\"}} {count}\n")
+        };
+        let dump = [("0.001", 7), ("0.25", 70), ("2.5", 700)].map(sample).concat();
+        assert_eq!(truncation_width(dump.repeat(4).as_bytes()), None);
+    }
 
     #[test]
     fn a_few_lines_may_share_the_maximum_width() {

@@ -247,7 +247,7 @@ fn the_enclosing_run_is_the_parent_of_its_steps() {
 #[test]
 fn skipped_steps_are_counted() {
     let text = r#"{"name":"buy","start":1790000000000,"end":1790000000009,"steps":[{"start":1790000000002,"end":1790000000007}]}"#;
-    assert_eq!(notice_text(text), "skipped 1 entry that holds no span");
+    assert_eq!(notice_text(text), "skipped 1 line or record that is not a span");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::select::{GroupKey, Grouping, OTHER_SERVICES};
+use super::select::{GroupKey, Grouping, OTHER_NODES};
 use super::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::latency::Latency;
@@ -255,7 +255,7 @@ fn group_name(graph: &FlowGraph, key: &GroupKey) -> String {
     match key {
         GroupKey::Service(service) => service.clone().unwrap_or_default(),
         GroupKey::Descendants(caller) => graph.node(NodeId::new(*caller)).identity.clone(),
-        GroupKey::OtherServices => OTHER_SERVICES.to_owned(),
+        GroupKey::OtherServices => OTHER_NODES.to_owned(),
     }
 }
 

@@ -25,8 +25,13 @@ const MIN_GROUP_WEIGHT: f64 = 0.02;
 /// Maximum number of nodes that stay on the path to a finding: as many ranks as fit a screen.
 const MAX_PINNED_PATH: usize = 8;
 
-/// Name of the catch-all group for services without their own group.
-pub(super) const OTHER_SERVICES: &str = "other services";
+/// Name of the catch-all group for the nodes without a group of their own.
+pub(super) const OTHER_NODES: &str = "other nodes";
+
+/// Returns whether `name` is the current or the earlier name of the catch-all group.
+fn names_other_nodes(name: &str) -> bool {
+    name == OTHER_NODES || name == "other services"
+}
 
 /// The assignment of nodes to groups.
 pub(super) struct Grouping {
@@ -42,7 +47,7 @@ pub(super) enum GroupKey {
     Service(Option<String>),
     /// The descendants of the retained node with this index.
     Descendants(usize),
-    /// Several services.
+    /// Several services, or several parts of one.
     OtherServices,
 }
 
@@ -53,7 +58,7 @@ pub(super) fn expanded_nodes<'a>(
 ) -> Result<Vec<bool>, &'a str> {
     let mut is_expanded = vec![false; graph.node_count()];
     for name in names {
-        let mut is_found = name == OTHER_SERVICES;
+        let mut is_found = names_other_nodes(name);
         let owned = graph.nodes().filter(|(_, node)| node.owner.iter().any(|owner| owner == name));
         for (id, _) in owned {
             (is_expanded[id.index()], is_found) = (true, true);
@@ -107,7 +112,7 @@ pub(super) fn groups(
     order.sort_by_key(|at| !must_stay(at));
     let min_kept = order.iter().filter(|at| must_stay(at)).count().max(1);
     let shallow = order.iter().filter(|at| is_expanded[**at] || !is_deep(**at)).count();
-    let expands_others = options.open.iter().any(|name| name == OTHER_SERVICES);
+    let expands_others = options.open.iter().any(|name| names_other_nodes(name));
     let mut kept = max_nodes.min(shallow).max(min_kept);
     let mut max_groups =
         if expands_others { max_nodes - 1 } else { (max_nodes / GROUP_DIVISOR).max(1) };

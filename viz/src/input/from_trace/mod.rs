@@ -43,7 +43,7 @@ pub struct Options {
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum FromTraceError {
     /// The input holds no span at all.
-    #[error("the input has no spans: enable function-level spans and record again")]
+    #[error("the input has no spans to draw")]
     Empty,
     /// No span belongs to the requested trace.
     #[error("trace {trace_id} not found; traces in the input ({traces}): {}", known.join(", "))]

@@ -237,7 +237,7 @@ impl Case<'_> {
         let mut diagnosis = Diagnosis::confirmed(Cause::StoreQueue, format!("{what} on {store}"));
         let worked_ns = self.request.in_state_ns(WaitState::EngineRead);
         if worked_ns.saturating_mul(10) < self.wait.ns {
-            diagnosis = diagnosis.note("it is a victim: processing took under a tenth of its wait, so other requests filled the pool");
+            diagnosis = diagnosis.note("not the cause: processing took under a tenth of its wait, so other requests filled the pool");
         }
         let tag = self.detail.and_then(|detail| detail.tag.as_deref());
         if step == StoreStep::Suspended || tag != Some(UNDIVIDED_WAIT) {

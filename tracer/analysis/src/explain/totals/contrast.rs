@@ -12,6 +12,7 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 
 use crate::explain::read::attribution::Attribution;
+use crate::explain::wait_labels::wait_label;
 use raftlens_model::ArcStr;
 use raftlens_model::WaitState;
 use raftlens_model::sorting::Order as _;
@@ -21,7 +22,10 @@ const MAX_VALUES: usize = 10_000;
 /// The labels of the counted attributes, in the order in which [`Sums::add`] reads the facts.
 const NUMBERS: [&str; 2] = ["region", "store"];
 const TEXTS: [&str; 4] = ["mode", "rejected for", "role", "lease"];
-const FLAGS: [&str; 3] = ["joined a carrier", "fetched blocks", "passed deleted keys"];
+const FLAGS: [&str; 3] = [BATCHED, "fetched blocks", "passed deleted keys"];
+/// Released values of [`Difference::what`], which reports show under other names.
+const BATCHED: &str = "joined a carrier";
+const UNBATCHED: &str = "alone in its round";
 /// The number of power-of-two buckets for batch sizes.
 const BATCHES: usize = 32;
 
@@ -40,6 +44,26 @@ pub struct Difference {
     pub normal_with: usize,
     /// The total number of normal reads.
     pub normal: usize,
+}
+
+impl Difference {
+    /// Returns the name in reports. It may change between releases; [`what`](Self::what) does not.
+    #[doc(hidden)]
+    pub fn label(&self) -> String {
+        let state = WaitState::ALL.iter().find(|state| self.what == wait_name(**state));
+        match (state, &*self.what) {
+            (Some(state), _) => wait_label(*state),
+            (None, BATCHED) => "batched with an earlier ReadIndex",
+            (None, UNBATCHED) => "batch size 1",
+            (None, what) => what,
+        }
+        .to_owned()
+    }
+}
+
+/// Returns the value of [`Difference::what`] for a wait state.
+fn wait_name(state: WaitState) -> String {
+    format!("wait {state}")
 }
 
 /// The total time in one wait state in nanoseconds, and the number of reads that entered it.
@@ -140,7 +164,7 @@ impl Sums {
 /// Returns the label of the batch size bucket that starts at 2^`power`.
 fn batch_of(power: usize) -> String {
     match power {
-        0 => "alone in its round".to_owned(),
+        0 => UNBATCHED.to_owned(),
         _ => format!("in a round of {} to {} reads", 1_u64 << power, (2_u64 << power) - 1),
     }
 }
@@ -170,7 +194,7 @@ pub fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
         let in_it = |sums: &Sums| sums.states.get(at).copied().unwrap_or_default();
         let (of_slow, of_normal) = (in_it(slow), in_it(normal));
         Difference {
-            what: format!("wait {state}"),
+            what: wait_name(*state),
             share: (slow.mean(of_slow.ns) - normal.mean(of_normal.ns)) / extra,
             slow_with: of_slow.reads,
             slow: slow.count,

@@ -173,9 +173,7 @@ impl ReadTotals {
             times.add(ns);
         }
         for outcome in &mut self.outcomes {
-            let mut states = WaitState::ALL.iter();
-            let state = states.find(|state| outcome.what_if.is_of(state.as_str()));
-            let ns = state.map_or(0, |state| read.in_state_ns(*state));
+            let ns = outcome.what_if.wait_state().map_or(0, |state| read.in_state_ns(state));
             outcome.add(read.duration_ns, outcome.what_if.change_ns(ns), ns > 0);
         }
     }

@@ -11,6 +11,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::explain::totals::histogram::Sketch;
+use crate::explain::wait_labels::wait_label;
+use raftlens_model::WaitState;
 use raftlens_model::duration::{parse_duration, write_duration};
 
 /// A hypothetical change to the duration of a wait state or operation.
@@ -31,7 +33,7 @@ enum Change {
 
 /// The error for a string that is not a valid what-if change.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is no change: write NAME=-2ms, NAME=+500us or NAME=-50%")]
+#[error("`{0}` is not a change: write NAME=-2ms, NAME=+500us or NAME=-50%")]
 pub struct WhatIfError(String);
 
 impl FromStr for WhatIf {
@@ -71,8 +73,8 @@ impl fmt::Display for WhatIf {
         match self.change {
             Change::LessNs(ns) => write!(f, "{} less", write_duration(ns)),
             Change::MoreNs(ns) => write!(f, "{} more", write_duration(ns)),
-            Change::Percent(percent) if percent < 0.0 => write!(f, "{} % less", -percent),
-            Change::Percent(percent) => write!(f, "{percent} % more"),
+            Change::Percent(percent) if percent < 0.0 => write!(f, "{}% less", -percent),
+            Change::Percent(percent) => write!(f, "{percent}% more"),
         }
     }
 }
@@ -97,6 +99,13 @@ impl WhatIf {
     pub fn is_of(&self, name: &str) -> bool {
         let plain = |text: &str| text.replace(['_', '-'], " ").to_lowercase();
         self.name == name || plain(&self.name) == plain(name)
+    }
+
+    /// Returns the wait state that the change names, by its name in reports or in JSON.
+    #[doc(hidden)]
+    pub fn wait_state(&self) -> Option<WaitState> {
+        let mut states = WaitState::ALL.iter().copied();
+        states.find(|state| self.is_of(state.as_str()) || self.is_of(wait_label(*state)))
     }
 }
 
@@ -138,8 +147,8 @@ mod tests {
             ("quorum=-2ms", -2_000_000, "quorum took 2.00 ms less"),
             ("quorum=-9ms", -5_000_000, "quorum took 9.00 ms less"),
             ("apply_lag=+1us", 1_000, "apply_lag took 1.00 µs more"),
-            ("GET /?a=b=-50%", -2_500_000, "GET /?a=b took 50 % less"),
-            ("x=+10%", 500_000, "x took 10 % more"),
+            ("GET /?a=b=-50%", -2_500_000, "GET /?a=b took 50% less"),
+            ("x=+10%", 500_000, "x took 10% more"),
         ] {
             let what_if: WhatIf = text.parse().unwrap();
             assert_eq!(what_if.change_ns(5_000_000), of_5_ms, "{text}");
@@ -150,5 +159,9 @@ mod tests {
         }
         let lag: WhatIf = "apply_lag=-1ms".parse().unwrap();
         assert!(lag.is_of("apply lag") && !lag.is_of("quorum"));
+        for name in ["ask leader", "ReadIndex request in transit", "readindex_request_in_transit"] {
+            let change: WhatIf = format!("{name}=-1ms").parse().unwrap();
+            assert_eq!(change.wait_state(), Some(WaitState::AskLeader), "{name}");
+        }
     }
 }

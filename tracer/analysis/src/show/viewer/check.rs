@@ -47,8 +47,8 @@ impl Fault {
                 some("span is", "spans are")
             ),
             Fault::ParentAfterChild => format!(
-                "{} before what a viewer takes for their parent",
-                some("span begins", "spans begin")
+                "{} before the parent span that a viewer shows",
+                some("span starts", "spans start")
             ),
         }
     }

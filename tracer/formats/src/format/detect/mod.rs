@@ -19,6 +19,9 @@ use super::probe::prefix::InputPrefix;
 pub use input_format::{InputFormat, UnknownInputFormat};
 pub(crate) use kinds::{GENERIC, INFERRED, KINDS, Kind, TABLE};
 
+/// Number of bytes at the start of an input that detection sees at least.
+pub(crate) const PREFIX_BYTES: usize = 64 * 1024;
+
 /// Detects the format of the input that starts with `prefix`; 64 KB suffice for most inputs. The
 /// prefix must be decompressed, which [`read`](super::read()) and
 /// [`stream`](super::stream()) do automatically.
@@ -99,6 +102,16 @@ mod tests {
         ] {
             assert_eq!(name(text), expected, "{text}");
         }
+    }
+
+    #[test]
+    fn an_exceeded_limit_is_named() {
+        let deep = r#"{"name":"[\"[","children":["#.repeat(70) + &"]}".repeat(70);
+        assert!(name(&deep).contains("limit of 128 objects and arrays"), "{}", name(&deep));
+        let shallow = format!(r#"{{"name":"{}"}}"#, "[".repeat(200));
+        assert!(name(&shallow).contains("the keys name"), "{}", name(&shallow));
+        let wide = "column,".repeat(16_000);
+        assert!(name(&wide).contains("limit of 64 KiB"), "{}", name(&wide));
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! Formats that are recognized but unsupported, each with advice for the user.
 
+use super::PREFIX_BYTES;
 use crate::format::error::FormatError;
-use crate::format::generic::can_be_spans;
+use crate::format::generic::{MAX_DEPTH, can_be_spans};
 use crate::format::input::decompress::detect_compression;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::probe::protobuf::other_message;
-use crate::format::table::lacks_header;
+use crate::format::table::{SEPARATORS, lacks_header};
 
 /// A recognized but unsupported format.
 struct Unsupported {
@@ -217,7 +218,7 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "what is compressed twice",
+        dialect: "a file that is compressed twice",
         advice: "decompress it once; one layer of compression is read directly",
         recognizes: |input| detect_compression(input.bytes).is_some(),
     },
@@ -262,6 +263,9 @@ pub(super) fn why(input: &InputPrefix<'_>) -> FormatError {
     if input.bytes.is_empty() || !input.text.is_empty() && input.text.trim_ascii().is_empty() {
         return FormatError::Empty;
     }
+    if let Some(found) = exceeded_limit(input) {
+        return FormatError::Unknown { found };
+    }
     if let Some(Unsupported { dialect, advice, .. }) =
         UNSUPPORTED.iter().find(|known| (known.recognizes)(input))
     {
@@ -277,6 +281,34 @@ pub(super) fn why(input: &InputPrefix<'_>) -> FormatError {
         }
     }
     FormatError::Unknown { found: found(input) }
+}
+
+/// Describes the limit of the readers that the input exceeds, if that may be why none matched.
+fn exceeded_limit(input: &InputPrefix<'_>) -> Option<String> {
+    if input.is_json() {
+        let message =
+            || format!("JSON nested deeper than the limit of {MAX_DEPTH} objects and arrays");
+        return is_nested_too_deep(input.text).then(message);
+    }
+    let is_header = input.text.len() >= PREFIX_BYTES
+        && !input.text.contains(&b'\n')
+        && input.text.iter().any(|byte| SEPARATORS.contains(byte));
+    is_header
+        .then(|| format!("its first row is longer than the limit of {} KiB", PREFIX_BYTES >> 10))
+}
+
+fn is_nested_too_deep(json: &[u8]) -> bool {
+    let (mut depth, mut is_in_string, mut bytes) = (0_usize, false, json.iter());
+    while let Some(byte) = bytes.next().filter(|_| depth <= MAX_DEPTH) {
+        match (byte, is_in_string) {
+            (b'"', _) => is_in_string = !is_in_string,
+            (b'\\', true) => _ = bytes.next(),
+            (b'{' | b'[', false) => depth += 1,
+            (b'}' | b']', false) => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    depth > MAX_DEPTH
 }
 
 /// Returns whether an input rejected with `error` may merely use other names for its time fields.

@@ -31,7 +31,7 @@ use raftlens_model::threads::Threads;
 use sections::Sections;
 
 /// Size of the prefix used for format detection, in bytes.
-const DETECT_BYTES: usize = 64 * 1024;
+const DETECT_BYTES: usize = detect::PREFIX_BYTES;
 /// A batch ends early after this many input bytes.
 const BATCH_BYTES: usize = 8 << 20;
 /// Lookahead in bytes for inferring a column's number or date format: a quarter of the default
@@ -304,7 +304,9 @@ impl<R: BufRead> SpanStream<R> {
         let whole_spans = self.builder.whole_spans();
         match outcome {
             Ok(true) if whole_spans == 0 => match self.builder.notices.reply_error.take() {
-                Some(message) => Err(FormatError::Unknown { found: format!("it says: {message}") }),
+                Some(message) => {
+                    Err(FormatError::Unknown { found: format!("an error response: {message}") })
+                }
                 None => Ok(true),
             },
             Ok(has_ended) => Ok(has_ended),

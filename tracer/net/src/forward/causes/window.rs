@@ -80,7 +80,7 @@ impl Window {
         self.last
     }
 
-    /// Advances the watermark: everything that arrived up to `moment_ms`, in milliseconds since the
+    /// Advances the watermark: everything that arrived up to `watermark_ms`, in milliseconds since the
     /// Unix epoch, has been added.
     pub(super) fn advance_watermark(&mut self, watermark_ms: u64) {
         let settle_ms = in_ms(self.settle);

@@ -55,7 +55,7 @@ impl SelfTime {
                 "busy_ns: it computes or blocks; on an async worker, use spawn_blocking"
             }
             SelfTime::Idle => {
-                "idle_ns: it awaited something without a span (lock, channel, timer or I/O)"
+                "idle_ns: waiting in an uninstrumented await (lock, channel, timer or I/O)"
             }
         }
     }

@@ -13,7 +13,8 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
         (_, Detail::Stall(stall, _)) => {
             let verb = if stall.is_backend { "sent no responses" } else { "paused" };
             let mean = write_duration(stall.total_ns / stall.count.max(1) as u64);
-            format!("{} {verb} {} times, {mean} on average", stall.name, stall.count)
+            let subject = if stall.name.is_empty() { "the process" } else { &stall.name };
+            format!("{subject} {verb} {} times, {mean} on average", stall.count)
         }
         (_, Detail::Limit(limit, ..)) => {
             let calls = match &*limit.shared_by {
@@ -66,7 +67,7 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
     }
 }
 
-/// What an operation calls, as far as advice depends on it.
+/// The kind of system that an operation calls, as far as advice depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Callee {
     Sql,
