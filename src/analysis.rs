@@ -5,9 +5,9 @@ use raftlens_tracer::explain::{Explainer, Finding, Settings};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 /// Returns an explainer whose window holds any input, so that it returns the spans afterwards.
-pub(crate) fn explainer() -> Explainer {
+pub(crate) fn explainer(threads: &Threads) -> Explainer {
     let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    Explainer::new(settings).with_threads(Threads::available())
+    Explainer::new(settings).with_threads(threads.clone())
 }
 
 /// Returns the findings on `traces`, and corrects their clock skew. With `lists_requests`, each
@@ -17,8 +17,9 @@ pub(crate) fn explain(
     traces: &mut TraceSet,
     lists_requests: bool,
     trace: Option<TraceId>,
+    threads: &Threads,
 ) -> Vec<Finding> {
-    let mut explainer = explainer();
+    let mut explainer = explainer(threads);
     if lists_requests {
         explainer.keep_requests();
     }

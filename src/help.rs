@@ -121,7 +121,7 @@ fn short_subcommand(subcommand: Command) -> Command {
         // To fit one screen, hide the options common to all reports; the man page has them.
         let hide =
             |subcommand: Command, id| subcommand.mut_arg(id, |option| option.hide_short_help(true));
-        let subcommand = ["no_redact", "mask_sql"].into_iter().fold(subcommand, hide);
+        let subcommand = ["no_redact", "mask_sql", "raft_spans"].into_iter().fold(subcommand, hide);
         return subcommand.help_template(format!(
             "{{about-with-newline}}\n{}{{usage-heading}} {{usage}}\n\n{{all-args}}",
             draw_use_cases()
@@ -160,7 +160,7 @@ fn heading(text: &str) -> String {
 
 /// The first sentence of a text; the full stop in "e.g. 10s" does not end one.
 fn first_sentence(text: &str) -> &str {
-    let starts = |at: usize| text[at..].chars().next().is_some_and(|letter| !letter.is_lowercase());
+    let starts = |at: usize| text[at..].chars().next().is_some_and(|first| !first.is_lowercase());
     let mut stops = text.match_indices(". ").map(|(at, stop)| (at, at + stop.len()));
     let end = stops.find(|&(at, next)| starts(next) && !text[..at].ends_with("e.g"));
     end.map_or(text, |(at, _)| &text[..at]).trim_end_matches('.')

@@ -19,19 +19,21 @@ use crate::backend::{
     clickhouse, clickhouse_error, fetch_baseline, is_database, is_live, read_live, with_trace,
 };
 use crate::input_names::{source_name, source_names};
+use crate::input_options::InputOptions;
 use crate::output::{error_chain, note};
 use crate::progress::Progress;
-use crate::{input_format, redaction, repairs, terminal};
+use crate::report::figures::count;
+use crate::{redaction, repairs, suggest, terminal};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
-pub(crate) fn read(input: &str) -> Result<TraceSet> {
+pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
     let name = source_name(input);
-    let mut report = read_partial(input)?;
+    let mut report = read_partial(input, options)?;
     if let Some(error) = report.error.take() {
-        return Err(anyhow::Error::new(error).context(name));
+        return Err(read_error(input, error));
     }
-    if repairs::apply(&mut report.traces) {
+    if options.repairs.apply(&mut report.traces) {
         let is_orphans = |warning: &Warning| matches!(warning, Warning::WithoutParent(_));
         report.warnings.retain(|warning| !is_orphans(warning));
         report.warnings.extend(format::anomalies(&report.traces).into_iter().filter(is_orphans));
@@ -40,18 +42,42 @@ pub(crate) fn read(input: &str) -> Result<TraceSet> {
         note!("{name}: {}", repairs::describe(warning, &report.traces));
     }
     raftlens_tracer::assemble::remove_superseded(&mut report.traces);
-    Ok(redacted(report.traces))
+    Ok(prepare(report.traces, options))
 }
 
-fn redacted(mut traces: TraceSet) -> TraceSet {
-    repairs::apply(&mut traces);
-    crate::span_mapping::apply(&mut traces);
+/// Names the input in an error. One that another command reads gets that command as its advice.
+pub(crate) fn read_error(input: &str, error: FormatError) -> anyhow::Error {
+    let is_foreign = matches!(error, FormatError::Unknown { .. } | FormatError::Unsupported { .. });
+    match is_foreign.then(|| suggest::for_input(input)).flatten() {
+        Some(advice) => anyhow::anyhow!("{input}: not a trace or log; {advice}"),
+        None => anyhow::Error::new(error).context(source_name(input)),
+    }
+}
+
+/// Repairs the spans, applies `--raft-spans`, and redacts them.
+fn prepare(mut traces: TraceSet, options: &InputOptions) -> TraceSet {
+    options.repairs.apply(&mut traces);
+    if let Some(mapping) = &options.raft_spans {
+        mapping.apply(&mut traces);
+    }
     redaction::selected().apply(&mut traces);
     traces
 }
 
 /// Reads the traces of several inputs, as [`read`] does.
-pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
+pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T], options: &InputOptions) -> Result<TraceSet> {
+    let mut all = combine(inputs, |input| read(input, options))?;
+    if inputs.len() > 1 {
+        options.repairs.apply(&mut all);
+    }
+    Ok(all)
+}
+
+/// Merges what `read` returns for each input, without the spans and log lines that they share.
+pub(crate) fn combine<T: AsRef<str>>(
+    inputs: &[T],
+    mut read: impl FnMut(&str) -> Result<TraceSet>,
+) -> Result<TraceSet> {
     let mut all = TraceSet::default();
     let mut deduplicator = Deduplicator::default();
     for (index, input) in inputs.iter().enumerate() {
@@ -64,7 +90,6 @@ pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
     if inputs.len() > 1 {
         all.append(finish(deduplicator));
         merge(&mut all, &source_names(inputs));
-        repairs::apply(&mut all);
     }
     Ok(all)
 }
@@ -86,37 +111,41 @@ fn merge(traces: &mut TraceSet, name: &str) {
     format::split_shared_ids(traces);
 }
 
-/// Reads the inputs for explaining one trace: the one with ID `asked`, or else the slowest. A
+/// Reads the inputs for explaining one trace: the one with ID `id`, or else the slowest. A
 /// database is queried only for that.
-pub(crate) fn read_to_explain(inputs: &[String], asked: Option<&str>) -> Result<TraceSet> {
-    let [input] = inputs else { return read_all(inputs) };
+pub(crate) fn read_to_explain(
+    inputs: &[String],
+    id: Option<&str>,
+    options: &InputOptions,
+) -> Result<TraceSet> {
+    let [input] = inputs else { return read_all(inputs, options) };
     if !is_database(input) {
-        let traces = read_all(inputs)?;
+        let traces = read_all(inputs, options)?;
         return if is_live(input) {
-            with_trace(traces, input, asked).map(redacted)
+            with_trace(traces, input, id).map(|traces| prepare(traces, options))
         } else {
             Ok(traces)
         };
     }
     let query = clickhouse(input)?;
-    let query = match asked {
+    let query = match id {
         Some(digits) => query.with_id_prefix(digits),
         None => query.slowest(),
     };
-    Ok(redacted(query.fetch().map_err(clickhouse_error)?.report.traces))
+    Ok(prepare(query.fetch().map_err(clickhouse_error)?.report.traces, options))
 }
 
 /// Reads the intact part of an input and records any error in the report. An input without spans is
 /// an error. Nothing is redacted.
-pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
+pub(crate) fn read_partial(input: &str, options: &InputOptions) -> Result<ReadReport> {
     if is_live(input) {
         return read_live(input);
     }
     if Path::new(input).is_dir() {
-        return read_directory(input);
+        return read_directory(input, options);
     }
-    let (mut report, notices) = match stream(reader(input)?, ReadOptions::default()) {
-        Ok(stream) => stream.with_threads(Threads::available()).read_to_end(),
+    let (mut report, notices) = match stream(reader(input)?, options, ReadOptions::default()) {
+        Ok(stream) => stream.with_threads(options.threads.clone()).read_to_end(),
         Err(error) => (ReadReport { error: Some(error), ..empty_report() }, Vec::new()),
     };
     name_file(&mut report.traces, &source_name(input));
@@ -127,32 +156,41 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
             .format
             .filter(|detected| *detected != format::Format::OtlpJson)
             .map(|detected| detected.to_string());
-        return Err(no_spans(input, kind.as_deref(), &notices));
+        return Err(no_spans(input, kind.as_deref(), &notices, options));
     }
     Ok(report)
 }
 
-fn stream<R: BufRead>(input: R, options: ReadOptions) -> Result<SpanStream<R>, FormatError> {
-    format::stream_as(input, input_format::selected(), options)
+fn stream<R: BufRead>(
+    input: R,
+    options: &InputOptions,
+    limits: ReadOptions,
+) -> Result<SpanStream<R>, FormatError> {
+    format::stream_as(input, &options.format, limits)
 }
 
 fn empty_report() -> ReadReport {
     ReadReport { traces: TraceSet::default(), format: None, warnings: Vec::new(), error: None }
 }
 
-fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Error {
+fn no_spans(
+    input: &str,
+    kind: Option<&str>,
+    notices: &[Notice],
+    options: &InputOptions,
+) -> anyhow::Error {
     let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
     let has = |is_it: fn(&Notice) -> bool| notices.iter().any(is_it);
     let advice = if has(|notice| matches!(notice, Notice::OtherSignals(_))) {
         "it has only logs or metrics; export the traces as well"
     } else if has(|notice| matches!(notice, Notice::WithoutId(_))) {
         "spans need a non-zero traceId and spanId"
-    } else if !input_format::selected().is_detected() {
+    } else if !options.format.is_detected() {
         "check that --input-format or --mapping fits the file"
     } else {
         "the search that produced it may have found nothing"
     };
-    anyhow::anyhow!("{}: there is no span in it{kind}; {advice}", source_name(input))
+    anyhow::anyhow!("{}: no spans found{kind}; {advice}", source_name(input))
 }
 
 /// Prints notices about skipped data and assumptions.
@@ -173,11 +211,11 @@ fn print_mapping(name: &str, toml: &str) {
 
 /// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact
 /// part is used.
-fn read_directory(directory: &str) -> Result<ReadReport> {
+fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport> {
     let mut all = empty_report();
-    let (files, mut deduplicator) = (trace_files_in(directory)?, Deduplicator::default());
+    let (files, mut deduplicator) = (trace_files_in(directory, options)?, Deduplicator::default());
     for (index, file) in files.iter().enumerate() {
-        let mut report = match read_partial(file) {
+        let mut report = match read_partial(file, options) {
             Ok(report) => report,
             // A file without spans does not fail the others.
             Err(error) => {
@@ -196,7 +234,7 @@ fn read_directory(directory: &str) -> Result<ReadReport> {
     }
     all.traces.append(finish(deduplicator));
     if all.traces.spans.is_empty() {
-        return Err(no_spans(directory, None, &[]));
+        return Err(no_spans(directory, None, &[], options));
     }
     merge(&mut all.traces, directory);
     all.warnings = format::anomalies(&all.traces);
@@ -204,7 +242,7 @@ fn read_directory(directory: &str) -> Result<ReadReport> {
 }
 
 /// Finds the trace files in a directory recursively, sorted by name.
-fn trace_files_in(directory: &str) -> Result<Vec<String>> {
+fn trace_files_in(directory: &str, options: &InputOptions) -> Result<Vec<String>> {
     let (mut files, mut inferred, mut others) = (Vec::new(), Vec::new(), 0);
     let mut directories = vec![PathBuf::from(directory)];
     while let Some(inner) = directories.pop() {
@@ -222,11 +260,12 @@ fn trace_files_in(directory: &str) -> Result<Vec<String>> {
                 continue;
             }
             let file = path.to_string_lossy().into_owned();
-            let spans =
-                reader(&file).ok().and_then(|input| stream(input, ReadOptions::default()).ok());
+            let spans = reader(&file)
+                .ok()
+                .and_then(|input| stream(input, options, ReadOptions::default()).ok());
             match spans {
                 // A chosen format opens any file, so only reading it shows whether it has spans.
-                Some(mut spans) if !input_format::selected().is_detected() => match spans.next() {
+                Some(mut spans) if !options.format.is_detected() => match spans.next() {
                     Some(Ok(_)) => files.push(file),
                     _ => others += 1,
                 },
@@ -243,7 +282,9 @@ fn trace_files_in(directory: &str) -> Result<Vec<String>> {
         others += inferred.len();
     }
     if files.is_empty() {
-        bail!("{directory}: there is no trace among its {others} files");
+        let advice = suggest::for_input(directory).map(|advice| format!("; {advice}"));
+        let files = count(others, "file");
+        bail!("{directory}: no traces or logs found in {files}{}", advice.unwrap_or_default());
     }
     if others > 0 {
         note!("{directory}: skipped {others} files that are not traces");
@@ -253,11 +294,11 @@ fn trace_files_in(directory: &str) -> Result<Vec<String>> {
 }
 
 /// Expands directories to their trace files.
-fn expand_directories(inputs: &[&str]) -> Result<Vec<String>> {
+fn expand_directories(inputs: &[&str], options: &InputOptions) -> Result<Vec<String>> {
     let mut files = Vec::new();
     for input in inputs {
         match Path::new(input).is_dir() {
-            true => files.extend(trace_files_in(input)?),
+            true => files.extend(trace_files_in(input, options)?),
             false => files.push((*input).to_owned()),
         }
     }
@@ -284,6 +325,7 @@ pub(crate) struct Inputs {
     /// The unfinished inputs that have a source, and those that wait for the open file limit.
     reading: ByTime,
     waiting: ByTime,
+    options: InputOptions,
     most_item_bytes: usize,
     has_spans: bool,
     /// `None` for a single input, and after the last batch.
@@ -310,7 +352,12 @@ enum Source {
 }
 
 impl Source {
-    fn open(input: &str, most_item_bytes: usize, threads: Option<Threads>) -> Result<Source> {
+    fn open(
+        input: &str,
+        options: &InputOptions,
+        most_item_bytes: usize,
+        threads: Option<Threads>,
+    ) -> Result<Source> {
         if is_live(input) {
             let report = read_live(input)?;
             if let Some(error) = report.error {
@@ -325,10 +372,10 @@ impl Source {
             warnings.retain(|warning| !of_spans.contains(warning));
             return Ok(Source::Fetched(Some(report.traces), warnings));
         }
-        let mut options = ReadOptions::default();
-        options.most_item_bytes = options.most_item_bytes.max(most_item_bytes);
-        let stream = stream(reader(input)?, options);
-        let mut stream = stream.with_context(|| source_name(input))?;
+        let mut limits = ReadOptions::default();
+        limits.most_item_bytes = limits.most_item_bytes.max(most_item_bytes);
+        let stream = stream(reader(input)?, options, limits);
+        let mut stream = stream.map_err(|error| read_error(input, error))?;
         if let Some(threads) = threads {
             stream = stream.with_threads(threads);
         }
@@ -378,9 +425,9 @@ impl Inputs {
     pub(crate) fn open(
         inputs: &[&str],
         most_item_bytes: usize,
-        threads: &Threads,
+        options: &InputOptions,
     ) -> Result<Inputs> {
-        let mut files = expand_directories(inputs)?;
+        let mut files = expand_directories(inputs, options)?;
         // Collecting from all nodes yields an empty file for a node that is down.
         if files.len() > 1 && !files.iter().all(|file| is_empty(file)) {
             files.retain(|file| {
@@ -392,10 +439,10 @@ impl Inputs {
             });
         }
         let has_many = files.len() > MAX_OPEN;
-        let threads = (files.len() <= MAX_READ_AHEAD).then(|| threads.clone());
+        let threads = (files.len() <= MAX_READ_AHEAD).then(|| options.threads.clone());
         let open = |input: &String| {
             let name = source_name(input);
-            let mut source = Source::open(input, most_item_bytes, threads.clone())?;
+            let mut source = Source::open(input, options, most_item_bytes, threads.clone())?;
             if !has_many {
                 return Ok(Open { name, source: Some(source), reached_ns: 0 });
             }
@@ -413,6 +460,7 @@ impl Inputs {
             open,
             reading,
             waiting,
+            options: options.clone(),
             most_item_bytes,
             has_spans: false,
             deduplicator,
@@ -434,19 +482,24 @@ impl Inputs {
             let Some(index) = self.furthest_behind() else {
                 let rest = self.deduplicator.take().map(finish);
                 if let Some(rest) = rest.filter(|rest| !rest.spans.is_empty()) {
-                    return Ok(Some(redacted(rest)));
+                    return Ok(Some(prepare(rest, &self.options)));
                 }
                 if self.has_spans {
                     return Ok(None);
                 }
                 self.warn(None);
                 let names: Vec<_> = self.open.iter().map(|input| &*input.name).collect();
-                bail!("{}: there is no span in it", source_names(&names));
+                bail!("{}: no spans found", source_names(&names));
             };
             let next = &mut self.open[index];
             let source = match &mut next.source {
                 Some(source) => source,
-                none => none.insert(Source::open(&next.name, self.most_item_bytes, None)?),
+                none => none.insert(Source::open(
+                    &next.name,
+                    &self.options,
+                    self.most_item_bytes,
+                    None,
+                )?),
             };
             match source.next_batch() {
                 Some(Ok(mut batch)) => {
@@ -461,7 +514,7 @@ impl Inputs {
                     if batch.spans.is_empty() {
                         continue;
                     }
-                    return Ok(Some(redacted(batch)));
+                    return Ok(Some(prepare(batch, &self.options)));
                 }
                 Some(Err(error)) => {
                     return Err(anyhow::Error::new(error).context(next.name.clone()));

@@ -18,9 +18,11 @@ mod cmd;
 mod demo;
 mod help;
 mod input;
-mod input_format;
 mod input_names;
+mod input_options;
 mod interrupt;
+#[cfg(all(test, feature = "net", feature = "sim", feature = "source"))]
+mod options_page;
 mod output;
 mod overlay;
 mod picture;
@@ -32,12 +34,13 @@ mod redaction;
 mod repairs;
 mod report;
 mod score;
+mod selection;
 #[cfg(feature = "sim")]
 mod sim;
 mod slow;
 #[cfg(feature = "source")]
 mod source;
-mod span_mapping;
+mod suggest;
 mod terminal;
 mod trace_id;
 mod two_reads;
@@ -51,9 +54,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use input_format::WithInputFormat;
-use redaction::Redacted;
-use span_mapping::Mapped;
+use input_options::WithInput;
 
 /// Spans are allocated on one thread and freed on another, which is slow with the system allocator.
 #[global_allocator]
@@ -70,38 +71,38 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Check charts against the source that they document, and against a run.
-    Check(WithInputFormat<Redacted<Mapped<cmd::check::CheckArgs>>>),
+    Check(WithInput<cmd::check::CheckArgs>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
     /// Convert traces to another format, and report what it cannot hold.
-    Convert(WithInputFormat<cmd::convert::ConvertArgs>),
+    Convert(cmd::convert::ConvertArgs),
     /// Inject faults into a three-node Raft cluster, and find them in its traces.
     Demo(cmd::demo::DemoArgs),
     /// Compare two runs or two charts: added, removed, slower, faster.
-    Diff(WithInputFormat<Redacted<cmd::diff::DiffArgs>>),
+    Diff(WithInput<cmd::diff::DiffArgs>),
     /// Draw a call-flow chart from traces, Rust source or DOT.
-    Draw(Box<WithInputFormat<Redacted<cmd::draw::DrawArgs>>>),
+    Draw(Box<WithInput<cmd::draw::DrawArgs>>),
     /// Show the cause and the span tree of one slow request.
-    Explain(WithInputFormat<Redacted<Mapped<cmd::explain::ExplainArgs>>>),
+    #[command(override_usage = "raftlens explain [OPTIONS] <INPUT>... [TRACE_ID]")]
+    Explain(WithInput<cmd::explain::ExplainArgs>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
     /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
-    Record(Redacted<cmd::record::RecordArgs>),
+    Record(cmd::record::RecordArgs),
     /// Run deterministic cluster simulations with faults, and explain violations.
     Sim(cmd::sim::SimArgs),
     /// Rank the causes of slow and failed requests, from traces or logs (etcd, TiDB).
-    Slow(WithInputFormat<Redacted<Mapped<cmd::slow::SlowArgs>>>),
+    Slow(WithInput<cmd::slow::SlowArgs>),
     /// Explore requests in a browser: heatmap, causes, flame graph, waterfalls.
-    View(WithInputFormat<Redacted<Mapped<cmd::view::ViewArgs>>>),
+    View(WithInput<cmd::view::ViewArgs>),
 }
 
 fn main() -> ExitCode {
-    let args_text =
-        help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
-    let cli = Cli::from_arg_matches(&args_text).unwrap_or_else(|error| error.exit());
-    let result = run(cli.command);
-    repairs::print_pending();
-    match result {
+    let matches = help::short(Cli::command())
+        .try_get_matches()
+        .unwrap_or_else(|error| exit_with(&suggest::add_tip(error, &Cli::command())));
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    match run(cli.command) {
         Ok(code) => code,
         Err(error) => {
             output::error(&error);
@@ -112,18 +113,18 @@ fn main() -> ExitCode {
 
 fn run(command: Command) -> anyhow::Result<ExitCode> {
     match command {
-        Command::Check(args) => cmd::check::run(args.select_format()?.select().select()),
+        Command::Check(args) => args.run(cmd::check::run),
         Command::Completions(args) => cmd::completions::completions(&args, Cli::command()),
-        Command::Convert(args) => cmd::convert::run(args.select_format()?),
+        Command::Convert(args) => cmd::convert::run(&args),
         Command::Demo(args) => cmd::demo::run(&args),
-        Command::Diff(args) => cmd::diff::run(args.select_format()?.select()),
-        Command::Draw(args) => cmd::draw::run(args.select_format()?.select()),
-        Command::Explain(args) => cmd::explain::run(args.select_format()?.select().select()),
+        Command::Diff(args) => args.run(cmd::diff::run),
+        Command::Draw(args) => args.run(cmd::draw::run),
+        Command::Explain(args) => args.run(cmd::explain::run),
         Command::Man(args) => cmd::completions::man(&args, Cli::command()),
-        Command::Record(args) => cmd::record::run(args.select()),
+        Command::Record(args) => cmd::record::run(&args),
         Command::Sim(args) => cmd::sim::run(&args),
-        Command::Slow(args) => cmd::slow::run(args.select_format()?.select().select()),
-        Command::View(args) => cmd::view::run(args.select_format()?.select().select()),
+        Command::Slow(args) => args.run(cmd::slow::run),
+        Command::View(args) => args.run(cmd::view::run),
     }
 }
 

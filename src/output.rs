@@ -113,8 +113,8 @@ pub(crate) fn error_chain(error: &anyhow::Error) -> String {
     words
 }
 
-/// Writes `content` to `path`, or to standard output for `-`.
-pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
+/// Writes `content` to standard output for `-`, or else to `path`, which it then reports.
+pub(crate) fn write_and_report(path: &str, content: &[u8]) -> Result<()> {
     if path == "-" {
         // A DOT file is written as it was read, with any control characters that it has.
         let text = str::from_utf8(content).ok().filter(|_| std::io::stdout().is_terminal());
@@ -123,7 +123,9 @@ pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
         Stdout.write_all(content).and_then(|()| Stdout.flush()).context("standard output")?;
         return Ok(());
     }
-    write_file(Path::new(path), content)
+    write_file(Path::new(path), content)?;
+    note!("wrote {path}");
+    Ok(())
 }
 
 /// Writes `content` to `path` atomically.

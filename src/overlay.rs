@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result};
 use raftlens_viz::{Chart, FlowGraph, Options};
 
 use crate::input_names::source_name;
+use crate::input_options::InputOptions;
 use crate::{charts, input};
 
 /// The inputs of an overlay.
@@ -25,13 +26,13 @@ pub(crate) struct Inputs<'a> {
 }
 
 #[cfg(not(feature = "source"))]
-pub(crate) fn merged(_: &Inputs<'_>) -> Result<FlowGraph> {
+pub(crate) fn merged(_: &Inputs<'_>, _: &InputOptions) -> Result<FlowGraph> {
     Err(crate::without::missing("source"))
 }
 
 /// Reads all views and merges them.
 #[cfg(feature = "source")]
-pub(crate) fn merged(inputs: &Inputs<'_>) -> Result<FlowGraph> {
+pub(crate) fn merged(inputs: &Inputs<'_>, input_options: &InputOptions) -> Result<FlowGraph> {
     use raftlens_viz::merge::{Views, merge};
 
     let documented = read_charts(inputs.charts)?;
@@ -39,7 +40,7 @@ pub(crate) fn merged(inputs: &Inputs<'_>) -> Result<FlowGraph> {
         [] => None,
         paths => Some(crate::source::read(paths, inputs.precise, inputs.verbose)?),
     };
-    let run = inputs.run.map(|run| read_trace(run, &documented)).transpose()?;
+    let run = inputs.run.map(|run| read_trace(run, &documented, input_options)).transpose()?;
     let title = match (inputs.title, documented.as_slice()) {
         (Some(title), _) => title.to_owned(),
         (None, [chart]) => chart.title.clone(),
@@ -81,8 +82,8 @@ pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
 }
 
 /// Reads a trace as a flow graph restricted to the charts' nodes.
-fn read_trace(run: &str, documented: &[Chart]) -> Result<FlowGraph> {
-    let traces = input::read(run)?;
+fn read_trace(run: &str, documented: &[Chart], input_options: &InputOptions) -> Result<FlowGraph> {
+    let traces = input::read(run, input_options)?;
     let node_ids = documented.iter().flat_map(charts::node_ids).collect();
     let options = Options { boxes: Some(node_ids), ..Options::default() };
     FlowGraph::from_trace(&traces, &options).with_context(|| source_name(run))

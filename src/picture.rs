@@ -18,17 +18,24 @@ use crate::usage::Usage;
 #[derive(Debug, Args)]
 pub(crate) struct PictureArgs {
     /// Output file; `-` for standard output. The extension selects the format.
-    #[arg(short, long, default_value = "-", help_heading = help::OUTPUT)]
+    #[arg(short, long, value_name = "FILE", default_value = "-", help_heading = help::OUTPUT)]
     pub(crate) output: String,
     /// Output format, if the extension does not select it.
     #[arg(short, long, help_heading = help::OUTPUT)]
     pub(crate) format: Option<FormatArg>,
+    #[command(flatten)]
+    pub(crate) appearance: AppearanceArgs,
+}
+
+/// The options of a chart that do not say where it is written.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct AppearanceArgs {
     /// Layout engine.
     #[arg(long, default_value = "embedded", help_heading = help::APPEARANCE)]
     layout: LayoutArg,
     /// Direction of the edges, also as LR, TB, RL or BT. The default is whichever fits a screen
     /// better.
-    #[arg(long, value_name = "WAY", ignore_case = true, help_heading = help::APPEARANCE)]
+    #[arg(long, ignore_case = true, help_heading = help::APPEARANCE)]
     direction: Option<DirectionArg>,
     /// Target aspect ratio, such as 16:9 or 1.78.
     #[arg(long, value_name = "W:H|RATIO", value_parser = parse_aspect, help_heading = help::APPEARANCE)]
@@ -60,9 +67,10 @@ pub(crate) enum FormatArg {
 }
 
 /// The layout engine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum LayoutArg {
     /// Built in.
+    #[default]
     Embedded,
     /// Graphviz, which must be installed.
     Dot,
@@ -107,19 +115,13 @@ impl PictureArgs {
         PictureArgs {
             output: output.to_owned(),
             format: None,
-            layout: LayoutArg::Embedded,
-            direction: None,
-            aspect: None,
-            title: None,
-            source_url: None,
-            no_script: false,
-            scale: None,
+            appearance: AppearanceArgs::default(),
         }
     }
 
     /// Applies `--direction` to `graph`.
     pub(crate) fn apply_direction(&self, graph: &mut FlowGraph) {
-        if let Some(direction) = self.direction {
+        if let Some(direction) = self.appearance.direction {
             graph.set_direction(direction.into());
         }
     }
@@ -130,7 +132,7 @@ impl PictureArgs {
         if format.is_binary() && self.output == "-" && std::io::stdout().is_terminal() {
             bail!(Usage("binary output is not written to a terminal: pass a file to -o".into()));
         }
-        if let Some(scale) = self.scale {
+        if let Some(scale) = self.appearance.scale {
             if !format.is_binary() {
                 bail!(Usage("--scale is for PNG and PDF: use -f png, or -o FILE.png".into()));
             }
@@ -140,12 +142,12 @@ impl PictureArgs {
                 )));
             }
         }
-        let hints = [("--previous", has_previous), ("--aspect", self.aspect.is_some())];
+        let hints = [("--previous", has_previous), ("--aspect", self.appearance.aspect.is_some())];
         let Some((option, _)) = hints.iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
         };
         // These options would have no effect.
-        let reason = match (format.text(), self.layout) {
+        let reason = match (format.text(), self.appearance.layout) {
             (Format::Dot | Format::Mermaid, _) => "DOT and Mermaid output have no coordinates",
             (_, LayoutArg::Dot) => "requires `--layout embedded`",
             (Format::Svg | Format::LayoutJson, LayoutArg::Embedded) => return Ok(()),
@@ -174,25 +176,25 @@ impl PictureArgs {
         let format = self.format_of(output)?;
         let options = DrawOptions {
             format: format.text(),
-            engine: self.layout.into(),
-            source_url: self.source_url.clone(),
+            engine: self.appearance.layout.into(),
+            source_url: self.appearance.source_url.clone(),
             heat,
             previous,
-            aspect: self.aspect,
+            aspect: self.appearance.aspect,
         };
         let mut oriented = None;
-        if self.direction.is_some() {
+        if self.appearance.direction.is_some() {
             self.apply_direction(oriented.insert(graph.clone()));
         }
         let text = draw(oriented.as_ref().unwrap_or(graph), &options)?;
         let bytes = match format {
             FormatArg::Png | FormatArg::Pdf => self.render(&text, format)?,
-            FormatArg::Svg if !self.no_script => interactive(&text).into_bytes(),
+            FormatArg::Svg if !self.appearance.no_script => interactive(&text).into_bytes(),
             FormatArg::Svg | FormatArg::Dot | FormatArg::Mermaid | FormatArg::LayoutJson => {
                 text.into_bytes()
             }
         };
-        output::write(output, &bytes)
+        output::write_and_report(output, &bytes)
     }
 
     /// Like [`PictureArgs::check`], for a sequence diagram.
@@ -205,7 +207,7 @@ impl PictureArgs {
 
     /// Writes a sequence diagram in the selected format.
     pub(crate) fn write_sequence(&self, mut diagram: Sequence) -> Result<()> {
-        if let Some(title) = &self.title {
+        if let Some(title) = &self.appearance.title {
             diagram.title.clone_from(title);
         }
         let bytes = match self.format_of(&self.output)? {
@@ -213,7 +215,7 @@ impl PictureArgs {
             format if format.is_binary() => self.render(&sequence::svg(&diagram), format)?,
             _ => sequence::svg(&diagram).into_bytes(),
         };
-        output::write(&self.output, &bytes)
+        output::write_and_report(&self.output, &bytes)
     }
 
     /// Renders an SVG as PNG or PDF.
@@ -221,7 +223,7 @@ impl PictureArgs {
     fn render(&self, svg: &str, format: FormatArg) -> Result<Vec<u8>> {
         use raftlens_viz::{PictureOptions, pdf, png};
 
-        let options = PictureOptions { scale: self.scale, ..PictureOptions::default() };
+        let options = PictureOptions { scale: self.appearance.scale, ..PictureOptions::default() };
         let picture =
             if format == FormatArg::Png { png(svg, &options) } else { pdf(svg, &options) }?;
         for note in &picture.notes {
@@ -300,7 +302,7 @@ impl FormatArg {
 pub(crate) fn file_name(name: &str) -> String {
     /// Maximum length of a file name stem, in characters.
     const MAX_CHARS: usize = 80;
-    let is_plain = |letter: char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
+    let is_plain = |character: char| character.is_alphanumeric() || matches!(character, '-' | '_');
     let plain: String =
         name.chars().map(|character| if is_plain(character) { character } else { '_' }).collect();
     let parts: Vec<&str> = plain.split('_').filter(|part| !part.is_empty()).collect();

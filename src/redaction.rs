@@ -7,14 +7,13 @@ use raftlens_tracer::redact::Redaction;
 
 use crate::help;
 
-/// Set once, before a subcommand runs, so that no input or message can bypass it.
+/// Set once, before a subcommand runs, so that no input or message can bypass it. Like a logger, it
+/// is process-wide because any code may print a diagnostic.
 static SELECTED: OnceLock<Redaction> = OnceLock::new();
 
-/// The arguments of a subcommand whose output is meant for sharing.
+/// The options of a subcommand whose output is meant for sharing.
 #[derive(Debug, Args)]
-pub(crate) struct Redacted<A: Args> {
-    #[command(flatten)]
-    args: A,
+pub(crate) struct RedactionArgs {
     /// Show passwords, tokens, cookies and API keys instead of REDACTED.
     #[arg(long, help_heading = help::OUTPUT)]
     no_redact: bool,
@@ -23,12 +22,11 @@ pub(crate) struct Redacted<A: Args> {
     mask_sql: bool,
 }
 
-impl<A: Args> Redacted<A> {
-    /// Applies the options to this process, and returns the other arguments.
-    pub(crate) fn select(&self) -> &A {
+impl RedactionArgs {
+    /// Applies the options to this process.
+    pub(crate) fn select(&self) {
         let secrets = if self.no_redact { Redaction::NONE } else { Redaction::SECRETS };
         SELECTED.get_or_init(|| if self.mask_sql { secrets.with_sql_literals() } else { secrets });
-        &self.args
     }
 }
 

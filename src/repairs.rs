@@ -1,7 +1,7 @@
 //! Repairs instrumentation defects in the inputs, and reports each repair once: in the text report
 //! if there is one, and otherwise on stderr.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use raftlens_tracer::explain::defects::Defect;
 use raftlens_tracer::format::Warning;
@@ -15,27 +15,52 @@ use crate::report::figures::{count, duration};
 /// Most defects in a report on something else.
 const DEFECTS_MAX: usize = 3;
 
-/// The repairs that have not been reported yet.
-static PENDING: Mutex<Option<Repairs>> = Mutex::new(None);
-static DEFECTS: Mutex<Vec<Defect>> = Mutex::new(Vec::new());
+/// The repairs and defects that have not been reported yet. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct RepairLog(Arc<Mutex<Pending>>);
 
-/// Repairs `traces`. Returns whether trace ids changed.
-pub(crate) fn apply(traces: &mut TraceSet) -> bool {
-    let mut pending = PENDING.lock().unwrap_or_else(PoisonError::into_inner);
-    let repairs = pending.get_or_insert_default();
-    let before: usize = repairs.truncated_ids.values().sum();
-    repair(traces, repairs);
-    repairs.truncated_ids.values().sum::<usize>() > before
+#[derive(Default)]
+struct Pending {
+    repairs: Repairs,
+    defects: Vec<Defect>,
 }
 
-/// Adds defects of the instrumentation to those that the next report shows.
-pub(crate) fn note_defects(defects: &[Defect]) {
-    DEFECTS.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(defects);
+impl RepairLog {
+    fn pending(&self) -> MutexGuard<'_, Pending> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Repairs `traces`. Returns whether trace ids changed.
+    pub(crate) fn apply(&self, traces: &mut TraceSet) -> bool {
+        let repairs = &mut self.pending().repairs;
+        let before: usize = repairs.truncated_ids.values().sum();
+        repair(traces, repairs);
+        repairs.truncated_ids.values().sum::<usize>() > before
+    }
+
+    /// Adds defects of the instrumentation to those that the next report shows.
+    pub(crate) fn add_defects(&self, defects: &[Defect]) {
+        self.pending().defects.extend_from_slice(defects);
+    }
+
+    /// Adds what is pending to a report. Repairs change its figures, so they belong near the top.
+    pub(crate) fn render(&self, report: &mut Report) {
+        let Pending { repairs, defects } = std::mem::take(&mut *self.pending());
+        for note in notes(repairs) {
+            report.note(note);
+        }
+        render_defects(report, &defects);
+    }
+
+    /// Prints the repairs that no report has shown.
+    pub(crate) fn print_pending(&self) {
+        let repairs = std::mem::take(&mut self.pending().repairs);
+        notes(repairs).iter().for_each(|line| note!("{line}"));
+    }
 }
 
 /// Adds the most frequent defects to a report, and the fix for each kind.
-fn render_defects(report: &mut Report) {
-    let defects = std::mem::take(&mut *DEFECTS.lock().unwrap_or_else(PoisonError::into_inner));
+fn render_defects(report: &mut Report, defects: &[Defect]) {
     let (listed, more) = defects.split_at(defects.len().min(DEFECTS_MAX));
     for (at, defect) in listed.iter().enumerate() {
         let times =
@@ -51,9 +76,7 @@ fn render_defects(report: &mut Report) {
     }
 }
 
-fn take_notes() -> Vec<String> {
-    let pending = PENDING.lock().unwrap_or_else(PoisonError::into_inner).take();
-    let Repairs { truncated_ids, kept_open } = pending.unwrap_or_default();
+fn notes(Repairs { truncated_ids, kept_open }: Repairs) -> Vec<String> {
     let truncated = truncated_ids.into_iter().map(|(service, spans)| {
         format!("{service} truncates trace ids to 64 bits; rejoined {}", count(spans, "span"))
     });
@@ -66,19 +89,6 @@ fn take_notes() -> Vec<String> {
         )
     });
     truncated.chain(kept_open).collect()
-}
-
-/// Adds the pending repairs to a report. They change its figures, so they belong near the top.
-pub(crate) fn render(report: &mut Report) {
-    for note in take_notes() {
-        report.note(note);
-    }
-    render_defects(report);
-}
-
-/// Prints the repairs that no report has shown.
-pub(crate) fn print_pending() {
-    take_notes().iter().for_each(|line| note!("{line}"));
 }
 
 /// Describes a warning about `traces`. Orphans that are the root span of every request are no sign

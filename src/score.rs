@@ -17,6 +17,7 @@ use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
 use crate::input::read;
+use crate::input_options::InputOptions;
 use crate::output::{self, say};
 
 /// Label of a clean run in the confusion matrix.
@@ -43,6 +44,7 @@ pub(crate) fn run(
     dir: &Path,
     truth: &Path,
     json: bool,
+    options: &InputOptions,
     causes_of: impl Fn(&TraceSet) -> Vec<String>,
 ) -> Result<ExitCode> {
     let name = truth.display().to_string();
@@ -52,7 +54,7 @@ pub(crate) fn run(
     let mut score = Score::default();
     for run in &runs {
         let path = dir.join(run.trace);
-        let found = causes_of(&read(&path.to_string_lossy())?);
+        let found = causes_of(&read(&path.to_string_lossy(), options)?);
         score.add(run, &found);
     }
     if json {

@@ -4,11 +4,13 @@ use std::cmp::Reverse;
 
 use raftlens_tracer::explain::{Explainer, JudgedRead, Settings, WaitState};
 use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
-use crate::output::say;
+use crate::report::Align::{Left, Right};
+use crate::report::{Report, Table};
 use crate::slow;
 
 /// Minimum difference for a wait to be reported, as a fraction of the longer read.
@@ -52,29 +54,34 @@ impl TwoReads {
         waits
     }
 
-    pub(crate) fn print(&self) {
+    pub(crate) fn render(&self, report: &mut Report) {
         let [before, after] = self.durations_ns();
         let [shorter, longer] = [before.min(after), before.max(after)].map(write_duration);
         let (which, slower) = if after >= before { ("second", 1) } else { ("first", 0) };
         let difference = write_duration(before.abs_diff(after));
         let reason = &self.0[slower].verdict.sentence;
-        say!("the {which} read took {difference} longer ({longer} vs {shorter}): {reason}");
+        report.paragraph(format!(
+            "the {which} read took {difference} longer ({longer} vs {shorter}): {reason}"
+        ));
         for line in &self.0[slower].verdict.evidence {
-            say!("  - {line}");
+            report.item(line);
         }
-        let waits = self.waits();
-        if !waits.is_empty() {
-            say!("\nwait states:");
-        }
-        for Wait { state, ns: [before, after] } in waits {
+        let mut table = Table::new([
+            ("change", Right),
+            ("before", Right),
+            ("after", Right),
+            ("wait state", Left),
+        ]);
+        for Wait { state, ns: [before, after] } in self.waits() {
             let sign = if after >= before { '+' } else { '-' };
-            let more = write_duration(before.abs_diff(after));
+            let change = format!("{sign}{}", write_duration(before.abs_diff(after)));
             let [before, after] = [before, after].map(write_duration);
-            say!("  {sign}{more:>8}  {state}: {before} -> {after}");
+            table.row([&*change, &before, &after, wait_label(state)]);
         }
+        report.blank().table(table);
     }
 
-    pub(crate) fn report(&self) -> Value {
+    pub(crate) fn as_json(&self) -> Value {
         let wait = |item: Wait| json!({ "state": item.state.as_str(), "ns": item.ns });
         json!({
             "reads": self.0.iter().map(slow::json::read).collect::<Vec<_>>(),

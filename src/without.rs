@@ -10,7 +10,7 @@ pub(crate) fn missing(feature: &str) -> anyhow::Error {
 
 /// Defines the module of a subcommand that accepts any arguments and fails.
 macro_rules! subcommand {
-    ($module:ident, $args:ident, $feature:literal) => {
+    ($module:ident, $args:ident, $feature:literal $(, $options:ty)?) => {
         #[cfg(not(feature = $feature))]
         pub(crate) mod $module {
             #[derive(Debug, clap::Args)]
@@ -19,14 +19,14 @@ macro_rules! subcommand {
                 ignored: Vec<String>,
             }
 
-            pub(crate) fn run(_: &$args) -> anyhow::Result<std::process::ExitCode> {
+            pub(crate) fn run(_: &$args $(, _: &$options)?) -> anyhow::Result<std::process::ExitCode> {
                 Err(super::missing($feature))
             }
         }
     };
 }
 
-subcommand!(check, CheckArgs, "source");
+subcommand!(check, CheckArgs, "source", crate::input_options::InputOptions);
 subcommand!(record, RecordArgs, "net");
 subcommand!(sim, SimArgs, "sim");
-subcommand!(view, ViewArgs, "net");
+subcommand!(view, ViewArgs, "net", crate::input_options::InputOptions);

@@ -7,37 +7,36 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
-use raftlens_tracer::format::{self, Format, Loss, Losses, ReadReport};
-use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::format::{self, Format, Loss, Losses, Warning};
+use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::{ReaderView, reader_view};
 use raftlens_tracer::selection::{Selection, Slow};
-use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
 use serde_json::json;
 
 use crate::cmd::Usage;
 use crate::help;
 use crate::input;
-use crate::input_names::source_name;
-use crate::output::{note, say};
+use crate::input_names::{source_name, source_names};
+use crate::input_options::ParseArgs;
+use crate::output::note;
 use crate::progress::Spinner;
 use crate::report::figures;
-use crate::{redaction, trace_id};
+use crate::{redaction, selection, trace_id};
 
 /// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
 pub(crate) struct ConvertArgs {
-    /// A trace file or log, `-` for standard input, or a backend URL. The format is detected from
-    /// the content. Jaeger is given as jaeger:http://HOST:16686?service=NAME.
-    #[arg(required_unless_present = "from", default_value = "", hide_default_value = true)]
-    input: String,
+    /// Traces, logs or a backend URL, as for `raftlens slow`.
+    #[arg(required_unless_present = "from", value_name = "INPUT")]
+    inputs: Vec<String>,
     /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::INPUT)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
     from: Option<String>,
     /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
     /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
-    #[arg(short, long, default_value = "-", help_heading = help::OUTPUT)]
+    #[arg(short, long, value_name = "FILE", default_value = "-", help_heading = help::OUTPUT)]
     output: String,
     /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
     #[arg(short, long, help_heading = help::OUTPUT)]
@@ -55,7 +54,8 @@ pub(crate) struct ConvertArgs {
     /// Keep only this trace, given by its ID or the first digits. May be repeated.
     #[arg(long, value_name = "ID", help_heading = help::INPUT)]
     trace_id: Vec<String>,
-    /// Keep only traces that involve this service; store-2 is store 2. May be repeated.
+    /// Keep only requests with a span of this service. `store-2` selects the Raft store with ID 2. May
+    /// be repeated.
     #[arg(long, value_name = "NAME")]
     service: Vec<String>,
     /// Show every recorded function in Jaeger JSON. By default Jaeger shows what each request
@@ -68,11 +68,13 @@ pub(crate) struct ConvertArgs {
     /// Print a summary as JSON on standard output.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
+    #[command(flatten)]
+    parse: ParseArgs,
 }
 
 impl ConvertArgs {
-    fn input(&self) -> &str {
-        self.from.as_deref().unwrap_or(&self.input)
+    fn inputs(&self) -> &[String] {
+        if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
     }
 
     fn selection(&self, traces: &TraceSet) -> Result<Selection> {
@@ -106,36 +108,57 @@ struct Converted {
     losses: Losses,
 }
 
+/// The diagnostics of reading the inputs.
+#[derive(Default)]
+struct ReadSummary {
+    /// The format of the first input.
+    format: Option<Format>,
+    warnings: Vec<Warning>,
+    /// The first error that `--partial` let pass.
+    damage: Option<String>,
+}
+
+/// Reads and merges the inputs without redacting them, and prints their warnings.
+fn read(args: &ConvertArgs) -> Result<(TraceSet, ReadSummary)> {
+    let (options, mut summary) = (args.parse.options()?, ReadSummary::default());
+    let traces = input::combine(args.inputs(), |input| {
+        let (source, report) = (source_name(input), input::read_partial(input, &options)?);
+        let spans = report.traces.spans.len();
+        match report.error {
+            // Without a complete span there is nothing to convert.
+            Some(error) if !args.partial || spans == 0 => {
+                return Err(input::read_error(input, error));
+            }
+            Some(error) => {
+                note!("{source}: {error}");
+                note!("{source}: recovered {}; the rest is lost", figures::count(spans, "span"));
+                summary.damage.get_or_insert_with(|| error.to_string());
+            }
+            None => {}
+        }
+        for warning in &report.warnings {
+            note!("{source}: {warning}");
+        }
+        summary.format = summary.format.or(report.format);
+        summary.warnings.extend(report.warnings);
+        Ok(report.traces)
+    })?;
+    Ok((traces, summary))
+}
+
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     let target = target(args)?;
-    let source = &source_name(args.input());
-    let mut report = input::read_partial(args.input())?;
-    raftlens_tracer::logs::strip_details(&mut report.traces);
-    let damage = report.error.take();
-    let spans = report.traces.spans.len();
-    let damage = match damage {
-        // Without a complete span there is nothing to convert.
-        Some(error) if !args.partial || spans == 0 => {
-            return Err(anyhow::Error::new(error).context(source.clone()));
-        }
-        damage => damage.map(|error| error.to_string()),
-    };
-    let traces = std::mem::take(&mut report.traces);
+    let source = &source_names(args.inputs());
+    let (mut traces, report) = read(args)?;
+    raftlens_tracer::logs::strip_details(&mut traces);
     // A progress line would interleave with output on stdout.
     let busy = (args.output != "-").then(|| Spinner::with(format!("{source}: writing {target}")));
     let converted = convert(args, traces, target).with_context(|| source.clone())?;
     write(&converted.written, &args.output, target)?;
     drop(busy);
-    if let Some(damage) = &damage {
-        note!("{source}: {damage}");
-        note!("{source}: recovered {}; the rest is lost", figures::count(spans, "span"));
-    }
-    for warning in &report.warnings {
-        note!("{source}: {warning}");
-    }
     converted.print_diagnostics(&args.output, target);
     if args.json {
-        say!("{}", summary(args, target, &report, &converted, damage.as_deref()));
+        crate::output::json(summary(args, target, &report, &converted));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -145,7 +168,7 @@ fn convert(args: &ConvertArgs, mut traces: TraceSet, target: Format) -> Result<C
     let selection = args.selection(&traces)?;
     let selected = selection.for_export(&mut traces, &[], redaction::selected());
     if !selection.is_all() && selected.traces.is_empty() {
-        bail!("{}", nothing_selected(&selection, &traces));
+        bail!("{}", selection::why_empty(&selection, &traces));
     }
     // Before filtering: the causes of slow reads depend on the full baseline.
     let view = (target == Format::JaegerJson && !args.full_record)
@@ -168,22 +191,6 @@ fn convert(args: &ConvertArgs, mut traces: TraceSet, target: Format) -> Result<C
     };
     let losses = format::losses(&written, target);
     Ok(Converted { written, recorded_spans, waited_with, view, unshown: hidden, losses })
-}
-
-/// Explains why the filters matched no trace.
-fn nothing_selected(selection: &Selection, traces: &TraceSet) -> String {
-    let known: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
-    if let Some(id) = selection.trace_ids.iter().find(|id| !known.contains(id)) {
-        return format!("trace {id} not found");
-    }
-    let names: HashSet<&str> =
-        traces.resources.iter().filter_map(|resource| resource.service_name()).collect();
-    let mut names: Vec<&str> = names.into_iter().collect();
-    names.order();
-    match selection.services.is_empty() {
-        true => "no request was slow; set a threshold with --slow=TIME".to_owned(),
-        false => format!("no trace matches; services in the input: {}", names.join(", ")),
-    }
 }
 
 impl Converted {
@@ -256,9 +263,8 @@ fn write(traces: &TraceSet, output: &str, target: Format) -> Result<()> {
 fn summary(
     args: &ConvertArgs,
     target: Format,
-    report: &ReadReport,
+    report: &ReadSummary,
     converted: &Converted,
-    damage: Option<&str>,
 ) -> serde_json::Value {
     let traces: HashSet<_> = converted.written.spans.iter().map(|span| span.trace_id).collect();
     let list = |losses: &[Loss]| -> Vec<_> {
@@ -281,14 +287,15 @@ fn summary(
         json!({ "text": fault.describe(found.len()), "count": found.len(), "trace_id": first })
     });
     json!({
-        "input": args.input(),
+        "input": args.inputs().first(),
+        "inputs": args.inputs(),
         "from": report.format.map(Format::name),
         "output": args.output,
         "to": target.name(),
         "traces": traces.len(),
         "spans": converted.recorded_spans,
         "shown_spans": converted.written.spans.len(),
-        "damage": damage,
+        "damage": report.damage,
         "warnings": warnings,
         "unshown": hidden.collect::<Vec<_>>(),
         "lost": list(&converted.losses.lost),

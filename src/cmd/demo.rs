@@ -55,7 +55,6 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     if args.data.is_some() && !IS_ON_DISK {
         return Err(Usage(format!("--data is not available: {NEEDS_ROCKSDB}")).into());
     }
-    args.report.select(false);
     let started = Instant::now();
     let progress = Progress::start(!args.json);
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -95,9 +94,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
         json["faults"] = faults::json(&faults, &view.traces);
         crate::output::json(json);
     } else {
-        table.report(&faults, &view.traces, &args.out, &written).print();
+        table
+            .report(&faults, &view.traces, &args.out, &written, args.report.options(false))
+            .print();
         if !IS_ON_DISK {
-            eprintln!("\nThe stores ran in memory: {NEEDS_ROCKSDB}.");
+            note!("the stores ran in memory: {NEEDS_ROCKSDB}");
         }
     }
     // Export last: the local results are useful even if it fails.

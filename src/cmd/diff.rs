@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use clap::Args;
+use clap::{Args, ValueEnum};
+use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
     Budget, ComparedPart, Comparison, Explained, Finding, PartChange, Reasons, clocks,
@@ -13,7 +14,6 @@ use raftlens_tracer::explain::{
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
@@ -24,17 +24,20 @@ use serde_json::{Value, json};
 use crate::cmd::Usage;
 use crate::help;
 use crate::input;
-use crate::input_names::{short_name, source_name};
-use crate::output::{self, say};
-use crate::picture::PictureArgs;
-use crate::report::Report;
+use crate::input_names::{short_name, source_name, to_paste};
+use crate::input_options::InputOptions;
+use crate::output::{self, note};
+use crate::picture::{self, AppearanceArgs, PictureArgs};
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{self, duration};
+use crate::report::{Report, ReportArgs, Table};
 use crate::slow::{budget, findings, json};
 use crate::two_reads::TwoReads;
 use crate::{analysis, charts, overlay};
 
 /// Relative difference up to which two request durations count as equal.
 const SAME_SHARE: f64 = 0.1;
-/// Maximum number of differing parts listed for two requests.
+/// Maximum number of differing parts listed for two requests without `--verbose`.
 const PARTS_MAX: usize = 10;
 /// Rows of a time budget, as in `raftlens slow`.
 const BUDGET_ROWS: usize = 4;
@@ -42,7 +45,7 @@ const BUDGET_ROWS: usize = 4;
 /// The arguments of `raftlens diff`.
 #[derive(Debug, Args)]
 pub(crate) struct DiffArgs {
-    /// The earlier traces, or a DOT chart (.dot or .gv).
+    /// The earlier traces, or a DOT chart.
     before: String,
     /// The later traces or chart.
     after: String,
@@ -52,69 +55,116 @@ pub(crate) struct DiffArgs {
     /// Compare only the nodes of a chart, as for `raftlens draw`. May be repeated.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::INPUT)]
     chart: Vec<String>,
-    /// Print the changes as JSON on standard output.
+    /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
+    /// Also draw the changes: .svg, .png, .pdf, .dot or .mmd (Mermaid).
+    #[arg(short, long, value_name = "FILE", help_heading = help::OUTPUT)]
+    output: Option<String>,
+    /// Format of the report, or of the chart of -o.
+    #[arg(short, long, default_value = "text", help_heading = help::OUTPUT)]
+    format: FormatArg,
     #[command(flatten)]
-    picture: PictureArgs,
+    report: ReportArgs,
+    #[command(flatten)]
+    appearance: AppearanceArgs,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum FormatArg {
+    Text,
+    Markdown,
+    Json,
+    Svg,
+    Png,
+    Pdf,
+    Dot,
+    #[value(alias = "mmd")]
+    Mermaid,
+    LayoutJson,
+}
+
+impl DiffArgs {
+    /// Returns where and how to write the chart, if one is wanted. Standard output has the report.
+    fn picture(&self) -> Result<Option<PictureArgs>> {
+        let format = match self.format {
+            FormatArg::Text | FormatArg::Markdown | FormatArg::Json => None,
+            FormatArg::Svg => Some(picture::FormatArg::Svg),
+            FormatArg::Png => Some(picture::FormatArg::Png),
+            FormatArg::Pdf => Some(picture::FormatArg::Pdf),
+            FormatArg::Dot => Some(picture::FormatArg::Dot),
+            FormatArg::Mermaid => Some(picture::FormatArg::Mermaid),
+            FormatArg::LayoutJson => Some(picture::FormatArg::LayoutJson),
+        };
+        let Some(output) = self.output.clone().filter(|output| output != "-") else {
+            if format.is_some() {
+                note!("-f: no chart is drawn without -o FILE");
+            }
+            return Ok(None);
+        };
+        let picture = PictureArgs { output, format, appearance: self.appearance.clone() };
+        picture.check(false)?;
+        Ok(Some(picture))
+    }
 }
 
 /// Exits with status 0 if nothing differs and 1 otherwise, like `diff`.
-pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
-    let draws = args.picture.output != "-";
-    if draws {
-        args.picture.check(false)?;
-    }
+pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    let picture = args.picture()?;
     let Read { graphs: [before, after], reads, requests, reasons, budgets, are_many, marked } =
-        read(args)?;
+        read(args, input_options)?;
     let title =
-        args.picture.title.clone().unwrap_or_else(|| {
+        args.appearance.title.clone().unwrap_or_else(|| {
             format!("{} to {}", short_name(&args.before), short_name(&args.after))
         });
     let mut difference = diff(&title, &before, &after);
-    if let Some((runs, finding)) = marked.filter(|_| draws) {
+    if let Some((picture, (runs, finding))) = picture.as_ref().zip(marked) {
         let mut options = CallFlowOptions::default();
-        (options.spans.title, options.title) = (title, args.picture.title.clone());
+        (options.spans.title, options.title) = (title, args.appearance.title.clone());
         let flow = CallFlow::of_difference(&difference.graph, runs.each_ref(), &finding, &options)?;
-        args.picture.write(&flow.graph, Heat::Share, None)?;
-    } else if draws {
+        picture.write(&flow.graph, Heat::Share, None)?;
+    } else if let Some(picture) = &picture {
         // Keep unchanged nodes in their previous positions.
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;
-        args.picture.write(&difference.graph, Heat::None, Some(previous))?;
+        picture.write(&difference.graph, Heat::None, Some(previous))?;
     }
     difference.changes.order_by_key(|change| Reverse(extra_ns(change)));
+    let mut report = Report::new(args.report.options(args.format == FormatArg::Markdown));
     match (&reads, &requests) {
-        _ if args.json => {
-            let mut report = report(&difference, requests.as_ref(), &reasons);
-            report["budgets"] = json::budgets(&budgets, PARTS_MAX);
+        _ if args.json || args.format == FormatArg::Json => {
+            let mut json = as_json(&difference, requests.as_ref(), &reasons);
+            json["budgets"] = json::budgets(&budgets, PARTS_MAX);
             if let Some(reads) = &reads {
-                report["reads"] = reads.report();
+                json["reads"] = reads.as_json();
             }
-            output::pretty_json(&report);
+            output::pretty_json(&json);
         }
         // For two single requests, a time breakdown is more useful than per-node samples.
-        (Some(reads), _) => reads.print(),
-        (None, Some(requests)) => print_requests(requests),
+        (Some(reads), _) => reads.render(&mut report),
+        (None, Some(requests)) => render_requests(&mut report, requests),
         (None, None) => {
-            let mut report = Report::new();
             if !reasons.findings.is_empty() {
                 findings::render(&mut report, &reasons, &[&args.after], reasons.findings.len());
             }
             for budget in &budgets {
                 budget::summary(&mut report, budget);
-                report.table(budget::table(budget, &reasons.findings, BUDGET_ROWS));
-            }
-            if !report.is_empty() {
-                report.print();
-                say!("");
+                report.table(budget::table(
+                    budget,
+                    &reasons.findings,
+                    BUDGET_ROWS,
+                    args.report.verbose,
+                ));
             }
             if reasons.findings.is_empty() && are_many && !difference.changes.is_empty() {
-                say!("no cause identified; changed operations:");
+                report.heading("no cause identified; changed operations:");
+            } else {
+                report.blank();
             }
-            print(&difference);
+            render_changes(&mut report, &difference);
         }
     }
+    report.print();
     let is_same = difference.changes.is_empty() && reasons.reasons.is_empty();
     let is_same = is_same && requests.is_none_or(|comparison| is_as_long(&comparison));
     let is_same = is_same && reads.is_none_or(|pair| pair.have_similar_duration(SAME_SHARE));
@@ -142,15 +192,19 @@ struct Read {
     marked: Option<([TraceSet; 2], Finding)>,
 }
 
-fn read(args: &DiffArgs) -> Result<Read> {
+fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
     let are_charts = [&args.before, &args.after].map(|input| charts::is_dot(input));
     if are_charts[0] != are_charts[1] {
-        let message = "one is a chart and the other a run: `raftlens draw --chart CHART --trace RUN` \
-                       lays them over each other, `raftlens check` lists what differs";
-        return Err(Usage(message.to_owned()).into());
+        let [before, after] = [&args.before, &args.after].map(|input| to_paste(&[input]));
+        let (chart, traces) = if are_charts[0] { (before, after) } else { (after, before) };
+        let message = format!(
+            "cannot compare a DOT chart with traces; `raftlens draw --chart {chart} --trace {traces}` \
+             overlays them, and `raftlens check` lists what differs"
+        );
+        return Err(Usage(message).into());
     }
     if args.before == "-" && args.after == "-" {
-        return Err(Usage("only one of both can be standard input".to_owned()).into());
+        return Err(Usage("only one input can be standard input".to_owned()).into());
     }
     if are_charts[0] {
         let filters = [("--root", args.root.is_some()), ("--chart", !args.chart.is_empty())];
@@ -173,7 +227,8 @@ fn read(args: &DiffArgs) -> Result<Read> {
     let boxes: Option<Vec<String>> =
         (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
     let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };
-    let mut traces = [input::read(&args.before)?, input::read(&args.after)?];
+    let mut traces =
+        [input::read(&args.before, input_options)?, input::read(&args.after, input_options)?];
     let [before, after] = FlowGraph::from_two_runs([&traces[0], &traces[1]], &options);
     let graphs = [
         before.with_context(|| source_name(&args.before))?,
@@ -185,7 +240,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
     let are_many = is_whole && reads.is_none() && requests.is_none();
     let (mut reasons, mut budgets, mut marked) = (Reasons::default(), Vec::new(), None);
     if are_many {
-        let [before, after] = explain_both(traces);
+        let [before, after] = explain_both(traces, &input_options.threads);
         reasons = after.paths.reasons().clone();
         let report = after.report();
         let finding = report.first_finding().cloned();
@@ -197,8 +252,8 @@ fn read(args: &DiffArgs) -> Result<Read> {
 }
 
 /// Finds the changes between two runs, as `raftlens slow --baseline` does.
-fn explain_both([before, after]: [TraceSet; 2]) -> [Explained; 2] {
-    let [mut baseline, mut explainer] = [(); 2].map(|()| analysis::explainer());
+fn explain_both([before, after]: [TraceSet; 2], threads: &Threads) -> [Explained; 2] {
+    let [mut baseline, mut explainer] = [(); 2].map(|()| analysis::explainer(threads));
     baseline.be_baseline();
     baseline.add(before);
     let baseline = baseline.finish();
@@ -211,12 +266,12 @@ fn explain_both([before, after]: [TraceSet; 2]) -> [Explained; 2] {
 
 /// Compares the inputs as requests, if each has exactly one trace.
 fn compare(traces: &mut [TraceSet; 2], root: Option<&str>) -> Option<Comparison> {
-    for of_one in traces.iter_mut() {
-        let first = of_one.spans.first()?.trace_id;
-        if of_one.spans.iter().any(|span| span.trace_id != first) {
+    for input in traces.iter_mut() {
+        let first = input.spans.first()?.trace_id;
+        if input.spans.iter().any(|span| span.trace_id != first) {
             return None;
         }
-        clocks::correct(of_one);
+        clocks::correct(input);
     }
     let assemblies = [Assembly::new(&traces[0]), Assembly::new(&traces[1])];
     let [before, after] = [0, 1].map(|at: usize| {
@@ -233,44 +288,40 @@ fn compare(traces: &mut [TraceSet; 2], root: Option<&str>) -> Option<Comparison>
     Some(compare_requests((&assemblies[0], before?), (&assemblies[1], after?)))
 }
 
-/// Prints a request comparison: the cause first, then the contribution of each part.
-fn print_requests(requests: &Comparison) {
-    say!("{}", requests.reason);
+/// Adds a request comparison: the cause first, then the contribution of each part.
+fn render_requests(report: &mut Report, requests: &Comparison) {
+    report.paragraph(&requests.reason);
     for line in &requests.evidence {
-        say!("  - {line}");
+        report.item(line);
     }
-    let differ = requests.parts.iter().filter(|part| {
-        part.change != PartChange::Both || part.own_ns[0].abs_diff(part.own_ns[1]) > 0
-    });
-    let shown: Vec<&ComparedPart> = differ.clone().take(PARTS_MAX).collect();
-    if !shown.is_empty() {
-        say!("\nparts of the difference:");
-    }
-    for part in shown {
-        let [before, after] = part.own_ns.map(write_duration);
-        let name = part.path.last().map_or("", String::as_str);
-        let times = match part.change {
+    let differs =
+        |part: &&ComparedPart| part.change != PartChange::Both || part.own_ns[0] != part.own_ns[1];
+    let parts: Vec<&ComparedPart> = requests.parts.iter().filter(differs).collect();
+    let shown = if report.is_verbose() { parts.len() } else { parts.len().min(PARTS_MAX) };
+    let mut table =
+        Table::new([("share", Right), ("self time", Left), ("calls", Left), ("span", Left)]);
+    for part in &parts[..shown] {
+        let [before, after] = part.own_ns.map(duration);
+        let time = match part.change {
             PartChange::New => format!("new, {after}"),
             PartChange::Missing => format!("missing, {before}"),
-            _ => format!("{before} to {after}"),
+            _ => format!("{before} -> {after}"),
         };
-        let calls = match part.calls {
-            [before, after] if part.change == PartChange::Both && before != after => {
-                format!(", called {before} to {after} times")
-            }
-            _ => String::new(),
-        };
-        say!("  {:6.1} %  {name}: {times}{calls}", part.share * 100.0);
+        let name = part.path.last().cloned().unwrap_or_default();
+        let calls = format!("{} -> {}", part.calls[0], part.calls[1]);
+        table.row([format!("{:.1}%", part.share * 100.0), time, calls, name]);
     }
-    let more = differ.count().saturating_sub(PARTS_MAX);
-    if more > 0 {
-        say!("  {more} more parts: --json");
+    if !parts.is_empty() {
+        report.heading("parts of the difference:").table(table);
+    }
+    if let more @ 1.. = parts.len() - shown {
+        report.detail(format!("{}: --verbose", figures::count(more, "more part")));
     }
     if !requests.attributes.is_empty() {
-        say!("\nwhat else differs:");
+        report.heading("other differences:");
     }
     for line in &requests.attributes {
-        say!("  {line}");
+        report.item(line);
     }
 }
 
@@ -280,51 +331,49 @@ fn extra_ns(change: &Change) -> u128 {
     u128::from(before.abs_diff(after)) * u128::from(change.counts[1].max(1))
 }
 
-fn print(difference: &Difference) {
+/// Adds a row for each changed node and edge, and their totals.
+fn render_changes(report: &mut Report, difference: &Difference) {
+    // Authored charts have no measurements.
+    let is_measured = difference.changes.iter().any(|change| change.counts != [0, 0]);
+    let figures = ["p50", "p99", "calls"].into_iter().filter(|_| is_measured);
+    let titles = ["change"].into_iter().chain(figures).chain(["node or edge"]);
+    let mut table = Table::new(titles.map(|title| (title, Left)));
     for change in &difference.changes {
-        say!("{}", line(change));
+        let mut cells = vec![change.how.as_str().to_owned()];
+        cells.extend(measurements(change).into_iter().filter(|_| is_measured));
+        let arrow = if change.kind == Some(EdgeKind::Data) { "~>" } else { "->" };
+        cells.push(match &change.to {
+            Some(to) => format!("{} {arrow} {to}", change.from),
+            None => change.from.clone(),
+        });
+        table.row(cells);
     }
     let count =
         |how: ChangeKind| difference.changes.iter().filter(|change| change.how == how).count();
     let [new, gone, slower, faster] =
         [ChangeKind::Added, ChangeKind::Removed, ChangeKind::Slower, ChangeKind::Faster].map(count);
-    say!(
-        "{new} new, {gone} gone, {slower} slower, {faster} faster; {} the same, or within noise",
-        difference.same
-    );
+    let same = difference.same;
+    report.table(table).paragraph(format!(
+        "{new} new, {gone} gone, {slower} slower, {faster} faster; {same} unchanged or within noise"
+    ));
 }
 
-/// Formats a change: `slower  a -> b: p50 1.00 to 2.00 µs (×2.00), p99 ..., 100 to 100 times`.
-fn line(change: &Change) -> String {
-    let arrow = match change.kind {
-        Some(EdgeKind::Data) => "~>",
-        Some(EdgeKind::Call) | None => "->",
-    };
-    let name = match &change.to {
-        Some(to) => format!("{} {arrow} {to}", change.from),
-        None => change.from.clone(),
-    };
-    let mut parts = Vec::new();
-    if let (ChangeKind::Slower | ChangeKind::Faster, Some(shift)) = (change.how, change.shift) {
-        let [p50, p99] = [shift.p50_ns, shift.p99_ns]
-            .map(|[before, after]| format!("{} to {}", duration(before), duration(after)));
-        parts.push(format!("p50 {p50} (×{:.2})", shift.ratio));
-        parts.push(format!("p99 {p99}"));
-    }
-    match change.counts {
-        [0, 0] => {}
-        [before, after] => parts.push(format!("{before} to {after} times")),
-    }
-    let detail = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
-    format!("{:7} {name}{detail}", change.how.as_str())
-}
-
-fn duration(ns: u64) -> String {
-    raftlens_viz::duration(ns)
+/// Formats the p50, the p99 and the call count of a change, each as `before -> after`.
+fn measurements(change: &Change) -> [String; 3] {
+    let is_shifted = matches!(change.how, ChangeKind::Slower | ChangeKind::Faster);
+    let shift = change.shift.filter(|_| is_shifted);
+    let times = |[before, after]: [u64; 2]| format!("{} -> {}", duration(before), duration(after));
+    [
+        shift
+            .map(|shift| format!("{} (×{:.2})", times(shift.p50_ns), shift.ratio))
+            .unwrap_or_default(),
+        shift.map(|shift| times(shift.p99_ns)).unwrap_or_default(),
+        format!("{} -> {}", change.counts[0], change.counts[1]),
+    ]
 }
 
 /// The changes as JSON, with durations in nanoseconds.
-fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &Reasons) -> Value {
+fn as_json(difference: &Difference, requests: Option<&Comparison>, reasons: &Reasons) -> Value {
     let change = |change: &Change| {
         let kind = change.kind.map(|kind| match kind {
             EdgeKind::Call => "call",

@@ -27,6 +27,5 @@ pub(crate) use crate::without::sim;
 pub(crate) use crate::without::view;
 
 /// Error text for options that need on-disk storage in a build without RocksDB.
-pub(crate) const NEEDS_ROCKSDB: &str = "this raftlens was built without RocksDB and keeps the data \
-    of its stores in memory; the archive of a release has RocksDB, and so has what `make` builds in \
-    a clone of the repository";
+pub(crate) const NEEDS_ROCKSDB: &str =
+    "this build has no RocksDB; use a release archive, `make`, or `--features rocksdb`";

@@ -14,13 +14,14 @@ use raftlens_tracer::forward::{ForwardCounts, Forwarding, Keep, KeepError, Relay
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::receiver::{Counts, Listen, Receiver, Settings};
 
+use crate::byte_size::ByteSize;
 use crate::cmd::Usage;
 use crate::help;
 use crate::interrupt::{Interrupt, handle_file_size_limit};
 use crate::output::{self, note};
 use crate::record::watch::Watch;
 use crate::record::{queue, summary};
-use crate::redaction;
+use crate::redaction::{self, RedactionArgs};
 
 /// Arguments of `raftlens record`.
 #[derive(Debug, Args)]
@@ -44,46 +45,48 @@ pub(crate) struct RecordArgs {
     /// Directory of the persistent forwarding queue. The default is FILE.queue.
     #[arg(long, value_name = "DIR", requires = "forward")]
     queue: Option<PathBuf>,
-    /// Size limit of that queue, in bytes. When it is full, senders are told to retry.
-    #[arg(long, value_name = "N", requires = "forward", default_value_t = 1 << 30)]
-    queue_disk_bytes: u64,
+    /// Size limit of that queue. When it is full, senders must retry.
+    #[arg(long, value_name = "SIZE", requires = "forward", default_value_t = ByteSize(1 << 30))]
+    queue_disk_bytes: ByteSize,
     /// Stop after this time, e.g. 10s.
     #[arg(long = "for", value_name = "TIME")]
     time: Option<String>,
     /// Stop after the request that contains the Nth span.
     #[arg(long, value_name = "N")]
     spans: Option<u64>,
-    /// Rotate the file at N bytes. Rotated files are numbered.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    /// Rotate the file at this size, e.g. 100MiB. Rotated files are numbered.
+    #[arg(long, value_name = "SIZE", value_parser = parse_file_size)]
     rotate_bytes: Option<u64>,
-    /// Rotate the file N seconds after its first span. Rotated files are numbered.
+    /// Rotate the file N seconds after its first span.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     rotate_seconds: Option<u64>,
     /// Keep the last N rotated files, or tail-sample what is forwarded. With --forward,
     /// slow,failed,5% forwards slow and failed requests and 5% of the others; dropped requests are
     /// counted.
-    #[arg(long, value_name = "N|WORDS")]
+    #[arg(long, value_name = "N|POLICY")]
     keep: Vec<Kept>,
     /// Fsync before acknowledging a request, so that it survives a power failure.
     #[arg(long)]
     fsync: bool,
-    /// Maximum size of a decompressed request, in bytes.
-    #[arg(long, value_name = "N", default_value_t = 64 << 20)]
-    request_bytes: usize,
-    /// Memory limit for queued requests, in bytes.
-    #[arg(long, value_name = "N", default_value_t = 64 << 20)]
-    queue_bytes: usize,
+    /// Maximum size of a decompressed request.
+    #[arg(long, value_name = "SIZE", default_value_t = ByteSize(64 << 20))]
+    request_bytes: ByteSize,
+    /// Memory limit for queued requests.
+    #[arg(long, value_name = "SIZE", default_value_t = ByteSize(64 << 20))]
+    queue_bytes: ByteSize,
     /// Add the cause to each slow or failed request that is forwarded. Its root span gets
     /// raftlens.cause, raftlens.cause.service and other attributes. This delays spans by a few
     /// seconds.
     #[arg(long, requires = "forward")]
     explain: bool,
     /// Run this command when a cause of slow requests starts or ends. It is in RAFTLENS_CAUSE.
-    #[arg(long = "on-change", alias = "tell", value_name = "COMMAND", requires = "explain")]
-    tell: Option<String>,
+    #[arg(long, alias = "tell", value_name = "COMMAND", requires = "explain")]
+    on_change: Option<String>,
     /// Print the counts at the end as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
+    #[command(flatten)]
+    redaction: RedactionArgs,
 }
 
 /// A `--keep` value: a file retention count or a sampling policy.
@@ -119,6 +122,7 @@ impl RecordArgs {
 }
 
 pub(crate) fn run(args: &RecordArgs) -> Result<ExitCode> {
+    args.redaction.select();
     let settings = settings(args)?;
     let time = args.time.as_deref().map(time).transpose()?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -159,9 +163,16 @@ fn settings(args: &RecordArgs) -> Result<Settings> {
     settings.most_files = args.kept_files();
     settings.is_synced = args.fsync;
     settings.most_spans = args.spans;
-    settings.most_request_bytes = args.request_bytes;
-    settings.most_waiting_bytes = args.queue_bytes;
+    settings.most_request_bytes = args.request_bytes.0;
+    settings.most_waiting_bytes = args.queue_bytes.0;
     Ok(settings)
+}
+
+fn parse_file_size(text: &str) -> Result<u64, &'static str> {
+    match text.parse::<ByteSize>()? {
+        ByteSize(0) => Err("expected at least 1 byte"),
+        ByteSize(bytes) => Ok(bytes as u64),
+    }
 }
 
 fn time(text: &str) -> Result<Duration> {
@@ -176,7 +187,7 @@ fn forwarding(args: &RecordArgs) -> Result<Option<Forwarding>> {
         .ok_or_else(|| Usage("--forward needs a queue directory: pass --queue DIR".to_owned()))?;
     let mut forwarding = Forwarding::new(folder);
     forwarding.to = Some(to.clone()).filter(|endpoint| !endpoint.is_empty());
-    forwarding.most_queue_bytes = args.queue_disk_bytes;
+    forwarding.most_queue_bytes = args.queue_disk_bytes.0 as u64;
     forwarding.is_recorded = args.output.is_some();
     forwarding.explains = args.explain;
     forwarding.redaction = redaction::selected();
@@ -215,7 +226,7 @@ async fn receive(
         note!("forwarding to {place}; queue in {}", queue.display());
         forwarder.notices().iter().for_each(|notice| note!("{notice}"));
     }
-    let mut watch = Watch::new(args.tell.clone());
+    let mut watch = Watch::new(args.on_change.clone());
     let elapsed = async {
         match time {
             Some(time) => tokio::time::sleep(time).await,

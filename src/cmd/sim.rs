@@ -51,13 +51,13 @@ pub(crate) struct SimArgs {
     rule_off: Vec<String>,
     /// Consistency between leader and replica reads. The default is strict. If a rule that it
     /// relies on is disabled, only leaders are read, as in TiKV.
-    #[arg(long)]
+    #[arg(long, value_name = "MODE")]
     consistency: Option<ConsistencyArg>,
     /// Number of voters.
-    #[arg(long, default_value_t = 3)]
+    #[arg(long, value_name = "N", default_value_t = 3)]
     voters: u64,
     /// Number of learners.
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, value_name = "N", default_value_t = 0)]
     learners: u64,
     /// Number of seeds to run in parallel. The default is one per CPU.
     #[arg(short, long, value_name = "N")]
@@ -65,12 +65,12 @@ pub(crate) struct SimArgs {
     /// Stop at the first seed with a violation.
     #[arg(long)]
     first: bool,
-    /// Steer every other run towards rarely covered states.
-    #[arg(long)]
+    /// Coverage-guided search: every other run heads for rarely covered states.
+    #[arg(long = "guided", alias = "steer")]
     steer: bool,
-    /// Reseed the random generator at these times. A violation under --steer prints them, as
+    /// Reseed the random generator at these times. A violation under --guided prints them, as
     /// 3204117ns:17, separated by commas.
-    #[arg(long, value_name = "AT:SEED", conflicts_with = "steer")]
+    #[arg(long = "reseed", alias = "turns", value_name = "AT:SEED", conflicts_with = "steer")]
     turns: Option<String>,
     /// Directory for the explanation of a violation. With several seeds, each gets a subdirectory
     /// sim-SEED. The default is out/sim-SEED.
@@ -111,21 +111,21 @@ const EXPLAINED_MAX: usize = 3;
 
 impl SimArgs {
     fn seeds(&self) -> Result<Vec<RangeInclusive<u64>>> {
-        let usual = if self.operators { "1..2000" } else { "1..100" };
-        let seeds = parse::seeds(self.seeds.as_deref().unwrap_or(usual));
+        let default = if self.operators { "1..2000" } else { "1..100" };
+        let seeds = parse::seeds(self.seeds.as_deref().unwrap_or(default));
         seeds.map_err(|error| Usage(error.to_string()).into())
     }
 }
 
 pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     if let Some(name) = &args.question {
-        return answer(name, args);
+        return draw_questions(name, args);
     }
     if let Some(script) = &args.script {
         return play(script, args);
     }
     if let Some(what) = &args.plant {
-        return plant(what, args);
+        return inject(what, args);
     }
     let usage = |error: &dyn std::fmt::Display| Usage(error.to_string());
     let seeds = args.seeds()?;
@@ -191,7 +191,7 @@ fn jobs(args: &SimArgs) -> Result<usize> {
 }
 
 /// Writes runs with injected faults.
-fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
+fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
     if args.real && !IS_ON_DISK {
         return Err(Usage(format!("--real is unavailable: {NEEDS_ROCKSDB}")).into());
     }
@@ -230,7 +230,7 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
 }
 
 /// Draws the diagrams that answer the open questions.
-fn answer(name: &str, args: &SimArgs) -> Result<ExitCode> {
+fn draw_questions(name: &str, args: &SimArgs) -> Result<ExitCode> {
     let questions = questions::find(name)?;
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/questions"));
     std::fs::create_dir_all(&folder)
@@ -397,13 +397,15 @@ fn stop_when_interrupted() -> Result<Arc<AtomicBool>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .context("no signals can be had")?;
-    let interrupt = runtime.block_on(async { Interrupt::listen() }).context("no signals")?;
-    let asked = Arc::clone(&stop);
+        .context("cannot start the runtime")?;
+    let interrupt = runtime
+        .block_on(async { Interrupt::listen() })
+        .context("cannot install signal handlers")?;
+    let flag = Arc::clone(&stop);
     std::thread::spawn(move || {
         runtime.block_on(async {
             interrupt.wait().await;
-            asked.store(true, Ordering::Relaxed);
+            flag.store(true, Ordering::Relaxed);
             // A second signal exits immediately.
             if let Ok(again) = Interrupt::listen() {
                 again.wait().await;

@@ -5,7 +5,6 @@
 //! `slow/charts.rs` draws them.
 
 use std::cmp::Reverse;
-use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -13,16 +12,17 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::explain::{
-    self, Explained, Explainer, Filter, Reason, ReasonKind, Report, Settings, WaitState, WhatIf,
+    self, Explained, Explainer, Filter, Reason, ReasonKind, Reasons, Report, Settings, Test, WhatIf,
 };
 use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::parse_duration;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::{Threads, parse_duration};
 
 use crate::byte_size::ByteSize;
 use crate::cmd::Usage;
 use crate::help;
 use crate::input::Inputs;
+use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::report::ReportArgs;
 use crate::slow::period::{Moment, parse_moment, period};
@@ -36,12 +36,13 @@ const MIN_WINDOW: usize = 1 << 20;
 /// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
-    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. Several
-    /// inputs are merged by time. With --score, the directory of runs with injected faults.
+    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. `-` is
+    /// standard input, and Jaeger is jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
+    /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
     #[arg(required_unless_present = "from", value_name = "INPUT")]
     inputs: Vec<String>,
     /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", help_heading = help::INPUT)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
     from: Option<String>,
     /// Compare with traces from a healthy period. May be repeated. By default, raftlens looks for a
     /// change point within the input.
@@ -83,8 +84,8 @@ pub(crate) struct SlowArgs {
     /// Show at most N causes.
     #[arg(long, value_name = "N", default_value_t = 10)]
     top: usize,
-    /// How slow requests of a store are grouped.
-    #[arg(long, default_value = "cause")]
+    /// Group the slow requests of a store by this key.
+    #[arg(long, value_name = "KEY", default_value = "cause")]
     group_by: GroupBy,
     /// Also show the time of all reads by wait state.
     #[arg(long)]
@@ -97,9 +98,6 @@ pub(crate) struct SlowArgs {
     /// input is analyzed in part.
     #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Settings::default().window_bytes), help_heading = help::INPUT)]
     window_bytes: ByteSize,
-    /// Number of threads. The default is one per CPU; the results are the same.
-    #[arg(short = 'j', long = "jobs", alias = "threads", value_name = "N")]
-    threads: Option<NonZeroUsize>,
     /// Print the ClickHouse queries without sending them.
     #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
     dry_run: bool,
@@ -219,14 +217,13 @@ impl SlowArgs {
     }
 }
 
-pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
-    args.report.select(args.format() == FormatArg::Markdown);
+pub(crate) fn run(args: &SlowArgs, options: &InputOptions) -> Result<ExitCode> {
     let inputs = args.inputs();
     if let Some(truth) = &args.score {
         let [directory] = inputs[..] else {
             return Err(Usage("--score: give exactly one directory".to_owned()).into());
         };
-        return score::run(Path::new(directory), truth, args.json, |traces| {
+        return score::run(Path::new(directory), truth, args.json, options, |traces| {
             found_causes(traces, args.threshold_ns())
         });
     }
@@ -235,17 +232,16 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
     }
     let baseline = args.baseline.iter().chain(&args.fail_if_slower_than);
     let baseline: Vec<&str> = baseline.map(String::as_str).collect();
-    let threads = args.threads.map_or_else(Threads::available, Threads::new);
     let mut regressions = None;
     let explained = if baseline.is_empty() {
         database::explain(args.database(&inputs), &args.settings(), || {
-            let mut explained = explain(args, &inputs, None, &threads)?;
+            let mut explained = explain(args, &inputs, None, options)?;
             explained.explain_few();
             Ok(explained)
         })?
     } else {
-        let before = read_baseline(args, &baseline, &threads)?;
-        let mut explained = explain(args, &inputs, Some(&before), &threads)?;
+        let before = read_baseline(args, &baseline, options)?;
+        let mut explained = explain(args, &inputs, Some(&before), options)?;
         if !args.fail_if_slower_than.is_empty() {
             regressions = Some(gate::test([&before, &explained], args.tolerance, &baseline)?);
         }
@@ -255,13 +251,19 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
     warn(args, &explained);
     let report = explained.report();
     let code = regressions.map(|found| gate::conclude(&found, &report, &baseline));
-    print(args, &explained, &report, &inputs)?;
-    draw(args, &explained, &inputs)?;
+    print(args, &explained, &report, &inputs, options)?;
+    draw(args, &explained, &inputs, options)?;
     Ok(code.unwrap_or(ExitCode::SUCCESS))
 }
 
 /// Writes the report to standard output, or to the file of `-o`.
-fn print(args: &SlowArgs, explained: &Explained, found: &Report, inputs: &[&str]) -> Result<()> {
+fn print(
+    args: &SlowArgs,
+    explained: &Explained,
+    found: &Report,
+    inputs: &[&str],
+    options: &InputOptions,
+) -> Result<()> {
     let file = args.report_file();
     let text = match args.format() {
         // Stack frame names have no control characters, and stacks must not be truncated.
@@ -285,6 +287,8 @@ fn print(args: &SlowArgs, explained: &Explained, found: &Report, inputs: &[&str]
                 grouping: args.grouping(),
                 has_totals: args.totals,
                 is_compared: !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty(),
+                options: args.report.options(args.format() == FormatArg::Markdown),
+                repairs: &options.repairs,
             };
             if file.is_none() {
                 text.render().print();
@@ -314,12 +318,17 @@ fn as_json(args: &SlowArgs, explained: &Explained) -> serde_json::Value {
 }
 
 /// Draws what `-o` names, unless it names a file for the report.
-fn draw(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
+fn draw(
+    args: &SlowArgs,
+    explained: &Explained,
+    inputs: &[&str],
+    options: &InputOptions,
+) -> Result<()> {
     let Some(path) = args.out.as_deref().filter(|_| args.report_file().is_none()) else {
         return Ok(());
     };
     if picture::is_picture(path) {
-        return picture::draw(path, explained, inputs);
+        return picture::draw(path, explained, inputs, options);
     }
     if path.extension().is_some() && !path.is_dir() && !path.to_string_lossy().ends_with('/') {
         let message = format!(
@@ -329,23 +338,23 @@ fn draw(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
         );
         return Err(Usage(message).into());
     }
-    charts::draw(path, explained, inputs)
+    charts::draw(path, explained, inputs, options)
 }
 
 fn explain(
     args: &SlowArgs,
     inputs: &[&str],
     baseline: Option<&Explained>,
-    threads: &Threads,
+    options: &InputOptions,
 ) -> Result<Explained> {
-    let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
+    let mut explainer = Explainer::new(args.settings()).with_threads(options.threads.clone());
     explainer.restrict(args.filter()?);
     baseline.into_iter().for_each(|baseline| explainer.set_baseline(baseline));
     let between = (args.since, args.until);
     if args.format() == FormatArg::Folded {
         explainer.keep_stacks();
     }
-    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
+    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, options)?;
     let mut is_first = between != (None, None);
     while let Some(batch) = open.next_batch()? {
         // A metrics dump has no time.
@@ -368,11 +377,11 @@ fn explain(
 }
 
 /// Reads the baseline requests, without computing findings.
-fn read_baseline(args: &SlowArgs, inputs: &[&str], threads: &Threads) -> Result<Explained> {
-    let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
+fn read_baseline(args: &SlowArgs, inputs: &[&str], options: &InputOptions) -> Result<Explained> {
+    let mut explainer = Explainer::new(args.settings()).with_threads(options.threads.clone());
     explainer.restrict(args.filter()?);
     explainer.be_baseline();
-    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
+    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, options)?;
     while let Some(batch) = open.next_batch()? {
         explainer.add(batch);
     }
@@ -391,13 +400,12 @@ fn warn(args: &SlowArgs, explained: &Explained) {
     }
     let is_read = explained.reads.count() > 0;
     for what_if in &args.what_if {
-        let is_state = WaitState::ALL.iter().any(|state| what_if.is_of(state.as_str()));
         let operations = explained.paths.operations();
-        let is_known = is_read && is_state
+        let is_known = is_read && what_if.wait_state().is_some()
             || operations.iter().any(|operation| what_if.is_of(&operation.name));
         if !is_known {
             let what = if is_read { "wait state" } else { "operation on a critical path" };
-            note!("--what-if {}: there is no such {what}", what_if.name);
+            note!("--what-if {}: no such {what}; --verbose lists them", what_if.name);
         }
     }
 }
@@ -413,7 +421,8 @@ fn found_causes(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
     let explained = explainer.finish();
     let reads = explained.reads;
     if reads.count() == 0 {
-        return explained.paths.reasons().reasons.iter().map(score_label).collect();
+        let found = explained.paths.reasons();
+        return found.reasons.iter().map(|reason| score_label(reason, found)).collect();
     }
     let groups = reads.groups().into_iter();
     let counted =
@@ -425,13 +434,16 @@ fn found_causes(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
 
 /// A finding's scoring label: `region=eu-2`, `items>=` without its threshold, or
 /// `repeated_calls: stock SELECT stock`.
-fn score_label(reason: &Reason) -> String {
-    match reason.kind {
-        ReasonKind::Attribute => match reason.what.split_once(">=") {
-            Some((key, _)) => format!("{key}>="),
-            None => reason.what.clone(),
-        },
-        kind => format!("{}: {}", kind.as_str(), reason.what),
+fn score_label(reason: &Reason, found: &Reasons) -> String {
+    if reason.kind != ReasonKind::Attribute {
+        return format!("{}: {}", reason.kind.as_str(), reason.what);
+    }
+    let mut predicates = found.findings.iter().filter_map(|finding| finding.predicate.as_ref());
+    match predicates.find(|predicate| predicate.to_string() == reason.what) {
+        Some(predicate) if matches!(predicate.test, Test::AtLeast(_)) => {
+            format!("{}>=", predicate.key)
+        }
+        _ => reason.what.clone(),
     }
 }
 

@@ -14,7 +14,8 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input::read_all;
 use crate::input_names::short_name;
-use crate::output::{self, MAX_PAGE_BYTES, note};
+use crate::input_options::InputOptions;
+use crate::output::{self, MAX_PAGE_BYTES};
 use crate::slow::database;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::view::{self, ServeOptions};
@@ -60,32 +61,31 @@ pub(crate) struct ViewArgs {
     no_open: bool,
 }
 
-pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
+pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
     let serve_options = ServeOptions { address: args.serve, opens_browser: !args.no_open };
     if let Some(listen) = &args.listen {
         let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
         let mut page = Page::live("live");
+        page.set_threads(options.threads.clone());
         args.log_url.iter().for_each(|url| page.set_log_url(url));
-        view::listen(listen, page, &serve_options)?;
+        view::listen(listen, page, options.raft_spans.clone(), &serve_options)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let page = read(args)?;
+    let page = read(args, options)?;
     match &args.output {
         None => view::serve(page, &serve_options)?,
         Some(path) => {
             let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
-            output::write(path, file.as_bytes())?;
-            if path != "-" {
-                note!("wrote {path}");
-            }
+            output::write_and_report(path, file.as_bytes())?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn read(args: &ViewArgs) -> Result<Page> {
+fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
     let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
     let mut page = Page::new(names.join(", "));
+    page.set_threads(options.threads.clone());
     args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
@@ -108,12 +108,12 @@ fn read(args: &ViewArgs) -> Result<Page> {
         page.add_counted(asked.explained, counted.collect());
         return Ok(page);
     }
-    let traces = read_all(&args.inputs)?;
+    let traces = read_all(&args.inputs, options)?;
     if args.since.is_some() || args.until.is_some() {
         page.explain_only(period((args.since, args.until), &traces));
     }
     if !args.baseline.is_empty() {
-        page.set_baseline(read_all(&args.baseline)?);
+        page.set_baseline(read_all(&args.baseline, options)?);
     }
     page.add(traces);
     Ok(page)

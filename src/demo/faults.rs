@@ -14,7 +14,7 @@ use crate::report::Align::{Left, Right};
 use crate::report::figures::duration;
 use crate::report::{Report, Table};
 
-/// How a fault shows in the traces.
+/// The sign of a fault in the traces.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Symptom {
     /// Reads are slow or fail, with one of these causes.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use raftlens_tracer::explain::Sketch;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 
@@ -12,7 +13,7 @@ use super::results;
 use crate::input_names::to_paste;
 use crate::report::Align::{Left, Right};
 use crate::report::figures::{count, duration};
-use crate::report::{self, Report, is_verbose};
+use crate::report::{self, Report, ReportOptions};
 
 /// Wait categories: the span attribute with the duration, and its label.
 const WAITS: [(&str, &str); 5] = [
@@ -60,15 +61,17 @@ impl Table {
         view: &TraceSet,
         out: &Path,
         written: &[PathBuf],
+        options: ReportOptions,
     ) -> Report {
-        let mut all = Row::default();
-        all.durations_ns.extend(self.rows.values().flat_map(|row| &row.durations_ns));
-        all.durations_ns.sort_unstable();
-        let mut report = Report::new();
+        // The same estimate as in `raftlens slow`, so that both print the same percentiles.
+        let mut all = Sketch::default();
+        self.rows.values().flat_map(|row| &row.durations_ns).for_each(|ns| all.add(*ns));
+        let percentile = |quantile| duration(all.quantile_ns(quantile).unwrap_or(0));
+        let mut report = Report::new(options);
         report.summary([
-            format!("{} on a Raft cluster of 3 stores", count(all.durations_ns.len(), "read")),
-            format!("p50 {}", duration(all.percentile(0.5))),
-            format!("p99 {}", duration(all.percentile(0.99))),
+            format!("{} on a Raft cluster of 3 stores", count(all.count(), "read")),
+            format!("p50 {}", percentile(0.5)),
+            format!("p99 {}", percentile(0.99)),
         ]);
         faults::render(&mut report, faults, view);
         let path = |name: &str| out.join(name).display().to_string();
@@ -92,7 +95,7 @@ impl Table {
         report.heading("open next:").table(next).blank();
         let traces = to_paste(&[path(results::TRACES)]);
         report.command("full report", format!("raftlens slow {traces}"));
-        if is_verbose() {
+        if report.is_verbose() {
             report.heading("latency by read mode:").table(self.modes());
             report.note("every function was traced, which slows the fast reads down");
             report.heading("files:");

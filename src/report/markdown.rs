@@ -14,7 +14,7 @@ pub(super) fn render(blocks: &[Block]) -> String {
             }
             Block::Heading(text) => format!("### {}", escape(text.trim_end_matches(':'))),
             Block::Paragraph(text) | Block::Detail(text) => escape(text),
-            Block::Item(text) => format!("- {}", escape(text)),
+            Block::Item(text) | Block::Line(text) => format!("- {}", escape(text)),
             Block::Code(text) => code_block(&terminal::line(text)),
             Block::Command { label, command } => {
                 format!("{}: {}", escape(label), code_span(&terminal::line(command)))
@@ -27,7 +27,7 @@ pub(super) fn render(blocks: &[Block]) -> String {
             Block::Remark(level, text) => format!("**{}:** {}", level.label(), escape(text)),
             Block::Blank => continue,
         };
-        let is_item = matches!(block, Block::Item(_));
+        let is_item = matches!(block, Block::Item(_) | Block::Line(_));
         if !(text.is_empty() || is_item && was_item) {
             text.push('\n');
         }

@@ -11,7 +11,7 @@ mod table;
 mod text;
 
 use style::Style;
-pub(crate) use style::{ReportArgs, is_verbose};
+pub(crate) use style::{ReportArgs, ReportOptions};
 pub(crate) use table::{Align, Table};
 
 use raftlens_tracer::model::TraceId;
@@ -43,6 +43,7 @@ enum Block {
     Finding { label: String, headline: String },
     Heading(String),
     Paragraph(String),
+    Line(String),
     Detail(String),
     Item(String),
     Code(String),
@@ -53,15 +54,21 @@ enum Block {
 }
 
 /// A report under construction.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Report {
+    options: ReportOptions,
     blocks: Vec<Block>,
 }
 
 impl Report {
     /// Creates an empty report.
-    pub(crate) fn new() -> Self {
-        Self::default()
+    pub(crate) fn new(options: ReportOptions) -> Self {
+        Report { options, blocks: Vec::new() }
+    }
+
+    /// Whether the report is to have all details and evidence (`--verbose`).
+    pub(crate) fn is_verbose(&self) -> bool {
+        self.options.is_verbose
     }
 
     /// Whether nothing has been added.
@@ -110,6 +117,11 @@ impl Report {
     /// Adds a wrapped paragraph at the left margin.
     pub(crate) fn paragraph(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Paragraph(text.into()))
+    }
+
+    /// Adds a line at the left margin that is never wrapped, for `grep` and for editors.
+    pub(crate) fn line(&mut self, text: impl Into<String>) -> &mut Self {
+        self.push(Block::Line(text.into()))
     }
 
     /// Adds a wrapped paragraph, indented under a finding or heading.
@@ -199,12 +211,12 @@ impl Report {
 
     /// Renders the report for a file: in the selected style, but without colour and at a fixed width.
     pub(crate) fn to_file_text(&self) -> String {
-        self.render(Style::selected().for_file())
+        self.render(self.options.style.for_file())
     }
 
     /// Prints the report to standard output, in the style that the command line selected.
     pub(crate) fn print(&self) {
-        output::text(&self.render(Style::selected()));
+        output::text(&self.render(self.options.style));
     }
 }
 
@@ -214,10 +226,14 @@ mod tests {
 
     const PLAIN: Style = Style::Text { width: 40, has_color: false };
 
+    fn empty() -> Report {
+        Report::new(ReportOptions { style: PLAIN, is_verbose: false })
+    }
+
     fn sample() -> Report {
         let mut table = Table::new([("cause", Align::Left), ("reads", Align::Right)]);
         table.row(["线程", "7"]).row(["a|b", "1200"]);
-        let mut report = Report::new();
+        let mut report = empty();
         report.summary(["2 reads".to_owned(), String::new(), "p50 1 ms".to_owned()]);
         report.finding("regression", "<b>*x*</b> adds 151 ms to GET /price, since 19:53:27");
         report.table(table).command("example", "raftlens explain `a` f78879d9").blank();
@@ -263,7 +279,7 @@ example: `` raftlens explain `a` f78879d9 ``
 
     #[test]
     fn only_the_renderer_writes_escape_sequences() {
-        let mut report = Report::new();
+        let mut report = empty();
         report.warning("\x1b[2J\nforged");
         assert_eq!(report.render(PLAIN), "warning: \\u{1b}[2J\\nforged\n");
         let colored = report.render(Style::Text { width: 40, has_color: true });
@@ -272,7 +288,7 @@ example: `` raftlens explain `a` f78879d9 ``
 
     #[test]
     fn a_number_stays_with_its_unit() {
-        let mut report = Report::new();
+        let mut report = empty();
         report.paragraph(format!("{} 151 ms", "x".repeat(35)));
         assert_eq!(report.render(PLAIN).lines().last(), Some("151 ms"));
     }
@@ -283,6 +299,6 @@ example: `` raftlens explain `a` f78879d9 ``
         table.row(["35", "heartbeat acks to store 1 were delayed by the network"]);
         let expected = "   n  what happened\n  35  heartbeat acks to store 1 were\n      \
                         delayed by the network\n";
-        assert_eq!(Report::new().table(table).render(PLAIN), expected);
+        assert_eq!(empty().table(table).render(PLAIN), expected);
     }
 }

@@ -1,7 +1,6 @@
-//! The options that choose how reports look, and their process-wide value.
+//! The options that choose how reports look.
 
 use std::io::IsTerminal as _;
-use std::sync::OnceLock;
 
 use clap::{Args, ColorChoice};
 
@@ -12,7 +11,12 @@ const PIPE_WIDTH: usize = 100;
 /// Narrower terminals get this width, because tables do not shrink further.
 const MIN_WIDTH: usize = 40;
 
-static SELECTED: OnceLock<(Style, bool)> = OnceLock::new();
+/// The format of a report and its level of detail.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ReportOptions {
+    pub(super) style: Style,
+    pub(super) is_verbose: bool,
+}
 
 /// The output format of a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,11 +28,6 @@ pub(crate) enum Style {
 }
 
 impl Style {
-    /// The style of this run.
-    pub(crate) fn selected() -> Style {
-        SELECTED.get().map_or_else(|| Style::text(ColorChoice::Auto), |(style, _)| *style)
-    }
-
     /// The same format, independent of the terminal.
     pub(super) fn for_file(self) -> Style {
         match self {
@@ -55,26 +54,21 @@ impl Style {
     }
 }
 
-/// Whether `--verbose` was given.
-pub(crate) fn is_verbose() -> bool {
-    SELECTED.get().is_some_and(|(_, is_verbose)| *is_verbose)
-}
-
 /// The options of every subcommand that prints a report.
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Print all details and evidence.
     #[arg(short, long, help_heading = help::OUTPUT)]
-    verbose: bool,
-    /// When to use colour. `auto` uses it on a terminal, unless NO_COLOR is set.
+    pub(crate) verbose: bool,
+    /// When to use color. `auto` uses it on a terminal, unless NO_COLOR is set.
     #[arg(long, value_name = "WHEN", default_value = "auto", help_heading = help::OUTPUT)]
     color: ColorChoice,
 }
 
 impl ReportArgs {
-    /// Applies the options to this process.
-    pub(crate) fn select(&self, is_markdown: bool) {
+    /// Returns the options of a report in Markdown, or else as text for standard output.
+    pub(crate) fn options(&self, is_markdown: bool) -> ReportOptions {
         let style = if is_markdown { Style::Markdown } else { Style::text(self.color) };
-        SELECTED.get_or_init(|| (style, self.verbose));
+        ReportOptions { style, is_verbose: self.verbose }
     }
 }

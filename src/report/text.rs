@@ -40,6 +40,7 @@ pub(super) fn render(blocks: &[Block], width: usize, has_color: bool) -> String 
                 wrap("", &escape(text), 2, width).iter().map(|line| paint(BOLD, line)).collect()
             }
             Block::Paragraph(text) => wrap("", &escape(text), 0, width),
+            Block::Line(text) => vec![escape(text)],
             Block::Detail(text) => wrap("  ", &escape(text), 4, width),
             Block::Item(text) => wrap("  - ", &escape(text), 4, width),
             Block::Code(text) => vec![format!("  {}", escape(text))],

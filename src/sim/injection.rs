@@ -101,10 +101,10 @@ pub(crate) fn write(
 
 /// The ground truth of a run whose traces are in the file `name`.
 fn truth(seed: u64, run: &Run, name: &str) -> Value {
-    let planted = |it: &Planted| {
+    let planted = |fault: &Planted| {
         json!({
-            "cause": it.ailment.as_str(), "store": it.node, "region": it.region,
-            "from_ns": it.span_ns.start, "to_ns": it.span_ns.end, "strength_ns": it.strength_ns,
+            "cause": fault.ailment.as_str(), "store": fault.node, "region": fault.region,
+            "from_ns": fault.span_ns.start, "to_ns": fault.span_ns.end, "strength_ns": fault.strength_ns,
         })
     };
     let causes: Vec<_> = run.planted.iter().map(|fault| fault.ailment.as_str()).collect();

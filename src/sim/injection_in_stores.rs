@@ -16,7 +16,7 @@ const SPANS_MAX: usize = 1_000_000;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0} cannot be injected into a real cluster: with --real name random, none, or one of {possible}; \
-     without it, runs are simulated and any cause can be planted",
+     without it, runs are simulated and any cause can be injected",
     possible = possible()
 )]
 pub(crate) struct NotForStores(String);
@@ -53,8 +53,8 @@ pub(crate) fn record() -> Result<Guard> {
 pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
     let data = tempfile::tempdir().context("cannot create a temporary directory")?;
     let (memory, tracer) = (recording.memory(), Tracer::new(OtelPropagator));
-    let mut begins = || drop(memory.take());
-    let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut begins)?;
+    let mut on_start = || drop(memory.take());
+    let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut on_start)?;
     let lost = memory.dropped();
     ensure!(lost == 0, "the limit of {SPANS_MAX} spans was exceeded by {lost}");
     Ok(Run { planted: ran.planted, traces: memory.take(), real_way: Some(ran.longest_way) })

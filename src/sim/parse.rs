@@ -18,7 +18,7 @@ pub(crate) enum ParseError {
     #[error("--seeds: more than {SEEDS_MAX} seeds")]
     TooManySeeds,
     /// A turn is malformed.
-    #[error("--turns: {0:?} is not a turn: write a time and a seed, such as 3204117ns:17")]
+    #[error("--reseed: {0:?} is not a time and a seed, such as 3204117ns:17")]
     Turn(String),
     /// A time without a number or a unit.
     #[error("--time: {0:?} is not a duration: write 500ms, 10s or 2m")]
@@ -66,7 +66,7 @@ pub(crate) fn turns(text: Option<&str>) -> Result<Vec<Turn>, ParseError> {
 pub(crate) fn turns_flag(turns: &[Turn]) -> String {
     let turns: Vec<String> =
         turns.iter().map(|Turn { at_ns, seed }| format!("{at_ns}ns:{seed}")).collect();
-    if turns.is_empty() { String::new() } else { format!(" --turns {}", turns.join(",")) }
+    if turns.is_empty() { String::new() } else { format!(" --reseed {}", turns.join(",")) }
 }
 
 /// Number of seeds in a range.

@@ -22,7 +22,7 @@ pub(crate) type Shown<'a> = &'a [&'a str];
 const OF_SCRIPTS: Shown<'_> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
 
 /// Builds the diagram of a story. If clients observed a stale read, its edge is red.
-pub(crate) fn told<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> Picture<'a> {
+pub(crate) fn diagram<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> Picture<'a> {
     let mut picture = Picture::new(story, world.story_began_ns());
     let regions: BTreeSet<u64> = story.scenes.iter().map(|scene| scene.region).collect();
     // Region 0 means no region.
@@ -97,7 +97,7 @@ pub(crate) fn run(
         let story = world.story();
         let title = path.file_name().map(|name| name.to_string_lossy().replace('_', " "));
         let title = labels::titled(&title.unwrap_or_default(), rules_off);
-        let graph = told(world, &story, OF_SCRIPTS).graph(&title);
+        let graph = diagram(world, &story, OF_SCRIPTS).graph(&title);
         explain::write_graph(&folder.join("script"), &graph, &mut written)?;
         let traces = recorder.take(explain::SERVICE);
         let path = folder.join("script.otlp.jsonl");

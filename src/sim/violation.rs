@@ -123,8 +123,8 @@ fn regions_of(story: &Story, violation: &Violation, ids: &[OpId], end_ns: u64) -
         .into_iter()
         .filter(|region| *region != 0 && leaders(story, *region, end_ns).len() > 1)
         .collect();
-    let told = |region: &&u64| violation.words.contains(&format!("region {region} "));
-    let found = contested.iter().find(told).or(contested.first());
+    let is_named = |region: &&u64| violation.words.contains(&format!("region {region} "));
+    let found = contested.iter().find(is_named).or(contested.first());
     BTreeSet::from([found.copied().unwrap_or(1)])
 }
 

@@ -5,7 +5,7 @@ use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use crate::report::Align::{Left, Right};
 use crate::report::figures::{count, duration, share, time_range};
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, Table};
 
 /// Maximum width of a component's name without `--verbose`, so that a row fits 100 columns.
 const NAME_COLUMNS: usize = 52;
@@ -37,7 +37,7 @@ pub(crate) fn summary(report: &mut Report, budget: &Budget) {
 }
 
 /// Returns the first `rows` components and the rest, each with the labels of its findings.
-pub(crate) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table {
+pub(crate) fn table(budget: &Budget, findings: &[Finding], rows: usize, is_verbose: bool) -> Table {
     let rows = budget.top(rows);
     // Without normal requests, as in a slow log, all time is excess time.
     let has_reference = budget.has_baseline || budget.slow + budget.failed < budget.requests;
@@ -54,12 +54,13 @@ pub(crate) fn table(budget: &Budget, findings: &[Finding], rows: usize) -> Table
         cells.extend(has_excess.then(|| share(row.excess_ns, budget.excess_ns)));
         cells.push(duration(row.time_ns / budget.requests.max(1)));
         let repeats = (row.calls as f64 / budget.requests.max(1) as f64).round();
-        let name = if is_verbose() { row.name } else { shorten(row.name) };
+        let name = if is_verbose { row.name } else { shorten(row.name) };
         cells.push(if repeats >= 2.0 { format!("{name} ×{repeats}") } else { name });
-        let labels = row.findings.iter().filter_map(|at| findings.get(*at)).map(|it| it.label);
+        let labels =
+            row.findings.iter().filter_map(|at| findings.get(*at)).map(|finding| finding.label);
         let mut labels: Vec<&str> = labels.collect();
         labels.dedup();
-        while !is_verbose() && labels.len() > 1 && labels.join(", ").len() > LABEL_COLUMNS {
+        while !is_verbose && labels.len() > 1 && labels.join(", ").len() > LABEL_COLUMNS {
             labels.pop();
         }
         cells.extend(has_findings.then(|| labels.join(", ")));

@@ -9,6 +9,7 @@ use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::picture;
+use crate::input_options::InputOptions;
 use crate::picture::file_name;
 use crate::report::figures;
 
@@ -18,12 +19,17 @@ const MAX_DRAWN: usize = 200;
 const MAX_FINDINGS: usize = 10;
 
 /// Draws all groups and findings into `directory`; without any, one chart of the whole input.
-pub(crate) fn draw(directory: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
+pub(crate) fn draw(
+    directory: &Path,
+    explained: &Explained,
+    inputs: &[&str],
+    options: &InputOptions,
+) -> Result<()> {
     let (groups, findings) = (explained.reads.groups(), explained.report().findings);
     let limit = if explained.whole.is_some() { usize::MAX } else { MAX_DRAWN };
     let examples = findings.iter().flat_map(|finding| finding.examples.iter().copied());
     let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).chain(examples);
-    let (traces, input) = picture::spans(explained, inputs, &wanted.collect())?;
+    let (traces, input) = picture::spans(explained, inputs, &wanted.collect(), options)?;
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
     let path = |name: &str| directory.join(format!("{}.svg", file_name(name)));

@@ -4,7 +4,7 @@ use raftlens_tracer::explain::{Finding, FindingTable, Novelty, Reasons};
 
 use crate::report::Align::{Left, Right};
 use crate::report::figures::{count, duration, percent};
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, Table};
 
 /// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
 const BRIEF_BLOCKS: usize = 2;
@@ -46,11 +46,12 @@ pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top
     let findings = &all[..top.min(all.len())];
     let is_new = |finding: &&&Finding| finding.is_current();
     let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
-    let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
+    let (main, others) =
+        findings.split_at(if report.is_verbose() { findings.len() } else { brief });
     for (rank, finding) in main.iter().enumerate() {
         match finding.cause {
             Some(_) => cause_block(report, finding, inputs, rank == 0),
-            None => block(report, finding, inputs, rank == 0 || is_verbose()),
+            None => block(report, finding, inputs, rank == 0 || report.is_verbose()),
         }
     }
     let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
@@ -76,7 +77,8 @@ fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str], is_first
     if let Some(id) = finding.examples.first() {
         report.example(inputs, *id);
     }
-    for line in evidence.take(if is_verbose() { usize::MAX } else { usize::from(is_first) }) {
+    for line in evidence.take(if report.is_verbose() { usize::MAX } else { usize::from(is_first) })
+    {
         report.item(line);
     }
     for help in &finding.help {

@@ -17,7 +17,7 @@ use crate::report::Align::{Left, Right};
 use crate::report::figures::{
     count, dated_time_range, duration, share, short_id, time_of_day_ms, time_range,
 };
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, ReportOptions, Table};
 
 /// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
 const ROWS_MAX: usize = 5;
@@ -54,6 +54,7 @@ pub(crate) fn render(
     inputs: &[&str],
     top: usize,
     grouping: Grouping,
+    options: ReportOptions,
 ) -> Report {
     let (found, logs) = (analyze(explained), explained.reads.logs());
     let details = |finding: &Finding| {
@@ -61,14 +62,16 @@ pub(crate) fn render(
     };
     let findings: Vec<_> =
         findings.iter().filter_map(|finding| Some((*finding, details(finding)?))).collect();
-    let mut report = Report::new();
+    let mut report = Report::new(options);
     report.summary(summary(&found)).blank();
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
     match grouping {
         Grouping::Digest if found.digests.is_empty() => {
             report.note("--group-by digest needs TiDB statements; the input has none")
         }
-        Grouping::Digest => report.table(digest_table(&found.digests, top, total_ns, true)),
+        Grouping::Digest => {
+            report.table(digest_table(&found.digests, top, total_ns, true, max_chars(&report)))
+        }
         Grouping::Other => report.table(group_table(explained, top)),
         Grouping::Cause if findings.len() > 1 => report.table(cause_table(&findings, top)),
         Grouping::Cause => &mut report,
@@ -90,7 +93,8 @@ pub(crate) fn render(
     add_warnings(&mut report, &found);
     report.blank();
     // The finding of a single dump has quoted it already.
-    let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len() && !is_verbose();
+    let is_quoted =
+        found.nodes.is_empty() && found.dumps == found.findings.len() && !report.is_verbose();
     for line in logs.measured_lines().into_iter().filter(|_| !is_quoted) {
         report.paragraph(format!("metrics of {line}"));
     }
@@ -208,7 +212,13 @@ fn group_table(explained: &Explained, top: usize) -> Table {
 }
 
 /// Returns the first `rows` digests, with their share of `total_ns`.
-fn digest_table(digests: &[DigestTotals], rows: usize, total_ns: u128, has_cause: bool) -> Table {
+fn digest_table(
+    digests: &[DigestTotals],
+    rows: usize,
+    total_ns: u128,
+    has_cause: bool,
+    max_chars: usize,
+) -> Table {
     let shown = &digests[..rows.min(digests.len())];
     let has_percentiles = shown.iter().any(|digest| digest.durations.count() >= PERCENTILE_CALLS);
     let has_digests = shown.iter().any(|digest| !digest.digest.is_empty());
@@ -235,7 +245,7 @@ fn digest_table(digests: &[DigestTotals], rows: usize, total_ns: u128, has_cause
             quantile(durations, 0.99),
             duration(durations.most_ns()),
             if has_cause { cause.as_str().to_owned() } else { duration(*wait_ns) },
-            shortened(statement),
+            shortened(statement, max_chars),
         ];
         table.row(
             cells.into_iter().zip(&columns).filter(|(_, column)| column.2).map(|(cell, _)| cell),
@@ -270,10 +280,10 @@ fn add_finding(
     let diagnosis = &details.diagnosis;
     let label = format!("cause[{}]", finding.label);
     report.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
-    let rows = if is_verbose() { usize::MAX } else { ROWS_MAX };
+    let rows = if report.is_verbose() { usize::MAX } else { ROWS_MAX };
     match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
         Some(total_ns) => {
-            report.table(digest_table(&details.digests, rows, total_ns, false));
+            report.table(digest_table(&details.digests, rows, total_ns, false, max_chars(report)));
             if let more @ 1.. = details.digests.len().saturating_sub(rows) {
                 report.detail(format!("{}: --verbose", count(more, "more digest")));
             }
@@ -285,7 +295,7 @@ fn add_finding(
     let example =
         details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id));
     let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
-    if let Some(text) = example.and_then(request_text) {
+    if let Some(text) = example.and_then(|example| request_text(example, max_chars(report))) {
         report.detail(format!("slowest: {text}"));
     }
     report.table(evidence_table(&diagnosis.evidence, is_dated));
@@ -306,8 +316,8 @@ fn add_finding(
 }
 
 /// Returns the text of a request, after its operation unless it starts with that.
-fn request_text(example: &Example) -> Option<String> {
-    let text = shortened(example.request.as_deref().filter(|text| !text.is_empty())?);
+fn request_text(example: &Example, max_chars: usize) -> Option<String> {
+    let text = shortened(example.request.as_deref().filter(|text| !text.is_empty())?, max_chars);
     let verb = example.operation.split(' ').next().unwrap_or_default().to_lowercase();
     let has_verb = text.trim_start_matches('"').to_lowercase().starts_with(&verb);
     Some(if has_verb { text } else { format!("{} {text}", example.operation) })
@@ -339,9 +349,14 @@ fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
     table
 }
 
-fn shortened(text: &str) -> String {
+/// Returns the maximum length of a request or statement in a report, in characters.
+fn max_chars(report: &Report) -> usize {
+    if report.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
+}
+
+fn shortened(text: &str, max_chars: usize) -> String {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    match text.char_indices().nth(TEXT_CHARS_MAX).filter(|_| !is_verbose()) {
+    match text.char_indices().nth(max_chars) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text,
     }
@@ -369,7 +384,7 @@ fn add_occurrences(report: &mut Report, logs: &Logs, top: usize) {
 
 fn add_warnings(report: &mut Report, found: &LogReport) {
     // Beside findings they are context, and otherwise all that the log has. Errors are always listed.
-    let rows = match (is_verbose(), found.findings.is_empty()) {
+    let rows = match (report.is_verbose(), found.findings.is_empty()) {
         (true, _) => usize::MAX,
         (false, true) => 4 * ROWS_MAX,
         (false, false) => ROWS_MAX,

@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::Result;
-use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{Explained, Finding};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
@@ -13,6 +12,7 @@ use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 
 use crate::input::Inputs;
 use crate::input_names::short_name;
+use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::usage::Usage;
@@ -22,16 +22,21 @@ const MAX_SPANS: u64 = 200_000;
 
 /// Whether the path is a diagram file instead of a directory.
 pub(crate) fn is_picture(path: &Path) -> bool {
-    let ending = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
-    !path.is_dir() && ["svg", "png", "pdf", "dot", "mmd"].contains(&ending)
+    let extension = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
+    !path.is_dir() && ["svg", "png", "pdf", "dot", "mmd"].contains(&extension)
 }
 
 /// Draws the call flow of the input.
-pub(crate) fn draw(path: &Path, explained: &Explained, inputs: &[&str]) -> Result<()> {
+pub(crate) fn draw(
+    path: &Path,
+    explained: &Explained,
+    inputs: &[&str],
+    options: &InputOptions,
+) -> Result<()> {
     let findings = explained.report().findings;
     let examples =
         findings.iter().flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
-    let (traces, name) = spans(explained, inputs, &examples.copied().collect())?;
+    let (traces, name) = spans(explained, inputs, &examples.copied().collect(), options)?;
     write(path, &traces, &findings, name)
 }
 
@@ -45,9 +50,7 @@ pub(super) fn write(
     let mut options = CallFlowOptions::default();
     options.spans.title = name;
     let flow = CallFlow::new(traces, findings, &options)?;
-    PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)?;
-    note!("wrote {}", path.display());
-    Ok(())
+    PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)
 }
 
 /// Returns the spans to draw, and a name for them. An input that exceeded the window is read again,
@@ -56,6 +59,7 @@ pub(super) fn spans<'a>(
     explained: &'a Explained,
     inputs: &[&str],
     wanted: &HashSet<TraceId>,
+    options: &InputOptions,
 ) -> Result<(Cow<'a, TraceSet>, String)> {
     let mut name = match inputs {
         [first, _, _, _, ..] => format!("{} and {} more", short_name(first), inputs.len() - 1),
@@ -66,7 +70,7 @@ pub(super) fn spans<'a>(
         None => {
             let one_in = explained.spans.div_ceil(MAX_SPANS).max(1);
             name = format!("a sample of {name}");
-            Cow::Owned(read_again(inputs, wanted, one_in)?)
+            Cow::Owned(read_again(inputs, wanted, one_in, options)?)
         }
     };
     if traces.spans.iter().all(|span| span.has(Key::LogEvent)) {
@@ -77,7 +81,12 @@ pub(super) fn spans<'a>(
 }
 
 /// Rereads the inputs for the traces `wanted`, and for one in `one_in` of the others.
-fn read_again(inputs: &[&str], wanted: &HashSet<TraceId>, one_in: u64) -> Result<TraceSet> {
+fn read_again(
+    inputs: &[&str],
+    wanted: &HashSet<TraceId>,
+    one_in: u64,
+    options: &InputOptions,
+) -> Result<TraceSet> {
     if inputs.contains(&"-") {
         let reason = "an input larger than --window is read twice, so it must be a file";
         return Err(Usage(format!("-o: {reason}")).into());
@@ -86,7 +95,7 @@ fn read_again(inputs: &[&str], wanted: &HashSet<TraceId>, one_in: u64) -> Result
     let hash =
         |id: TraceId| ((id.0 ^ (id.0 >> 64)) as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
     let mut kept = TraceSet::default();
-    let mut open = Inputs::open(inputs, usize::MAX, &Threads::default())?;
+    let mut open = Inputs::open(inputs, usize::MAX, options)?;
     while let Some(mut batch) = open.next_batch()? {
         batch.spans.retain(|span| {
             wanted.contains(&span.trace_id) || hash(span.trace_id).is_multiple_of(one_in)

@@ -9,9 +9,10 @@ use raftlens_tracer::reader_view::wait_label;
 
 use super::logs::Grouping;
 use super::{budget, findings, logs, warnings};
+use crate::repairs::RepairLog;
 use crate::report::Align::{Left, Right};
 use crate::report::figures::{change, count, duration, percent, share};
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, ReportOptions, Table};
 
 /// Rows of a budget without `--verbose`, so that the report fits a terminal of 24 lines.
 const BRIEF_ROWS: usize = 4;
@@ -27,6 +28,8 @@ pub(crate) struct Text<'a> {
     pub(crate) grouping: Grouping,
     pub(crate) has_totals: bool,
     pub(crate) is_compared: bool,
+    pub(crate) options: ReportOptions,
+    pub(crate) repairs: &'a RepairLog,
 }
 
 impl Text<'_> {
@@ -35,13 +38,20 @@ impl Text<'_> {
     pub(crate) fn render(&self) -> Report {
         let (on_store, on_requests): (Vec<&Finding>, Vec<&Finding>) =
             self.found.findings.iter().partition(|finding| finding.is_on_store());
-        let (mut store, mut requests) = (Report::new(), Report::new());
+        let (mut store, mut requests) = (Report::new(self.options), Report::new(self.options));
         let budgets = self.found.budgets.iter();
         let mut budgets: Vec<&Budget> =
             budgets.filter(|budget| budget.population != Population::Requests).collect();
         budgets.sort_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
         if self.explained.has_logs() {
-            store = logs::render(self.explained, &on_store, self.inputs, self.top, self.grouping);
+            store = logs::render(
+                self.explained,
+                &on_store,
+                self.inputs,
+                self.top,
+                self.grouping,
+                self.options,
+            );
             self.logged_budgets(&mut store, &budgets);
         } else if !budgets.is_empty() {
             self.store(&mut store, &budgets, &on_store);
@@ -74,13 +84,14 @@ impl Text<'_> {
             row.time_ns >= budget.time_ns / 200 || row.excess_ns > budget.excess_ns / 200
         };
         let visible = budget.rows.iter().take_while(is_visible).take(BRIEF_ROWS).count();
-        let rows = if is_verbose() { self.top } else { self.top.min(visible) };
-        report.table(budget::table(budget, &self.found.findings, rows));
+        let rows = if report.is_verbose() { self.top } else { self.top.min(visible) };
+        report.table(budget::table(budget, &self.found.findings, rows, report.is_verbose()));
     }
 
     /// Adds the time of the requests in logs, if the logs break it down.
     fn logged_budgets(&self, report: &mut Report, budgets: &[&Budget]) {
-        for budget in budgets.iter().filter(|budget| budget.rows.len() > 1 || is_verbose()) {
+        let is_verbose = report.is_verbose();
+        for budget in budgets.iter().filter(|budget| budget.rows.len() > 1 || is_verbose) {
             let noun = if budget.population == Population::Reads { "read" } else { "write" };
             report.heading(format!("time of the {} in the input:", count(budget.requests, noun)));
             self.budget(report, budget);
@@ -97,10 +108,10 @@ impl Text<'_> {
                 self.causes(report, found);
             }
         }
-        if is_verbose() {
+        if report.is_verbose() {
             correlated_attributes(report, reads, self.top);
         }
-        if reads.count() > 0 && (self.has_totals || is_verbose()) {
+        if reads.count() > 0 && (self.has_totals || report.is_verbose()) {
             wait_states(report, reads);
         }
         what_if(report, reads.outcomes());
@@ -127,7 +138,7 @@ impl Text<'_> {
         findings::blocks(report, found, self.inputs, self.top);
         for (noun, totals) in [("read", reads), ("write", writes)] {
             let groups = totals.groups();
-            if is_verbose() || self.grouping == Grouping::Other {
+            if report.is_verbose() || self.grouping == Grouping::Other {
                 if !groups.is_empty() {
                     report.heading(format!("slow and failed {noun}s:"));
                 }
@@ -153,17 +164,17 @@ impl Text<'_> {
         let (paths, reasons) = (&explained.paths, explained.paths.reasons());
         budget::summary(report, budget);
         self.budget(report, budget);
-        crate::repairs::note_defects(&reasons.defects);
-        crate::repairs::render(report);
+        self.repairs.add_defects(&reasons.defects);
+        self.repairs.render(report);
         let has_store = explained.reads.count() + explained.writes.count() > 0;
         if reasons.explained_by_reads > 0 && found.is_empty() {
             report.blank().paragraph("the slow ones waited for the Raft store above");
         }
         findings::render(report, reasons, self.inputs, top);
-        if is_verbose() || budget.p50_ns.is_none() {
+        if report.is_verbose() || budget.p50_ns.is_none() {
             thresholds(report, reasons);
         }
-        if is_verbose() {
+        if report.is_verbose() {
             critical_path(report, paths, top);
         }
         renamed(report, paths);
@@ -233,7 +244,7 @@ fn correlated_attributes(report: &mut Report, reads: &ReadTotals, top: usize) {
             percent(found.share),
             format!("{}/{}", found.slow_with, found.slow),
             format!("{}/{}", found.normal_with, found.normal),
-            found.what.to_string(),
+            found.label(),
         ]);
     }
     if !differences.is_empty() {
@@ -248,14 +259,13 @@ fn wait_states(report: &mut Report, reads: &ReadTotals) {
         ("reads", Right),
         ("p50", Right),
         ("p99", Right),
-        ("wait state", Left),
-        ("name for --what-if", Left),
+        ("wait state (a name for --what-if)", Left),
     ]);
     for total in reads.states() {
         let [p50, p99] = percentiles(&total.times);
         let share = share(total.times.sum_ns(), reads.durations().sum_ns());
-        let (label, name) = (wait_label(total.state).to_owned(), total.state.to_string());
-        table.row([share, total.times.count().to_string(), p50, p99, label, name]);
+        let label = wait_label(total.state).to_owned();
+        table.row([share, total.times.count().to_string(), p50, p99, label]);
     }
     report.heading("time of all reads, by wait state:").table(table);
     let mut table = Table::new([("threshold", Right), ("reads", Right), ("read mode", Left)]);

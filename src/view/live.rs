@@ -10,6 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::explain::SpanMapping;
 use raftlens_tracer::format;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::receiver::{Listen, Receiver, Settings};
@@ -41,7 +42,11 @@ pub(super) struct LiveReceiver {
 }
 
 /// Starts receiving spans on `listen` and adding them to `page`.
-pub(super) async fn receive(listen: Listen, page: Shared) -> Result<LiveReceiver> {
+pub(super) async fn receive(
+    listen: Listen,
+    page: Shared,
+    raft_spans: Option<SpanMapping>,
+) -> Result<LiveReceiver> {
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
     let mut settings = Settings::new(listen, dir.path().join("live.otlp.jsonl"));
     settings.rotate_after = Some(ROTATION_INTERVAL);
@@ -50,7 +55,7 @@ pub(super) async fn receive(listen: Listen, page: Shared) -> Result<LiveReceiver
         [receiver.grpc(), receiver.http()].iter().flatten().map(ToString::to_string).collect();
     note!("receiving spans on {}", addresses.join(" and "));
     let live = Live { addresses, ..Live::default() };
-    let feed = PageFeed { page: Arc::clone(&page), live, open: OpenTraces::default() };
+    let feed = PageFeed { page: Arc::clone(&page), live, open: OpenTraces::default(), raft_spans };
     let path = dir.path().to_owned();
     thread::Builder::new()
         .name("raftlens-live".to_owned())
@@ -91,6 +96,7 @@ struct PageFeed {
     page: Shared,
     live: Live,
     open: OpenTraces,
+    raft_spans: Option<SpanMapping>,
 }
 
 impl PageFeed {
@@ -118,7 +124,9 @@ impl PageFeed {
     }
 
     fn add(&mut self, mut traces: TraceSet) {
-        crate::span_mapping::apply(&mut traces);
+        if let Some(mapping) = &self.raft_spans {
+            mapping.apply(&mut traces);
+        }
         redaction::selected().apply(&mut traces);
         self.live.received += traces.spans.len() as u64;
         self.live.dropped += self.open.add(traces, Instant::now());

@@ -14,6 +14,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, RwLock};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::explain::SpanMapping;
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::Page;
 use tokio::net::TcpListener;
@@ -47,11 +48,16 @@ pub(crate) fn serve(page: Page, options: &ServeOptions) -> Result<()> {
 }
 
 /// Receives spans into a page and serves it, until the program is interrupted.
-pub(crate) fn listen(listen: Listen, page: Page, options: &ServeOptions) -> Result<()> {
+pub(crate) fn listen(
+    listen: Listen,
+    page: Page,
+    raft_spans: Option<SpanMapping>,
+    options: &ServeOptions,
+) -> Result<()> {
     runtime()?.block_on(async {
         let interrupt = Interrupt::listen().context("cannot handle signals")?;
         let page = Arc::new(RwLock::new(page));
-        let receiver = live::receive(listen, Arc::clone(&page)).await?;
+        let receiver = live::receive(listen, Arc::clone(&page), raft_spans).await?;
         let served = open(page, options).await?;
         tokio::select! {
             () = interrupt.wait() => {}

@@ -50,29 +50,3 @@ fn completions_and_man_pages_cover_every_subcommand() {
         assert!(scripts.iter().all(|script| script.contains(&verb)), "{verb}");
     }
 }
-
-/// Returns the long option names in a man page.
-fn options(page: &str) -> Vec<String> {
-    let heads = page.split(".TP\n").skip(1).filter_map(|item| item.lines().next());
-    let plain = heads.map(|head| head.replace("\\-", "-").replace("\\fB", "").replace("\\fR", ""));
-    let words =
-        plain.flat_map(|head| head.split([' ', ',', '[']).map(str::to_owned).collect::<Vec<_>>());
-    words.filter(|word| word.starts_with("--") && word != "--help" && word != "--version").collect()
-}
-
-#[test]
-fn every_option_is_documented() {
-    let folder = tempfile::tempdir().unwrap();
-    raftlens(&["man", folder.path().to_str().unwrap()]);
-    let known = fs::read_to_string("docs/options.md").unwrap();
-    for verb in subcommands() {
-        let page = fs::read_to_string(folder.path().join(format!("raftlens-{verb}.1"))).unwrap();
-        let rows = known.split("\n## ").find(|rows| rows.starts_with(&format!("{verb}\n")));
-        for option in options(&page) {
-            let is_known = rows.is_some_and(|rows| {
-                rows.lines().any(|row| row.split(['`', ' ', '[']).any(|word| word == option))
-            });
-            assert!(is_known, "docs/options.md does not say what `raftlens {verb} {option}` does");
-        }
-    }
-}

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use raftlens_viz::check::{CheckOptions, CheckReport, Mismatch, check, fix as fix_chart};
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
@@ -16,8 +16,9 @@ use crate::cmd::Usage;
 use crate::cmd::draw::source_parts::PartArg;
 use crate::help;
 use crate::input_names::source_name;
-use crate::output::{note, say};
-use crate::report::figures;
+use crate::input_options::InputOptions;
+use crate::output::note;
+use crate::report::{Report, ReportArgs, figures};
 use crate::{charts, input, output, source};
 
 /// Arguments of `raftlens check`.
@@ -34,9 +35,6 @@ pub(crate) struct CheckArgs {
     /// alone cannot.
     #[arg(long, value_name = "INDEX.scip", help_heading = help::INPUT)]
     precise: Option<PathBuf>,
-    /// List what could not be read or resolved in the source, instead of one summary line.
-    #[arg(long)]
-    verbose: bool,
     /// A trace of a run; every edge that it took must be in the chart. Without charts: list the
     /// defects of its instrumentation, and the Raft verdicts that its spans support.
     #[arg(long, value_name = "INPUT", help_heading = help::INPUT)]
@@ -53,9 +51,21 @@ pub(crate) struct CheckArgs {
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
+    /// Output format. `markdown` is for tickets and pull requests.
+    #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::OUTPUT)]
+    format: FormatArg,
+    #[command(flatten)]
+    report: ReportArgs,
     /// Fix names, files and edges of the charts in place.
-    #[arg(long = "fix", alias = "write")]
-    write: bool,
+    #[arg(long, alias = "write")]
+    fix: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum FormatArg {
+    Text,
+    Markdown,
+    Json,
 }
 
 /// A chart with its check results.
@@ -66,16 +76,18 @@ struct Outcome {
     checked: CheckReport,
 }
 
-pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
+pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    let is_json = args.json || args.format == FormatArg::Json;
+    let report_options = args.report.options(args.format == FormatArg::Markdown);
     if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
-        return raft_spans::run(trace, args.json);
+        return raft_spans::run(trace, input_options, (!is_json).then_some(report_options));
     }
     if args.source.is_empty() {
         return Err(Usage("--source is required to check charts or cycles".to_owned()).into());
     }
     let paths = files(&args.charts)?;
-    let source = source::read(&args.source, args.precise.as_deref(), args.verbose)?;
-    let run = args.trace.as_deref().map(read_trace).transpose()?;
+    let source = source::read(&args.source, args.precise.as_deref(), args.report.verbose)?;
+    let run = args.trace.as_deref().map(|trace| read_trace(trace, input_options)).transpose()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
     let mut outcomes = Vec::new();
     for path in paths {
@@ -89,7 +101,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     }
     let mut remaining = 0;
     for outcome in &outcomes {
-        remaining += match args.write {
+        remaining += match args.fix {
             true => write_fixed(outcome)?,
             false => outcome.checked.faults.len(),
         };
@@ -100,18 +112,23 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     });
     let cycles: Vec<String> = cycles.collect();
     remaining += cycles.len();
-    if args.json {
-        let mut report = report(&outcomes);
+    if is_json {
+        let mut report = as_json(&outcomes);
         if parts.is_some() {
             report["circles"] = json!(cycles);
         }
         output::pretty_json(&report);
     } else {
-        print(&outcomes, args.write);
-        cycles.iter().for_each(|cycle| say!("cycle: {cycle}"));
-        if let Some(parts) = parts.filter(|parts| parts.circles.is_empty()) {
-            say!("no dependency cycles in {}", figures::count(parts.parts.len(), "part"));
+        let mut report = Report::new(report_options);
+        render(&mut report, &outcomes, args.fix);
+        for cycle in &cycles {
+            report.line(format!("cycle: {cycle}"));
         }
+        if let Some((kind, parts)) = args.deny_cycles.zip(parts).filter(|_| cycles.is_empty()) {
+            let parts = figures::count(parts.parts.len(), kind.noun());
+            report.line(format!("no dependency cycles among {parts}"));
+        }
+        report.print();
     }
     Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -130,8 +147,8 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>> {
 }
 
 /// Reads a trace as a flow graph.
-fn read_trace(trace: &str) -> Result<FlowGraph> {
-    let traces = input::read(trace)?;
+fn read_trace(trace: &str, input_options: &InputOptions) -> Result<FlowGraph> {
+    let traces = input::read(trace, input_options)?;
     FlowGraph::from_trace(&traces, &Options::default()).with_context(|| source_name(trace))
 }
 
@@ -150,11 +167,11 @@ fn write_fixed(outcome: &Outcome) -> Result<usize> {
     Ok(fixed.left.len())
 }
 
-fn print(outcomes: &[Outcome], is_fixed: bool) {
+fn render(report: &mut Report, outcomes: &[Outcome], is_fixed: bool) {
     for Outcome { path, checked, .. } in outcomes {
         let name = path.display();
         for mismatch in &checked.faults {
-            say!("{name}: {mismatch}");
+            report.line(format!("{name}: {mismatch}"));
         }
         let CheckReport { boxes, arrows, not_checked, faults: mismatches } = checked;
         let mismatches = match (mismatches.len(), is_fixed) {
@@ -165,17 +182,17 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
             ),
             (count, true) => format!("{} before the fix", figures::count(count, "mismatch")),
         };
-        say!(
+        report.line(format!(
             "{name}: {} and {} match the code, {} not checked (not calls); {mismatches}",
             figures::count(*boxes, "node"),
             figures::count(*arrows, "edge"),
             figures::count(*not_checked, "edge")
-        );
+        ));
     }
 }
 
 /// The results as JSON.
-fn report(outcomes: &[Outcome]) -> Value {
+fn as_json(outcomes: &[Outcome]) -> Value {
     let mismatch = |mismatch: &Mismatch| {
         let mut entry = json!({ "kind": mismatch.kind(), "text": mismatch.to_string() });
         match mismatch {

@@ -9,19 +9,28 @@ use raftlens_tracer::explain::defects::{self, Defect};
 use raftlens_tracer::explain::{Capability, Coverage};
 use serde_json::json;
 
+use crate::input_options::InputOptions;
+use crate::repairs::RepairLog;
 use crate::report::Align::{Left, Right};
-use crate::report::{Report, Table, figures};
-use crate::{input, output, repairs};
+use crate::report::{Report, ReportOptions, Table, figures};
+use crate::{input, output};
 
-/// Prints the defects and the coverage of the span convention. Fails if the input has no Raft reads.
-pub(super) fn run(trace: &str, as_json: bool) -> Result<ExitCode> {
-    let mut traces = input::read(trace)?;
+/// Prints the defects and the coverage of the span convention, as a report if `text` is given and
+/// otherwise as JSON. Fails if the input has no Raft reads.
+pub(super) fn run(
+    trace: &str,
+    options: &InputOptions,
+    text: Option<ReportOptions>,
+) -> Result<ExitCode> {
+    let mut traces = input::read(trace, options)?;
     let spans = traces.spans.len();
     let defects = defects::repair(&mut traces);
     let coverage = Coverage::new(&Assembly::new(&traces));
-    match as_json {
-        true => print_json(&coverage, &defects),
-        false => print_text(&coverage, &defects, (trace, spans)),
+    match text {
+        None => print_json(&coverage, &defects),
+        Some(text) => {
+            print_text(Report::new(text), &coverage, &defects, (trace, spans), &options.repairs)
+        }
     }
     Ok(if coverage.reads > 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -44,14 +53,19 @@ fn print_json(coverage: &Coverage, defects: &[Defect]) {
     );
 }
 
-fn print_text(coverage: &Coverage, defects: &[Defect], (input, spans): (&str, usize)) {
-    let mut report = Report::new();
+fn print_text(
+    mut report: Report,
+    coverage: &Coverage,
+    defects: &[Defect],
+    (input, spans): (&str, usize),
+    repairs: &RepairLog,
+) {
     report.summary([
         figures::count(coverage.reads, "Raft read"),
         figures::count(spans, "span"),
         figures::count(defects.len(), "instrumentation defect"),
     ]);
-    repairs::render(&mut report);
+    repairs.render(&mut report);
     for defect in defects {
         report.finding(defect.kind.label(), &defect.description);
         report.detail(format!(

@@ -30,7 +30,7 @@ pub(super) fn draw(
     if timings.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }
-    let title = args.picture.title.clone().unwrap_or_else(|| match charts {
+    let title = args.picture.appearance.title.clone().unwrap_or_else(|| match charts {
         [chart] => chart.title.clone(),
         charts => format!("{} charts", charts.len()),
     });

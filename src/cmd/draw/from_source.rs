@@ -13,6 +13,7 @@ use raftlens_viz::{FlowGraph, Options, fitted_font_size};
 use super::{DrawArgs, HeatArg, source_parts, write_chart};
 use crate::cmd::Usage;
 use crate::input_names::source_name;
+use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::{input, source};
 
@@ -37,10 +38,11 @@ pub(super) enum NotesArg {
     Full,
 }
 
-pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
+pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     let trace_only_options = [
         ("an input", !args.input().is_empty()),
         ("--trace-id", args.trace_id.is_some()),
+        ("--service", !args.service.is_empty()),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None) && args.trace.is_none()),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
@@ -57,7 +59,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
     if args.all_calls || !has_start {
         reject_chart_options(args, if args.all_calls { "--all-calls" } else { "a whole source" })?;
     }
-    let run = args.trace.as_deref().map(read_trace).transpose()?;
+    let run = args.trace.as_deref().map(|name| read_trace(name, input_options)).transpose()?;
     let model = source::read_model(&args.source, args.precise.as_deref())?;
     let root = match (&run, &args.root, &args.to) {
         (Some(run), None, None) => Some(model.measured_root(run).context(
@@ -97,14 +99,14 @@ pub(super) fn reject_chart_options(args: &DrawArgs, drawn: &str) -> Result<()> {
     }
 }
 
-fn read_trace(name: &str) -> Result<FlowGraph> {
-    FlowGraph::from_trace(&input::read(name)?, &Options::default())
+fn read_trace(name: &str, input_options: &InputOptions) -> Result<FlowGraph> {
+    FlowGraph::from_trace(&input::read(name, input_options)?, &Options::default())
         .with_context(|| source_name(name))
 }
 
 fn title(args: &DrawArgs, root: Option<&str>) -> String {
     let name = source::short_name(&args.source);
-    args.picture.title.clone().unwrap_or_else(|| match (root, &args.to) {
+    args.picture.appearance.title.clone().unwrap_or_else(|| match (root, &args.to) {
         (None, None) => name,
         (Some(root), None) => format!("{root} in {name}"),
         (None, Some(to)) => format!("Callers of {to} in {name}"),

@@ -11,10 +11,11 @@ pub(crate) mod source_parts;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::selection::Selection;
 use raftlens_viz::{
     CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous,
 };
@@ -22,11 +23,12 @@ use raftlens_viz::{
 use crate::cmd::Usage;
 use crate::help;
 use crate::input::read_all;
-use crate::input_names::{short_name, source_name};
+use crate::input_names::{short_name, source_name, source_names, to_paste};
+use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::report::figures;
-use crate::{analysis, charts, overlay, trace_id};
+use crate::{analysis, charts, overlay, selection, trace_id};
 #[cfg(not(feature = "source"))]
 use from_source as source_parts;
 
@@ -36,16 +38,11 @@ const MAX_DOT_NODES: usize = 400;
 /// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
 pub(crate) struct DrawArgs {
-    /// A trace file, a log, a DOT chart, `-` for standard input, or a backend URL. Traces may be
-    /// OTLP, Jaeger JSON, Zipkin JSON, Chrome trace events and others, compressed or not; Jaeger is
-    /// given as jaeger:http://HOST:16686?service=NAME&lookback=1h.
-    #[arg(required_unless_present_any = ["from", "source", "trace"], default_value = "", hide_default_value = true)]
-    input: String,
-    /// More inputs, drawn together with the first one, such as the logs of the other nodes.
-    #[arg(value_name = "MORE")]
-    more: Vec<String>,
+    /// Traces, logs or a backend URL, as for `raftlens slow`, or one DOT chart.
+    #[arg(required_unless_present_any = ["from", "source", "trace"], value_name = "INPUT")]
+    inputs: Vec<String>,
     /// The input, given as an option.
-    #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::IN_TRACE)]
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
     from: Option<String>,
     /// A crate, a directory of crates, or a file; may be repeated.
     #[arg(long, value_name = "PATH", help_heading = help::IN_SOURCE)]
@@ -75,14 +72,17 @@ pub(crate) struct DrawArgs {
     #[arg(long, requires = "source", help_heading = help::IN_SOURCE)]
     all_calls: bool,
     /// List what could not be read or resolved. The default is one summary line.
-    #[arg(long, help_heading = help::IN_SOURCE)]
+    #[arg(short, long, help_heading = help::IN_SOURCE)]
     verbose: bool,
     /// Additional search directory for files that a DOT file includes.
     #[arg(short = 'I', value_name = "DIR", help_heading = help::INPUT)]
     include: Vec<PathBuf>,
-    /// Draw only this trace; the first digits of its id are enough.
-    #[arg(long, value_name = "HEX", help_heading = help::IN_TRACE)]
+    /// Draw only this trace; the first digits of its ID are enough.
+    #[arg(long, value_name = "ID", help_heading = help::IN_TRACE)]
     trace_id: Option<String>,
+    /// Draw only requests with a span of this service. May be repeated.
+    #[arg(long, value_name = "NAME", help_heading = help::IN_TRACE)]
+    service: Vec<String>,
     /// Draw one request as a sequence diagram. It is that of --trace-id, or else the example of the
     /// first finding.
     #[arg(long, conflicts_with_all = ["source", "trace", "chart", "root", "previous"], help_heading = help::IN_TRACE)]
@@ -97,7 +97,7 @@ pub(crate) struct DrawArgs {
     /// source with too many functions for one chart.
     #[arg(long, value_name = "PART", requires = "source", conflicts_with_all = ["root", "chart"], help_heading = help::IN_SOURCE)]
     by: Option<source_parts::PartArg>,
-    /// Print these parts as JSON, with files and lines.
+    /// With --by, print the dependencies as JSON instead.
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
     /// Draw only the nodes of a chart. It is a DOT file, a directory of them, or the name of a built-in chart:
@@ -107,7 +107,7 @@ pub(crate) struct DrawArgs {
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
     /// Overlay the latencies of this trace on the source or charts.
-    #[arg(long, value_name = "INPUT", conflicts_with_all = ["input", "from"], help_heading = help::IN_TRACE)]
+    #[arg(long, value_name = "INPUT", conflicts_with_all = ["inputs", "from"], help_heading = help::IN_TRACE)]
     trace: Option<String>,
     /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::APPEARANCE)]
@@ -142,8 +142,13 @@ impl From<HeatArg> for Heat {
 }
 
 impl DrawArgs {
+    fn inputs(&self) -> &[String] {
+        if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
+    }
+
+    /// Returns the first input; empty if there is none.
     fn input(&self) -> &str {
-        self.from.as_deref().unwrap_or(&self.input)
+        self.inputs().first().map_or("", String::as_str)
     }
 
     /// Returns the measure that shades `graph`.
@@ -151,26 +156,34 @@ impl DrawArgs {
         self.heat.map_or(if graph.is_report() { Heat::Share } else { Heat::None }, Heat::from)
     }
 
-    /// Reads all inputs, joining logged requests to their spans.
-    fn traces(&self) -> Result<TraceSet> {
-        let inputs: Vec<&str> =
-            std::iter::once(self.input()).chain(self.more.iter().map(String::as_str)).collect();
-        let mut traces = read_all(&inputs)?;
+    /// Reads all inputs, joins logged requests to their spans, and applies `--service`.
+    fn traces(&self, options: &InputOptions) -> Result<TraceSet> {
+        let mut traces = read_all(self.inputs(), options)?;
         join(&mut traces);
-        Ok(traces)
+        if self.service.is_empty() {
+            return Ok(traces);
+        }
+        let filter = Selection { services: self.service.clone(), ..Selection::default() };
+        let selected = filter.of(&traces);
+        ensure!(
+            !selected.traces.is_empty(),
+            "--service: {}",
+            selection::why_empty(&filter, &traces)
+        );
+        Ok(selected.only(traces))
     }
 }
 
-pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
+pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     if args.sequence {
-        return sequence::draw(args);
+        return sequence::draw(args, input_options);
     }
     args.picture.check(args.previous.is_some())?;
     if !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some()) {
-        return draw_merged(args);
+        return draw_merged(args, input_options);
     }
     if !args.source.is_empty() {
-        return from_source::draw(args);
+        return from_source::draw(args, input_options);
     }
     if args.trace.is_some() {
         let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
@@ -180,7 +193,7 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     if charts::is_dot(args.input()) {
         return draw_dot(args);
     }
-    let mut traces = args.traces()?;
+    let mut traces = args.traces(input_options)?;
     let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
     if !charts.is_empty()
         && let Some(code) = from_log::draw(args, &charts, &traces, trace_id)?
@@ -196,12 +209,18 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         return draw_documented(args, &charts, &traces, spans);
     }
     let is_selection = trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
-    let findings = analysis::explain(&mut traces, is_selection, trace_id);
+    let findings = analysis::explain(&mut traces, is_selection, trace_id, &input_options.threads);
     tell_nodes_apart(&mut traces);
+    ensure!(
+        !traces.spans.is_empty(),
+        "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them",
+        source_names(args.inputs()),
+        to_paste(args.inputs())
+    );
     let mut options = CallFlowOptions::default();
     let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
     options.spans = Options { boxes, ..spans };
-    options.title.clone_from(&args.picture.title);
+    options.title.clone_from(&args.picture.appearance.title);
     (options.max_nodes, options.max_depth) = (args.max_nodes, args.depth);
     options.expand.clone_from(&args.expand);
     if args.picture.is_dir() {
@@ -217,7 +236,7 @@ fn draw_documented(
     traces: &TraceSet,
     spans: Options,
 ) -> Result<ExitCode> {
-    let title = args.picture.title.clone().unwrap_or_else(|| match charts {
+    let title = args.picture.appearance.title.clone().unwrap_or_else(|| match charts {
         [chart] => chart.title.clone(),
         _ => spans.title.clone(),
     });
@@ -299,10 +318,11 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
 fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     let trace_only_options = [
         ("--trace-id", args.trace_id.is_some()),
+        ("--service", !args.service.is_empty()),
         ("--root", args.root.is_some()),
         ("--chart", !args.chart.is_empty()),
         ("--heat", args.heat.is_some_and(|heat| heat != HeatArg::None)),
-        ("another input", !args.more.is_empty()),
+        ("another input", args.inputs().len() > 1),
     ];
     if let Some((option, _)) = trace_only_options.iter().find(|(_, is_given)| *is_given) {
         return Err(Usage(format!(
@@ -311,7 +331,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
         .into());
     }
     let mut graph = charts::read_authored(args.input(), &args.include)?;
-    if let Some(title) = &args.picture.title {
+    if let Some(title) = &args.picture.appearance.title {
         graph.title.clone_from(title);
     }
     let is_large = graph.node_count() > MAX_DOT_NODES;
@@ -322,10 +342,11 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
 }
 
 /// Draws charts overlaid with the source and a trace.
-fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
+fn draw_merged(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     let elsewhere = [
         ("an input", !args.input().is_empty()),
         ("--trace-id", args.trace_id.is_some()),
+        ("--service", !args.service.is_empty()),
         ("--root", args.root.is_some()),
     ];
     if let Some((option, _)) = elsewhere.iter().find(|(_, is_given)| *is_given) {
@@ -333,20 +354,19 @@ fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
         return Err(Usage(format!("{option}: {reason}")).into());
     }
     from_source::reject_chart_options(args, "--chart")?;
-    let graph = overlay::merged(&overlay::Inputs {
+    let inputs = overlay::Inputs {
         charts: &args.chart,
         source: &args.source,
         precise: args.precise.as_deref(),
         run: args.trace.as_deref(),
         verbose: args.verbose,
-        title: args.picture.title.as_deref(),
-    })?;
-    write_chart(args, &graph)
+        title: args.picture.appearance.title.as_deref(),
+    };
+    write_chart(args, &overlay::merged(&inputs, input_options)?)
 }
 
 fn default_title(args: &DrawArgs) -> String {
-    let more = args.more.iter().map(|input| short_name(input));
-    let names: Vec<&str> = std::iter::once(short_name(args.input())).chain(more).collect();
+    let names: Vec<&str> = args.inputs().iter().map(|input| short_name(input)).collect();
     let name = names.join(", ");
     match &args.root {
         Some(root) => format!("{root} in {name}"),

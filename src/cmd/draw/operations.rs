@@ -100,7 +100,6 @@ pub(super) fn draw_each(
         let path = dir.join(format!("{name}{number}.{}", args.picture.extension()));
         names.push(name);
         args.picture.write_to(&path.to_string_lossy(), &graph, args.heat(&graph), None)?;
-        note!("wrote {}", path.display());
     }
     if operations.len() > MAX_CHARTS {
         let more = operations.len() - MAX_CHARTS;

@@ -37,6 +37,14 @@ pub(crate) enum PartArg {
 }
 
 impl PartArg {
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            PartArg::Module => "module",
+            PartArg::Crate => "crate",
+            PartArg::File => "file",
+        }
+    }
+
     pub(crate) fn kind(self, levels: Option<usize>) -> PartKind {
         match self {
             PartArg::Module => PartKind::Module { levels: levels.unwrap_or(1).max(1) },
@@ -120,7 +128,7 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Res
         let cycles = figures::count(more, "more cycle");
         note!("{cycles} with fewer calls; raftlens check --deny-cycles lists all");
     }
-    let title = args.picture.title.clone().unwrap_or(default_title);
+    let title = args.picture.appearance.title.clone().unwrap_or(default_title);
     if parts.uses.len() <= MAX_DEPENDENCIES || args.max_nodes.is_some() {
         return write_chart(args, &parts.flow_graph(title));
     }
@@ -133,6 +141,6 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Res
         parts.parts.len()
     );
     let reduced_title = || format!("{title}: {} of {} edges", reduced.uses.len(), parts.uses.len());
-    let title = args.picture.title.clone().unwrap_or_else(reduced_title);
+    let title = args.picture.appearance.title.clone().unwrap_or_else(reduced_title);
     write_chart(args, &reduced.flow_graph(title))
 }

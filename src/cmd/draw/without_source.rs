@@ -5,11 +5,12 @@ use std::process::ExitCode;
 use anyhow::Result;
 
 use super::DrawArgs;
+use crate::input_options::InputOptions;
 
 pub(super) type NotesArg = String;
 pub(super) type PartArg = String;
 
-pub(super) fn draw(_: &DrawArgs) -> Result<ExitCode> {
+pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
     Err(crate::without::missing("source"))
 }
 

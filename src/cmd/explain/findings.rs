@@ -2,21 +2,20 @@
 
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{
-    Explained, Explainer, Finding, ReasonKind, Reasons, Settings, TimeReason, time_reasons,
-};
+use raftlens_tracer::explain::{Explained, Finding, ReasonKind, Reasons, TimeReason, time_reasons};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
+use crate::analysis;
+use crate::repairs::RepairLog;
+use crate::report::Report;
 use crate::report::figures::{count, percent};
-use crate::report::{Report, is_verbose};
 
 /// The attributes that hold a SQL statement, in the current and the earlier semantic conventions.
 const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 
 /// Analyzes `traces` as `raftlens slow` does.
-pub(super) fn analyze(traces: TraceSet) -> Explained {
-    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    let mut explainer = Explainer::new(settings).with_threads(Threads::available());
+pub(super) fn analyze(traces: TraceSet, threads: &Threads) -> Explained {
+    let mut explainer = analysis::explainer(threads);
     explainer.keep_requests();
     explainer.add(traces);
     explainer.finish()
@@ -26,13 +25,19 @@ pub(super) fn analyze(traces: TraceSet) -> Explained {
 pub(super) struct Context<'a> {
     found: &'a Reasons,
     inputs: Vec<&'a str>,
+    pub(super) repairs: &'a RepairLog,
     /// Whether the verdict on a Raft read or write within the request explains it.
     pub(super) has_verdict: bool,
 }
 
 impl<'a> Context<'a> {
-    pub(super) fn new(found: &'a Reasons, inputs: &'a [String]) -> Self {
-        Context { found, inputs: inputs.iter().map(String::as_str).collect(), has_verdict: false }
+    pub(super) fn new(found: &'a Reasons, inputs: &'a [String], repairs: &'a RepairLog) -> Self {
+        Context {
+            found,
+            inputs: inputs.iter().map(String::as_str).collect(),
+            repairs,
+            has_verdict: false,
+        }
     }
 
     /// The median duration of a root operation, if it has other requests.
@@ -59,11 +64,9 @@ impl<'a> Context<'a> {
         let (patterns, self_times): (Vec<_>, Vec<_>) = own.iter().partition(is_pattern);
         let is_affected =
             |finding: &&Finding| finding.examples.contains(&id) || finding.requests.contains(&id);
-        let shared = self.found.findings.iter().filter(is_affected).take(if is_verbose() {
-            usize::MAX
-        } else {
-            1
-        });
+        let is_verbose = report.is_verbose();
+        let shown = if is_verbose { usize::MAX } else { 1 };
+        let shared = self.found.findings.iter().filter(is_affected).take(shown);
         let is_own = |finding: &Finding| patterns.iter().any(|reason| reason.kind == finding.kind);
         let mut advice = Vec::new();
         let mut is_explained = self.has_verdict || !patterns.is_empty();
@@ -74,7 +77,7 @@ impl<'a> Context<'a> {
                 is_explained = true;
             }
         }
-        let self_times = self_times.into_iter().filter(|_| is_verbose() || !is_explained);
+        let self_times = self_times.into_iter().filter(|_| is_verbose || !is_explained);
         for reason in patterns.into_iter().chain(self_times) {
             report.finding(reason.label(), &reason.sentence);
             let span = assembly.traces().spans.get(reason.span);
@@ -98,7 +101,8 @@ impl<'a> Context<'a> {
         };
         let affected = count(finding.affected, "request");
         report.detail(format!("{}; one of {affected} with this finding{size}", finding.confidence));
-        for line in finding.evidence.iter().filter(|_| is_verbose()) {
+        let shown = if report.is_verbose() { usize::MAX } else { 0 };
+        for line in finding.evidence.iter().take(shown) {
             report.item(line);
         }
         let example = finding.examples.iter().position(|example| *example == id);

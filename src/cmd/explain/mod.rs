@@ -25,9 +25,10 @@ use crate::backend::is_live;
 use crate::help;
 use crate::input::read_to_explain;
 use crate::input_names::source_names;
+use crate::input_options::InputOptions;
 use crate::output;
 use crate::picture::{self, PictureArgs};
-use crate::report::{Report, ReportArgs};
+use crate::report::{Report, ReportArgs, ReportOptions};
 use crate::slow::warnings;
 use crate::trace_id;
 use findings::Context;
@@ -37,11 +38,13 @@ use request::Requests;
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// Traces or logs, and a trace ID or its first digits. The ID may come first or last. Without one,
-    /// the example of the first finding is explained; the slowest trace if there is none, or with
-    /// --json.
-    #[arg(required = true, num_args = 1.., value_names = ["INPUT", "TRACE_ID"])]
-    words: Vec<String>,
+    /// Traces or logs, and optionally a trace ID or its first digits, first or last. The default is the
+    /// example of the first finding; the slowest trace if there is none, or with --json.
+    #[arg(required = true, value_name = "INPUT")]
+    arguments: Vec<String>,
+    /// The trace to explain: its ID or the first digits.
+    #[arg(long, value_name = "ID", help_heading = help::INPUT)]
+    trace_id: Option<String>,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
@@ -92,67 +95,72 @@ impl ExplainArgs {
     /// Splits the arguments into an optional trace ID and the inputs. A file name may look like an
     /// ID, so the last argument is tried first.
     fn parse(&self) -> (Option<&str>, &[String]) {
-        let words = self.words.as_slice();
-        let ([first, behind @ ..], [before @ .., last]) = (words, words) else {
-            return (None, words);
+        let arguments = self.arguments.as_slice();
+        if let Some(id) = &self.trace_id {
+            return (Some(id), arguments);
+        }
+        let ([first, behind @ ..], [before @ .., last]) = (arguments, arguments) else {
+            return (None, arguments);
         };
         if behind.is_empty() {
-            return (None, words);
+            return (None, arguments);
         }
-        let is_id = |word: &String| trace_id::parse(word).is_ok();
-        let is_input = |word: &String| word == "-" || is_live(word) || Path::new(word).exists();
+        let is_id = |argument: &String| trace_id::parse(argument).is_ok();
+        let is_input = |argument: &String| {
+            argument == "-" || is_live(argument) || Path::new(argument).exists()
+        };
         if is_id(last) || !is_id(first) && !is_input(last) {
             (Some(last), before)
         } else if is_id(first) || !is_input(first) {
             (Some(first), behind)
         } else {
-            (None, words)
+            (None, arguments)
         }
     }
 }
 
-pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
-    args.report.select(args.format == FormatArg::Markdown);
+pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
+    let report_options = args.report.options(args.format == FormatArg::Markdown);
     let picture = args.picture()?;
-    let (asked, inputs) = args.parse();
-    let mut traces = read_to_explain(inputs, asked)?;
-    let asked = asked.map(|asked| trace_id::find(&traces, asked)).transpose()?;
+    let (selected, inputs) = args.parse();
+    let mut traces = read_to_explain(inputs, selected, options)?;
+    let selected = selected.map(|selected| trace_id::find(&traces, selected)).transpose()?;
     let joined = join(&mut traces);
-    let asked = asked.map(|id| joined.get(&id).copied().unwrap_or(id));
+    let selected = selected.map(|id| joined.get(&id).copied().unwrap_or(id));
     let mut defects = raftlens_tracer::explain::defects::repair_by_trace(&mut traces);
     let clocks = clocks::correct(&mut traces);
     let assembly = Assembly::new(&traces);
     let background = Background::new(&assembly);
     let all = &background.requests.all;
-    let explained = findings::analyze(traces.clone());
+    let explained = findings::analyze(traces.clone(), &options.threads);
     let (found, verdicts) = (explained.report(), explained.verdicts());
     let (mut others, mut is_slowest) = (Vec::new(), true);
-    let trace_id = match asked {
+    let trace_id = match selected {
         Some(id) => id,
         None => {
             others = others::by_duration(&assembly, all);
             // Scripts rely on `--json` describing the slowest trace.
             let example = match Example::first(&explained, &found).filter(|_| !args.is_json()) {
                 Some(Example::Events(diagnosis)) => {
-                    return explain_events(&diagnosis, &background, picture);
+                    return explain_events(&diagnosis, &background, picture, report_options);
                 }
                 Some(Example::Trace(id)) => others.iter().position(|other| other.id == id),
                 None => None,
             };
             if others.is_empty() && explained.has_logs() {
                 bail!(
-                    "{}: it has no request and no finding; `raftlens slow` lists its events",
+                    "{}: no requests and no findings; `raftlens slow` lists its events",
                     source_names(inputs)
                 );
             } else if others.is_empty() {
-                bail!("{}: there is no trace in it", source_names(inputs));
+                bail!("{}: no traces found", source_names(inputs));
             }
             is_slowest = example.is_none_or(|at| at == 0);
             others.remove(example.unwrap_or(0)).id
         }
     };
     let defects = defects.remove(&trace_id).unwrap_or_default();
-    crate::repairs::note_defects(&defects);
+    options.repairs.add_defects(&defects);
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
     let verdict = |read: &Attribution| {
         let judged = traces.spans.get(read.root).and_then(|span| verdicts.get(span));
@@ -161,13 +169,13 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
             |judged| judged.verdict.clone(),
         )
     };
-    let stories: Vec<_> = own.iter().map(|read| (*read, verdict(read))).collect();
+    let judged_reads: Vec<_> = own.iter().map(|read| (*read, verdict(read))).collect();
     let spans = &traces.spans;
     let is_own = |root: &usize| spans.get(*root).is_some_and(|span| span.trace_id == trace_id);
-    let is_request = |root: &usize| stories.is_empty() || !is_store_work(&assembly, *root);
+    let is_request = |root: &usize| judged_reads.is_empty() || !is_store_work(&assembly, *root);
     let requests = Requests::new(&assembly, assembly.roots().filter(is_own).filter(is_request));
-    if stories.is_empty() && requests.longest().is_none() {
-        bail!("{}: there is no trace {trace_id}", source_names(inputs));
+    if judged_reads.is_empty() && requests.longest().is_none() {
+        bail!("{}: trace {trace_id} not found", source_names(inputs));
     }
     if let Some(picture) = picture
         && let Some(diagram) = background.draw(&assembly, trace_id, &found.findings, &verdicts)
@@ -178,23 +186,23 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
         }
     }
     if args.is_json() {
-        let mut json = as_json(trace_id, &assembly, &stories, &requests, &others);
+        let mut json = as_json(trace_id, &assembly, &judged_reads, &requests, &others);
         json["defects"] = json!(defects);
         output::pretty_json(&json);
         return Ok(ExitCode::SUCCESS);
     }
-    let mut report = Report::new();
-    let mut context = Context::new(explained.paths.reasons(), inputs);
+    let mut report = Report::new(report_options);
+    let mut context = Context::new(explained.paths.reasons(), inputs, &options.repairs);
     // The verdict on a Raft request that took most of the time replaces the caller's self time.
     let request_ns = requests.longest().map(|path| path.duration_ns());
     let is_dominant = |read: &Attribution| request_ns.is_some_and(|ns| read.duration_ns >= ns / 2);
-    context.has_verdict = stories.iter().any(|(read, _)| is_dominant(read));
+    context.has_verdict = judged_reads.iter().any(|(read, _)| is_dominant(read));
     if request_ns.is_some() && !context.has_verdict {
         requests.render(&mut report, &context);
     }
-    for story @ (read, _) in &stories {
+    for judged @ (read, _) in &judged_reads {
         let p50_ns = background.requests.p50_ns(read).filter(|_| all.len() > 1);
-        read::render(&mut report, &assembly, story, p50_ns);
+        read::render(&mut report, &assembly, judged, p50_ns);
     }
     if context.has_verdict {
         requests.render(report.blank(), &context);
@@ -210,6 +218,7 @@ fn explain_events(
     diagnosis: &Diagnosis,
     background: &Background,
     picture: Option<PictureArgs>,
+    report_options: ReportOptions,
 ) -> Result<ExitCode> {
     if let Some(picture) = picture {
         picture.write_sequence(background.draw_events(diagnosis))?;
@@ -217,7 +226,7 @@ fn explain_events(
             return Ok(ExitCode::SUCCESS);
         }
     }
-    let mut report = Report::new();
+    let mut report = Report::new(report_options);
     report.summary(["no slow request was logged".to_owned()]);
     report.finding(format!("cause[{}]", diagnosis.cause.as_str()), &diagnosis.summary);
     for line in &diagnosis.evidence {
@@ -234,12 +243,12 @@ fn explain_events(
 fn as_json(
     trace_id: TraceId,
     assembly: &Assembly<'_>,
-    stories: &[(&Attribution, Verdict)],
+    judged_reads: &[(&Attribution, Verdict)],
     requests: &Requests<'_>,
     others: &[Listed],
 ) -> Value {
     let share = |(state, time): (WaitState, u64)| json!({"state": state.as_str(), "ns": time});
-    let story = |(read, verdict): &(&Attribution, Verdict)| {
+    let judged = |(read, verdict): &(&Attribution, Verdict)| {
         let answer =
             |(question, answer): (&str, String)| json!({"what": question, "answer": answer});
         json!({
@@ -252,14 +261,14 @@ fn as_json(
             "shares": read::shares(read).into_iter().map(share).collect::<Vec<_>>(),
         })
     };
-    let path = match stories.first() {
+    let path = match judged_reads.first() {
         Some((read, _)) => Some(critical_path(assembly, read.root)),
         None => requests.longest().cloned(),
     };
     let requests = requests.as_json();
     json!({
         "trace_id": trace_id.to_string(),
-        "reads": stories.iter().map(story).collect::<Vec<_>>(),
+        "reads": judged_reads.iter().map(judged).collect::<Vec<_>>(),
         // For the longest request, like `critical_path`.
         "reasons": requests.first().map_or_else(|| json!([]), |request| request["reasons"].clone()),
         "critical_path": path.map(|path| request::steps_as_json(assembly, &path)),

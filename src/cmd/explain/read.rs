@@ -11,7 +11,7 @@ use raftlens_tracer::write_duration;
 use super::{request, tree};
 use crate::report::Align::Left;
 use crate::report::figures::{dated_time_range, short_id, time_range};
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, Table};
 
 /// Adds one read. `p50_ns` is the median of the reads of its mode.
 pub(super) fn render(
@@ -48,8 +48,9 @@ pub(super) fn render(
     for line in &verdict.evidence {
         report.item(line);
     }
-    report.blank().table(waits(assembly, read));
-    if is_verbose() && facts.logged.is_none() && !facts.is_write() {
+    let waits = waits(assembly, read, report.is_verbose());
+    report.blank().table(waits);
+    if report.is_verbose() && facts.logged.is_none() && !facts.is_write() {
         let mut table = Table::new([("", Left), ("", Left)]);
         for (key, value) in answers(read) {
             table.row([label(key), &value]);
@@ -61,9 +62,9 @@ pub(super) fn render(
 }
 
 /// The waits of a read, as Jaeger and the page show them.
-fn waits(assembly: &Assembly<'_>, read: &Attribution) -> Table {
+fn waits(assembly: &Assembly<'_>, read: &Attribution, is_verbose: bool) -> Table {
     let end_ns = read.start_ns.saturating_add(read.duration_ns);
-    let recorded = || tree::table(assembly, read.root, end_ns);
+    let recorded = || tree::table(assembly, read.root, end_ns, is_verbose);
     let TraceSet { resources, spans } = assembly.traces();
     // The spans of a logged request are its waits already.
     let Some(root) = spans.get(read.root).filter(|_| read.facts.logged.is_none()) else {
@@ -81,7 +82,7 @@ fn waits(assembly: &Assembly<'_>, read: &Attribution) -> Table {
     };
     // Its name has a cause that was found without the rest of the input.
     view.spans[at].name = if read.facts.is_write() { "write" } else { "read" }.into();
-    tree::table(&Assembly::new(&view), at, view.spans[at].end_ns)
+    tree::table(&Assembly::new(&view), at, view.spans[at].end_ns, is_verbose)
 }
 
 /// Time in each wait state, in nanoseconds, omitting zeros.

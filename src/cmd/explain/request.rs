@@ -11,7 +11,7 @@ use super::findings::Context;
 use super::tree;
 use crate::report::Align::{Left, Right};
 use crate::report::figures::{count, duration, short_id, time_range};
-use crate::report::{Report, Table, is_verbose};
+use crate::report::{Report, Table};
 
 /// Maximum number of critical path steps shown; the shortest are omitted.
 const MAX_STEPS: usize = 30;
@@ -79,11 +79,12 @@ impl<'a> Requests<'a> {
             duration(path.duration_ns()) + &p50.unwrap_or_default(),
             time_range(span.start_ns, span.start_ns),
         ]);
-        crate::repairs::render(report);
+        context.repairs.render(report);
         let advice = context.render(report, self.assembly, path.root);
         let end_ns = span.start_ns.saturating_add(path.duration_ns()).saturating_add(outlasted_ns);
-        report.blank().table(tree::table(self.assembly, path.root, end_ns));
-        if is_verbose() {
+        let tree = tree::table(self.assembly, path.root, end_ns, report.is_verbose());
+        report.blank().table(tree);
+        if report.is_verbose() {
             render_path(report, self.assembly, path);
         }
         report.blank();

@@ -15,8 +15,8 @@ use raftlens_tracer::viewer::enclosed;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use crate::report::Align::{Left, Right};
+use crate::report::Table;
 use crate::report::figures::{count, duration};
-use crate::report::{Table, is_verbose};
 
 /// Maximum number of spans shown, without and with `--verbose`.
 const MAX_ROWS: [usize; 2] = [16, 500];
@@ -50,13 +50,15 @@ struct Tree<'a> {
     seen: HashSet<usize>,
     /// The time axis.
     range_ns: (u64, u64),
+    is_verbose: bool,
 }
 
 /// Returns the tree below the span `root`, whose request ends at `end_ns`.
-pub(super) fn table(assembly: &Assembly<'_>, root: usize, end_ns: u64) -> Table {
+pub(super) fn table(assembly: &Assembly<'_>, root: usize, end_ns: u64, is_verbose: bool) -> Table {
     let start_ns = assembly.traces().spans.get(root).map_or(0, |span| span.start_ns);
     let range_ns = (start_ns, end_ns.max(start_ns.saturating_add(1)));
-    let mut tree = Tree { assembly, nodes: Vec::new(), seen: HashSet::from([root]), range_ns };
+    let mut tree =
+        Tree { assembly, nodes: Vec::new(), seen: HashSet::from([root]), range_ns, is_verbose };
     let mut table = Table::new([("total", Right), ("self", Right), ("span", Left), ("", Left)]);
     if let Some(&root) = tree.group(vec![root]).first() {
         tree.expand_longest(root);
@@ -183,12 +185,12 @@ impl<'a> Tree<'a> {
 
     fn expand_longest(&mut self, root: usize) {
         let (from_ns, to_ns) = self.range_ns;
-        let min_ns = if is_verbose() { 0 } else { (to_ns - from_ns) / NEGLIGIBLE_DIVISOR };
+        let min_ns = if self.is_verbose { 0 } else { (to_ns - from_ns) / NEGLIGIBLE_DIVISOR };
         let mut open = BinaryHeap::from([(u64::MAX, Reverse(root))]);
-        for _ in 0..MAX_ROWS[usize::from(is_verbose())] {
+        for _ in 0..MAX_ROWS[usize::from(self.is_verbose)] {
             let Some((_, Reverse(node))) = open.pop() else { break };
             self.nodes[node].is_shown = true;
-            self.expand(node, !is_verbose() && !is_drawn(self.span(root)));
+            self.expand(node, !self.is_verbose && !is_drawn(self.span(root)));
             for &child in &self.nodes[node].children {
                 let Node { spans, total_ns, .. } = &self.nodes[child];
                 // A short span matters if it failed or started work that outlasts it.
@@ -226,7 +228,7 @@ impl<'a> Tree<'a> {
         let prefix = branches(is_last);
         let room = NAME_WIDTH.saturating_sub(prefix.width() + suffix.width());
         let name = format!("{service} {}", node.name);
-        let name = truncate(name.trim(), if is_verbose() { usize::MAX } else { room });
+        let name = truncate(name.trim(), if self.is_verbose { usize::MAX } else { room });
         let (total, own) = (duration(node.total_ns), duration(node.self_ns));
         table.row([total, own, prefix + &name + &suffix, self.bar(&node.spans)]);
 
@@ -236,7 +238,7 @@ impl<'a> Tree<'a> {
         let hidden_ns = hidden().fold(0_u64, |sum, node| sum.saturating_add(node.total_ns));
         let (from_ns, to_ns) = self.range_ns;
         let has_rest = hidden().next().is_some()
-            && (is_verbose() || hidden_ns >= (to_ns - from_ns) / NEGLIGIBLE_DIVISOR);
+            && (self.is_verbose || hidden_ns >= (to_ns - from_ns) / NEGLIGIBLE_DIVISOR);
         for (place, child) in shown.iter().enumerate() {
             is_last.push(place + 1 == shown.len() && !has_rest);
             self.rows(table, *child, &node.service, is_last);

@@ -14,7 +14,7 @@ use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind, Opt
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
-use super::scripted::{Shown, told};
+use super::scripted::{Shown, diagram};
 use super::{explain, labels};
 use crate::usage::Usage;
 
@@ -103,7 +103,7 @@ impl Question {
         let world = played.world.context("the script has no command")?;
         let title = self.script.lines().next().unwrap_or_default().trim_start_matches("# ");
         match self.shows {
-            Shows::Messages(shown) => Ok(told(&world, &world.story(), shown).graph(title)),
+            Shows::Messages(shown) => Ok(diagram(&world, &world.story(), shown).graph(title)),
             Shows::Calls(boxes) => {
                 calls(title, boxes, &reads(&world, recorder.take(explain::SERVICE)))
             }
@@ -119,7 +119,10 @@ pub(crate) fn find(name: &str) -> Result<Vec<Question>> {
         all.filter(|question| name == "all" || question.name == name).collect();
     if found.is_empty() {
         let known: Vec<&str> = QUESTIONS.iter().map(|question| question.name).collect();
-        bail!(Usage(format!("--question {name}: there are all, {}", known.join(", "))));
+        bail!(Usage(format!(
+            "--question {name}: unknown question; expected `all` or one of {}",
+            known.join(", ")
+        )));
     }
     Ok(found)
 }
@@ -166,12 +169,12 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
     for scene in &story.scenes {
         let Happening::Answered(_, state) = &scene.what else { continue };
         let until = |left: Option<i64>| left.unwrap_or(0) + (scene.at_ns - from_ns) as i64;
-        let (own, told) = (until(state.lease_left_ns), until(state.reader_lease_left_ns));
+        let (own, published) = (until(state.lease_left_ns), until(state.reader_lease_left_ns));
         let title = format!("a write renews the lease, until {}", labels::ms(own));
         let renewed = picture.add_in("raft thread", scene.at_ns, title, NodeKind::Function);
-        if told != readers_until {
-            readers_until = told;
-            let title = format!("are told: until {}", labels::ms(told));
+        if published != readers_until {
+            readers_until = published;
+            let title = format!("lease published: until {}", labels::ms(published));
             let readers = picture.add_in("reader threads", scene.at_ns, title, NodeKind::Case);
             picture.arrow(renewed, readers, &["more than max_drift", "behind: refreshed"]);
         }

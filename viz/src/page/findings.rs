@@ -39,8 +39,9 @@ pub(super) fn explain(
     traces: &mut TraceSet,
     period_ns: Option<Range<u64>>,
     baseline: Option<&Explained>,
+    threads: Option<&Threads>,
 ) -> Analysis {
-    let mut explainer = explainer();
+    let mut explainer = explainer(threads);
     explainer.keep_requests();
     baseline.into_iter().for_each(|baseline| explainer.set_baseline(baseline));
     period_ns.into_iter().for_each(|period| explainer.explain_only(period));
@@ -55,14 +56,14 @@ pub(super) fn explain(
 }
 
 /// The traces are already in memory, so the window may hold them all; it returns them afterwards.
-fn explainer() -> Explainer {
+fn explainer(threads: Option<&Threads>) -> Explainer {
     let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    Explainer::new(settings).with_threads(Threads::available())
+    Explainer::new(settings).with_threads(threads.cloned().unwrap_or_else(Threads::available))
 }
 
 /// Analyzes the traces of a healthy period, to compare others with.
-pub(super) fn baseline(traces: TraceSet) -> Explained {
-    let mut explainer = explainer();
+pub(super) fn baseline(traces: TraceSet, threads: Option<&Threads>) -> Explained {
+    let mut explainer = explainer(threads);
     explainer.be_baseline();
     explainer.add(traces);
     let mut explained = explainer.finish();

@@ -41,6 +41,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use foldhash::HashSet;
+use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
 use raftlens_tracer::explain::{Explained, Finding, ReadVerdicts, clocks};
@@ -99,6 +100,8 @@ pub struct Page {
     request_counts: Vec<CountedRequests>,
     /// The page's state before the latest, possibly incomplete requests.
     checkpoint: Option<Checkpoint>,
+    /// The thread budget of the analysis; `None` for one thread per CPU.
+    threads: Option<Threads>,
 }
 
 /// The state needed to roll back provisional requests.
@@ -135,6 +138,12 @@ impl Page {
         self.log_url = Some(pattern.into());
     }
 
+    /// Limits the threads that analyze the traces.
+    #[doc(hidden)]
+    pub fn set_threads(&mut self, threads: Threads) {
+        self.threads = Some(threads);
+    }
+
     /// Restricts the analysis to requests that start in `period_ns` (nanoseconds since the Unix
     /// epoch). Earlier requests are the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
@@ -143,7 +152,7 @@ impl Page {
 
     /// Compares the traces that are added afterwards with these, from a healthy period.
     pub fn set_baseline(&mut self, traces: TraceSet) {
-        self.baseline = Some(findings::baseline(traces));
+        self.baseline = Some(findings::baseline(traces, self.threads.as_ref()));
     }
 
     /// Updates the stream statistics.
@@ -289,7 +298,12 @@ impl Page {
 
     /// Runs the `raftlens slow` analysis on the traces.
     fn explain(&mut self, traces: &mut TraceSet) -> ReadVerdicts {
-        let explained = findings::explain(traces, self.period_ns.clone(), self.baseline.as_ref());
+        let explained = findings::explain(
+            traces,
+            self.period_ns.clone(),
+            self.baseline.as_ref(),
+            self.threads.as_ref(),
+        );
         self.apply_analysis(explained)
     }
 
