@@ -6,9 +6,9 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-fn diff(arguments: &[&str], folder: &Path) -> Output {
+fn diff(arguments: &[&str], directory: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("diff").args(arguments).current_dir(folder).output().unwrap()
+    command.arg("diff").args(arguments).current_dir(directory).output().unwrap()
 }
 
 /// A run in which `a` calls `b` thirty times, for `micros` each, and `more` once if it is given.
@@ -36,60 +36,63 @@ fn run(micros: u64, more: Option<&str>) -> String {
 
 #[test]
 fn runs_are_compared_and_drawn() {
-    let folder = tempfile::tempdir().unwrap();
-    let at = |name: &str| folder.path().join(name);
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
     fs::write(at("before.json"), run(100, Some("c"))).unwrap();
     fs::write(at("after.json"), run(250, Some("d"))).unwrap();
-    let output = diff(&["before.json", "after.json", "-o", "diff.svg"], folder.path());
+    let output = diff(&["before.json", "after.json", "-o", "diff.svg"], directory.path());
     let text = String::from_utf8(output.stdout).unwrap();
     assert_eq!(output.status.code(), Some(1), "{text}");
+    let text = text.split(' ').filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
     for line in [
-        "slower  b: p50 100 µs to 250 µs (×2.5",
-        "slower  a -> b: p50 100 µs",
-        "gone    a -> c: 1 to 0 times",
-        "new     a -> d: 0 to 1 times",
-        "2 new, 2 gone, 2 slower, 0 faster; 1 the same, or within noise",
+        "slower 100 µs -> 250 µs (×2.50) 100 µs -> 250 µs 30 -> 30 b\n",
+        "slower 100 µs -> 250 µs (×2.50) 100 µs -> 250 µs 30 -> 30 a -> b\n",
+        "gone 1 -> 0 a -> c",
+        "new 0 -> 1 a -> d",
+        "2 new, 2 gone, 2 slower, 0 faster; 1 unchanged or within noise",
     ] {
         assert!(text.contains(line), "{line} is not in\n{text}");
     }
     let svg = fs::read_to_string(at("diff.svg")).unwrap();
     assert!(svg.contains("before.json to after.json") && svg.contains("arrow call slower"));
 
-    let output = diff(&["before.json", "after.json", "--json"], folder.path());
+    let output = diff(&["before.json", "after.json", "--json"], directory.path());
     let json: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let slower = &json["changes"].as_array().unwrap().iter().find(|it| it["to"] == "b").unwrap();
+    let slower =
+        &json["changes"].as_array().unwrap().iter().find(|change| change["to"] == "b").unwrap();
     assert_eq!(slower["change"], "slower");
     assert!(slower["latency"]["chance"].as_f64().unwrap() < 1e-6, "{slower}");
 
-    let same = diff(&["before.json", "before.json"], folder.path());
+    let same = diff(&["before.json", "before.json"], directory.path());
     assert_eq!(same.status.code(), Some(0));
 }
 
 #[test]
 fn charts_are_compared() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("old.dot"), "digraph { a -> b; b -> c }").unwrap();
-    fs::write(folder.path().join("new.dot"), "digraph { a -> b; a -> c }").unwrap();
-    let output = diff(&["old.dot", "new.dot", "-o", "-"], folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("old.dot"), "digraph { a -> b; b -> c }").unwrap();
+    fs::write(directory.path().join("new.dot"), "digraph { a -> b; a -> c }").unwrap();
+    let output = diff(&["old.dot", "new.dot", "-o", "-"], directory.path());
     let text = String::from_utf8(output.stdout).unwrap();
     assert_eq!(
         text,
-        "gone    b -> c\nnew     a -> c\n1 new, 1 gone, 0 slower, 0 faster; 4 the same, or within noise\n"
+        "  change  node or edge\n  gone    b -> c\n  new     a -> c\n\
+         1 new, 1 gone, 0 slower, 0 faster; 4 unchanged or within noise\n"
     );
 }
 
 #[test]
-fn what_cannot_be_compared_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("a.dot"), "digraph { a }").unwrap();
-    fs::write(folder.path().join("b.json"), run(1, None)).unwrap();
+fn incomparable_inputs_are_rejected() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.dot"), "digraph { a }").unwrap();
+    fs::write(directory.path().join("b.json"), run(1, None)).unwrap();
     let cases: [(&[&str], &str); 3] = [
-        (&["a.dot", "b.json"], "one is a chart and the other a run"),
+        (&["a.dot", "b.json"], "cannot compare a DOT chart with traces"),
         (&["a.dot", "a.dot", "--root", "a"], "--root: charts are compared as a whole"),
         (&["a.dot", "a.dot", "-o", "x.bmp"], "unknown file extension"),
     ];
     for (arguments, message) in cases {
-        let output = diff(arguments, folder.path());
+        let output = diff(arguments, directory.path());
         let text = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{text}");
         assert!(text.contains(message), "{text}");

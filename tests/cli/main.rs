@@ -20,6 +20,8 @@ mod precise;
 mod questions;
 mod reports;
 mod sequence;
+mod shared_options;
 mod sim;
+mod suggestions;
 mod tempo;
 mod views;

@@ -149,7 +149,7 @@ fn two_reads_are_compared_by_their_waits() {
     let told = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "they differ: {}", said(&output));
     assert!(told.starts_with("the second read took"), "{told}");
-    assert!(told.contains("wait states:"), "{told}");
+    assert!(told.contains("wait state"), "{told}");
 }
 
 #[test]

@@ -155,7 +155,7 @@ fn what_if_says_what_would_be() {
     let found = json_of(&raftlens(&asked, folder.path()));
     assert_eq!(found["what_if"][0]["after"]["p99_ns"], 80_000);
     let output = raftlens(&["slow", "stages.json", "--what-if", "five=-50%"], folder.path());
-    assert!(warnings(&output).contains("--what-if five: there is no such operation"));
+    assert!(warnings(&output).contains("--what-if five: no such operation"));
     let output = raftlens(&["slow", "stages.json", "--what-if", "five"], folder.path());
     assert_eq!(output.status.code(), Some(2));
 }
@@ -183,7 +183,7 @@ fn the_time_of_all_reads_is_told_when_asked() {
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
     let told = text(&raftlens(&arguments, folder.path()));
     assert!(told.contains("time of all reads, by wait state"), "{told}");
-    assert!(told.contains("if quorum took 100 % less"), "{told}");
+    assert!(told.contains("if quorum took 100% less"), "{told}");
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn what_is_not_there_is_said() {
     let cases: [(&[&str], i32, &str); 6] = [
         (&["slow", "none.json"], 1, "cannot open none.json"),
         (&["slow", "stages.json", "--threshold", "soon"], 2, "soon"),
-        (&["explain", "stages.json", "ff"], 1, "there is no trace"),
+        (&["explain", "stages.json", "ff"], 1, "not found"),
         (&["explain", "stages.json", "xyz"], 2, "hexadecimal"),
         (&["explain"], 2, "INPUT"),
         (&["explain", "none.json"], 1, "cannot open none.json"),

@@ -50,6 +50,12 @@ impl Sandbox {
         String::from_utf8(stdout).unwrap()
     }
 
+    /// Returns the exit status and standard error of a run.
+    pub(crate) fn stderr(&self, arguments: &[&str]) -> (Option<i32>, String) {
+        let output = self.command(arguments).output().unwrap();
+        (output.status.code(), String::from_utf8(output.stderr).unwrap())
+    }
+
     pub(crate) fn json(&self, arguments: &[&str]) -> Value {
         serde_json::from_str(&self.stdout(&[arguments, &["--json"]].concat())).unwrap()
     }

@@ -1,7 +1,7 @@
 //! Invariants of the command: its subcommands agree with each other, and their output is safe to share.
 
 mod agreement;
-mod command;
+pub(crate) mod command;
 mod one_report;
 #[path = "../../../tracer/tests/invariants/runner.rs"]
 mod runner;
