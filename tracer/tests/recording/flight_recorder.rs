@@ -334,9 +334,11 @@ fn direct_api_records_spans_fields_and_stages() {
         read.mark(&SECOND);
         time.advance_us(2);
     }
+    let propagated = read.trace_context().unwrap();
     drop(read);
     let kept = recorder.kept();
     let read = named(&kept, "read");
+    assert_eq!((propagated.trace_id, propagated.span_id), (read.trace_id, read.span_id));
     assert_eq!(read.text("key"), Some("k"));
     assert_eq!(read.attribute("retries"), Some(&Value::Int(3)));
     assert_eq!(read.duration_ns(), 65_000);

@@ -17,6 +17,8 @@ mod recorder_bursts;
 mod recorder_capacity;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_front_ends;
+#[cfg(feature = "recorder")]
+mod recorder_percentiles;
 #[cfg(all(feature = "otel", feature = "recorder"))]
 mod recorder_with_otel;
 #[cfg(feature = "simulated")]

@@ -120,7 +120,7 @@ fn the_order_of_the_input_does_not_matter() {
 }
 
 #[test]
-fn titles_keep_the_type_unless_a_cluster_says_it() {
+fn titles_keep_the_type_unless_a_cluster_names_it() {
     let graph = draw(vec![
         span(1, 0, "a", "RaftKV|raft_kv::RaftKv::async_snapshot", (0, 1)),
         span(2, 0, "b", "LocalReader/leader lease|ReadDelegate::execute", (0, 1)),
@@ -307,4 +307,14 @@ fn method_only_span_names_use_the_call_target() {
     let graph = draw(vec![span(1, 0, "GET /cart", "", (0, 10)), call, other]);
     let expected = ["store/GET /cart 1", "store/GET prices/price/* 1", "store/GET stock/item/* 1"];
     assert_eq!(nodes(&graph), expected);
+}
+
+#[test]
+fn one_root_operation_is_drawn_without_the_others() {
+    let other = Span { trace_id: TraceId(2), ..span(3, 0, "put", "", (0, 10)) };
+    let traces = set(vec![span(1, 0, "get", "", (0, 90)), span(2, 1, "load", "", (10, 80)), other]);
+    let node_count = |operation| {
+        FlowGraph::from_operation(&traces, operation, &Options::default()).unwrap().node_count()
+    };
+    assert_eq!(root_operations(&traces).iter().map(node_count).collect::<Vec<_>>(), [2, 1]);
 }
