@@ -36,11 +36,11 @@ pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
     if let [first, .., last] = inputs
         && inputs.len() > MAX_NAMED
     {
-        let folder = |input: &T| Path::new(input.as_ref()).parent().map(Path::to_path_buf);
-        let of_all = folder(first).filter(|of_first| folder(last).as_ref() == Some(of_first));
-        if let Some(folder) = of_all {
-            let folder = folder.to_string_lossy().into_owned();
-            return to_paste(&[if folder.is_empty() { ".".to_owned() } else { folder }]);
+        let directory = |input: &T| Path::new(input.as_ref()).parent().map(Path::to_path_buf);
+        let of_all = directory(first).filter(|of_first| directory(last).as_ref() == Some(of_first));
+        if let Some(directory) = of_all {
+            let directory = directory.to_string_lossy().into_owned();
+            return to_paste(&[if directory.is_empty() { ".".to_owned() } else { directory }]);
         }
     }
     let quoted = |input: &T| {

@@ -22,7 +22,7 @@ pub(crate) struct CompletionsArgs {
 pub(crate) struct ManArgs {
     /// Directory for the man pages, one per subcommand.
     #[arg(value_name = "DIR")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 pub(crate) fn completions(args: &CompletionsArgs, mut command: Command) -> Result<ExitCode> {
@@ -33,9 +33,9 @@ pub(crate) fn completions(args: &CompletionsArgs, mut command: Command) -> Resul
 }
 
 pub(crate) fn man(args: &ManArgs, command: Command) -> Result<ExitCode> {
-    let shown = args.folder.display();
-    std::fs::create_dir_all(&args.folder).with_context(|| format!("cannot create {shown}"))?;
-    clap_mangen::generate_to(command, &args.folder)
+    let shown = args.directory.display();
+    std::fs::create_dir_all(&args.directory).with_context(|| format!("cannot create {shown}"))?;
+    clap_mangen::generate_to(command, &args.directory)
         .with_context(|| format!("cannot write to {shown}"))?;
     Ok(ExitCode::SUCCESS)
 }

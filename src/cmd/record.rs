@@ -182,10 +182,10 @@ fn time(text: &str) -> Result<Duration> {
 
 fn forwarding(args: &RecordArgs) -> Result<Option<Forwarding>> {
     let Some(to) = &args.forward else { return Ok(None) };
-    let folder = args.queue.clone().or_else(|| queue::folder(args.output.as_deref()));
-    let folder = folder
+    let directory = args.queue.clone().or_else(|| queue::directory(args.output.as_deref()));
+    let directory = directory
         .ok_or_else(|| Usage("--forward needs a queue directory: pass --queue DIR".to_owned()))?;
-    let mut forwarding = Forwarding::new(folder);
+    let mut forwarding = Forwarding::new(directory);
     forwarding.to = Some(to.clone()).filter(|endpoint| !endpoint.is_empty());
     forwarding.most_queue_bytes = args.queue_disk_bytes.0 as u64;
     forwarding.is_recorded = args.output.is_some();

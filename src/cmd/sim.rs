@@ -197,7 +197,7 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
     }
     let plant = Plant::parse(what).map_err(|error| Usage(format!("--inject: {error}")))?;
     let seeds = args.seeds()?;
-    let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/planted"));
+    let directory = args.out.clone().unwrap_or_else(|| PathBuf::from("out/planted"));
     let total = seeds.iter().map(parse::count).sum();
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
     // Real clusters run sequentially, or they would slow each other down.
@@ -212,12 +212,12 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
         injection_in_stores::check(&plant).map_err(|error| Usage(format!("--inject: {error}")))?;
         let recording = injection_in_stores::record()?;
         let run = |seed| injection_in_stores::run(seed, &plant, &recording);
-        injection::write(&seeds, &folder, &run)?
+        injection::write(&seeds, &directory, &run)?
     } else {
-        injection::write(&seeds, &folder, &|seed| injection::simulate(seed, &plant))?
+        injection::write(&seeds, &directory, &|seed| injection::simulate(seed, &plant))?
     };
     bar.finish_and_clear();
-    let shown = folder.display();
+    let shown = directory.display();
     if args.json {
         crate::output::json(
             serde_json::json!({ "runs": ran, "truth": format!("{shown}/truth.json") }),
@@ -232,13 +232,13 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
 /// Draws the diagrams that answer the open questions.
 fn draw_questions(name: &str, args: &SimArgs) -> Result<ExitCode> {
     let questions = questions::find(name)?;
-    let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/questions"));
-    std::fs::create_dir_all(&folder)
-        .with_context(|| format!("cannot create {}", folder.display()))?;
+    let directory = args.out.clone().unwrap_or_else(|| PathBuf::from("out/questions"));
+    std::fs::create_dir_all(&directory)
+        .with_context(|| format!("cannot create {}", directory.display()))?;
     let mut written = Vec::new();
     for question in questions {
         let graph = question.draw().with_context(|| question.name)?;
-        explain::write_graph(&folder.join(question.name), &graph, &mut written)?;
+        explain::write_graph(&directory.join(question.name), &graph, &mut written)?;
     }
     if args.json {
         crate::output::json(serde_json::json!({ "written": written }));
@@ -250,8 +250,8 @@ fn draw_questions(name: &str, args: &SimArgs) -> Result<ExitCode> {
 
 /// Runs a script and prints the result of each command.
 fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
-    let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/script"));
-    let (played, written) = scripted::run(script, &rules_off(args)?, &folder)?;
+    let directory = args.out.clone().unwrap_or_else(|| PathBuf::from("out/script"));
+    let (played, written) = scripted::run(script, &rules_off(args)?, &directory)?;
     if args.json {
         let violations: Vec<_> = played.violations.iter().map(ToString::to_string).collect();
         let (text, written) = (&played.text, &written);
@@ -325,14 +325,14 @@ fn explain_all(
         // Prefer a violation with operations that demonstrate it.
         let proved = report.violations.iter().find(|violation| !violation.operations.is_empty());
         let Some(violation) = proved.or(report.violations.first()) else { continue };
-        let folder = match &args.out {
+        let directory = match &args.out {
             Some(out) if is_single => out.clone(),
             Some(out) => out.join(format!("sim-{seed}")),
             None => PathBuf::from(format!("out/sim-{seed}")),
         };
         let watched = explain::watch(path, report, workload, violation)?;
         let title = title(violation, &rules_off);
-        let mut written = explain::write(&folder, &watched, violation, &title)
+        let mut written = explain::write(&directory, &watched, violation, &title)
             .with_context(|| format!("explaining seed {seed}"))?;
         // Shrinking is slow, so the other seeds get a script only when run alone.
         let script = match explained.is_empty() {
@@ -340,17 +340,17 @@ fn explain_all(
             false => None,
         };
         if let Some(script) = &script {
-            let path = folder.join("script");
+            let path = directory.join("script");
             crate::output::write_file(&path, script)?;
             written.push(path);
         }
-        let folder = folder.display();
+        let directory = directory.display();
         let turns = parse::turns_flag(&path.turns);
         let replay =
-            format!("raftlens sim --seeds {}{turns}{} -o {folder}", path.seed, flags(args));
+            format!("raftlens sim --seeds {}{turns}{} -o {directory}", path.seed, flags(args));
         // Draw all nodes, to match the diagram already written.
         let draw = format!(
-            "raftlens draw {folder}/trace.otlp.jsonl --max-nodes 500 -o {folder}/read_path.svg"
+            "raftlens draw {directory}/trace.otlp.jsonl --max-nodes 500 -o {directory}/read_path.svg"
         );
         let draw = (!watched.traces.spans.is_empty()).then_some(draw);
         let (seed, violation) = (*seed, violation.clone());

@@ -5,7 +5,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 
 /// The default queue directory; `None` if the environment names no state directory.
-pub(crate) fn folder(output: Option<&Path>) -> Option<PathBuf> {
+pub(crate) fn directory(output: Option<&Path>) -> Option<PathBuf> {
     if let Some(output) = output {
         let mut name = output.as_os_str().to_owned();
         name.push(".queue");

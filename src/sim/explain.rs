@@ -121,22 +121,22 @@ pub(crate) fn traces_of(mut all: TraceSet, operations: &BTreeSet<OpId>) -> Trace
     all
 }
 
-/// Writes a violation's artifacts into `folder`, and returns the paths in order.
+/// Writes a violation's artifacts into `directory`, and returns the paths in order.
 pub(crate) fn write(
-    folder: &Path,
+    directory: &Path,
     watched: &Watched,
     violation: &Violation,
     title: &str,
 ) -> Result<Vec<PathBuf>> {
-    std::fs::create_dir_all(folder)
-        .with_context(|| format!("cannot create {}", folder.display()))?;
+    std::fs::create_dir_all(directory)
+        .with_context(|| format!("cannot create {}", directory.display()))?;
     let mut written = Vec::new();
     let graph = violation::draw(&watched.story, violation, &watched.operations, title);
-    write_graph(&folder.join("violation"), &graph, &mut written)?;
-    let path = folder.join("log.txt");
+    write_graph(&directory.join("violation"), &graph, &mut written)?;
+    let path = directory.join("log.txt");
     output::write_file(&path, &watched.log)?;
     written.push(path);
-    let path = folder.join("trace.otlp.jsonl");
+    let path = directory.join("trace.otlp.jsonl");
     format::write_file(&watched.traces, &path, format::Format::OtlpJsonLines)?;
     written.push(path);
     // There are no spans if all operations precede the recorded time range.
@@ -144,7 +144,7 @@ pub(crate) fn write(
         let title = "What the operations of the violation went through".to_owned();
         let options = Options { title, ..Options::default() };
         let graph = FlowGraph::from_trace(&watched.traces, &options).context("the read path")?;
-        write_graph(&folder.join("read_path"), &graph, &mut written)?;
+        write_graph(&directory.join("read_path"), &graph, &mut written)?;
     }
     Ok(written)
 }

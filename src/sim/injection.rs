@@ -49,15 +49,15 @@ pub(crate) struct Seeds<'a> {
     pub(crate) done: &'a dyn Fn(u64),
 }
 
-/// Runs the seeds and writes their traces and `truth.json` into `folder`. Returns the number of
+/// Runs the seeds and writes their traces and `truth.json` into `directory`. Returns the number of
 /// runs.
 pub(crate) fn write(
     seeds: &Seeds<'_>,
-    folder: &Path,
+    directory: &Path,
     run: &(dyn Fn(u64) -> Result<Run> + Sync),
 ) -> Result<u64> {
-    std::fs::create_dir_all(folder)
-        .with_context(|| format!("cannot create {}", folder.display()))?;
+    std::fs::create_dir_all(directory)
+        .with_context(|| format!("cannot create {}", directory.display()))?;
     let (next, stop) = (Mutex::new(seeds.seeds.iter().cloned().flatten()), seeds.stop);
     let take = || {
         let mut seeds = next.lock().unwrap_or_else(PoisonError::into_inner);
@@ -66,7 +66,7 @@ pub(crate) fn write(
     let write_run = |seed| {
         let run = run(seed).with_context(|| format!("seed {seed}"))?;
         let name = format!("seed-{seed}.otlp.jsonl");
-        format::write_file(&run.traces, &folder.join(&name), Format::OtlpJsonLines)?;
+        format::write_file(&run.traces, &directory.join(&name), Format::OtlpJsonLines)?;
         Ok::<_, anyhow::Error>((seed, truth(seed, &run, &name)))
     };
     let count = AtomicU64::new(0);
@@ -95,7 +95,7 @@ pub(crate) fn write(
     truths.sort_by_key(|(seed, _)| *seed);
     let runs: Vec<Value> = truths.into_iter().map(|(_, truth)| truth).collect();
     let truth = serde_json::to_string_pretty(&json!({ "runs": runs }))?;
-    output::write_file(&folder.join("truth.json"), truth)?;
+    output::write_file(&directory.join("truth.json"), truth)?;
     Ok(count.into_inner())
 }
 

@@ -67,12 +67,12 @@ fn called(scene: &Scene) -> Option<OpId> {
     }
 }
 
-/// Runs a script file and writes its diagram and traces into `folder`. For a violation it also
+/// Runs a script file and writes its diagram and traces into `directory`. For a violation it also
 /// writes that violation's trace, log and diagram.
 pub(crate) fn run(
     path: &Path,
     rules_off: &[Rule],
-    folder: &Path,
+    directory: &Path,
 ) -> Result<(Played, Vec<PathBuf>)> {
     let name = path.display().to_string();
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;
@@ -92,21 +92,21 @@ pub(crate) fn run(
     }
     let mut written = Vec::new();
     if let Some(world) = &played.world {
-        std::fs::create_dir_all(folder)
-            .with_context(|| format!("cannot create {}", folder.display()))?;
+        std::fs::create_dir_all(directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
         let story = world.story();
         let title = path.file_name().map(|name| name.to_string_lossy().replace('_', " "));
         let title = labels::titled(&title.unwrap_or_default(), rules_off);
         let graph = diagram(world, &story, OF_SCRIPTS).graph(&title);
-        explain::write_graph(&folder.join("script"), &graph, &mut written)?;
+        explain::write_graph(&directory.join("script"), &graph, &mut written)?;
         let traces = recorder.take(explain::SERVICE);
-        let path = folder.join("script.otlp.jsonl");
+        let path = directory.join("script.otlp.jsonl");
         format::write_file(&traces, &path, Format::OtlpJsonLines)?;
         written.push(path);
         let proved = played.violations.iter().find(|violation| !violation.operations.is_empty());
         if let Some(violation) = proved.or(played.violations.first()) {
             let watched = explain::watched(world, traces, violation);
-            written.extend(explain::write(folder, &watched, violation, &title)?);
+            written.extend(explain::write(directory, &watched, violation, &title)?);
         }
     }
     Ok((played, written))

@@ -145,35 +145,35 @@ impl Shop {
         }
     }
 
-    fn write(&self, folder: &Path, name: &str) {
-        fs::write(folder.join(name), &self.spans).unwrap();
+    fn write(&self, directory: &Path, name: &str) {
+        fs::write(directory.join(name), &self.spans).unwrap();
     }
 }
 
-fn raftlens(arguments: &[&str], folder: &Path) -> String {
+fn raftlens(arguments: &[&str], directory: &Path) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let output = command.args(arguments).current_dir(folder).output().unwrap();
+    let output = command.args(arguments).current_dir(directory).output().unwrap();
     assert_ne!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// Returns the regression findings of `slow` with these arguments.
-fn changes(arguments: &[&str], folder: &Path) -> Vec<String> {
+fn changes(arguments: &[&str], directory: &Path) -> Vec<String> {
     let found: Value =
-        serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), folder))
+        serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), directory))
             .unwrap();
     let reasons = found["reasons"].as_array().unwrap().iter();
-    let changed = reasons.filter(|it| it["kind"] == "changed");
-    changed.map(|it| it["sentence"].as_str().unwrap().to_owned()).collect()
+    let changed = reasons.filter(|reason| reason["kind"] == "changed");
+    changed.map(|reason| reason["sentence"].as_str().unwrap().to_owned()).collect()
 }
 
 #[test]
 fn the_service_that_changed_is_named_and_not_its_callers() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     let mut before = Shop::new(1);
     before.run(0, 200);
-    before.write(folder, "before.csv");
+    before.write(directory, "before.csv");
     for (wrong, expected) in [
         (Wrong::WayToCart, "regression: calls to cart: +"),
         (Wrong::Stock, "regression: stock adds "),
@@ -184,32 +184,35 @@ fn the_service_that_changed_is_named_and_not_its_callers() {
         let mut during = Shop::new(2);
         during.wrong = wrong;
         during.run(3_600, 120);
-        during.write(folder, "during.csv");
-        let found = changes(&["during.csv", "--baseline", "before.csv"], folder);
-        assert!(found.first().is_some_and(|it| it.starts_with(expected)), "{wrong:?}: {found:#?}");
+        during.write(directory, "during.csv");
+        let found = changes(&["during.csv", "--baseline", "before.csv"], directory);
+        assert!(
+            found.first().is_some_and(|sentence| sentence.starts_with(expected)),
+            "{wrong:?}: {found:#?}"
+        );
         assert_eq!(found.len(), 1, "{wrong:?}: {found:#?}");
-        let told = raftlens(&["diff", "before.csv", "during.csv"], folder);
-        assert!(told.trim_start().starts_with(expected), "{wrong:?}: {told}");
+        let reported = raftlens(&["diff", "before.csv", "during.csv"], directory);
+        assert!(reported.trim_start().starts_with(expected), "{wrong:?}: {reported}");
     }
 }
 
 #[test]
 fn three_calls_are_enough_if_each_takes_many_times_as_long() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     let mut before = Shop::new(1);
     before.run(0, 200);
-    before.write(folder, "before.csv");
+    before.write(directory, "before.csv");
     let found_while = |wrong: Wrong| {
         let mut during = Shop::new(2);
         during.wrong = wrong;
         during.run(3_600, 50);
-        during.write(folder, "during.csv");
-        changes(&["during.csv", "--baseline", "before.csv"], folder)
+        during.write(directory, "during.csv");
+        changes(&["during.csv", "--baseline", "before.csv"], directory)
     };
     let found = found_while(Wrong::WayToCard);
     assert!(
-        found.first().is_some_and(|it| it.starts_with("regression: calls to card: +")),
+        found.first().is_some_and(|sentence| sentence.starts_with("regression: calls to card: +")),
         "{found:#?}"
     );
     assert_eq!(found_while(Wrong::Nothing), Vec::<String>::new());
@@ -217,55 +220,58 @@ fn three_calls_are_enough_if_each_takes_many_times_as_long() {
 
 #[test]
 fn a_step_that_few_requests_take_is_enough_to_see_where_they_stop() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     for (name, wrong) in [("before.csv", Wrong::Nothing), ("during.csv", Wrong::GiftsStop)] {
         let mut shop = Shop::new(4);
         shop.wrong = wrong;
         shop.run(0, 450);
-        shop.write(folder, name);
+        shop.write(directory, name);
     }
-    let found = changes(&["during.csv", "--baseline", "before.csv"], folder);
+    let found = changes(&["during.csv", "--baseline", "before.csv"], directory);
     assert!(found.len() == 1 && found[0].starts_with("early return: web: 0% -> 7."), "{found:#?}");
 }
 
 #[test]
 fn the_moment_at_which_something_changed_is_found() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     let mut shop = Shop::new(3);
     shop.run(0, 360);
     (shop.wrong, shop.version) = (Wrong::Stock, "1.5");
     shop.run(90, 120);
-    shop.write(folder, "run.csv");
-    let found = changes(&["run.csv"], folder);
-    let [said] = &found[..] else { panic!("{found:#?}") };
-    let (what, time) = said.split_once(", since 14:01:").unwrap();
-    assert!((28..=31).contains(&time.trim_end_matches(" UTC").parse::<u64>().unwrap()), "{said}");
-    assert!(what.starts_with("regression: stock 1.5 adds "), "{said}");
+    shop.write(directory, "run.csv");
+    let found = changes(&["run.csv"], directory);
+    let [printed] = &found[..] else { panic!("{found:#?}") };
+    let (what, time) = printed.split_once(", since 14:01:").unwrap();
+    assert!(
+        (28..=31).contains(&time.trim_end_matches(" UTC").parse::<u64>().unwrap()),
+        "{printed}"
+    );
+    assert!(what.starts_with("regression: stock 1.5 adds "), "{printed}");
 
     // The same with an explicit time.
-    let found = changes(&["run.csv", "--since", "14:01:30"], folder);
+    let found = changes(&["run.csv", "--since", "14:01:30"], directory);
     assert!(found.len() == 1 && found[0].starts_with("regression: stock 1.5 adds "), "{found:#?}");
-    let found = changes(&["run.csv", "--since", "14:00:40", "--until", "14:01:30"], folder);
+    let found = changes(&["run.csv", "--since", "14:00:40", "--until", "14:01:30"], directory);
     assert_eq!(found, Vec::<String>::new());
 }
 
 #[test]
-fn nothing_is_said_of_ordinary_time() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+fn baseline_latency_has_no_finding() {
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     for seed in 10..15 {
         let mut shop = Shop::new(seed);
         shop.run(0, 150);
-        shop.write(folder, &format!("{}.csv", seed % 2));
+        shop.write(directory, &format!("{}.csv", seed % 2));
         assert_eq!(
-            changes(&[&format!("{}.csv", seed % 2)], folder),
+            changes(&[&format!("{}.csv", seed % 2)], directory),
             Vec::<String>::new(),
             "{seed}"
         );
         if seed > 10 {
-            let found = changes(&["0.csv", "--baseline", "1.csv"], folder);
+            let found = changes(&["0.csv", "--baseline", "1.csv"], directory);
             assert_eq!(found, Vec::<String>::new(), "{seed}");
         }
     }

@@ -12,10 +12,11 @@ use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, layout_violatio
 
 /// Returns the files in `dot/` with this extension.
 fn files(ending: &str) -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("dot");
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    let mut found: Vec<PathBuf> =
-        entries.filter(|path| path.extension().is_some_and(|it| it == ending)).collect();
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("dot");
+    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    let mut found: Vec<PathBuf> = entries
+        .filter(|path| path.extension().is_some_and(|extension| extension == ending))
+        .collect();
     found.sort();
     found
 }
@@ -38,17 +39,17 @@ fn assert_is_current(picture: &Path, drawn: &str) {
 /// The run is that of the README's example, and the simulator repeats it exactly.
 #[test]
 fn the_call_flow_of_the_readme_is_up_to_date() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let raftlens = |line: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        let output = command.current_dir(folder.path()).args(line.split(' ')).output().unwrap();
+        let output = command.current_dir(directory.path()).args(line.split(' ')).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     };
     raftlens("sim --inject quorum_network,apply_lag_replica --seeds 1 -o run");
     let drawn = raftlens("draw run/seed-1.otlp.jsonl");
     raftlens("slow run/seed-1.otlp.jsonl -o why.svg");
-    let why = fs::read_to_string(folder.path().join("why.svg")).unwrap();
+    let why = fs::read_to_string(directory.path().join("why.svg")).unwrap();
     assert!(why == drawn, "`slow -o` and `draw` draw different charts");
     assert!(
         drawn.contains("function wait finding") && drawn.contains(">quorum_network: "),

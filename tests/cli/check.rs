@@ -8,9 +8,9 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn check(folder: &Path, args: &[&str]) -> Output {
+fn check(directory: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(folder).arg("check").args(args).output().unwrap()
+    command.current_dir(directory).arg("check").args(args).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -31,10 +31,10 @@ fn copy(from: &Path, to: &Path) {
 
 /// Copies the charts and the source that they document into a temporary directory.
 fn copy_workspace() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    copy(&root().join("core/src"), &folder.path().join("core/src"));
-    copy(&root().join("dot"), &folder.path().join("dot"));
-    folder
+    let directory = tempfile::tempdir().unwrap();
+    copy(&root().join("core/src"), &directory.path().join("core/src"));
+    copy(&root().join("dot"), &directory.path().join("dot"));
+    directory
 }
 
 /// Replaces `old`, which must occur in the file.
@@ -53,8 +53,8 @@ fn built_in_charts_match_the_source() {
 
 #[test]
 fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
-    let folder = copy_workspace();
-    let source = folder.path().join("core/src/peer");
+    let directory = copy_workspace();
+    let source = directory.path().join("core/src/peer");
     for file in ["read/read_index.rs", "hibernate.rs", "read/forwarded_reads.rs"] {
         let path = source.join(file);
         let text = fs::read_to_string(&path).unwrap();
@@ -70,7 +70,7 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
     );
 
     let args = ["dot/", "--source", "core/src"];
-    let output = check(folder.path(), &args);
+    let output = check(directory.path(), &args);
     let (found, errors) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(1), "{found}{errors}");
     let faults: Vec<&str> =
@@ -84,7 +84,7 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
     let added = "call Peer::pre_read_index -> Peer::is_leader (core/src/peer/read/read_index.rs:";
     assert!(faults[2].contains(added), "{found}");
 
-    let json = check(folder.path(), &["dot/", "--source", "core/src", "--json"]);
+    let json = check(directory.path(), &["dot/", "--source", "core/src", "--json"]);
     let json: serde_json::Value = serde_json::from_slice(&json.stdout).unwrap();
     let kinds: Vec<&str> = json["charts"]
         .as_array()
@@ -95,9 +95,9 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
         .collect();
     assert_eq!(kinds, ["no-code", "no-call", "not-drawn"]);
 
-    let chart = folder.path().join("dot/5_read_index.dot");
+    let chart = directory.path().join("dot/5_read_index.dot");
     let before = fs::read_to_string(&chart).unwrap();
-    let output = check(folder.path(), &["dot/", "--source", "core/src", "--write"]);
+    let output = check(directory.path(), &["dot/", "--source", "core/src", "--write"]);
     assert!(output.status.success(), "{}", text(&output.stderr));
     let after = fs::read_to_string(&chart).unwrap();
     // One line is changed, one removed and one added; the rest is untouched.
@@ -108,16 +108,16 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
     assert!(new[0].contains("id=\"Peer::broadcast_wake_up_message\""), "{new:?}");
     assert!(new[0].contains("label=\"broadcast_wake_up_message\""), "{new:?}");
     assert_eq!(new[1].trim(), "pre_read_index -> is_leader [class=\"call\"];");
-    let output = check(folder.path(), &args);
+    let output = check(directory.path(), &args);
     assert!(output.status.success(), "{}", text(&output.stdout));
 }
 
 #[test]
 fn invalid_arguments_are_rejected_with_a_reason() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("a.rs"), "fn one() {}").unwrap();
-    fs::write(folder.path().join("bad.dot"), "digraph { a -> ").unwrap();
-    fs::create_dir(folder.path().join("empty")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("a.rs"), "fn one() {}").unwrap();
+    fs::write(directory.path().join("bad.dot"), "digraph { a -> ").unwrap();
+    fs::create_dir(directory.path().join("empty")).unwrap();
     let rows: [(&[&str], i32, &str); 4] = [
         (&["bad.dot", "--source", "a.rs"], 1, "bad.dot: line 1"),
         (&["empty", "--source", "a.rs"], 2, "no .dot"),
@@ -125,7 +125,7 @@ fn invalid_arguments_are_rejected_with_a_reason() {
         (&["bad.dot", "--source", "nothing"], 1, "cannot read nothing"),
     ];
     for (args, code, says) in rows {
-        let output = check(folder.path(), args);
+        let output = check(directory.path(), args);
         let error = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {error}");
         assert!(error.contains(says), "{args:?}: {error}");
@@ -135,21 +135,21 @@ fn invalid_arguments_are_rejected_with_a_reason() {
 /// Two types share a name, and their methods call different functions.
 #[test]
 fn a_chart_of_same_named_types_passes() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     fs::write(
-        folder.path().join("lib.rs"),
+        directory.path().join("lib.rs"),
         "pub mod disk { pub struct Log; impl Log { pub fn open() { crate::read() } } }\n\
          pub mod memory { pub struct Log; impl Log { pub fn open() { crate::clear() } } }\n\
          pub fn read() {}\npub fn clear() {}\n",
     )
     .unwrap();
     let drawn = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(folder.path())
+        .current_dir(directory.path())
         .args(["draw", "--source", ".", "-o", "chart.dot"])
         .output()
         .unwrap();
     assert!(drawn.status.success(), "{}", text(&drawn.stderr));
-    let output = check(folder.path(), &["chart.dot", "--source", "."]);
+    let output = check(directory.path(), &["chart.dot", "--source", "."]);
     assert!(text(&output.stdout).contains("4 nodes and 2 edges"), "{}", text(&output.stdout));
     assert!(output.status.success());
 }

@@ -16,19 +16,19 @@ const TRACE: &str = r#"{"resourceSpans":[{"resource":{"attributes":[{"key":"serv
 "attributes":[{"key":"peers","value":{"arrayValue":{"values":[{"intValue":"1"},{"intValue":"2"}]}}}]}]}]}]}
 "#;
 
-fn convert(folder: &Path, args: &[&str]) -> Output {
+fn convert(directory: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("convert").args(args).current_dir(folder).output().unwrap()
+    command.arg("convert").args(args).current_dir(directory).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn folder() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("in.json"), TRACE).unwrap();
-    folder
+fn directory() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("in.json"), TRACE).unwrap();
+    directory
 }
 
 fn traces(path: &Path) -> TraceSet {
@@ -37,7 +37,7 @@ fn traces(path: &Path) -> TraceSet {
 
 #[test]
 fn the_extension_selects_the_format_and_traces_round_trip() {
-    let folder = folder();
+    let directory = directory();
     let whole = read(TRACE.as_bytes()).unwrap().traces;
     for (name, format) in [
         ("a.otlp.jsonl", Format::OtlpJsonLines),
@@ -45,10 +45,10 @@ fn the_extension_selects_the_format_and_traces_round_trip() {
         ("c.jaeger.json", Format::JaegerJson),
         ("d.chrome.json", Format::ChromeJson),
     ] {
-        let output = convert(folder.path(), &["in.json", "-o", name]);
+        let output = convert(directory.path(), &["in.json", "-o", name]);
         assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
         assert!(output.stdout.is_empty());
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         assert_eq!(traces(&path), whole, "{name}");
         let mut expected = Vec::new();
         raftlens_tracer::format::write(&whole, &mut expected, format).unwrap();
@@ -58,10 +58,10 @@ fn the_extension_selects_the_format_and_traces_round_trip() {
 
 #[test]
 fn every_format_gives_the_same_chart() {
-    let folder = folder();
+    let directory = directory();
     let draw = |name: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        command.args(["draw", name, "--title", "t"]).current_dir(folder.path());
+        command.args(["draw", name, "--title", "t"]).current_dir(directory.path());
         let output = command.output().unwrap();
         assert!(output.status.success(), "{name}: {}", text(&output.stderr));
         text(&output.stdout)
@@ -69,81 +69,84 @@ fn every_format_gives_the_same_chart() {
     let chart = draw("in.json");
     assert!(chart.contains("<svg"));
     for name in ["a.otlp.jsonl", "b.jaeger.json", "c.chrome.json"] {
-        assert!(convert(folder.path(), &["in.json", "-o", name]).status.success());
+        assert!(convert(directory.path(), &["in.json", "-o", name]).status.success());
         assert!(draw(name) == chart, "{name}");
     }
 }
 
 #[test]
 fn standard_input_and_output_take_any_format() {
-    let folder = folder();
+    let directory = directory();
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    let input = File::open(folder.path().join("in.json")).unwrap();
+    let input = File::open(directory.path().join("in.json")).unwrap();
     let output = command.args(["convert", "-", "-f", "chrome"]).stdin(input).output().unwrap();
     assert!(output.status.success(), "{}", text(&output.stderr));
     let report = read(&output.stdout[..]).unwrap();
     assert_eq!(report.format, Some(Format::ChromeJson));
     assert_eq!(report.traces, read(TRACE.as_bytes()).unwrap().traces);
 
-    let output = convert(folder.path(), &["in.json"]);
+    let output = convert(directory.path(), &["in.json"]);
     assert_eq!(read(&output.stdout[..]).unwrap().format, Some(Format::OtlpJsonLines));
 }
 
 #[test]
 fn zipkin_becomes_jaeger() {
-    let folder = folder();
+    let directory = directory();
     let zipkin =
         r#"[{"traceId":"1","id":"2","name":"get","timestamp":5,"duration":1,"tags":{"a":"b"}}]"#;
-    fs::write(folder.path().join("zipkin.json"), zipkin).unwrap();
-    let output = convert(folder.path(), &["zipkin.json", "-f", "jaeger", "-o", "out"]);
+    fs::write(directory.path().join("zipkin.json"), zipkin).unwrap();
+    let output = convert(directory.path(), &["zipkin.json", "-f", "jaeger", "-o", "out"]);
     assert!(output.status.success(), "{}", text(&output.stderr));
-    let span = traces(&folder.path().join("out")).spans.remove(0);
+    let span = traces(&directory.path().join("out")).spans.remove(0);
     assert_eq!((&*span.name, span.start_ns, span.text("a")), ("get", 5_000, Some("b")));
 }
 
 #[test]
 fn conversion_losses_are_reported() {
-    let folder = folder();
-    let output = convert(folder.path(), &["in.json", "-o", "out.jaeger.json", "--json"]);
-    let said = text(&output.stderr);
+    let directory = directory();
+    let output = convert(directory.path(), &["in.json", "-o", "out.jaeger.json", "--json"]);
+    let printed = text(&output.stderr);
     let losses = "kept in tags that only raftlens reads: 2 times finer than a microsecond, \
                   1 link with attributes or flags, 1 attribute that is a list or map";
-    assert!(said.contains(losses), "{said}");
+    assert!(printed.contains(losses), "{printed}");
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&summary["from"], &summary["to"]), (&"otlp-json".into(), &"jaeger".into()));
     assert_eq!((&summary["traces"], &summary["spans"]), (&1.into(), &2.into()));
     assert_eq!(summary["lost"], Json::Array(Vec::new()));
     assert_eq!(summary["own_tags"][0]["count"], 2);
     assert_eq!(summary["damage"], Json::Null);
-    let output = convert(folder.path(), &["in.json", "-o", "out.otlp.json"]);
-    assert_eq!(text(&output.stderr), "", "nothing is lost, nothing is said");
+    let output = convert(directory.path(), &["in.json", "-o", "out.otlp.json"]);
+    assert_eq!(text(&output.stderr), "", "a lossless conversion is silent");
 }
 
 #[test]
 fn a_corrupt_file_is_rejected_or_read_partially() {
-    let folder = folder();
+    let directory = directory();
     let cut = &TRACE[..TRACE.len() - 100];
-    fs::write(folder.path().join("cut.json"), cut).unwrap();
-    let output = convert(folder.path(), &["cut.json", "-o", "out.otlp.json"]);
-    let said = text(&output.stderr);
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains("cut.json") && said.contains(&format!("byte {}", cut.len())), "{said}");
-    assert!(!folder.path().join("out.otlp.json").exists());
+    fs::write(directory.path().join("cut.json"), cut).unwrap();
+    let output = convert(directory.path(), &["cut.json", "-o", "out.otlp.json"]);
+    let printed = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{printed}");
+    assert!(
+        printed.contains("cut.json") && printed.contains(&format!("byte {}", cut.len())),
+        "{printed}"
+    );
+    assert!(!directory.path().join("out.otlp.json").exists());
 
     let output =
-        convert(folder.path(), &["cut.json", "-o", "out.otlp.json", "--partial", "--json"]);
-    let said = text(&output.stderr);
-    assert_eq!(output.status.code(), Some(0), "{said}");
-    assert!(said.contains("recovered 1 span; the rest is lost"), "{said}");
-    assert_eq!(traces(&folder.path().join("out.otlp.json")).spans.len(), 1);
+        convert(directory.path(), &["cut.json", "-o", "out.otlp.json", "--partial", "--json"]);
+    let printed = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{printed}");
+    assert!(printed.contains("recovered 1 span; the rest is lost"), "{printed}");
+    assert_eq!(traces(&directory.path().join("out.otlp.json")).spans.len(), 1);
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert!(summary["damage"].as_str().unwrap().contains("ends at byte"));
 }
 
 #[test]
 fn invalid_arguments_are_rejected_and_leave_no_files() {
-    let folder = folder();
-    fs::write(folder.path().join("prose.txt"), "hello\n").unwrap();
+    let directory = directory();
+    fs::write(directory.path().join("prose.txt"), "hello\n").unwrap();
     // (arguments, exit code, what the message must say)
     let rows: [(&[&str], i32, &[&str]); 9] = [
         (&["in.json", "-o", "out.json"], 2, &["out.json", ".jaeger.json", "-f"]),
@@ -157,44 +160,44 @@ fn invalid_arguments_are_rejected_and_leave_no_files() {
         (&["prose.txt", "-o", "out.jsonl", "--partial"], 1, &["prose.txt", "hello"]),
     ];
     for (args, code, says) in rows {
-        let output = convert(folder.path(), args);
+        let output = convert(directory.path(), args);
         let message = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{args:?}: {message}");
         assert!(says.iter().all(|part| message.contains(part)), "{args:?}: {message}");
         assert!(output.stdout.is_empty(), "{args:?}");
     }
     let mut names: Vec<_> =
-        folder.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        directory.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
     assert_eq!(names, ["in.json", "prose.txt"]);
-    let output = convert(folder.path(), &["in.json", "-o", "no/such/folder.jsonl"]);
+    let output = convert(directory.path(), &["in.json", "-o", "no/such/directory.jsonl"]);
     assert_eq!(output.status.code(), Some(1));
-    assert!(text(&output.stderr).contains("no/such/folder.jsonl"));
+    assert!(text(&output.stderr).contains("no/such/directory.jsonl"));
 }
 
 #[test]
 fn generic_spans_in_a_directory_are_used_only_without_other_traces() {
-    let folder = folder();
-    let inner = folder.path().join("run");
+    let directory = directory();
+    let inner = directory.path().join("run");
     fs::create_dir(&inner).unwrap();
     fs::write(inner.join("report.csv"), "op,took_ms\nget,1\nput,2\nget,3\n").unwrap();
     let spans = || {
-        let output = convert(folder.path(), &["run", "-f", "otlp-json", "-o", "-"]);
+        let output = convert(directory.path(), &["run", "-f", "otlp-json", "-o", "-"]);
         (read(&output.stdout[..]).unwrap().traces.spans.len(), text(&output.stderr))
     };
-    let (count, said) = spans();
-    assert!(count == 3 && said.contains("`took_ms` for the duration"), "{count}: {said}");
+    let (count, printed) = spans();
+    assert!(count == 3 && printed.contains("`took_ms` for the duration"), "{count}: {printed}");
     fs::write(inner.join("in.json"), TRACE).unwrap();
-    let (count, said) = spans();
+    let (count, printed) = spans();
     assert_eq!(count, read(TRACE.as_bytes()).unwrap().traces.spans.len());
-    assert!(said.contains("skipped 1 files that are not traces"), "{said}");
+    assert!(printed.contains("skipped 1 files that are not traces"), "{printed}");
 }
 
 #[test]
 fn an_inferred_mapping_is_printed_and_can_be_corrected() {
-    let folder = folder();
-    let run = |args: &[&str]| convert(folder.path(), args);
-    let save = |name: &str, content: &str| fs::write(folder.path().join(name), content).unwrap();
+    let directory = directory();
+    let run = |args: &[&str]| convert(directory.path(), args);
+    let save = |name: &str, content: &str| fs::write(directory.path().join(name), content).unwrap();
     save("steps.csv", "op,took_ms\nget,5\nput,7\n");
     let inferred = run(&["steps.csv"]);
     save("saved.toml", &text(&inferred.stderr));
@@ -205,7 +208,10 @@ fn an_inferred_mapping_is_printed_and_can_be_corrected() {
     save("seconds.toml", &text(&inferred.stderr).replace(r#"unit = "ms""#, r#"unit = "s""#));
     // The other files of the directory have no such rows.
     assert!(run(&[".", "--mapping", "seconds.toml", "-o", "out.otlp.jsonl"]).status.success());
-    assert_eq!(traces(&folder.path().join("out.otlp.jsonl")).spans[0].duration_ns(), 5_000_000_000);
+    assert_eq!(
+        traces(&directory.path().join("out.otlp.jsonl")).spans[0].duration_ns(),
+        5_000_000_000
+    );
 
     save("typo.toml", "[[spans]]\nduraton = 'took_ms'");
     for (args, code, expected) in [

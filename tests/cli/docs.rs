@@ -69,7 +69,7 @@ fn assert_output(page: &Path, example: &Example<'_>, directory: &Path) {
 #[test]
 fn console_blocks_show_the_real_output() {
     let files = fs::read_dir("docs").unwrap().map(|entry| entry.unwrap().path());
-    let pages = files.filter(|path| path.extension().is_some_and(|it| it == "md"));
+    let pages = files.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
     let mut checked = Vec::new();
     for page in pages.chain([PathBuf::from("README.md")]) {
         let text = fs::read_to_string(&page).unwrap();

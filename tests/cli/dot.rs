@@ -3,15 +3,15 @@
 use std::fs;
 use std::process::{Command, Output};
 
-fn draw(folder: &std::path::Path, args: &[&str]) -> Output {
+fn draw(directory: &std::path::Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(folder).arg("draw").args(args).output().unwrap()
+    command.current_dir(directory).arg("draw").args(args).output().unwrap()
 }
 
 #[test]
 fn macros_are_expanded_and_errors_name_their_line() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path();
     fs::create_dir(path.join("styles")).unwrap();
     fs::write(
         path.join("styles/styles.h"),
@@ -51,8 +51,8 @@ fn macros_are_expanded_and_errors_name_their_line() {
 
 #[test]
 fn previous_layout_keeps_node_order() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path();
     fs::write(path.join("old.dot"), "digraph { rankdir=LR; a -> {d c b} }").unwrap();
     fs::write(path.join("new.dot"), "digraph { rankdir=LR; a -> {b c d e} }").unwrap();
     fs::write(path.join("prose.json"), "hello").unwrap();
@@ -100,7 +100,7 @@ fn previous_layout_keeps_node_order() {
 
 #[test]
 fn ignored_statements_are_reported_and_head_and_tail_labels_are_placed() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let chart = r#"digraph {
         rankdir=LR; ranksap=1
         subgraph cluster_dock { rankdir=TB; crane; ship [xlabel="moored"] }
@@ -109,9 +109,9 @@ fn ignored_statements_are_reported_and_head_and_tail_labels_are_placed() {
         truck:cab:e -> ship:n [lhead=cluster_pier, code=x]
         yard -> depot [taillabel="one", label="fills", headlabel="many"]
     }"#;
-    fs::write(folder.path().join("port.dot"), chart).unwrap();
-    let output = draw(folder.path(), &["port.dot"]);
-    let said = String::from_utf8_lossy(&output.stderr);
+    fs::write(directory.path().join("port.dot"), chart).unwrap();
+    let output = draw(directory.path(), &["port.dot"]);
+    let printed = String::from_utf8_lossy(&output.stderr);
     let expected = [
         "did you mean ranksep",
         "{rank=same",
@@ -119,8 +119,11 @@ fn ignored_statements_are_reported_and_head_and_tail_labels_are_placed() {
         "compound=true",
         "no such cluster",
     ];
-    assert_eq!(said.lines().count(), expected.len(), "{said}");
-    assert!(said.lines().zip(expected).all(|(line, expected)| line.contains(expected)), "{said}");
+    assert_eq!(printed.lines().count(), expected.len(), "{printed}");
+    assert!(
+        printed.lines().zip(expected).all(|(line, expected)| line.contains(expected)),
+        "{printed}"
+    );
     let svg = String::from_utf8_lossy(&output.stdout);
     assert!(svg.contains(">moored<") && svg.contains("Vec&lt;Crate&gt;<"), "{svg}");
     let x = |text: &str| -> f64 {

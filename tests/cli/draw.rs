@@ -11,17 +11,17 @@ const TRACE: &str = r#"[
   {"traceId":"1","id":"2","parentId":"1","name":"charge","timestamp":1100,"duration":700,
    "localEndpoint":{"serviceName":"bank"}}]"#;
 
-fn draw(folder: &Path, args: &[&str]) -> Output {
+fn draw(directory: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.current_dir(folder).arg("draw").args(args).output().unwrap()
+    command.current_dir(directory).arg("draw").args(args).output().unwrap()
 }
 
 /// A directory with a trace and a chart.
 fn inputs() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("trace.json"), TRACE).unwrap();
-    fs::write(folder.path().join("chart.dot"), "digraph { a -> b }").unwrap();
-    folder
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("trace.json"), TRACE).unwrap();
+    fs::write(directory.path().join("chart.dot"), "digraph { a -> b }").unwrap();
+    directory
 }
 
 fn run_ok(output: Output) -> Vec<u8> {
@@ -37,27 +37,27 @@ fn width(png: &[u8]) -> u32 {
 
 #[test]
 fn png_and_pdf_are_drawn_from_traces_and_charts() {
-    let folder = inputs();
+    let directory = inputs();
     for input in ["trace.json", "chart.dot"] {
-        let png = run_ok(draw(folder.path(), &[input, "-f", "png"]));
-        let large = run_ok(draw(folder.path(), &[input, "-f", "png", "--scale", "4"]));
+        let png = run_ok(draw(directory.path(), &[input, "-f", "png"]));
+        let large = run_ok(draw(directory.path(), &[input, "-f", "png", "--scale", "4"]));
         assert!(width(&large).abs_diff(2 * width(&png)) <= 2, "twice the scale that is usual");
-        run_ok(draw(folder.path(), &[input, "-o", "chart.pdf"]));
-        assert!(fs::read(folder.path().join("chart.pdf")).unwrap().starts_with(b"%PDF-"));
-        run_ok(draw(folder.path(), &[input, "-o", "chart.png"]));
-        assert_eq!(fs::read(folder.path().join("chart.png")).unwrap(), png);
+        run_ok(draw(directory.path(), &[input, "-o", "chart.pdf"]));
+        assert!(fs::read(directory.path().join("chart.pdf")).unwrap().starts_with(b"%PDF-"));
+        run_ok(draw(directory.path(), &[input, "-o", "chart.png"]));
+        assert_eq!(fs::read(directory.path().join("chart.png")).unwrap(), png);
     }
 }
 
 #[test]
 fn heat_is_in_the_colours_and_in_the_legend() {
-    let folder = inputs();
-    let plain = run_ok(draw(folder.path(), &["trace.json", "--heat", "none"]));
+    let directory = inputs();
+    let plain = run_ok(draw(directory.path(), &["trace.json", "--heat", "none"]));
     assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
-    let by_default = run_ok(draw(folder.path(), &["trace.json"]));
-    assert_eq!(by_default, run_ok(draw(folder.path(), &["trace.json", "--heat", "share"])));
+    let by_default = run_ok(draw(directory.path(), &["trace.json"]));
+    assert_eq!(by_default, run_ok(draw(directory.path(), &["trace.json", "--heat", "share"])));
     for measure in ["count", "p50", "p99", "share"] {
-        let svg = run_ok(draw(folder.path(), &["trace.json", "-f", "svg", "--heat", measure]));
+        let svg = run_ok(draw(directory.path(), &["trace.json", "-f", "svg", "--heat", measure]));
         let svg = String::from_utf8(svg).unwrap();
         assert!(svg.contains("class=\"box function heat"), "{measure}: {svg}");
         assert!(svg.contains("class=\"heat0\""), "{measure}: no scale in the legend: {svg}");
@@ -66,8 +66,8 @@ fn heat_is_in_the_colours_and_in_the_legend() {
 
 #[test]
 fn svg_has_the_search_script_unless_disabled() {
-    let folder = inputs();
-    let text = |args: &[&str]| String::from_utf8(run_ok(draw(folder.path(), args))).unwrap();
+    let directory = inputs();
+    let text = |args: &[&str]| String::from_utf8(run_ok(draw(directory.path(), args))).unwrap();
     let svg = text(&["trace.json"]);
     let plain = text(&["trace.json", "--no-script"]);
     assert!(svg.contains("<script>") && !plain.contains("<script"), "{plain}");
@@ -76,8 +76,8 @@ fn svg_has_the_search_script_unless_disabled() {
 
 #[test]
 fn direction_accepts_graphviz_and_d2_names() {
-    let folder = inputs();
-    let text = |args: &[&str]| String::from_utf8(run_ok(draw(folder.path(), args))).unwrap();
+    let directory = inputs();
+    let text = |args: &[&str]| String::from_utf8(run_ok(draw(directory.path(), args))).unwrap();
     for (word, same) in [("down", "TB"), ("RIGHT", "lr"), ("left", "RL"), ("up", "BT")] {
         for input in ["trace.json", "chart.dot"] {
             let svg = text(&[input, "--direction", word]);
@@ -93,7 +93,7 @@ fn direction_accepts_graphviz_and_d2_names() {
 
 #[test]
 fn invalid_options_are_rejected_with_a_reason() {
-    let folder = inputs();
+    let directory = inputs();
     let rows: [(&[&str], &str); 6] = [
         (&["trace.json", "-f", "svg", "--scale", "2"], "PNG and PDF"),
         (&["trace.json", "-f", "png", "--scale", "0"], "0.1 to 100"),
@@ -103,7 +103,7 @@ fn invalid_options_are_rejected_with_a_reason() {
         (&["chart.dot", "--chart", "inspect"], "--chart"),
     ];
     for (args, says) in rows {
-        let output = draw(folder.path(), args);
+        let output = draw(directory.path(), args);
         let error = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(2), "{args:?}: {error}");
         assert!(error.contains(says) && output.stdout.is_empty(), "{args:?}: {error}");
@@ -115,12 +115,12 @@ fn invalid_options_are_rejected_with_a_reason() {
 #[test]
 #[allow(clippy::print_stderr, reason = "says what it skips")]
 fn binary_output_is_not_written_to_a_terminal() {
-    let folder = inputs();
+    let directory = inputs();
     let ours = env!("CARGO_BIN_EXE_raftlens");
     for format in ["png", "pdf"] {
         let line = format!("'{ours}' draw trace.json -f {format}; echo code $?");
         let mut command = Command::new("script");
-        command.current_dir(folder.path()).args(["-q", "-c", &line, "/dev/null"]);
+        command.current_dir(directory.path()).args(["-q", "-c", &line, "/dev/null"]);
         let Ok(output) = command.output() else {
             eprintln!("SKIPPED: there is no `script` to make a terminal with");
             return;
@@ -155,53 +155,55 @@ fn node_count(svg: &str) -> usize {
 
 #[test]
 fn a_trace_with_thousands_of_operations_fits_a_screen() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let letters = |at: usize| {
         let letter = |power: u32| char::from(b'a' + (at / 26_usize.pow(power) % 26) as u8);
         (0..4).map(letter).collect::<String>()
     };
     let spans = many_calls(1, "GET /", (0..10_000).map(letters));
-    let path = folder.path().join("trace.json");
+    let path = directory.path().join("trace.json");
     fs::write(&path, format!("[{}]", spans.join(","))).unwrap();
-    let output = draw(folder.path(), &["trace.json", "-o", "chart.svg"]);
-    let said = String::from_utf8(output.stderr.clone()).unwrap();
+    let output = draw(directory.path(), &["trace.json", "-o", "chart.svg"]);
+    let printed = String::from_utf8(output.stderr.clone()).unwrap();
     run_ok(output);
-    assert!(said.contains("10001 nodes") && said.contains("--expand"), "{said}");
-    let svg = fs::read_to_string(folder.path().join("chart.svg")).unwrap();
+    assert!(printed.contains("10001 nodes") && printed.contains("--expand"), "{printed}");
+    let svg = fs::read_to_string(directory.path().join("chart.svg")).unwrap();
     assert!((10..=40).contains(&node_count(&svg)), "{} boxes", node_count(&svg));
     assert!(svg.contains("box function fold") && svg.contains("100% failed"), "{svg}");
 
-    let more = run_ok(draw(folder.path(), &["trace.json", "-f", "svg", "--most", "90"]));
+    let more = run_ok(draw(directory.path(), &["trace.json", "-f", "svg", "--most", "90"]));
     assert!((60..=90).contains(&node_count(&String::from_utf8(more).unwrap())));
-    let wrong = draw(folder.path(), &["trace.json", "-f", "svg", "--open", "no such thing"]);
+    let wrong = draw(directory.path(), &["trace.json", "-f", "svg", "--open", "no such thing"]);
     assert_eq!(wrong.status.code(), Some(2));
 }
 
 #[test]
 fn names_that_differ_only_in_ids_share_a_node() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let names = (0..3_000).map(|id| format!("GET /product/{id}"));
     let spans = many_calls(1, "GET /", names);
-    fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
-    let svg = String::from_utf8(run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    fs::write(directory.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
+    let svg =
+        String::from_utf8(run_ok(draw(directory.path(), &["trace.json", "-f", "svg"]))).unwrap();
     assert_eq!(node_count(&svg), 2, "{svg}");
     assert!(svg.contains(">GET /product/*<"), "{svg}");
 }
 
 #[test]
 fn each_root_operation_gets_a_chart() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut spans = Vec::new();
     for (trace, root) in [(1, "GET /cart"), (2, "POST /order"), (3, "POST /order")] {
         spans.extend(many_calls(trace, root, ["a", "b"].map(str::to_owned).into_iter()));
     }
-    fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
-    run_ok(draw(folder.path(), &["trace.json", "-o", "charts/"]));
+    fs::write(directory.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
+    run_ok(draw(directory.path(), &["trace.json", "-o", "charts/"]));
     for (name, title) in [("GET_cart", "1 request "), ("POST_order", "2 requests ")] {
-        let svg = fs::read_to_string(folder.path().join(format!("charts/{name}.svg"))).unwrap();
+        let svg = fs::read_to_string(directory.path().join(format!("charts/{name}.svg"))).unwrap();
         assert!(svg.contains(title) && node_count(&svg) == 3, "{svg}");
     }
     // A small graph is not collapsed.
-    let svg = String::from_utf8(run_ok(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    let svg =
+        String::from_utf8(run_ok(draw(directory.path(), &["trace.json", "-f", "svg"]))).unwrap();
     assert_eq!(node_count(&svg), 4);
 }

@@ -13,40 +13,40 @@ fn raftlens(words: &[&str]) -> String {
 /// Returns the subcommands that `--help` lists: indented, and followed by two spaces.
 fn subcommands() -> Vec<String> {
     let help = raftlens(&["--help"]);
-    let verb = |line: &str| {
+    let subcommand = |line: &str| {
         let word = line.strip_prefix("  ")?.split_whitespace().next()?.to_owned();
-        word.chars().all(|letter| letter.is_ascii_lowercase()).then_some(word)
+        word.chars().all(|character| character.is_ascii_lowercase()).then_some(word)
     };
-    help.lines().filter_map(verb).collect()
+    help.lines().filter_map(subcommand).collect()
 }
 
 #[test]
 fn help_is_short_and_has_an_example_for_each_subcommand() {
     let help = raftlens(&["--help"]);
     assert!(help.lines().count() < 50, "{help}");
-    assert!(!help.contains("More:"), "a verb stands in no group of src/help.rs:\n{help}");
+    assert!(!help.contains("More:"), "a subcommand is in no group of src/help.rs:\n{help}");
     let subcommands = subcommands();
-    for verb in ["draw", "explain", "demo", "completions"] {
-        assert!(subcommands.iter().any(|known| known == verb), "{verb}: {help}");
+    for subcommand in ["draw", "explain", "demo", "completions"] {
+        assert!(subcommands.iter().any(|known| known == subcommand), "{subcommand}: {help}");
     }
-    for verb in subcommands {
-        let help = raftlens(&[&verb, "--help"]);
-        assert!(help.contains(&format!("\n  raftlens {verb} ")), "no example: {help}");
+    for subcommand in subcommands {
+        let help = raftlens(&[&subcommand, "--help"]);
+        assert!(help.contains(&format!("\n  raftlens {subcommand} ")), "no example: {help}");
         assert!(help.lines().count() < 70, "{help}");
-        assert_eq!(help, raftlens(&[&verb, "-h"]));
+        assert_eq!(help, raftlens(&[&subcommand, "-h"]));
     }
 }
 
 #[test]
 fn completions_and_man_pages_cover_every_subcommand() {
-    let folder = tempfile::tempdir().unwrap();
-    let pages = folder.path().join("man1");
+    let directory = tempfile::tempdir().unwrap();
+    let pages = directory.path().join("man1");
     raftlens(&["man", pages.to_str().unwrap()]);
     assert!(fs::read_to_string(pages.join("raftlens.1")).unwrap().contains(".TH raftlens 1"));
     let scripts = ["bash", "zsh", "fish"].map(|shell| raftlens(&["completions", shell]));
-    for verb in subcommands() {
-        let page = fs::read_to_string(pages.join(format!("raftlens-{verb}.1"))).unwrap();
+    for subcommand in subcommands() {
+        let page = fs::read_to_string(pages.join(format!("raftlens-{subcommand}.1"))).unwrap();
         assert!(page.contains("SYNOPSIS"), "{page}");
-        assert!(scripts.iter().all(|script| script.contains(&verb)), "{verb}");
+        assert!(scripts.iter().all(|script| script.contains(&subcommand)), "{subcommand}");
     }
 }

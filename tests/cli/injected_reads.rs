@@ -10,9 +10,9 @@ use std::process::Command;
 
 use serde_json::Value;
 
-fn raftlens(arguments: &[&str], folder: &Path) -> Value {
+fn raftlens(arguments: &[&str], directory: &Path) -> Value {
     let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
-        .current_dir(folder)
+        .current_dir(directory)
         .args(arguments)
         .arg("--json")
         .output()
@@ -51,16 +51,16 @@ fn share((runs, right): (u64, u64)) -> f64 {
 }
 
 #[test]
-fn planted_causes_are_found_in_five_hundred_runs() {
+fn injected_causes_are_found_in_five_hundred_runs() {
     let mut tally = Tally::default();
     // In batches, since all traces together take gigabytes.
     for first in (1..=500).step_by(50) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let seeds = format!("{first}..{}", first + 49);
         let written =
-            raftlens(&["sim", "--plant", "random", "--seeds", &seeds, "-o", "."], folder.path());
+            raftlens(&["sim", "--plant", "random", "--seeds", &seeds, "-o", "."], directory.path());
         assert_eq!(written["runs"], 50);
-        let score = raftlens(&["slow", ".", "--score", "truth.json"], folder.path());
+        let score = raftlens(&["slow", ".", "--score", "truth.json"], directory.path());
         tally.add(&serde_json::from_value(score["matrix"].clone()).unwrap());
     }
     println!("clean {:?}, one {:?}, two {:?}", tally.clean, tally.single, tally.double);
@@ -72,7 +72,7 @@ fn planted_causes_are_found_in_five_hundred_runs() {
 }
 
 #[test]
-fn each_cause_can_be_planted_by_its_name() {
+fn each_cause_can_be_injected_by_name() {
     let causes = [
         "engine_snapshot",
         "engine_blocks",
@@ -99,15 +99,15 @@ fn each_cause_can_be_planted_by_its_name() {
     ];
     let mut right = 0;
     for cause in causes {
-        let folder = tempfile::tempdir().unwrap();
-        raftlens(&["sim", "--plant", cause, "--seeds", "901..902", "-o", "."], folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        raftlens(&["sim", "--plant", cause, "--seeds", "901..902", "-o", "."], directory.path());
         let truth: Value =
-            serde_json::from_slice(&std::fs::read(folder.path().join("truth.json")).unwrap())
+            serde_json::from_slice(&std::fs::read(directory.path().join("truth.json")).unwrap())
                 .unwrap();
         assert_eq!(truth["runs"][0]["causes"], serde_json::json!([cause]));
         let planted = &truth["runs"][0]["planted"][0];
         assert!(planted["to_ns"].as_u64() > planted["from_ns"].as_u64(), "{planted}");
-        let score = raftlens(&["slow", ".", "--score", "truth.json"], folder.path());
+        let score = raftlens(&["slow", ".", "--score", "truth.json"], directory.path());
         assert_eq!(score["runs"], 2);
         right += score["right"].as_u64().unwrap();
     }
@@ -118,13 +118,13 @@ fn each_cause_can_be_planted_by_its_name() {
 #[test]
 fn a_seed_is_one_run() {
     let write = |seeds: &str, jobs: &str| {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let arguments = ["sim", "--plant", "random", "--seeds", seeds, "-o", ".", "--jobs", jobs];
-        raftlens(&arguments, folder.path());
-        folder
+        raftlens(&arguments, directory.path());
+        directory
     };
-    let read = |folder: &tempfile::TempDir, seed: u64| {
-        std::fs::read(folder.path().join(format!("seed-{seed}.otlp.jsonl"))).unwrap()
+    let read = |directory: &tempfile::TempDir, seed: u64| {
+        std::fs::read(directory.path().join(format!("seed-{seed}.otlp.jsonl"))).unwrap()
     };
     let (alone, beside) = (write("7", "1"), write("5..8", "2"));
     assert!(read(&alone, 7) == read(&beside, 7));
@@ -134,17 +134,17 @@ fn a_seed_is_one_run() {
 /// Every nanosecond of every read belongs to a wait state, and almost none is unattributed.
 #[test]
 fn shares_sum_to_the_whole_and_little_is_unattributed() {
-    let folder = tempfile::tempdir().unwrap();
-    raftlens(&["sim", "--plant", "random", "--seeds", "601..620", "-o", "."], folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    raftlens(&["sim", "--plant", "random", "--seeds", "601..620", "-o", "."], directory.path());
     let mut unattributed = Vec::new();
     for seed in 601..=620 {
-        let path = folder.path().join(format!("seed-{seed}.otlp.jsonl"));
+        let path = directory.path().join(format!("seed-{seed}.otlp.jsonl"));
         let file = std::io::BufReader::new(std::fs::File::open(&path).unwrap());
         let traces = raftlens_tracer::format::read(file).unwrap().traces;
         let assembly = raftlens_tracer::assemble::Assembly::new(&traces);
         for root in raftlens_tracer::explain::reads(&assembly) {
             let read = raftlens_tracer::explain::attribute(&assembly, root).unwrap();
-            let sum: u64 = read.shares.iter().map(|it| it.to_ns - it.from_ns).sum();
+            let sum: u64 = read.shares.iter().map(|share| share.to_ns - share.from_ns).sum();
             assert_eq!(sum, read.duration_ns, "{read:?}");
             let none = read.in_state_ns(raftlens_tracer::explain::WaitState::Unattributed);
             unattributed.push(none as f64 / read.duration_ns.max(1) as f64);

@@ -31,25 +31,31 @@ fn kind(words: &str) -> &str {
 }
 
 #[test]
-fn planted_causes_are_found_and_nothing_is_said_of_clean_runs() {
+fn injected_causes_are_found_and_clean_runs_have_no_finding() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
     let (first, last) = seeds.split_once("..").unwrap();
     let seeds: Vec<u64> = (first.parse().unwrap()..=last.parse().unwrap()).collect();
     let mut sums: BTreeMap<&str, u64> = BTreeMap::new();
     let mut matrix: BTreeMap<(String, String), u64> = BTreeMap::new();
     for seeds in seeds.chunks(AT_ONCE) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let run = |seed: &u64| {
             let made = synthetic_services::make(*seed);
             let name = format!("seed-{seed}.otlp.pb");
-            write_file(&made.traces, &folder.path().join(&name), Format::OtlpProtobuf).unwrap();
+            write_file(&made.traces, &directory.path().join(&name), Format::OtlpProtobuf).unwrap();
             json!({"trace": name, "causes": made.causes})
         };
         let runs: Vec<Value> = seeds.iter().map(run).collect();
         let truth = json!({"runs": runs}).to_string();
-        fs::write(folder.path().join("truth.json"), truth).unwrap();
+        fs::write(directory.path().join("truth.json"), truth).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-        command.current_dir(folder.path()).args(["slow", ".", "--score", "truth.json", "--json"]);
+        command.current_dir(directory.path()).args([
+            "slow",
+            ".",
+            "--score",
+            "truth.json",
+            "--json",
+        ]);
         let output = command.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let score: Value = serde_json::from_slice(&output.stdout).unwrap();

@@ -8,12 +8,12 @@ fn shop() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/tests/precise/shop")
 }
 
-fn raftlens(arguments: &[&str], folder: &Path) -> Output {
+fn raftlens(arguments: &[&str], directory: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(arguments).current_dir(folder).output().unwrap()
+    command.args(arguments).current_dir(directory).output().unwrap()
 }
 
-fn said(output: &Output) -> String {
+fn printed(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
@@ -21,54 +21,54 @@ fn said(output: &Output) -> String {
 fn drawn(more: &[&str]) -> (String, String) {
     let root = ["draw", "--source", ".", "--root", "several_have_the_name", "-f", "dot"];
     let output = raftlens(&[&root, more].concat(), &shop());
-    assert!(output.status.success(), "{}", said(&output));
-    (String::from_utf8(output.stdout.clone()).unwrap(), said(&output))
+    assert!(output.status.success(), "{}", printed(&output));
+    (String::from_utf8(output.stdout.clone()).unwrap(), printed(&output))
 }
 
 #[test]
 fn an_index_adds_calls_that_syntax_cannot_resolve() {
     let (by_syntax, _) = drawn(&[]);
     assert!(!by_syntax.contains("Cart::weight"), "{by_syntax}");
-    let (corrected, told) = drawn(&["--precise", "index.scip"]);
+    let (corrected, reported) = drawn(&["--precise", "index.scip"]);
     assert!(corrected.contains("Cart::weight"), "{corrected}");
-    assert!(told.contains("matches 17 of 17 functions"), "{told}");
-    assert!(told.contains("calls confirmed: 1;"), "{told}");
+    assert!(reported.contains("matches 17 of 17 functions"), "{reported}");
+    assert!(reported.contains("calls confirmed: 1;"), "{reported}");
 }
 
 #[test]
 fn check_with_an_index_finds_calls_that_syntax_misses() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let chart = r#"digraph c {
     a [id="several_have_the_name", label="several_have_the_name", class="function"];
     b [id="Cart::weight", label="weight", class="function"];
     a -> b [class="call"];
 }"#;
-    fs::write(folder.path().join("c.dot"), chart).unwrap();
+    fs::write(directory.path().join("c.dot"), chart).unwrap();
     let (source, index) = (shop(), shop().join("index.scip"));
     let (source, index) = (source.to_str().unwrap(), index.to_str().unwrap());
     let check = ["check", "c.dot", "--source", source];
-    let by_syntax = raftlens(&check, folder.path());
-    let corrected = raftlens(&[&check[..], &["--precise", index]].concat(), folder.path());
-    assert_eq!(by_syntax.status.code(), Some(1), "{}", said(&by_syntax));
-    assert_eq!(corrected.status.code(), Some(0), "{}", said(&corrected));
+    let by_syntax = raftlens(&check, directory.path());
+    let corrected = raftlens(&[&check[..], &["--precise", index]].concat(), directory.path());
+    assert_eq!(by_syntax.status.code(), Some(1), "{}", printed(&by_syntax));
+    assert_eq!(corrected.status.code(), Some(0), "{}", printed(&corrected));
 }
 
 #[test]
 fn an_invalid_or_unrelated_index_is_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), "pub fn one() { two(); }\nfn two() {}\n").unwrap();
-    fs::write(folder.path().join("broken.scip"), [0xff; 20]).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("lib.rs"), "pub fn one() { two(); }\nfn two() {}\n").unwrap();
+    fs::write(directory.path().join("broken.scip"), [0xff; 20]).unwrap();
     let index = shop().join("index.scip");
     let draw = |index: &str| {
         let arguments = ["draw", "--source", ".", "--precise", index, "-f", "dot"];
-        raftlens(&arguments, folder.path())
+        raftlens(&arguments, directory.path())
     };
     let foreign = draw(index.to_str().unwrap());
     assert!(foreign.status.success());
-    assert!(said(&foreign).contains("covers no file of this source"), "{}", said(&foreign));
+    assert!(printed(&foreign).contains("covers no file of this source"), "{}", printed(&foreign));
     for wrong in ["broken.scip", "none.scip"] {
         let output = draw(wrong);
-        assert_eq!(output.status.code(), Some(1), "{}", said(&output));
-        assert!(said(&output).contains(wrong), "{}", said(&output));
+        assert_eq!(output.status.code(), Some(1), "{}", printed(&output));
+        assert!(printed(&output).contains(wrong), "{}", printed(&output));
     }
 }

@@ -11,21 +11,21 @@ fn kept() -> PathBuf {
     Path::new(".").join("dot/questions")
 }
 
-fn files(folder: &Path) -> BTreeMap<String, String> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+fn files(directory: &Path) -> BTreeMap<String, String> {
+    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
     entries.map(|path| (name(&path), fs::read_to_string(&path).unwrap())).collect()
 }
 
 fn drawn() -> BTreeMap<String, String> {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_raftlens"))
         .args(["sim", "--question", "all", "-o"])
-        .arg(folder.path())
+        .arg(directory.path())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    files(folder.path())
+    files(directory.path())
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn the_pictures_are_those_of_today() {
 }
 
 #[test]
-fn every_picture_stands_on_the_page_and_what_must_not_be_is_red() {
+fn every_diagram_is_on_the_page_and_violations_are_red() {
     let page = Path::new(".").join("dot/QUESTIONS.md");
     let page = fs::read_to_string(page).unwrap();
     let pictures = files(&kept());

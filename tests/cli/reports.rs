@@ -124,7 +124,9 @@ fn slow_and_explain_on_raft_reads() {
     let directory = directory.path();
     raftlens(directory, "sim --inject quorum_network,apply_lag_replica --seeds 1 -o .");
     let files = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    let traces = files.into_iter().find(|path| path.extension().is_some_and(|it| it == "jsonl"));
+    let traces = files
+        .into_iter()
+        .find(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
     let report = raftlens(directory, "slow reads.jsonl");
     assert!(report.lines().count() <= 24, "{report}");

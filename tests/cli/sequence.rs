@@ -30,7 +30,7 @@ fn stdout(directory: &Path, command: &str) -> String {
 fn accented(svg: &str) -> String {
     let document = roxmltree::Document::parse(svg).unwrap();
     let is_finding = |node: roxmltree::Node<'_, '_>| {
-        node.attribute("class").is_some_and(|class| class.split(' ').any(|it| it == "finding"))
+        node.attribute("class").is_some_and(|class| class.split(' ').any(|name| name == "finding"))
     };
     let texts = document.descendants().filter(|node| node.has_tag_name("text"));
     let texts = texts.filter(|text| text.ancestors().any(is_finding));
@@ -83,7 +83,7 @@ impl Recording {
     ) -> SpanId {
         self.trace += u128::from(parent.is_none());
         let resources = &mut self.traces.resources;
-        let known = resources.iter().position(|it| it.service_name() == Some(service));
+        let known = resources.iter().position(|resource| resource.service_name() == Some(service));
         let resource = known.unwrap_or_else(|| {
             let name = Attribute { key: "service.name".into(), value: Value::Str(service.into()) };
             resources.push(Resource { attributes: vec![name] });
@@ -301,7 +301,7 @@ fn a_logged_request_has_a_lifeline_for_each_node() {
 }
 
 #[test]
-fn the_readme_has_the_picture_that_is_drawn_today() {
+fn the_readme_picture_is_current() {
     let directory = tempfile::tempdir().unwrap();
     let run = |command: &str| stdout(directory.path(), command);
     run("sim --inject disk_sync --seeds 7 -o .");

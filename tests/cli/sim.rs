@@ -5,14 +5,14 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-fn raftlens(folder: &Path, line: &str) -> Command {
+fn raftlens(directory: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(line.split_whitespace()).current_dir(folder);
+    command.args(line.split_whitespace()).current_dir(directory);
     command
 }
 
-fn run(folder: &Path, line: &str) -> Output {
-    raftlens(folder, line).output().unwrap()
+fn run(directory: &Path, line: &str) -> Output {
+    raftlens(directory, line).output().unwrap()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -27,20 +27,20 @@ fn behind<'a>(output: &'a str, word: &str) -> &'a str {
 
 #[test]
 fn seeds_with_every_rule_on_are_clean_and_counted() {
-    let folder = tempfile::tempdir().unwrap();
-    let output = run(folder.path(), "sim --seeds 1..4,9 --time 1s --jobs 2");
+    let directory = tempfile::tempdir().unwrap();
+    let output = run(directory.path(), "sim --seeds 1..4,9 --time 1s --jobs 2");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let told = text(&output.stdout);
+    let reported = text(&output.stdout);
     for part in ["5 seeds", "times real time", "elections", "lease_local", "no violation"] {
-        assert!(told.contains(part), "no {part} in\n{told}");
+        assert!(reported.contains(part), "no {part} in\n{reported}");
     }
-    let json = run(folder.path(), "sim --seeds 1..3 --faults none --time 500ms --json");
+    let json = run(directory.path(), "sim --seeds 1..3 --faults none --time 500ms --json");
     let json: serde_json::Value = serde_json::from_slice(&json.stdout).unwrap();
     assert_eq!(json["seeds"], 3);
     assert_eq!(json["faults"], serde_json::json!({}));
     assert_eq!(json["violations"], serde_json::json!([]));
     assert!(json["operations"]["write"].as_u64().unwrap() > 100);
-    assert!(fs::read_dir(folder.path()).unwrap().next().is_none(), "a clean run leaves nothing");
+    assert!(fs::read_dir(directory.path()).unwrap().next().is_none(), "a clean run leaves nothing");
 }
 
 const FILES: [&str; 6] = [
@@ -53,38 +53,38 @@ const FILES: [&str; 6] = [
 ];
 
 #[test]
-fn a_broken_rule_leads_by_the_printed_commands_alone_to_the_wrong_arrow() {
-    let folder = tempfile::tempdir().unwrap();
-    let output = run(folder.path(), "sim --seeds 1..3 --time 2s --disable-rule T6");
+fn the_printed_commands_lead_from_a_disabled_rule_to_the_offending_edge() {
+    let directory = tempfile::tempdir().unwrap();
+    let output = run(directory.path(), "sim --seeds 1..3 --time 2s --disable-rule T6");
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
-    let told = text(&output.stdout);
-    assert!(told.contains("violation of linearizability, seed 1"), "{told}");
-    assert!(told.contains("before this read was called"), "{told}");
-    let chart = fs::read_to_string(folder.path().join("out/sim-1/violation.svg")).unwrap();
+    let reported = text(&output.stdout);
+    assert!(reported.contains("violation of linearizability, seed 1"), "{reported}");
+    assert!(reported.contains("before this read was called"), "{reported}");
+    let chart = fs::read_to_string(directory.path().join("out/sim-1/violation.svg")).unwrap();
     assert!(
         chart.contains("Without rule T6: A replica read waits until its read index is applied")
     );
     assert!(chart.contains("arrow data wrong") && chart.contains("and it still saw"));
 
     let files = |at: &Path| FILES.map(|name| fs::read(at.join(name)).unwrap());
-    let before = files(&folder.path().join("out/sim-1"));
-    fs::remove_dir_all(folder.path().join("out")).unwrap();
-    let replay = behind(&told, "replay: raftlens");
-    let output = run(folder.path(), replay);
+    let before = files(&directory.path().join("out/sim-1"));
+    fs::remove_dir_all(directory.path().join("out")).unwrap();
+    let replay = behind(&reported, "replay: raftlens");
+    let output = run(directory.path(), replay);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
-    assert!(before == files(&folder.path().join("out/sim-1")), "{replay} gave another run");
+    assert!(before == files(&directory.path().join("out/sim-1")), "{replay} gave another run");
 
-    let (draw, drawn) = (behind(&told, "draw:   raftlens"), "out/sim-1/read_path.svg");
-    fs::remove_file(folder.path().join(drawn)).unwrap();
-    let output = run(folder.path(), draw);
+    let (draw, drawn) = (behind(&reported, "draw:   raftlens"), "out/sim-1/read_path.svg");
+    fs::remove_file(directory.path().join(drawn)).unwrap();
+    let output = run(directory.path(), draw);
     assert!(output.status.success(), "{draw}: {}", text(&output.stderr));
-    let drawn = fs::read_to_string(folder.path().join(drawn)).unwrap();
+    let drawn = fs::read_to_string(directory.path().join(drawn)).unwrap();
     assert!(drawn.contains("Peer::apply_reads"), "the trace crosses the raft thread");
 }
 
 #[test]
 fn each_kind_of_violation_has_its_picture() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     // (rule, faults that find it soon, what the picture must say)
     let rows = [
         ("L1", "delay,partition,disk-stall", "violation"),
@@ -96,12 +96,12 @@ fn each_kind_of_violation_has_its_picture() {
         let line = format!(
             "sim --seeds 1..400 --first --time 2s --faults {faults} --disable-rule {rule} --json -o {rule}"
         );
-        let output = run(folder.path(), &line);
+        let output = run(directory.path(), &line);
         assert_eq!(output.status.code(), Some(1), "{line}: {}", text(&output.stderr));
         let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         let written = json["violations"][0]["written"].as_array().unwrap();
         let chart = written.iter().find(|path| path.as_str().unwrap().ends_with("violation.svg"));
-        let chart = folder.path().join(chart.unwrap().as_str().unwrap());
+        let chart = directory.path().join(chart.unwrap().as_str().unwrap());
         let chart = fs::read_to_string(chart).unwrap();
         assert!(chart.contains(says), "{rule}: the picture does not say {says}");
         assert!(chart.contains(&format!("Without rule {rule}:")), "{rule}");
@@ -109,21 +109,21 @@ fn each_kind_of_violation_has_its_picture() {
 }
 
 #[test]
-fn a_script_is_played_and_drawn_and_shows_what_a_rule_is_for() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_script_is_run_and_drawn_and_shows_the_purpose_of_a_rule() {
+    let directory = tempfile::tempdir().unwrap();
     let script = "world\nelect n1\nwrite n1 k v1\nrun 25ms\npause apply n3\nwrite n1 k v2\nread n3 k replica\nrun 5ms\ncheck\n";
-    fs::write(folder.path().join("replica_waits"), script).unwrap();
-    let output = run(folder.path(), "sim --script replica_waits -o kept");
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{told}{}", text(&output.stderr));
-    assert!(told.contains("check\n  -> sound"), "{told}");
-    let picture = fs::read_to_string(folder.path().join("kept/script.svg")).unwrap();
+    fs::write(directory.path().join("replica_waits"), script).unwrap();
+    let output = run(directory.path(), "sim --script replica_waits -o kept");
+    let reported = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{reported}{}", text(&output.stderr));
+    assert!(reported.contains("check\n  -> sound"), "{reported}");
+    let picture = fs::read_to_string(directory.path().join("kept/script.svg")).unwrap();
     assert!(picture.contains("replica waits") && !picture.contains("arrow data wrong"));
     let ends = script.replace("check", "resume apply n3\nrun 20ms\ncheck");
-    fs::write(folder.path().join("replica_waited"), ends).unwrap();
-    let output = run(folder.path(), "sim --script replica_waited -o waited");
+    fs::write(directory.path().join("replica_waited"), ends).unwrap();
+    let output = run(directory.path(), "sim --script replica_waited -o waited");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
-    let output = run(folder.path(), "slow waited/script.otlp.jsonl --threshold 1ms");
+    let output = run(directory.path(), "slow waited/script.otlp.jsonl --threshold 1ms");
     let slow = text(&output.stdout);
     assert!(
         slow.contains("1 read") && slow.contains("apply_lag"),
@@ -131,21 +131,21 @@ fn a_script_is_played_and_drawn_and_shows_what_a_rule_is_for() {
         text(&output.stderr)
     );
 
-    let output = run(folder.path(), "sim --script replica_waits --disable-rule T6 -o broken");
-    let told = text(&output.stdout);
-    assert_eq!(output.status.code(), Some(1), "{told}{}", text(&output.stderr));
-    assert!(told.contains("violation of linearizability"), "{told}");
+    let output = run(directory.path(), "sim --script replica_waits --disable-rule T6 -o broken");
+    let reported = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{reported}{}", text(&output.stderr));
+    assert!(reported.contains("violation of linearizability"), "{reported}");
     for picture in ["script.svg", "violation.svg"] {
-        let picture = fs::read_to_string(folder.path().join("broken").join(picture)).unwrap();
+        let picture = fs::read_to_string(directory.path().join("broken").join(picture)).unwrap();
         assert!(picture.contains("arrow data wrong") && picture.contains("Without rule T6:"));
     }
 
-    fs::write(folder.path().join("wrong"), "world\nelect n1\nteleport n1\n").unwrap();
+    fs::write(directory.path().join("wrong"), "world\nelect n1\nteleport n1\n").unwrap();
     // (script, exit code, what the message must say)
     for (script, code, says) in
         [("wrong", 2, "line 3, `teleport n1`: there is no command"), ("missing", 1, "missing")]
     {
-        let output = run(folder.path(), &format!("sim --script {script}"));
+        let output = run(directory.path(), &format!("sim --script {script}"));
         let message = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{message}");
         assert!(message.contains(says), "{message}");
@@ -153,8 +153,8 @@ fn a_script_is_played_and_drawn_and_shows_what_a_rule_is_for() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_with_what_there_is() {
-    let folder = tempfile::tempdir().unwrap();
+fn invalid_arguments_are_rejected_with_the_valid_values() {
+    let directory = tempfile::tempdir().unwrap();
     let rows: [(&str, &[&str]); 10] = [
         ("sim --seeds 5..1", &["5..1", "first"]),
         ("sim --seeds many", &["many", "1..2000"]),
@@ -168,7 +168,7 @@ fn what_makes_no_sense_is_refused_with_what_there_is() {
         ("sim --consistency eventual", &["eventual", "tikv"]),
     ];
     for (line, says) in rows {
-        let output = run(folder.path(), line);
+        let output = run(directory.path(), line);
         let message = text(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{line}: {message}");
         assert!(says.iter().all(|part| message.contains(part)), "{line}: {message}");
@@ -178,13 +178,14 @@ fn what_makes_no_sense_is_refused_with_what_there_is() {
 
 #[cfg(unix)]
 #[test]
-fn an_interruption_ends_it_with_what_was_found_so_far() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut child = raftlens(folder.path(), "sim --seeds 1..10000000 --time 50ms --json --jobs 1")
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
+fn an_interrupt_prints_the_partial_results() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut child =
+        raftlens(directory.path(), "sim --seeds 1..10000000 --time 50ms --json --jobs 1")
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
     // The signal may arrive before or after the first seed finishes.
     let mut sent = false;
     while child.try_wait().unwrap().is_none() {
@@ -204,15 +205,16 @@ fn an_interruption_ends_it_with_what_was_found_so_far() {
 
 #[cfg(unix)]
 #[test]
-fn an_interruption_ends_the_way_to_a_short_script() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut child = raftlens(folder.path(), "sim --seeds 1 --time 4s --disable-rule T6 -o found")
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
+fn an_interrupt_stops_shrinking() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut child =
+        raftlens(directory.path(), "sim --seeds 1 --time 4s --disable-rule T6 -o found")
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
     // This is the last file written before the script is minimised.
-    let picture = folder.path().join("found/read_path.svg");
+    let picture = directory.path().join("found/read_path.svg");
     while !picture.exists() && child.try_wait().unwrap().is_none() {
         std::thread::sleep(std::time::Duration::from_millis(5));
     }

@@ -27,29 +27,29 @@ const RUN: &str = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[
  "attributes":[{"key":"code.function.name","value":{"stringValue":"Peer::propose"}}],
  "startTimeUnixNano":"2000","endTimeUnixNano":"3000"}]}]}]}"#;
 
-fn draw(arguments: &[&str], folder: &Path) -> Output {
+fn draw(arguments: &[&str], directory: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.arg("draw").args(arguments).current_dir(folder).output().unwrap()
+    command.arg("draw").args(arguments).current_dir(directory).output().unwrap()
 }
 
-fn folder() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("src")).unwrap();
+fn directory() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    fs::create_dir(directory.path().join("src")).unwrap();
     for (name, text) in [("c.dot", CHART), ("src/lib.rs", SOURCE), ("run.json", RUN)] {
-        fs::write(folder.path().join(name), text).unwrap();
+        fs::write(directory.path().join(name), text).unwrap();
     }
-    folder
+    directory
 }
 
 #[test]
 fn each_element_shows_which_views_contain_it() {
-    let folder = folder();
+    let directory = directory();
     let output = draw(
         &["--chart", "c.dot", "--source", "src", "--trace", "run.json", "-o", "views.svg"],
-        folder.path(),
+        directory.path(),
     );
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let svg = fs::read_to_string(folder.path().join("views.svg")).unwrap();
+    let svg = fs::read_to_string(directory.path().join("views.svg")).unwrap();
     let element = |words: &str| {
         let found = svg.lines().find(|line| line.contains("<g ") && line.contains(words));
         found.unwrap_or_else(|| panic!("{words} is not in\n{svg}")).to_owned()
@@ -69,12 +69,12 @@ fn each_element_shows_which_views_contain_it() {
 
 #[test]
 fn a_directory_of_charts_is_merged() {
-    let folder = folder();
-    fs::create_dir(folder.path().join("charts")).unwrap();
-    fs::write(folder.path().join("charts/1.dot"), CHART).unwrap();
+    let directory = directory();
+    fs::create_dir(directory.path().join("charts")).unwrap();
+    fs::write(directory.path().join("charts/1.dot"), CHART).unwrap();
     let other = r#"digraph { b [id="Peer::inspect"]; d [id="Lease::inspect"]; b -> d }"#;
-    fs::write(folder.path().join("charts/2.dot"), other).unwrap();
-    let output = draw(&["--chart", "charts", "--source", "src", "-f", "mermaid"], folder.path());
+    fs::write(directory.path().join("charts/2.dot"), other).unwrap();
+    let output = draw(&["--chart", "charts", "--source", "src", "-f", "mermaid"], directory.path());
     let text = String::from_utf8(output.stdout).unwrap();
     assert!(text.contains("title: \"2 charts\""), "{text}");
     assert_eq!(text.matches("-->").count(), 3, "{text}");
@@ -82,14 +82,14 @@ fn a_directory_of_charts_is_merged() {
 
 #[test]
 fn conflicting_options_are_rejected() {
-    let folder = folder();
+    let directory = directory();
     let cases: [(&[&str], &str); 3] = [
         (&["run.json", "--chart", "c.dot", "--source", "src"], "overlay a run with --trace"),
         (&["--chart", "c.dot", "--source", "src", "--root", "a"], "--root: --chart selects"),
         (&["--trace", "run.json"], "--chart"),
     ];
     for (arguments, message) in cases {
-        let output = draw(arguments, folder.path());
+        let output = draw(arguments, directory.path());
         let text = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{text}");
         assert!(text.contains(message), "{text}");
@@ -98,20 +98,20 @@ fn conflicting_options_are_rejected() {
 
 #[test]
 fn a_source_chart_takes_a_trace_without_a_chart_and_warns_in_one_line() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let source = "/// Feeds the animals.\npub fn feed(barn: Barn) { barn.open_gate(); hay(); make!(); }\n\
                   fn hay() {}\nunknown!(x);\nother!(y);\n";
-    fs::write(folder.path().join("lib.rs"), source).unwrap();
+    fs::write(directory.path().join("lib.rs"), source).unwrap();
     let spans = r#"[{"traceId":"1","id":"1","name":"feed","timestamp":1000000,"duration":9000},
         {"traceId":"1","id":"2","parentId":"1","name":"hay","timestamp":1001000,"duration":7000}]"#;
-    fs::write(folder.path().join("run.json"), spans).unwrap();
+    fs::write(directory.path().join("run.json"), spans).unwrap();
     let run = |more: &[&str]| {
-        let output = draw(&[&["--source", ".", "-f", "dot"], more].concat(), folder.path());
+        let output = draw(&[&["--source", ".", "-f", "dot"], more].concat(), directory.path());
         [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
     };
-    let [dot, said] = run(&["--trace", "run.json"]);
+    let [dot, printed] = run(&["--trace", "run.json"]);
     for expected in ["Feeds the animals.", "Barn::open_gate", "7.00 ms"] {
-        assert!(dot.contains(expected), "{expected}: {dot}{said}");
+        assert!(dot.contains(expected), "{expected}: {dot}{printed}");
     }
     assert_eq!(run(&["--root", "feed"])[1].lines().count(), 1);
     assert!(run(&["--root", "feed", "--verbose"])[1].contains("`other!`"));

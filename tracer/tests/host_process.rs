@@ -244,7 +244,7 @@ fn forked_children_export_their_own_spans() {
 }
 
 #[test]
-fn a_rejected_exporter_says_so_once() {
+fn a_rejected_exporter_warns_once() {
     let stderr = in_own_process(&[], || {
         let guard = init().otlp(receiver(401).0).install().unwrap();
         for _ in 0..3 {
@@ -265,7 +265,7 @@ fn invalid_variables_are_reported_without_their_secrets() {
 }
 
 #[test]
-fn a_rule_that_matches_no_span_says_so_once() {
+fn a_rule_that_matches_no_span_warns_once() {
     let stderr = in_own_process(&[], || {
         let builder = FlightRecorder::builder().keep_slower_than("request", TIMEOUT);
         let recorder = install(builder.keep_slower_than("order", TIMEOUT));

@@ -71,7 +71,9 @@ fn causes(report: &Value) -> BTreeMap<String, String> {
 }
 
 fn findings(report: &Value) -> Vec<Value> {
-    let brief = |it: &Value| json!([it["label"], it["headline"], it["affected"], it["share"]]);
+    let brief = |finding: &Value| {
+        json!([finding["label"], finding["headline"], finding["affected"], finding["share"]])
+    };
     items(&report["findings"]).map(brief).collect()
 }
 

@@ -46,37 +46,37 @@ fn office(requests: u64) -> Vec<Vec<Span>> {
 /// Returns the standard output and standard error of a command that must succeed.
 fn raftlens(arguments: &[&str]) -> [String; 2] {
     let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(arguments).output().unwrap();
-    let both = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let both = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert!(output.status.success(), "{}", both[1]);
     both
 }
 
 #[track_caller]
-fn assert_says(told: &[String; 2], expected: &str) {
+fn assert_says(reported: &[String; 2], expected: &str) {
     // Reports wrap long lines, and indent the rest.
-    let unwrapped = told.concat().replace("\n    ", " ");
+    let unwrapped = reported.concat().replace("\n    ", " ");
     assert!(
-        told.concat().contains(expected) || unwrapped.contains(expected),
+        reported.concat().contains(expected) || unwrapped.contains(expected),
         "no {expected:?} in\n{}",
-        told.concat()
+        reported.concat()
     );
 }
 
 #[test]
 fn reasons_have_the_counts_of_all_requests() {
     let input = serve(office(12_000), None);
-    let told = raftlens(&["slow", &input]);
-    assert_says(&told, "hall=opera in 600 of 612 slow requests, 0 of 11388 others");
-    assert_says(&told, "nearly all of them ");
-    assert_says(&told, "12 of the 12 requests with visitor=77 are slow");
-    assert_says(&told, "12000 requests");
-    assert_says(&told, "   612 slow");
+    let reported = raftlens(&["slow", &input]);
+    assert_says(&reported, "hall=opera in 600 of 612 slow requests, 0 of 11388 others");
+    assert_says(&reported, "nearly all of them ");
+    assert_says(&reported, "12 of the 12 requests with visitor=77 are slow");
+    assert_says(&reported, "12000 requests");
+    assert_says(&reported, "   612 slow");
     // The histogram alone would say 23.7 ms.
-    let threshold = told[0].lines().find(|line| line.contains(" 612/12000 ")).unwrap();
+    let threshold = reported[0].lines().find(|line| line.contains(" 612/12000 ")).unwrap();
     let median = threshold.split_whitespace().nth(2).unwrap();
     assert!(median.starts_with("19.") || median.starts_with("20."), "{median}");
     // A search gives the first 200 traces, and this is none of them.
-    let see = told[0].lines().find(|it| it.contains("example:")).unwrap();
+    let see = reported[0].lines().find(|line| line.contains("example:")).unwrap();
     let id = see.rsplit(' ').next().unwrap();
     assert_says(&raftlens(&["explain", &input, id]), "halls GET /seats");
 }
@@ -84,10 +84,10 @@ fn reasons_have_the_counts_of_all_requests() {
 #[test]
 fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
     let input = serve(office(4_000), None);
-    let told = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
-    assert_says(&told, "hall=opera in 200 of 200 slow requests, 0 of 2800 others");
-    assert_says(&told, "     300 ms  ");
-    assert_says(&told, " 200/3000 ");
+    let reported = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
+    assert_says(&reported, "hall=opera in 200 of 200 slow requests, 0 of 2800 others");
+    assert_says(&reported, "     300 ms  ");
+    assert_says(&reported, " 200/3000 ");
 }
 
 #[test]
@@ -101,14 +101,14 @@ fn failures_and_rare_operations_are_counted() {
         trace.truncate(1);
         trace[0].extend([("name", format!("GET /{at}").into()), ("duration", 900_000.into())]);
     }
-    let told = raftlens(&["slow", &serve(traces, None)]);
-    assert_says(&told, "1000 of 1000 failed requests, 0 of 3000 others");
-    assert_says(&told, "4000 requests");
-    assert_says(&told, "   204 slow");
+    let reported = raftlens(&["slow", &serve(traces, None)]);
+    assert_says(&reported, "1000 of 1000 failed requests, 0 of 3000 others");
+    assert_says(&reported, "4000 requests");
+    assert_says(&reported, "   204 slow");
 }
 
 #[test]
-fn where_tempo_does_not_count_one_sentence_says_why() {
+fn a_tempo_without_metrics_is_reported_in_one_line() {
     for (refusal, why) in [
         (("", 404, ""), "has no TraceQL metrics"),
         (
@@ -126,20 +126,20 @@ fn where_tempo_does_not_count_one_sentence_says_why() {
         (("%3C%3C", 200, "{}"), "do not match its traces"),
     ] {
         let input = serve(office(600), Some(refusal));
-        let [found, said] = raftlens(&["slow", "--json", &input]);
+        let [found, printed] = raftlens(&["slow", "--json", &input]);
         let [of_search, said_of_search] = raftlens(&["slow", "--json", &format!("{input}?q={{}}")]);
         assert_eq!(found, of_search, "{why}");
-        let is_new = |it: &&str| !said_of_search.contains(it) && !it.contains("preliminary");
-        let more: Vec<&str> = said.lines().filter(is_new).collect();
-        assert!(matches!(more[..], [only] if only.contains(why)), "{why}: {said}");
+        let is_new = |line: &&str| !said_of_search.contains(line) && !line.contains("preliminary");
+        let more: Vec<&str> = printed.lines().filter(is_new).collect();
+        assert!(matches!(more[..], [only] if only.contains(why)), "{why}: {printed}");
     }
 }
 
 #[test]
 fn few_requests_are_all_fetched() {
-    let told = raftlens(&["slow", &serve(office(150), None)]);
-    assert_says(&told, "150 requests");
-    assert!(!told[1].contains("Tempo"), "{}", told[1]);
+    let reported = raftlens(&["slow", &serve(office(150), None)]);
+    assert_says(&reported, "150 requests");
+    assert!(!reported[1].contains("Tempo"), "{}", reported[1]);
 }
 
 #[test]

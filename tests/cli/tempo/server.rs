@@ -32,7 +32,7 @@ pub(crate) fn serve_with(traces: Vec<Vec<Span>>, behaviour: Behaviour) -> String
     std::thread::spawn(move || {
         for mut stream in listener.incoming().map(Result::unwrap) {
             let lines = BufReader::new(&stream).lines().map(Result::unwrap);
-            let head: Vec<String> = lines.take_while(|it| !it.is_empty()).collect();
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
             let url = head[0].split(' ').nth(1).unwrap();
             let (status, body) = match refusal(&behaviour, url) {
                 Some((status, body)) => (status, body.to_owned()),
@@ -58,7 +58,10 @@ fn refusal(behaviour: &Behaviour, url: &str) -> Option<(u16, &'static str)> {
     if behaviour.max_range_s.is_some_and(|max| range_s > max) {
         return Some((400, "time range exceeds the maximum allowed duration of 1h0m0s"));
     }
-    behaviour.refusal.filter(|it| url.contains(it.0)).map(|(_, status, body)| (status, body))
+    behaviour
+        .refusal
+        .filter(|refusal| url.contains(refusal.0))
+        .map(|(_, status, body)| (status, body))
 }
 
 fn decoded(text: &str) -> String {
@@ -80,7 +83,7 @@ fn answer(traces: &[Vec<Span>], behaviour: &Behaviour, url: &str) -> Value {
         return as_otlp(id, &traces[id - 1]);
     }
     let (path, given) = url.split_once('?').unwrap();
-    let given: BTreeMap<_, _> = given.split('&').filter_map(|it| it.split_once('=')).collect();
+    let given: BTreeMap<_, _> = given.split('&').filter_map(|pair| pair.split_once('=')).collect();
     let parameter = |name: &str| given[name].trim_end_matches('s').parse::<u64>().unwrap();
     let recent_s = behaviour.recent_s.filter(|_| path != "/api/search");
     let first_s = recent_s.map_or(0, |s| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() - s);
@@ -98,7 +101,7 @@ fn answer(traces: &[Vec<Span>], behaviour: &Behaviour, url: &str) -> Value {
     let mut spans = Vec::new();
     for (_, trace) in traces {
         let bits = select(trace);
-        spans.extend((0..).zip(trace).filter(|(at, _)| bits >> at & 1 == 1).map(|it| it.1));
+        spans.extend((0..).zip(trace).filter(|(at, _)| bits >> at & 1 == 1).map(|entry| entry.1));
     }
     let series = match (path, function.strip_prefix("compare(")) {
         ("/api/metrics/query_range", None) => over_time(&spans, parameter("step") * 1_000),
@@ -121,9 +124,9 @@ fn pair(key: &str, value: &Value) -> Value {
 /// A series for each list of labels, the most frequent first.
 fn counted(all: impl Iterator<Item = Value>) -> Vec<Value> {
     let mut counts = BTreeMap::new();
-    all.for_each(|it| counts.entry(it.to_string()).or_insert((it, 0)).1 += 1);
+    all.for_each(|value| counts.entry(value.to_string()).or_insert((value, 0)).1 += 1);
     let mut counts: Vec<(Value, i64)> = counts.into_values().collect();
-    counts.sort_by_key(|it| -it.1);
+    counts.sort_by_key(|entry| -entry.1);
     counts.iter().map(|(labels, count)| json!({"labels": labels, "value": count})).collect()
 }
 
@@ -164,7 +167,9 @@ fn compare(spans: &[&Span], arguments: &str) -> Vec<Value> {
         }
     }
     let most = most.parse().unwrap();
-    all.into_values().flat_map(|it| counted(it.into_iter()).into_iter().take(most)).collect()
+    all.into_values()
+        .flat_map(|values| counted(values.into_iter()).into_iter().take(most))
+        .collect()
 }
 
 fn as_otlp(id: usize, trace: &[Span]) -> Value {

@@ -18,7 +18,7 @@ pub(crate) fn parse(text: &str) -> Selection {
         let is_outside = |at: &usize| {
             text[..*at].matches(['(', '{']).count() == text[..*at].matches([')', '}']).count()
         };
-        if let Some(at) = text.match_indices(operator).map(|it| it.0).find(is_outside) {
+        if let Some(at) = text.match_indices(operator).map(|found| found.0).find(is_outside) {
             let (left, right) = (parse(&text[..at]), parse(&text[at + operator.len()..]));
             return Box::new(move |trace| match (operator, left(trace)) {
                 (" || ", left) => left | right(trace),

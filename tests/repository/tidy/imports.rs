@@ -58,22 +58,22 @@ fn reached<'a>(imports: &'a Imports, start: &str) -> BTreeSet<&'a str> {
 fn cycles(files: &[(String, String)]) -> Vec<String> {
     let imports = imports(files);
     let names = files.iter().map(|(name, _)| name.as_str());
-    let folders: BTreeSet<&str> =
+    let directories: BTreeSet<&str> =
         names.filter(|name| name.contains('/') && !is_test(name)).map(top).collect();
-    let is_on_circle = |folder: &&&str| reached(&imports, folder).contains(*folder);
-    let through = |folder: &&str| {
-        let next = imports.get(*folder).into_iter().flatten();
+    let is_on_circle = |directory: &&&str| reached(&imports, directory).contains(*directory);
+    let through = |directory: &&str| {
+        let next = imports.get(*directory).into_iter().flatten();
         let back: Vec<&str> = next
             .map(String::as_str)
-            .filter(|next| reached(&imports, next).contains(folder))
+            .filter(|next| reached(&imports, next).contains(directory))
             .collect();
-        format!("{folder} imports {}, which leads back to it", back.join(" and "))
+        format!("{directory} imports {}, which leads back to it", back.join(" and "))
     };
-    folders.iter().filter(is_on_circle).map(through).collect()
+    directories.iter().filter(is_on_circle).map(through).collect()
 }
 
 #[test]
-fn no_folder_imports_what_imports_it() {
+fn directories_have_no_import_cycle() {
     let all = rust_files();
     let crates = [
         "core",
@@ -97,7 +97,7 @@ fn no_folder_imports_what_imports_it() {
 }
 
 #[test]
-fn a_circle_is_noticed() {
+fn a_cycle_is_detected() {
     let files = |texts: &[(&str, &str)]| -> Vec<(String, String)> {
         texts.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
     };
@@ -106,7 +106,7 @@ fn a_circle_is_noticed() {
         ("b.rs", "use crate::c;\n"),
         ("c/d.rs", "crate::a::f()"),
     ]);
-    assert_eq!(cycles(&circle).len(), 2, "a and c are folders");
+    assert_eq!(cycles(&circle).len(), 2, "a and c are directories");
     let line = files(&[
         ("a/mod.rs", "use crate::b::B;\n"),
         ("b.rs", "// Not crate::a.\n#[cfg(test)]\nmod tests { use crate::a; }"),

@@ -20,13 +20,14 @@ fn root() -> &'static Path {
 
 /// Every `.rs` file of the repository, as its path from the root and its text.
 fn rust_files() -> Vec<(String, String)> {
-    let mut folders: Vec<PathBuf> = SOURCES.iter().map(|folder| root().join(folder)).collect();
+    let mut directories: Vec<PathBuf> =
+        SOURCES.iter().map(|directory| root().join(directory)).collect();
     let mut found = Vec::new();
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).unwrap() {
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(&directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() && path.file_name().is_none_or(|name| name != "target") {
-                folders.push(path);
+                directories.push(path);
             } else if path.extension().is_some_and(|ending| ending == "rs") {
                 let name = path.strip_prefix(root()).unwrap().to_str().unwrap().to_owned();
                 found.push((name, fs::read_to_string(&path).unwrap()));
@@ -34,7 +35,7 @@ fn rust_files() -> Vec<(String, String)> {
         }
     }
     found.sort();
-    assert!(found.len() > 50, "only {} files were found: are the folders right?", found.len());
+    assert!(found.len() > 50, "only {} files were found: are the directories right?", found.len());
     found
 }
 
@@ -53,7 +54,7 @@ fn opening_fault(name: &str, text: &str) -> Option<String> {
 }
 
 #[test]
-fn every_file_opens_with_what_it_is_for() {
+fn every_file_opens_with_its_purpose() {
     let faults: Vec<String> =
         rust_files().iter().filter_map(|(name, text)| opening_fault(name, text)).collect();
     assert_none(&faults);
@@ -81,14 +82,14 @@ const NO_DOCUMENTS: [&str; 5] = [".git", "target", "out", "node_modules", "data"
 
 /// The documents of the repository, as paths from the root, with their texts.
 fn documents() -> Vec<(String, String)> {
-    let mut folders = vec![root().to_owned()];
+    let mut directories = vec![root().to_owned()];
     let mut found = Vec::new();
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(&folder).unwrap() {
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(&directory).unwrap() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_str().unwrap();
             if path.is_dir() && !NO_DOCUMENTS.contains(&name) {
-                folders.push(path);
+                directories.push(path);
             } else if name.ends_with(".md") {
                 let name = path.strip_prefix(root()).unwrap().to_str().unwrap().to_owned();
                 found.push((name, fs::read_to_string(&path).unwrap()));
@@ -115,7 +116,7 @@ fn citation_faults(name: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> 
         let words = line.split(|c| !in_name(c)).map(|word| word.trim_end_matches(['.', ':']));
         let cited = words.filter(|word| word.ends_with(".md") && !word.contains("://"));
         let is_missing = |cited: &&str| {
-            !Path::new(name).ancestors().skip(1).any(|folder| is_there(&folder.join(cited)))
+            !Path::new(name).ancestors().skip(1).any(|directory| is_there(&directory.join(cited)))
         };
         faults.extend(cited.filter(is_missing).map(|cited| format!("{name}:{number}: {cited}")));
     }
@@ -123,7 +124,7 @@ fn citation_faults(name: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> 
 }
 
 #[test]
-fn a_document_that_is_named_is_there() {
+fn every_cited_document_exists() {
     let is_there = |path: &Path| root().join(path).is_file();
     let files = rust_files().into_iter().chain(documents());
     let faults: Vec<String> =
@@ -238,7 +239,7 @@ fn plain_model_faults(workspace: &str, viz: &str) -> Vec<String> {
 #[test]
 fn crates_know_each_other_only_as_designed() {
     let manifest =
-        |folder: &str| fs::read_to_string(root().join(folder).join("Cargo.toml")).unwrap();
+        |directory: &str| fs::read_to_string(root().join(directory).join("Cargo.toml")).unwrap();
     let mut faults: Vec<String> =
         FORBIDDEN.iter().flat_map(|(krate, _)| edge_faults(krate, &manifest(krate))).collect();
     faults.extend(plain_model_faults(&manifest("."), &manifest("viz")));
@@ -437,7 +438,7 @@ fn a_store_without_a_rule_is_noticed() {
 // --- The way from a file to a verdict is the one that the code takes. ---
 
 #[test]
-fn the_way_from_a_file_to_a_verdict_is_the_one_that_the_code_takes() {
+fn the_documented_path_from_file_to_verdict_matches_the_code() {
     let page = fs::read_to_string(root().join("docs/internals.md")).unwrap();
     let steps = walk::walk(&page);
     let stations = (1..=10).filter(|number| page.contains(&format!("**{number}. ")));

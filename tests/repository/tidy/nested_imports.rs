@@ -1,7 +1,7 @@
-//! No folder of the trace readers is on an import cycle, at any depth.
+//! No directory of the trace readers is on an import cycle, at any depth.
 //!
-//! Each import is an edge between two children of the deepest folder that contains both ends. The
-//! items of that folder's `mod.rs` count as one more child.
+//! Each import is an edge between two children of the deepest directory that contains both ends. The
+//! items of that directory's `mod.rs` count as one more child.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +60,7 @@ fn resolve(path: &str, from: &Module, modules: &BTreeSet<Module>) -> Module {
     module
 }
 
-/// Returns the folders below `root` that are on a cycle. `files` are named from the crate's `src/`.
+/// Returns the directories below `root` that are on a cycle. `files` are named from the crate's `src/`.
 fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
     let module = |name: &str| -> Module {
         let segments = name.trim_end_matches(".rs").split('/');
@@ -80,14 +80,14 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
             }
         }
     }
-    let folders: BTreeSet<&[String]> =
+    let directories: BTreeSet<&[String]> =
         modules.iter().filter_map(|m| Some(m.split_last()?.1)).collect();
-    let cycle = |folder: &[String]| {
-        let (mut seen, mut pending) = (BTreeSet::new(), vec![(folder, folder.join("/"))]);
+    let cycle = |directory: &[String]| {
+        let (mut seen, mut pending) = (BTreeSet::new(), vec![(directory, directory.join("/"))]);
         while let Some((from, route)) = pending.pop() {
             for to in edges.get(from).into_iter().flatten().filter(|to| seen.insert(*to)) {
                 let route = format!("{route} -> {}", to.join("/"));
-                if to == folder {
+                if to == directory {
                     return Some(route);
                 }
                 pending.push((to, route));
@@ -95,15 +95,15 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
         }
         None
     };
-    folders
+    directories
         .into_iter()
-        .filter(|folder| folder.join("/").starts_with(root))
+        .filter(|directory| directory.join("/").starts_with(root))
         .filter_map(cycle)
         .collect()
 }
 
 #[test]
-fn the_format_folders_have_no_import_cycle() {
+fn the_format_directories_have_no_import_cycle() {
     let all = rust_files();
     let files = all
         .iter()

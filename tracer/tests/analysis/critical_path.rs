@@ -164,7 +164,7 @@ fn cycles_of_links_and_parents_terminate() {
 }
 
 #[test]
-fn links_to_a_trace_that_is_not_there_change_nothing() {
+fn links_to_a_missing_trace_change_nothing() {
     let mut read = span("read", 1, 0, 0..100);
     read.links = vec![link(2, 7)];
     assert_eq!(path(vec![read]), ["read 0..100"]);

@@ -302,7 +302,7 @@ fn engine_time_belongs_to_the_raft_thread_or_the_caller() {
 }
 
 #[test]
-fn what_is_not_recorded_is_unattributed_and_unknown() {
+fn unrecorded_time_is_unattributed_and_unknown() {
     let read = attributed(vec![
         span("async_snapshot", 1, 0..100).text("read.mode", "read_index").int("wait.quorum_ns", 30),
     ]);

@@ -41,7 +41,7 @@ fn summary(explained: &Explained) -> String {
 }
 
 #[test]
-fn a_small_window_finds_what_a_large_one_finds() {
+fn findings_do_not_depend_on_the_window_size() {
     let batches = |size: usize| {
         let mut reads = Reads::new(7);
         (0..20_000 / size).map(move |_| reads.batch(size))
@@ -77,7 +77,7 @@ fn a_span_may_come_before_or_after_those_that_it_belongs_to() {
 }
 
 #[test]
-fn a_window_that_is_cut_into_parts_explains_what_the_whole_explains() {
+fn a_split_window_gives_the_same_verdicts() {
     let mut set = Reads::new(11).batch(20_000);
     // Related spans are as far apart as possible.
     set.spans.sort_by_key(|span| span.span_id.0.wrapping_mul(0x9E37_79B9_7F4A_7C15));
@@ -246,7 +246,7 @@ fn batch_size_and_engine_counters_correlate_with_slow_reads() {
 }
 
 #[test]
-fn reads_are_grouped_as_asked() {
+fn reads_are_grouped_by_the_selected_key() {
     for (group_by, name) in
         [(GroupBy::Region, "region "), (GroupBy::Store, "store "), (GroupBy::Mode, "re")]
     {

@@ -129,7 +129,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
 }
 
 #[test]
-fn every_reader_finds_what_was_recorded() {
+fn every_reader_restores_the_recorded_spans() {
     let recorded = recorded();
     let view = reader_view(&recorded).traces;
     let sorted = |mut traces: TraceSet| {
@@ -194,7 +194,7 @@ fn background_spans_are_hidden_but_preserved() {
 }
 
 #[test]
-fn a_damaged_record_leaves_what_is_shown() {
+fn a_damaged_record_leaves_the_visible_spans() {
     let mut view = reader_view(&recorded()).traces;
     for event in view.spans.iter_mut().flat_map(|span| &mut span.events) {
         event.attributes.iter_mut().for_each(|attribute| {
@@ -243,7 +243,7 @@ fn a_caller_keeps_its_read() {
 }
 
 #[test]
-fn links_lead_to_what_is_shown() {
+fn links_lead_to_visible_spans() {
     let view = reader_view(&recorded()).traces;
     let shown: HashSet<_> = view.spans.iter().map(|span| (span.trace_id, span.span_id)).collect();
     let links: Vec<_> = view.spans.iter().flat_map(|span| &span.links).collect();

@@ -41,7 +41,7 @@ fn injected_causes_are_the_first_finding() {
         *counts.0 += 1;
         *counts.1 += usize::from(is_right);
         if !is_right {
-            println!("seed {seed}: {}\n  found {found:?}", made.told);
+            println!("seed {seed}: {}\n  found {found:?}", made.description);
             for reason in reasons.iter().take(4) {
                 println!("    {:.2} {} {:?}", reason.share, reason.sentence, reason.evidence);
             }

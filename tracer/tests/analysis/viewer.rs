@@ -102,8 +102,8 @@ fn invalid_parents_are_reported_and_unchanged() {
     let faults = [(Fault::Unreached, 2), (Fault::Unreached, 3), (Fault::ParentAfterChild, 5)];
     assert_faults(&traces, &faults);
     assert!(hide_ambiguous_links(&traces) == traces);
-    let told: Vec<_> = check(&traces).iter().map(ToString::to_string).collect();
-    assert!(told[2].contains("0000000000000005"), "{told:?}");
+    let reported: Vec<_> = check(&traces).iter().map(ToString::to_string).collect();
+    assert!(reported[2].contains("0000000000000005"), "{reported:?}");
 }
 
 /// The check must not be quadratic: each of these links leads through all earlier ones.

@@ -1,4 +1,4 @@
-//! Trace sets of every shape that the model allows, ugly ones above all, from a seed.
+//! Generates trace sets of every shape that the model allows, mostly edge cases, from a seed.
 
 use raftlens_tracer::model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
@@ -210,7 +210,7 @@ impl Maker {
         // A server that shares its id with another span gets one of its own when it is read.
         let ids: Vec<_> = spans.iter().map(|span| (span.trace_id, span.span_id)).collect();
         for span in spans.iter_mut().filter(|span| span.kind == SpanKind::Server) {
-            if ids.iter().filter(|it| **it == (span.trace_id, span.span_id)).count() > 1 {
+            if ids.iter().filter(|id| **id == (span.trace_id, span.span_id)).count() > 1 {
                 span.kind = SpanKind::Consumer;
             }
         }

@@ -117,7 +117,7 @@ fn request(took_ms: u64, status: u32) -> String {
 }
 
 #[test]
-fn a_healthy_cluster_has_no_finding_and_says_what_it_cannot_show() {
+fn a_healthy_cluster_has_no_finding_and_reports_the_limits_of_its_logs() {
     let report = report(&cluster([&[]; 3]));
     assert_eq!(headlines(&report), [""; 0]);
     assert!(

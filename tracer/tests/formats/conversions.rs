@@ -96,8 +96,8 @@ fn reported_losses_match_actual_losses() {
         for format in WRITTEN {
             let is_same = read(&written(&set, format)[..])
                 .is_ok_and(|report| content(&report.traces) == content(&set));
-            let said = losses(&set, format);
-            assert_eq!(is_same, said.lost.is_empty(), "seed {seed}, {format}: {said}");
+            let reported = losses(&set, format);
+            assert_eq!(is_same, reported.lost.is_empty(), "seed {seed}, {format}: {reported}");
         }
     }
 }
@@ -156,15 +156,19 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
     let same =
         |bytes: &[u8]| read(bytes).is_ok_and(|report| content(&report.traces) == content(set));
     let bytes = written(set, format);
-    let said = losses(set, format);
-    let what = format!("{detail:?} in {format}: {said}");
+    let reported = losses(set, format);
+    let what = format!("{detail:?} in {format}: {reported}");
     assert_eq!(same(&bytes), detail.fate(format) != Fate::Lost, "{what}");
     let names = |list: &[raftlens_tracer::format::Loss]| -> Vec<_> {
         list.iter().map(|loss| loss.detail).collect()
     };
-    assert_eq!(names(&said.lost).contains(&detail), detail.fate(format) == Fate::Lost, "{what}");
+    assert_eq!(
+        names(&reported.lost).contains(&detail),
+        detail.fate(format) == Fate::Lost,
+        "{what}"
+    );
     let is_own = detail.fate(format) == Fate::OwnTags;
-    assert_eq!(names(&said.own_tags).contains(&detail), is_own, "{what}");
+    assert_eq!(names(&reported.own_tags).contains(&detail), is_own, "{what}");
     if format == Format::JaegerJson && detail.fate(format) != Fate::Lost {
         // Without the `raftlens.*` tags, exactly their content is lost.
         let text = String::from_utf8(bytes).unwrap().replace("\"raftlens.", "\"other.");
@@ -186,11 +190,11 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
 
 #[test]
 fn losses_display_as_one_line() {
-    let said = losses(&example(Detail::UnusedResources), Format::JaegerJson);
-    assert_eq!(said.to_string(), "lost: 1 resource without spans");
-    let said = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
+    let reported = losses(&example(Detail::UnusedResources), Format::JaegerJson);
+    assert_eq!(reported.to_string(), "lost: 1 resource without spans");
+    let reported = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
     assert_eq!(
-        said.to_string(),
+        reported.to_string(),
         "kept in tags that only raftlens reads: 1 time finer than a microsecond"
     );
     let plain = read(&include_bytes!("../edge_case_traces/plain.json")[..]).unwrap().traces;

@@ -182,10 +182,10 @@ fn the_root_cause_is_reported_with_advice() {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
         let (name, group) = groups.iter().max_by_key(|(_, group)| group.total_ns).unwrap();
-        let told = &group.slowest[0];
-        let verdict = &told.verdict;
+        let slowest = &group.slowest[0];
+        let verdict = &slowest.verdict;
         let lines = verdict.evidence.join("\n");
-        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
+        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, slowest.next_step());
         assert_eq!(name, cause, "{log}\n{report_text}");
         for part in *parts {
             assert!(report_text.contains(part), "{part} is not in\n{report_text}");

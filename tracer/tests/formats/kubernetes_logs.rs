@@ -176,11 +176,11 @@ fn the_wait_is_reported_with_advice() {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
         let most = groups.iter().max_by_key(|(_, group)| group.total_ns);
-        let (name, group) = most.unwrap_or_else(|| panic!("nothing is said of\n{log}"));
-        let told = &group.slowest[0];
-        let verdict = &told.verdict;
+        let (name, group) = most.unwrap_or_else(|| panic!("no finding for\n{log}"));
+        let reported = &group.slowest[0];
+        let verdict = &reported.verdict;
         let lines = verdict.evidence.join("\n");
-        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, told.next_step());
+        let report_text = format!("{}\n{lines}\n{}", verdict.sentence, reported.next_step());
         assert_eq!(name, cause, "{log}\n{report_text}");
         for part in *parts {
             assert!(report_text.contains(part), "{part} is not in\n{report_text}");

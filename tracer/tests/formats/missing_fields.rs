@@ -52,8 +52,8 @@ fn error_conventions_of_all_producers_are_recognized() {
     ] {
         assert!(!has_failed(&spans(&list(fields))[0]), "{fields}");
     }
-    let said = &spans(&list(r#""error":{"message":"too heavy"}"#))[0].status;
-    assert_eq!(said, &Status::Error("too heavy".into()));
+    let reported = &spans(&list(r#""error":{"message":"too heavy"}"#))[0].status;
+    assert_eq!(reported, &Status::Error("too heavy".into()));
 }
 
 /// A parent of 250 ms, and a span of 200 ms that begins 10 ms later.

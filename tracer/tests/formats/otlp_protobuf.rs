@@ -10,9 +10,9 @@ use rand::{Rng, SeedableRng};
 use crate::random_traces::{Maker, content, written};
 
 fn sample(name: &str) -> Vec<u8> {
-    let folder = "../../shared/samples/otlp/";
-    let folder = std::path::Path::new(folder);
-    std::fs::read(folder.join(name)).unwrap_or_default()
+    let directory = "../../shared/samples/otlp/";
+    let directory = std::path::Path::new(directory);
+    std::fs::read(directory.join(name)).unwrap_or_default()
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn both_forms_of_a_foreign_sample_are_the_same_spans() {
     let report = read(&binary[..]).unwrap();
     assert_eq!(report.format, Some(Format::OtlpProtobuf));
     assert_eq!(report.traces.spans.len(), 7);
-    // The two were recorded one after the other, so their times differ.
+    // The two were recorded sequentially, so their times differ.
     let timeless = |mut set: TraceSet| {
         for span in &mut set.spans {
             assert!(span.start_ns > 1_700_000_000_000_000_000 && span.end_ns > span.start_ns);

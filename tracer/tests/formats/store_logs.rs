@@ -65,9 +65,13 @@ fn the_injected_fault_is_found() {
         let explained = explain(each(&logs(directory)));
         assert_eq!(cause(&explained).as_deref(), *expected, "{directory}");
         for (_, group) in explained.reads.groups() {
-            let told = &group.slowest[0];
-            assert!(!told.verdict.evidence.is_empty(), "{directory}");
-            assert!(told.verdict.evidence[0].contains(".log:"), "{:?}", told.verdict.evidence);
+            let reported = &group.slowest[0];
+            assert!(!reported.verdict.evidence.is_empty(), "{directory}");
+            assert!(
+                reported.verdict.evidence[0].contains(".log:"),
+                "{:?}",
+                reported.verdict.evidence
+            );
         }
     }
 }
@@ -75,8 +79,8 @@ fn the_injected_fault_is_found() {
 /// A hashicorp/raft leader logs the same in both cases: it lost all peers at once.
 #[test]
 fn a_paused_leader_is_not_a_network_partition() {
-    let folders = [("raft-leader-stops", "runtime_stall"), ("raft-network-cut", "quorum_network")];
-    for (directory, expected) in folders {
+    let dirs = [("raft-leader-stops", "runtime_stall"), ("raft-network-cut", "quorum_network")];
+    for (directory, expected) in dirs {
         let explained = explain(each(&logs(directory)));
         assert_eq!(cause(&explained).as_deref(), Some(expected), "{directory}");
     }

@@ -164,19 +164,19 @@ fn a_warning_reads_as_a_sentence() {
 
 #[test]
 fn files_are_written_atomically() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("a.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("a.json");
     let report = read(OLD_JAEGER.as_bytes()).unwrap();
     write_file(&report.traces, &path, Format::OtlpJson).unwrap();
     let again = read(std::io::BufReader::new(std::fs::File::open(&path).unwrap())).unwrap();
     assert_eq!(again.traces.spans.len(), 3);
     // A directory is in the way: the rename fails, and the temporary file is removed.
-    let taken = folder.path().join("taken");
+    let taken = directory.path().join("taken");
     std::fs::create_dir_all(taken.join("inside")).unwrap();
     let error = write_file(&report.traces, &taken, Format::JaegerJson).unwrap_err();
     assert!(error.to_string().contains("taken"), "{error}");
     let mut names: Vec<_> =
-        folder.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        directory.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).collect();
     names.sort();
     assert_eq!(names, ["a.json", "taken"]);
 }

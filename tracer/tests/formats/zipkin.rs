@@ -119,11 +119,11 @@ fn missing_times_are_derived() {
 
 #[test]
 fn samples_of_zipkin_are_read() {
-    let folder = "../../shared/samples/zipkin";
-    if !fs::exists(folder).unwrap() {
+    let directory = "../../shared/samples/zipkin";
+    if !fs::exists(directory).unwrap() {
         return;
     }
-    let sample = |name: &str| read(&fs::read(format!("{folder}/{name}")).unwrap()[..]).unwrap();
+    let sample = |name: &str| read(&fs::read(format!("{directory}/{name}")).unwrap()[..]).unwrap();
     let skew = sample("zipkin-lens__skew.json");
     assert_eq!(skew.warnings, [Warning::SharedIds(1)]);
     let spans = &skew.traces.spans;

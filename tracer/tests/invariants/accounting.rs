@@ -34,7 +34,7 @@ fn accounted(outcome: &Outcome) -> (usize, usize) {
     (spans, other_signals)
 }
 
-/// Whether the reader said that it skipped something. Orphan spans only hint at that.
+/// Whether the reader reported that it skipped something. Orphan spans only hint at that.
 fn is_reported(outcome: &Outcome) -> bool {
     let is_skip = |warning: &Warning| !matches!(warning, Warning::WithoutParent(_));
     outcome.error.is_some() || !outcome.notices.is_empty() || outcome.warnings.iter().any(is_skip)

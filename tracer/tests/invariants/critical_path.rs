@@ -12,7 +12,7 @@ use crate::config;
 use crate::edge_case_traces::Maker;
 use crate::workload::{MS, Workload, workloads};
 
-/// How a tracer with a coarse wall clock records a span. Its duration stays exact.
+/// The rounding of a span by a tracer with a coarse wall clock. Its duration stays exact.
 #[derive(Clone, Copy, Debug)]
 enum Rounding {
     Exact,

@@ -24,7 +24,7 @@ enum Compression {
     Zstd,
 }
 
-/// How the bytes reach the reader.
+/// The delivery of the bytes to the reader.
 #[derive(Clone, Debug)]
 pub(crate) struct Delivery {
     threads: usize,
@@ -140,7 +140,7 @@ proptest! {
     }
 
     #[test]
-    fn every_format_gives_what_a_sequential_read_gives(
+    fn parallel_and_sequential_reads_agree_in_every_format(
         workload in workloads(1..40),
         format in select(Format::ALL.to_vec()),
         has_trailing_newline in any::<bool>(),
@@ -180,7 +180,7 @@ proptest! {
 
     /// Inputs of several read windows, whose ends fall at arbitrary places in a span.
     #[test]
-    fn long_inputs_give_what_a_sequential_read_gives(
+    fn parallel_and_sequential_reads_agree_on_long_inputs(
         workload in workloads(300..600),
         format in select(Format::ALL.to_vec()),
         delivery in deliveries(),

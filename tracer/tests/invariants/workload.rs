@@ -22,7 +22,7 @@ const TENANTS: [&str; 6] = ["amber", "birch", "cedar", "dune", "elm", "fern"];
 /// The attribute of a root span that names its tenant.
 pub(crate) const TENANT: &str = "tenant";
 
-/// What makes some requests slow.
+/// The fault that makes some requests slow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     None,

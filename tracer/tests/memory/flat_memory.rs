@@ -8,7 +8,7 @@ use crate::random_traces::{Maker, written};
 use crate::{ALLOCATOR, lock_allocator};
 
 const MIB: usize = 1 << 20;
-/// What a window, a batch and the known texts may take together.
+/// The memory limit for a window, a batch and the interned strings.
 const MAX_BYTES: usize = 24 * MIB;
 
 /// `head`, `block` a number of times, `tail`.
@@ -52,7 +52,7 @@ struct Traces {
     tail: &'static str,
     count: usize,
     written: usize,
-    /// What was written and not read.
+    /// The bytes that were written and not yet read.
     text: Vec<u8>,
 }
 

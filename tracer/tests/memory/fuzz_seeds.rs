@@ -15,11 +15,11 @@ use targets::{TARGETS, Target};
 
 use crate::{ALLOCATOR, lock_allocator};
 
-/// How often each target is given something new.
+/// The number of mutated inputs per target.
 const ROUNDS: usize = 3_000;
-/// What reading may take besides what depends on the input: shared tables, buffers.
+/// The memory limit of reading that is independent of the input: shared tables, buffers.
 const BASE_BYTES: usize = 1 << 20;
-/// What reading may take for each byte of JSON. The worst is a list of empty things: three bytes each
+/// The memory limit per byte of JSON. The worst is a list of empty things: three bytes each
 /// in the file, 60 and more in memory, and three times that while the list grows.
 const BYTES_A_BYTE: usize = 100;
 /// The same for protobuf, where an empty thing is two bytes.
@@ -28,8 +28,9 @@ const BYTES_A_PROTO_BYTE: usize = 200;
 const BYTES_A_COMPRESSED_BYTE: usize = 1_000 * BYTES_A_PROTO_BYTE;
 
 fn seeds(name: &str) -> Vec<Vec<u8>> {
-    let folder = Path::new(".").join("fuzz/seeds").join(name);
-    let mut paths: Vec<_> = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()).collect();
+    let directory = Path::new(".").join("fuzz/seeds").join(name);
+    let mut paths: Vec<_> =
+        fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.sort();
     paths.iter().map(|path| fs::read(path).unwrap()).collect()
 }
@@ -190,7 +191,7 @@ fn numbers(bytes: &[u8]) -> impl Iterator<Item = std::ops::Range<usize>> {
     })
 }
 
-/// What takes the most memory for each byte: long lists of the smallest things.
+/// The inputs with the most memory per byte: long lists of the smallest things.
 fn dense() -> Vec<(&'static str, Vec<u8>)> {
     const TIMES: usize = 10_000;
     let json = |before: &str, element: &str, after: &str| {

@@ -51,9 +51,9 @@ fn a_receiver_that_is_gone_costs_spans_and_not_the_program() {
 }
 
 #[test]
-fn a_connection_that_was_closed_is_made_anew() {
-    let folder = tempfile::tempdir().unwrap();
-    let (runtime, first) = receive(any_port(), &folder.path().join("1.jsonl"));
+fn a_closed_connection_is_reopened() {
+    let directory = tempfile::tempdir().unwrap();
+    let (runtime, first) = receive(any_port(), &directory.path().join("1.jsonl"));
     let address = first.grpc().unwrap();
     let (subscriber, guard) = init().otlp_grpc(format!("http://{address}")).build().unwrap();
     let dispatch = Dispatch::new(subscriber);
@@ -63,7 +63,7 @@ fn a_connection_that_was_closed_is_made_anew() {
     };
     send().unwrap();
     assert_eq!(runtime.block_on(first.stop()).unwrap().spans, 1);
-    let (runtime, second) = receive(address, &folder.path().join("2.jsonl"));
+    let (runtime, second) = receive(address, &directory.path().join("2.jsonl"));
     send().unwrap();
     assert_eq!(runtime.block_on(second.stop()).unwrap().spans, 1);
 }
@@ -72,8 +72,8 @@ fn a_connection_that_was_closed_is_made_anew() {
 /// on would wait forever.
 #[test]
 fn a_program_whose_runtime_has_one_thread_waits_for_nothing_of_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (runtime, receiver) = receive(any_port(), &folder.path().join("out.jsonl"));
+    let directory = tempfile::tempdir().unwrap();
+    let (runtime, receiver) = receive(any_port(), &directory.path().join("out.jsonl"));
     let url = format!("http://{}", receiver.grpc().unwrap());
     Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let (subscriber, guard) = init().otlp_grpc(url).build().unwrap();
@@ -88,12 +88,12 @@ fn a_program_whose_runtime_has_one_thread_waits_for_nothing_of_it() {
     assert_eq!(runtime.block_on(receiver.stop()).unwrap().spans, 1);
 }
 
-/// What the connection does is full of spans of its libraries. Were they recorded, sending them would
+/// The connection's libraries emit many spans. Were they recorded, sending them would
 /// make new ones, without end.
 #[test]
 fn sending_records_nothing_of_itself() {
-    let folder = tempfile::tempdir().unwrap();
-    let (runtime, receiver) = receive(any_port(), &folder.path().join("out.jsonl"));
+    let directory = tempfile::tempdir().unwrap();
+    let (runtime, receiver) = receive(any_port(), &directory.path().join("out.jsonl"));
     let url = format!("http://{}", receiver.grpc().unwrap());
     let level = tracing::level_filters::LevelFilter::TRACE;
     let guard = init().level(level).otlp_grpc(url).install().unwrap();

@@ -152,7 +152,7 @@ fn a_receiver_that_is_gone_costs_spans_and_not_the_program() {
         }
         other => panic!("{other:?}"),
     }
-    guard.flush().expect("each loss is told once");
+    guard.flush().expect("each loss is reported once");
     assert_eq!(guard.counts().dropped, 3);
     assert_eq!(guard.memory().len(), 3);
     guard.shutdown().expect("nothing was lost since");
@@ -166,7 +166,7 @@ fn an_address_that_cannot_work_is_refused() {
 }
 
 #[test]
-fn what_a_receiver_rejects_of_an_accepted_request_is_counted_and_told() {
+fn partially_rejected_spans_are_counted_and_reported() {
     // partial_success { rejected_spans: 2, error_message: "too old" }
     let (url, _requests) = receiver_that_says(b"\x0a\x0b\x08\x02\x12\x07too old");
     let (subscriber, guard) = init().otlp(url).build().unwrap();
@@ -208,17 +208,17 @@ fn the_standard_variables_are_honoured() {
         let bodies: Vec<Vec<u8>> = requests.try_iter().map(|(_, body)| body).collect();
         (bodies, String::from_utf8_lossy(&output.stderr).into_owned())
     };
-    let (plain, said) = run(&[]);
+    let (plain, reported) = run(&[]);
     assert!(
-        plain.len() == 1 && contains(&plain[0], "read") && !said.contains("raftlens"),
-        "{said}"
+        plain.len() == 1 && contains(&plain[0], "read") && !reported.contains("raftlens"),
+        "{reported}"
     );
     let (packed, _) = run(&[("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip")]);
     assert!(packed[0].starts_with(&[0x1f, 0x8b]), "gzip over HTTP");
     let (single, _) = run(&[("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "1")]);
     assert_eq!(single.len(), 3, "a request for each span");
-    let (unknown, said) = run(&[("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json")]);
-    assert!(unknown.len() == 1 && said.contains("OTEL_EXPORTER_OTLP_PROTOCOL"), "{said}");
+    let (unknown, reported) = run(&[("OTEL_EXPORTER_OTLP_PROTOCOL", "http/json")]);
+    assert!(unknown.len() == 1 && reported.contains("OTEL_EXPORTER_OTLP_PROTOCOL"), "{reported}");
     for (name, value) in [("OTEL_SDK_DISABLED", "true"), ("OTEL_TRACES_EXPORTER", "none")] {
         assert_eq!(run(&[(name, value)]).0.len(), 0, "{name}");
     }

@@ -191,7 +191,7 @@ fn dropping_the_guard_flushes_and_later_spans_are_ignored() {
 #[test]
 fn unusable_destinations_and_write_errors_are_reported() {
     let directory = tempfile::tempdir().unwrap();
-    let missing = directory.path().join("no/such/folder/t.json");
+    let missing = directory.path().join("no/such/dir/t.json");
     let error = init().file(missing, Format::OtlpJson).build().err().unwrap();
     assert!(matches!(error, InitError::NoFolder(_)), "{error}");
     // The directory is removed while the program runs.

@@ -21,7 +21,7 @@ pub(crate) struct Made {
     /// The causes that `raftlens slow --score` must find; none in a clean run.
     pub(crate) causes: Vec<String>,
     /// A description of the injected cause.
-    pub(crate) told: String,
+    pub(crate) description: String,
     /// The number of requests that it slowed by at least 50%.
     pub(crate) slowed: usize,
 }

@@ -77,7 +77,7 @@ pub(super) fn run(shop: &Shop, seed: u64) -> Made {
         now_us += run.rng.random_range(0.0..20_000.0);
     }
     let causes = run.truth();
-    let told = format!(
+    let description = format!(
         "{:?} at {:?}: {:.0} % of {} requests, {:.1} times {:.1} ms more",
         shop.cause,
         causes,
@@ -87,7 +87,7 @@ pub(super) fn run(shop: &Shop, seed: u64) -> Made {
         run.median_us / 1_000.0
     );
     let slowed = run.slowed();
-    Made { traces: TraceSet { resources, spans: run.spans }, causes, told, slowed }
+    Made { traces: TraceSet { resources, spans: run.spans }, causes, description, slowed }
 }
 
 fn text(value: String) -> Value {

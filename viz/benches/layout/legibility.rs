@@ -22,9 +22,9 @@ const REQUESTS: u64 = 20;
 /// A tiered system: each tier calls the next one.
 struct System {
     name: &'static str,
-    /// How many services each tier has.
+    /// The number of services per tier.
     tiers: &'static [usize],
-    /// How many operations a service has.
+    /// The number of operations per service.
     operations: usize,
     /// Internal spans of an operation before its outgoing calls.
     steps: &'static [&'static str],
@@ -67,7 +67,7 @@ const SYSTEMS: [System; 6] = [
 ];
 
 pub(crate) fn measure(_: &Options, table: &mut Table) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     for system in &SYSTEMS {
         let traces = traces(system);
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");

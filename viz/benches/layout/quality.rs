@@ -35,7 +35,7 @@ const METRICS: [Metric; 12] = [
 ];
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let charts = corpus::charts(options.charts);
     let mut sums = [(Quality::default(), Quality::default(), 0); PEERS.len()];
     let (mut failures, mut wrong, mut peer_failures) = (0, 0, [0; PEERS.len()]);
@@ -121,7 +121,7 @@ fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGr
     let written = fs::create_dir_all(&place)
         .and_then(|()| fs::write(place.join(format!("{}.json", chart.name)), text))
         .and_then(|()| append(&dir.join(format!("{engine}.csv")), &line));
-    written.expect("a folder to write layouts to");
+    written.expect("a directory to write layouts to");
 }
 
 /// Adds a line to a table, with a heading if it is the first one.

@@ -13,7 +13,7 @@ use crate::table::{Row, Table};
 const SIZES: [usize; 3] = [2_000, 5_000, 10_000];
 
 pub(crate) fn measure(_: &Options, table: &mut Table) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     for nodes in SIZES {
         let mut seconds = [f64::NAN; 2];
         for (index, kind) in ["flat", "clustered"].into_iter().enumerate() {

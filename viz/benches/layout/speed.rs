@@ -28,7 +28,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
 }
 
 fn group(table: &mut Table, name: &str, charts: &[Chart], rounds: usize) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let (mut ours, mut theirs, mut layout, mut elkrs) = (vec![], vec![], vec![], vec![]);
     let millis = |start: Instant| start.elapsed().as_secs_f64() * 1e3;
     for _ in 0..rounds {

@@ -15,7 +15,7 @@ const CHARTS: usize = 200;
 pub(crate) const SEED: u64 = 7;
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {
-    let dir = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let mut random = Random::new(options.seed);
     let (mut alone, mut with_previous, mut theirs) = (vec![], vec![], vec![]);
     for (index, whole) in corpus::charts(options.charts.min(CHARTS)).into_iter().enumerate() {

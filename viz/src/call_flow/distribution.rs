@@ -95,8 +95,10 @@ pub(super) fn of_calls(
 fn test(predicate: &Predicate, assembly: &Assembly<'_>, at: usize) -> Option<bool> {
     let traces = assembly.traces();
     let span = &traces.spans[at];
-    let resource =
-        traces.resources.get(span.resource as usize).map_or(&[][..], |it| &it.attributes);
+    let resource = traces
+        .resources
+        .get(span.resource as usize)
+        .map_or(&[][..], |resource| &resource.attributes);
     let value = find(&span.attributes, &predicate.key).or_else(|| find(resource, &predicate.key));
     let number = |value: &Value| match value {
         Value::Int(number) => Some(*number as f64),

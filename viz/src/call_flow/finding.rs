@@ -43,7 +43,8 @@ pub(super) fn named_spans(
         resource.and_then(|resource| resource.service_name()).unwrap_or_default()
     };
     // The report names the pods of a deployment by their common prefix.
-    let has_exact = traces.resources.iter().any(|it| it.service_name() == Some(service));
+    let has_exact =
+        traces.resources.iter().any(|resource| resource.service_name() == Some(service));
     let is_in_service = |at: usize| {
         let rest = service_of(at).strip_prefix(service.as_str());
         rest.is_some_and(|rest| rest.is_empty() || !has_exact && rest.starts_with('-'))

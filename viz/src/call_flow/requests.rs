@@ -100,7 +100,8 @@ fn add_shares(graph: &mut FlowGraph, assembly: &Assembly<'_>, scope: &Scope<'_>,
             graph.annotations.total_ns += u128::from(step.duration_ns());
             // The time of a message in transit belongs to neither of its ends.
             let span = &spans[step.span];
-            let records_wait = || span.attributes.iter().any(|it| it.key.starts_with("wait."));
+            let records_wait =
+                || span.attributes.iter().any(|attribute| attribute.key.starts_with("wait."));
             let is_own = step.doing == StepKind::Running || is_stage(span) && records_wait();
             if let Some(id) = nodes.span_node(step.span).filter(|_| is_own) {
                 path_ns[id.index()] += u128::from(step.duration_ns());

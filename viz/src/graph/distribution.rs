@@ -26,7 +26,7 @@ pub(crate) enum PlotKind {
 /// The latencies of the calls that a finding affects, and of the others.
 #[derive(Clone, Debug)]
 pub(crate) struct Distribution {
-    /// What was measured, such as `latency of pricing GET /price`.
+    /// The measured quantity, such as `latency of pricing GET /price`.
     pub(crate) title: String,
     pub(crate) kind: PlotKind,
     /// The reference group, then the affected group.

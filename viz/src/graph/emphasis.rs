@@ -7,7 +7,7 @@ use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
 use crate::graph::geometry::EdgeHints;
 use crate::graph::provenance::Provenance;
 
-/// What a chart shows of a report besides its title and its graph.
+/// The parts of a report that a chart shows besides its title and its graph.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReportSummary {
     /// The line below the title: the confidence and size of the finding, and the input.

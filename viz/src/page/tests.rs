@@ -142,7 +142,7 @@ fn a_page_of_a_database_has_all_requests_and_some_traces() {
 }
 
 #[test]
-fn a_stream_has_no_answers() {
+fn a_stream_has_no_findings() {
     let mut page = Page::live("live");
     page.add(shop(100));
     assert!(parse(&page.overview()).get("answers").is_none());

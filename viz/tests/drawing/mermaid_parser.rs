@@ -58,7 +58,7 @@ fn packages() -> Option<PathBuf> {
     if !is_present {
         eprintln!(
             "SKIPPED: NOTHING was read by Mermaid's parser: install Node, and in {} run \
-             `npm install mermaid jsdom`, or name a folder by RAFTLENS_MERMAID",
+             `npm install mermaid jsdom`, or name a directory by RAFTLENS_MERMAID",
             dir.display()
         );
     }

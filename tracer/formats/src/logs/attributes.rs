@@ -87,15 +87,15 @@ fn name_archive(resource: &mut Resource, path: &str) {
 
 /// Derives the node name from a file path.
 pub(super) fn node_of(path: &str) -> String {
-    let (folders, file) = path.rsplit_once('/').unwrap_or(("", path));
+    let (directories, file) = path.rsplit_once('/').unwrap_or(("", path));
     // `pods/POD/CONTAINER/...` of a must-gather, and `pods/NAMESPACE_POD_ID/CONTAINER/0.log` of a node.
-    let mut parts = folders.split('/').skip_while(|part| *part != "pods").skip(1);
+    let mut parts = directories.split('/').skip_while(|part| *part != "pods").skip(1);
     if let Some(pod) = parts.next().filter(|pod| !pod.is_empty()) {
         return pod.split('_').nth(1).unwrap_or(pod).to_owned();
     }
     let stem = stem_of(file);
-    let folder = folders.rsplit('/').next().filter(|name| !matches!(*name, "" | "." | ".."));
-    folder.map_or(stem.to_owned(), |folder| format!("{folder}/{stem}"))
+    let directory = directories.rsplit('/').next().filter(|name| !matches!(*name, "" | "." | ".."));
+    directory.map_or(stem.to_owned(), |directory| format!("{directory}/{stem}"))
 }
 
 /// Strips the extensions and the rotation number or timestamp from a file name.

@@ -103,20 +103,20 @@ pub(super) fn is_message(name: &str) -> bool {
 pub(super) fn lines<'a>(
     text: Cow<'a, str>,
     columns: Option<&Columns>,
-    packed: &NestedLines<'_>,
+    nested: &NestedLines<'_>,
 ) -> Vec<Line<'a>> {
     let cells = columns.map(|columns| columns.cells(&text)).or_else(|| rows::unnamed(&text));
-    let has_known_message = |(_, cell): &(String, String)| (packed.has_known_message)(cell);
+    let has_known_message = |(_, cell): &(String, String)| (nested.has_known_message)(cell);
     let Some(at) = cells.as_ref().and_then(|cells| cells.iter().position(has_known_message)) else {
-        return within(unwrap(text, packed), packed);
+        return within(unwrap(text, nested), nested);
     };
     let mut cells = cells.unwrap_or_default();
     let (_, cell) = cells.swap_remove(at);
-    let log_time = cells.iter().find_map(|(_, cell)| parse_timestamp(cell.as_bytes(), packed.year));
+    let log_time = cells.iter().find_map(|(_, cell)| parse_timestamp(cell.as_bytes(), nested.year));
     let named = cells.into_iter().filter(|(_, cell)| is_source(cell));
     let ranked = named.filter_map(|(name, cell)| Some((source_rank("", &name)?, cell)));
     let source = ranked.min_by_key(|(rank, _)| *rank).map(|(_, cell)| cell);
-    let mut found = within(unwrap(Cow::Owned(cell), packed), packed);
+    let mut found = within(unwrap(Cow::Owned(cell), nested), nested);
     for line in &mut found {
         line.log_time = line.log_time.or(log_time);
         line.source = line.source.take().or_else(|| source.clone().map(Cow::Owned));
@@ -125,10 +125,10 @@ pub(super) fn lines<'a>(
 }
 
 /// Returns the line itself, or the lines nested in it.
-fn within<'a>(line: Line<'a>, packed: &NestedLines<'_>) -> Vec<Line<'a>> {
+fn within<'a>(line: Line<'a>, nested: &NestedLines<'_>) -> Vec<Line<'a>> {
     let Body::Nested(text) = &line.body else { return vec![line] };
     let mut found: Vec<Found> = Vec::new();
-    packed.lines(text, &mut found);
+    nested.lines(text, &mut found);
     let inner = found.into_iter().map(|(_, mut inner)| {
         inner.log_time = inner.log_time.or(line.log_time);
         inner.is_truncated |= line.is_truncated;
@@ -139,8 +139,8 @@ fn within<'a>(line: Line<'a>, packed: &NestedLines<'_>) -> Vec<Line<'a>> {
 }
 
 /// Strips the envelope from a line.
-pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &NestedLines<'_>) -> Line<'a> {
-    let year = packed.year;
+pub(super) fn unwrap<'a>(text: Cow<'a, str>, nested: &NestedLines<'_>) -> Line<'a> {
+    let year = nested.year;
     let mut line = Line::default();
     let mut text = match restore_ascii_quotes(&text) {
         Some(plain) => Cow::Owned(plain),
@@ -189,10 +189,10 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &NestedLines<'_>) -> Line<'
             }
         }
         let is_record = inner.iter().any(|(key, _)| matches!(&**key, "msg" | "caller"));
-        let is_packed = |(key, value): &(Cow<'_, str>, Cow<'_, str>)| {
-            NESTED_KEYS.contains(&&**key) && (packed.has_known_message)(value)
+        let is_nested = |(key, value): &(Cow<'_, str>, Cow<'_, str>)| {
+            NESTED_KEYS.contains(&&**key) && (nested.has_known_message)(value)
         };
-        let place = inner.iter().position(is_packed);
+        let place = inner.iter().position(is_nested);
         let mut others = inner.iter().enumerate().filter(|(at, _)| Some(*at) != place);
         let is_deep = others.any(|(_, (_, value))| value.starts_with(['{', '[']));
         match place {
@@ -370,9 +370,9 @@ mod tests {
     const AT_NS: u64 = 1_700_852_802_888_140_000;
 
     fn look(text: &str) -> (Option<u64>, Option<String>, String) {
-        let packed =
+        let nested =
             NestedLines { has_known_message: &|text| text.contains("slow fdatasync"), year: 2023 };
-        let [line] = &lines(Cow::Borrowed(text), None, &packed)[..] else { panic!("{text}") };
+        let [line] = &lines(Cow::Borrowed(text), None, &nested)[..] else { panic!("{text}") };
         let message = match &line.body {
             Body::Fields(fields) => {
                 let message = fields.iter().find(|(key, _)| key == "msg");

@@ -228,10 +228,10 @@ mod tests {
 
     /// Returns the timestamp, source and content of each line.
     fn look(text: &str) -> Vec<(u64, String, String)> {
-        let packed =
+        let nested =
             NestedLines { has_known_message: &|text| text.contains("fdatasync"), year: 2023 };
         let mut found = Vec::new();
-        packed.lines(text, &mut found);
+        nested.lines(text, &mut found);
         let told = found.into_iter().map(|(_, line)| {
             let message = match line.body {
                 Body::Fields(fields) => {

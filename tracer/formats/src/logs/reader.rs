@@ -284,14 +284,14 @@ impl LogReader {
         let Some(known) = self.matcher.and_then(|matcher| matcher.writer(bytes, known)) else {
             return self.warnings.scan(bytes, self.lines + 1, self.dispatcher.year);
         };
-        let packed =
+        let nested =
             NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let text = String::from_utf8_lossy(bytes);
         if text.contains("\"auditID\"") && known.has_kind(MessageKind::Audit) {
             return self.dispatcher.take_audit_event(&text, self.lines + 1, traces);
         }
         let mut is_known = false;
-        for mut line in line::lines(text, self.columns.as_ref(), &packed) {
+        for mut line in line::lines(text, self.columns.as_ref(), &nested) {
             if line.log_time.is_none() && !line::starts_with_timestamp(bytes, self.dispatcher.year)
             {
                 let before = if before.is_empty() { &self.previous_line } else { before };
@@ -316,10 +316,10 @@ impl LogReader {
     fn read_document(&mut self, bytes: &[u8], traces: &mut TraceSet) {
         self.is_document = false;
         let text = String::from_utf8_lossy(bytes);
-        let packed =
+        let nested =
             NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let mut found = Vec::new();
-        let end = packed.lines(&text, &mut found);
+        let end = nested.lines(&text, &mut found);
         found.sort_by_key(|(at, _)| *at);
         let (mut number_after, mut number) = (0, self.lines);
         let mut lines = Vec::with_capacity(found.len());

@@ -67,10 +67,10 @@ impl Warnings {
             let start = memchr::memrchr(b'\n', &rest[..found.start()]).map_or(0, |end| end + 1);
             number += memchr::memchr_iter(b'\n', &rest[..start]).count() as u64;
             let end = memchr::memchr(b'\n', &rest[start..]).map_or(rest.len(), |end| start + end);
-            let packed = NestedLines { has_known_message: &|text| levels.is_match(text), year };
+            let nested = NestedLines { has_known_message: &|text| levels.is_match(text), year };
             let level = LEVELS[found.pattern().as_usize()].to_ascii_lowercase();
             let is_error = !["warn", "wrn", " w |"].iter().any(|word| level.contains(word));
-            let line = line::unwrap(String::from_utf8_lossy(&rest[start..end]), &packed);
+            let line = line::unwrap(String::from_utf8_lossy(&rest[start..end]), &nested);
             self.add(&line, is_error, number, year);
             rest = &rest[end..];
         }

@@ -129,7 +129,8 @@ impl Sample<'_> {
 
     fn attribute_predicate(&self, predicate: &explain::Predicate) -> Option<Predicate> {
         let (key, test) = (predicate.key.as_str(), &predicate.test);
-        let matches = |it: &&Attribute| *it.key == *key && passes(test, &it.value);
+        let matches =
+            |attribute: &&Attribute| *attribute.key == *key && passes(test, &attribute.value);
         let has = |all: &[Attribute]| all.iter().any(|attribute| matches(&attribute));
         let resources: Vec<bool> =
             self.traces.resources.iter().map(|resource| has(&resource.attributes)).collect();
@@ -148,8 +149,8 @@ impl Sample<'_> {
             }
             ("host", Test::Equals(host)) if !is_resource => {
                 // The host was extracted from a URL.
-                let address = |it: &&Attribute| {
-                    it.value.as_str().is_some_and(|url| url.contains(&format!("://{host}")))
+                let address = |attribute: &&Attribute| {
+                    attribute.value.as_str().is_some_and(|url| url.contains(&format!("://{host}")))
                 };
                 let found =
                     self.traces.spans.iter().find_map(|span| span.attributes.iter().find(address));

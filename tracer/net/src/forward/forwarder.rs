@@ -123,9 +123,9 @@ impl Forwarder {
         let mut lanes = Vec::new();
         let mut senders = Vec::new();
         for (signal, destination) in destinations.0 {
-            let folder = forwarding.queue.join(signal.name());
-            let queue =
-                Queue::open(&folder, forwarding.most_queue_bytes).map_err(fault(folder.clone()))?;
+            let directory = forwarding.queue.join(signal.name());
+            let queue = Queue::open(&directory, forwarding.most_queue_bytes)
+                .map_err(fault(directory.clone()))?;
             let counts = Arc::new(SignalCounters::default());
             let lane = Lane { signal, queue: Arc::clone(&queue), counts: Arc::clone(&counts) };
             lanes.push(lane);

@@ -120,7 +120,7 @@ async fn backend(
 
 /// Starts a forwarder with millisecond backoff.
 fn start(
-    folder: &Path,
+    directory: &Path,
     endpoint: &str,
     timeout_ms: u64,
     max_bytes: u64,
@@ -131,7 +131,7 @@ fn start(
     });
     let [initial, max] = [1, 4].map(Duration::from_millis);
     let backoff = Backoff { initial, max, max_requested: max };
-    let forwarding = Forwarding { most_queue_bytes: max_bytes, ..Forwarding::new(folder) };
+    let forwarding = Forwarding { most_queue_bytes: max_bytes, ..Forwarding::new(directory) };
     Forwarder::start(&forwarding, Destinations(destinations.into()), backoff, false).unwrap()
 }
 
@@ -168,9 +168,9 @@ async fn drained(forwarder: &Forwarder) -> SignalCounts {
     wait_for(forwarder, |counts| counts.waiting_bytes == 0).await
 }
 
-fn segment_bytes(folder: &Path) -> u64 {
+fn segment_bytes(directory: &Path) -> u64 {
     let files =
-        ["traces", "logs"].into_iter().flat_map(|name| folder.join(name).read_dir().unwrap());
+        ["traces", "logs"].into_iter().flat_map(|name| directory.join(name).read_dir().unwrap());
     let segments = files.flatten().filter(|file| file.path().extension().is_some());
     segments.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
 }
@@ -200,9 +200,9 @@ async fn every_acknowledged_span_arrives_or_is_counted_under_random_faults() {
             if left < 0 { Accept } else { FAULTS[faults.random_range(0..FAULTS.len())] }
         })
         .await;
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let endpoint = format!("{}://{address}", ["http", "grpc"][seed as usize % 2]);
-        let (forwarder, mut inlet) = start(folder.path(), &endpoint, 150, MAX_BYTES);
+        let (forwarder, mut inlet) = start(directory.path(), &endpoint, 150, MAX_BYTES);
         let (mut sizes, mut acknowledged) = (SmallRng::seed_from_u64(!seed), 0);
         let start = Instant::now();
         while log.lock().unwrap().calls.len() < 90 {
@@ -210,7 +210,7 @@ async fn every_acknowledged_span_arrives_or_is_counted_under_random_faults() {
             if submit(&mut inlet, Signal::Traces, acknowledged..acknowledged + count) {
                 acknowledged += count;
             }
-            assert!(segment_bytes(folder.path()) <= MAX_BYTES, "seed {seed}");
+            assert!(segment_bytes(directory.path()) <= MAX_BYTES, "seed {seed}");
             assert!(start.elapsed() < Duration::from_secs(60), "seed {seed} stalls");
             sleep(Duration::from_millis(1)).await;
         }
@@ -233,8 +233,8 @@ async fn a_batch_that_always_fails_is_shrunk() {
     for (failure, requests) in [(Reply::Hang, 1), (Reply::TooLarge, 1), (Reply::Reset, 16)] {
         let rule = move |ids: &[u64]| if ids.len() > 20 { failure } else { Reply::Accept };
         let (address, log) = backend(rule).await;
-        let folder = tempfile::tempdir().unwrap();
-        let (forwarder, mut inlet) = start(folder.path(), &format!("{address}"), 100, 1 << 20);
+        let directory = tempfile::tempdir().unwrap();
+        let (forwarder, mut inlet) = start(directory.path(), &format!("{address}"), 100, 1 << 20);
         let size = 64 / requests;
         (0..requests).for_each(|n| inlet.stage(Signal::Traces, request(n * size..(n + 1) * size)));
         inlet.commit().unwrap();
@@ -249,9 +249,9 @@ async fn a_rate_limit_or_a_web_page_neither_splits_nor_drops_a_request() {
     for (scheme, reply) in [("grpc", Reply::Throttle), ("http", Reply::WebPage)] {
         let mut replies = std::iter::repeat_n(reply, 7);
         let (address, log) = backend(move |_| replies.next().unwrap_or(Reply::Accept)).await;
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let endpoint = format!("{scheme}://{address}");
-        let (forwarder, mut inlet) = start(folder.path(), &endpoint, 60_000, 1 << 20);
+        let (forwarder, mut inlet) = start(directory.path(), &endpoint, 60_000, 1 << 20);
         assert!(submit(&mut inlet, Signal::Traces, 0..50));
         assert_eq!(drained(&forwarder).await.spans, 50);
         assert_eq!(log.lock().unwrap().calls, [50; 8]);
@@ -261,8 +261,8 @@ async fn a_rate_limit_or_a_web_page_neither_splits_nor_drops_a_request() {
 #[tokio::test]
 async fn a_timeout_of_zero_is_no_limit() {
     let (address, _) = backend(|_| Reply::Slow(30)).await;
-    let folder = tempfile::tempdir().unwrap();
-    let (forwarder, mut inlet) = start(folder.path(), &format!("{address}"), 0, 1 << 20);
+    let directory = tempfile::tempdir().unwrap();
+    let (forwarder, mut inlet) = start(directory.path(), &format!("{address}"), 0, 1 << 20);
     assert!(submit(&mut inlet, Signal::Traces, 0..5));
     let counts = drained(&forwarder).await;
     assert_eq!((counts.spans, counts.retries), (5, 0));
@@ -271,10 +271,10 @@ async fn a_timeout_of_zero_is_no_limit() {
 #[tokio::test]
 async fn all_signals_share_the_disk_limit_and_traces_keep_a_reserve() {
     let (address, _) = backend(|_| Reply::Throttle).await;
-    let folder = tempfile::tempdir().unwrap();
-    let (_forwarder, mut inlet) = start(folder.path(), &format!("{address}"), 1_000, 20_000);
+    let directory = tempfile::tempdir().unwrap();
+    let (_forwarder, mut inlet) = start(directory.path(), &format!("{address}"), 1_000, 20_000);
     while submit(&mut inlet, Signal::Logs, 0..10) {}
-    assert!((14_000..=15_000).contains(&segment_bytes(folder.path())));
+    assert!((14_000..=15_000).contains(&segment_bytes(directory.path())));
     while submit(&mut inlet, Signal::Traces, 0..10) {}
-    assert!((19_000..=20_000).contains(&segment_bytes(folder.path())));
+    assert!((19_000..=20_000).contains(&segment_bytes(directory.path())));
 }

@@ -306,7 +306,7 @@ pub(crate) fn is_at(file: &File, path: &Path) -> bool {
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt as _;
-        let id = |it: fs::Metadata| (it.dev(), it.ino());
+        let id = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
         existing.ok().map(id) == file.metadata().ok().map(id)
     }
     #[cfg(not(unix))]

@@ -58,18 +58,24 @@ fn an_incident_that_the_baseline_has_too_is_not_new() {
     explained.compare_with(&run().explain_all());
     let findings = &explained.paths.reasons().findings;
     assert!(!findings.is_empty());
-    assert!(findings.iter().all(|it| it.novelty == Some(Novelty::Preexisting)), "{findings:?}");
+    assert!(
+        findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)),
+        "{findings:?}"
+    );
 }
 
 #[test]
-fn what_the_baseline_lacks_is_never_already_present() {
+fn a_finding_absent_from_the_baseline_is_never_preexisting() {
     let run =
         |us: u64| Run::run_with_queries(move |number| if number % 57 == 9 { us } else { 500 });
     let mut explained = run(40_000).explain_all();
     explained.compare_with(&run(500).explain_all());
     let findings = &explained.paths.reasons().findings;
     assert!(!findings.is_empty());
-    assert!(findings.iter().all(|it| it.novelty != Some(Novelty::Preexisting)), "{findings:?}");
+    assert!(
+        findings.iter().all(|finding| finding.novelty != Some(Novelty::Preexisting)),
+        "{findings:?}"
+    );
 }
 
 #[test]
@@ -90,7 +96,7 @@ fn one_error_that_the_baseline_lacks_is_listed() {
 #[test]
 fn handled_errors_are_not_counted_as_failed_requests() {
     let mut run = Run::run_with_queries(|_| 500);
-    for (number, spans) in run.spans.chunks_mut(4).enumerate().filter(|it| it.0 % 2 == 0) {
+    for (number, spans) in run.spans.chunks_mut(4).enumerate().filter(|chunk| chunk.0 % 2 == 0) {
         spans[3].status = Status::Error("deadlock".into());
         if number % 20 == 0 {
             spans[0].status = Status::Error("".into());

@@ -12,7 +12,7 @@ impl Run {
 }
 
 #[test]
-fn one_huge_customer_does_not_hide_what_slows_many() {
+fn one_huge_customer_does_not_hide_a_widespread_cause() {
     let mut run = Run::new();
     for number in 0..20_000 {
         let (is_huge, is_new) = (number % 500 == 7, number % 7 < 2);
@@ -73,8 +73,8 @@ fn stalls_that_begin_late_are_found() {
         run.span(u128::from(number) + 1, of, &[]);
     }
     let found = run.reasons();
-    let said = first_sentence(&found);
-    assert!(said.starts_with("stall: till paused 300 times"), "{said}");
+    let reported = first_sentence(&found);
+    assert!(reported.starts_with("stall: till paused 300 times"), "{reported}");
 }
 
 #[test]
@@ -93,6 +93,6 @@ fn a_lock_that_is_first_held_late_is_found() {
         }
     }
     let found = run.reasons();
-    let said = first_sentence(&found);
-    assert!(said.contains("a lock held by store POST /restock"), "{said}");
+    let reported = first_sentence(&found);
+    assert!(reported.contains("a lock held by store POST /restock"), "{reported}");
 }

@@ -231,9 +231,9 @@ fn a_few_delayed_acknowledgements_are_no_reason() {
             }
         }
     }
-    let said: Vec<String> =
+    let reported: Vec<String> =
         run.reasons().reasons.into_iter().map(|reason| reason.sentence).collect();
-    assert!(said.is_empty(), "{said:?}");
+    assert!(reported.is_empty(), "{reported:?}");
 }
 
 #[test]
@@ -294,10 +294,10 @@ fn a_stalled_database_is_named() {
         run.statement(number, of[number as usize % 2], [from_us, asked_us, answered_us, to_us]);
     }
     let reasons = run.reasons();
-    let said = first_sentence(&reasons);
+    let reported = first_sentence(&reasons);
     assert!(
-        said.starts_with("stall: postgresql at 10.0.0.7:5432 sent no responses 4 times"),
-        "{said}"
+        reported.starts_with("stall: postgresql at 10.0.0.7:5432 sent no responses 4 times"),
+        "{reported}"
     );
 }
 
@@ -401,8 +401,8 @@ fn a_call_with_most_of_the_excess_time_is_reported_despite_high_variance() {
         }
     }
     let reasons = run.reasons();
-    let said = first_sentence(&reasons);
-    assert!(said.contains("store GET /weather"), "{said}");
+    let reported = first_sentence(&reasons);
+    assert!(reported.contains("store GET /weather"), "{reported}");
 }
 
 #[test]

@@ -16,7 +16,7 @@ const START_NS: u64 = 1_790_000_000_000_000_000;
 /// The length of a recording, in milliseconds.
 const PERIOD_MS: f64 = 120_000.0;
 
-/// What is injected.
+/// The injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
     None,
@@ -66,7 +66,7 @@ struct Operation {
     service: usize,
     name: String,
     self_ms: f64,
-    /// Groups of calls, one after another: the callee, the most calls, and whether in parallel.
+    /// Sequential groups of calls: the callee, the most calls, and whether in parallel.
     calls: Vec<(Operation, u32, bool)>,
 }
 

@@ -174,7 +174,7 @@ fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() 
 }
 
 #[test]
-fn the_duration_of_an_rpc_handler_tells_a_slow_voter_from_a_slow_return_link() {
+fn rpc_handler_time_distinguishes_a_slow_voter_from_a_slow_return_link() {
     for (handler_ms, cause, sentence) in [
         (0, Cause::QuorumNetwork, "network delay store 2 -> store 1, or CPU starvation"),
         (298, Cause::QuorumVoter, "Raft thread on store 2 slow to ack"),
@@ -259,7 +259,7 @@ fn a_fragment_that_a_recorder_dropped_is_no_attribute_of_fast_requests() {
 }
 
 #[test]
-fn a_finding_says_whether_self_time_was_busy_or_idle() {
+fn a_finding_reports_whether_self_time_was_busy_or_idle() {
     for (slow_key, other_key) in [("busy_ns", "idle_ns"), ("idle_ns", "busy_ns")] {
         let mut service = Cluster { spans: Vec::new(), trace: 0 };
         for number in 0..200 {
@@ -413,7 +413,7 @@ fn a_mapping_gives_existing_spans_their_roles() {
 }
 
 #[test]
-fn a_snapshot_of_an_open_read_gives_way_to_its_final_version() {
+fn the_final_version_of_a_read_replaces_its_snapshot() {
     let mut traces = Cluster::new().with_slow_quorum().traces();
     let first = traces.spans.iter().rposition(|span| &*span.name == "raft.read").unwrap();
     let (expected, read) = (traces.clone(), traces.spans[first..first + 2].to_vec());
@@ -430,7 +430,7 @@ fn a_snapshot_of_an_open_read_gives_way_to_its_final_version() {
 }
 
 #[test]
-fn the_verdict_that_one_recorder_stored_gives_way_to_that_on_all_processes() {
+fn the_verdict_on_all_processes_replaces_that_of_one_recorder() {
     let mut cluster = Cluster { spans: Vec::new(), trace: 0 }.with_slow_quorum();
     let reason = Value::Str("slow".into());
     cluster.spans[0].attributes.push(Attribute { key: "raftlens.kept".into(), value: reason });

@@ -1,4 +1,4 @@
-//! What is received goes on to a backend, once, whatever the backend does meanwhile.
+//! Received spans are forwarded to a backend once, whatever the backend does meanwhile.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -18,26 +18,26 @@ use tokio::runtime::Runtime;
 use super::client::{post, send};
 use super::{JSON, PROTOBUF, Running, names, read, request, runtime, settings};
 
-/// Starts a receiver that forwards to an address, with its queue in `folder`.
-fn start(runtime: &Runtime, folder: &Path, to: &str) -> Result<Relay, StartError> {
-    start_with(runtime, folder, to, |_, _| {})
+/// Starts a receiver that forwards to an address, with its queue in `directory`.
+fn start(runtime: &Runtime, directory: &Path, to: &str) -> Result<Relay, StartError> {
+    start_with(runtime, directory, to, |_, _| {})
 }
 
 fn start_with(
     runtime: &Runtime,
-    folder: &Path,
+    directory: &Path,
     to: &str,
     change: impl FnOnce(&mut Settings, &mut Forwarding),
 ) -> Result<Relay, StartError> {
-    let mut settings = settings(folder);
-    let mut forwarding = Forwarding::new(folder.join("queue"));
+    let mut settings = settings(directory);
+    let mut forwarding = Forwarding::new(directory.join("queue"));
     forwarding.to = Some(to.to_owned());
     forwarding.is_recorded = false;
     change(&mut settings, &mut forwarding);
     runtime.block_on(Relay::start(settings, forwarding))
 }
 
-/// What became of the traces.
+/// The outcome of forwarding the traces.
 fn traces(relay: &Relay) -> SignalCounts {
     relay.forwarder.counts().signals[&Signal::Traces].clone()
 }
@@ -67,16 +67,16 @@ struct Got {
     body: Vec<u8>,
 }
 
-/// A backend that gives these answers, one after another, and then only good ones.
+/// A backend that sends these responses in order, and then only successful ones.
 fn scripted(answers: &'static [&'static str]) -> (SocketAddr, Inbox<Got>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
-    let (told, got) = channel();
+    let (reported, got) = channel();
     thread::spawn(move || {
         let mut answers = answers.iter();
         while let Ok((stream, _)) = listener.accept() {
             let answer = answers.next().unwrap_or(&"200 OK\r\n");
-            if told.send(answer_one(stream, answer)).is_err() {
+            if reported.send(answer_one(stream, answer)).is_err() {
                 return;
             }
         }
@@ -101,13 +101,13 @@ fn answer_one(stream: TcpStream, answer: &str) -> Got {
 
 #[test]
 fn both_protocols_bring_spans_to_a_backend_and_into_the_file() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let backend = Running::start(|_| {});
     let runtime = runtime();
     for (to, id) in [(format!("http://{}", backend.http()), 1), (backend.grpc(), 2)] {
         // The port says nothing here, so the variable would; a path does as well.
         let protocol = if id == 1 { to } else { to.replace("http://", "grpc://") };
-        let relay = start_with(&runtime, folder.path(), &protocol, |_, forwarding| {
+        let relay = start_with(&runtime, directory.path(), &protocol, |_, forwarding| {
             forwarding.is_recorded = true;
         });
         let relay = relay.unwrap();
@@ -117,25 +117,25 @@ fn both_protocols_bring_spans_to_a_backend_and_into_the_file() {
     }
     let (_, arrived) = backend.stop();
     assert_eq!(names(&arrived), ["span 1", "span 2"]);
-    assert_eq!(names(&read(&folder.path().join("out.otlp.jsonl"))), ["span 1", "span 2"]);
+    assert_eq!(names(&read(&directory.path().join("out.otlp.jsonl"))), ["span 1", "span 2"]);
 }
 
 #[test]
-fn what_a_backend_misses_waits_and_comes_once() {
-    let folder = tempfile::tempdir().unwrap();
+fn undelivered_spans_are_queued_and_delivered_once() {
+    let directory = tempfile::tempdir().unwrap();
     let backend = Running::start(|_| {});
-    let (address, place) = (backend.http(), backend.folder.path().to_owned());
-    let Running { runtime: backends, receiver, folder: _kept } = backend;
+    let (address, place) = (backend.http(), backend.directory.path().to_owned());
+    let Running { runtime: backends, receiver, directory: _kept } = backend;
     backends.block_on(receiver.stop()).unwrap();
     let runtime = runtime();
     let to = format!("http://{address}");
-    let relay = start(&runtime, folder.path(), &to).unwrap();
+    let relay = start(&runtime, directory.path(), &to).unwrap();
     assert_eq!(post_spans(&relay, &[1, 2]), 200);
     wait_for(&relay, |counts| counts.stopped_by.is_some());
-    let other = start(&runtime, folder.path(), &to).unwrap_err();
+    let other = start(&runtime, directory.path(), &to).unwrap_err();
     assert!(matches!(other, StartError::Forward(ForwardError::QueueInUse(_))), "{other}");
     runtime.block_on(relay.stop()).unwrap();
-    let relay = start(&runtime, folder.path(), &to).unwrap();
+    let relay = start(&runtime, directory.path(), &to).unwrap();
     assert_eq!(traces(&relay).waiting_spans, 2);
     assert_eq!(post_spans(&relay, &[3]), 200);
     let mut again = settings(&place);
@@ -150,11 +150,11 @@ fn what_a_backend_misses_waits_and_comes_once() {
 
 #[test]
 fn a_refused_request_is_counted_and_takes_no_other_with_it() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
     // Two requests wait while nobody listens, and then go together.
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let relay = start(&runtime, folder.path(), &format!("http://{nobody}")).unwrap();
+    let relay = start(&runtime, directory.path(), &format!("http://{nobody}")).unwrap();
     assert_eq!([post_spans(&relay, &[1]), post_spans(&relay, &[2, 3])], [200, 200]);
     wait_for(&relay, |counts| counts.stopped_by.is_some());
     runtime.block_on(relay.stop()).unwrap();
@@ -163,7 +163,7 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
         "400 Bad Request\r\n",
         "400 Bad Request\r\n",
     ]);
-    let relay = start(&runtime, folder.path(), &format!("http://{address}")).unwrap();
+    let relay = start(&runtime, directory.path(), &format!("http://{address}")).unwrap();
     let counts = wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!((counts.refused_requests, counts.refused_spans, counts.spans), (1, 1, 2));
     assert!(counts.last_refusal.unwrap().contains("400"));
@@ -174,10 +174,10 @@ fn a_refused_request_is_counted_and_takes_no_other_with_it() {
 
 #[test]
 fn other_signals_go_on_as_they_came() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
     let (address, got) = scripted(&[]);
-    let relay = start(&runtime, folder.path(), &format!("http://{address}/base")).unwrap();
+    let relay = start(&runtime, directory.path(), &format!("http://{address}/base")).unwrap();
     let http = relay.receiver.http().unwrap();
     for (path, kind, body) in
         [("/v1/metrics", PROTOBUF, &b"\x0a\x00"[..]), ("/v1/logs", JSON, b"{\"a\": 1}")]
@@ -194,13 +194,13 @@ fn other_signals_go_on_as_they_came() {
 }
 
 #[test]
-fn senders_wait_when_there_is_no_room_left() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_full_queue_applies_backpressure() {
+    let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let to = format!("http://{nobody}");
     let room = 2 * request(&[1]).encoded_len() as u64;
-    let relay = start_with(&runtime, folder.path(), &to, |_, it| it.most_queue_bytes = room);
+    let relay = start_with(&runtime, directory.path(), &to, |_, it| it.most_queue_bytes = room);
     let relay = relay.unwrap();
     assert_eq!([post_spans(&relay, &[1]), post_spans(&relay, &[2])], [200, 503]);
     let health = send(relay.receiver.http().unwrap(), "GET /healthz HTTP/1.1", b"");
@@ -212,10 +212,10 @@ fn senders_wait_when_there_is_no_room_left() {
 
 #[test]
 fn health_fails_while_the_backend_rejects_everything() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let runtime = runtime();
     let (backend, _got) = scripted(&["500 Internal Server Error\r\n"]);
-    let relay = start(&runtime, folder.path(), &format!("http://{backend}")).unwrap();
+    let relay = start(&runtime, directory.path(), &format!("http://{backend}")).unwrap();
     let get = |path| send(relay.receiver.http().unwrap(), &format!("GET {path} HTTP/1.1"), b"");
     for (status, is_up) in [(503, 0), (200, 1)] {
         assert_eq!(post_spans(&relay, &[1]), 200);
@@ -229,24 +229,24 @@ fn health_fails_while_the_backend_rejects_everything() {
 /// The first release wrote this queue and was killed; it had delivered the first of three requests.
 #[test]
 fn a_queue_of_format_1_is_delivered() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = folder.path().join("queue/traces");
+    let directory = tempfile::tempdir().unwrap();
+    let queue = directory.path().join("queue/traces");
     std::fs::create_dir_all(&queue).unwrap();
     std::fs::write(queue.join("position"), include_bytes!("queue_format_1/position")).unwrap();
     let segment = include_bytes!("queue_format_1/00000001.queue");
     std::fs::write(queue.join("00000001.queue"), segment).unwrap();
     let (backend, runtime) = (Running::start(|_| {}), runtime());
-    let relay = start(&runtime, folder.path(), &format!("http://{}", backend.http())).unwrap();
+    let relay = start(&runtime, directory.path(), &format!("http://{}", backend.http())).unwrap();
     wait_for(&relay, |counts| counts.waiting_bytes == 0);
     assert_eq!(names(&backend.stop().1), ["span 2", "span 3"]);
 }
 
 #[test]
 fn a_recorder_does_not_forward_to_itself() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let to = format!("http://localhost:{}", free.port());
-    let started = start_with(&runtime(), folder.path(), &to, |settings, _| {
+    let started = start_with(&runtime(), directory.path(), &to, |settings, _| {
         settings.listen.http = Some(free);
     });
     assert!(matches!(started, Err(StartError::Forward(ForwardError::Itself(_)))));
@@ -289,12 +289,12 @@ fn text_of<'a>(span: &'a raftlens_tracer::model::Span, key: &str) -> Option<&'a 
 }
 
 #[test]
-fn slow_requests_say_why_and_usual_ones_are_let_go_whole() {
-    let folder = tempfile::tempdir().unwrap();
+fn slow_requests_get_their_cause_and_normal_ones_are_dropped_whole() {
+    let directory = tempfile::tempdir().unwrap();
     let backend = Running::start(|_| {});
     let runtime = runtime();
     let to = format!("http://{}", backend.http());
-    let relay = start_with(&runtime, folder.path(), &to, |_, forwarding| {
+    let relay = start_with(&runtime, directory.path(), &to, |_, forwarding| {
         forwarding.keep = Some("slow,failed".parse().unwrap());
         forwarding.settle = Duration::from_millis(10);
     });
@@ -316,12 +316,12 @@ fn slow_requests_say_why_and_usual_ones_are_let_go_whole() {
 }
 
 #[test]
-fn a_cause_is_told_while_the_backend_takes_nothing() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_cause_is_reported_while_the_backend_is_down() {
+    let directory = tempfile::tempdir().unwrap();
     let (backend, _got) = scripted(&["503 Service Unavailable\r\nRetry-After: 60\r\n"; 9]);
     let runtime = runtime();
     let relay =
-        start_with(&runtime, folder.path(), &format!("http://{backend}"), |_, forwarding| {
+        start_with(&runtime, directory.path(), &format!("http://{backend}"), |_, forwarding| {
             forwarding.keep = Some("slow,100%".parse().unwrap());
             forwarding.settle = Duration::from_millis(10);
         });

@@ -52,7 +52,7 @@ const TRACE: &str = r#"{"data":[{"traceID":"1","spans":[{"traceID":"1","spanID":
     "processes":{"p1":{"serviceName":"shop"}}}]}"#;
 
 #[test]
-fn an_older_jaeger_is_asked_through_the_interface_that_it_has() {
+fn an_older_jaeger_is_queried_through_its_own_api() {
     for answer in [
         // Its pages answer for what it does not know, or its server does.
         (|path| Some(if path == "/ui/api/traces" { (200, TRACE) } else { (200, PAGE) }))
@@ -75,7 +75,7 @@ fn an_older_jaeger_is_asked_through_the_interface_that_it_has() {
 }
 
 #[test]
-fn something_else_is_told_from_jaeger() {
+fn another_server_is_not_taken_for_jaeger() {
     let (address, _) = serve(|_| Some((200, PAGE)));
     match fetch(&address, "?service=shop") {
         Err(LiveError::NotJaeger { found, .. }) => assert!(found.contains("Jaeger UI")),
@@ -92,7 +92,7 @@ fn something_else_is_told_from_jaeger() {
 }
 
 #[test]
-fn silence_and_absence_are_told_apart() {
+fn a_timeout_and_a_refused_connection_are_distinguished() {
     let (address, _) = serve(|_| None);
     let error = fetch(&address, "?service=shop&timeout=1ms").unwrap_err();
     assert!(matches!(error, LiveError::Timeout { .. }), "{error}");

@@ -37,17 +37,17 @@ const PROTOBUF: &str = "application/x-protobuf";
 struct Running {
     runtime: Runtime,
     receiver: Receiver,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Running {
     fn start(change: impl FnOnce(&mut Settings)) -> Running {
-        let folder = tempfile::tempdir().unwrap();
-        let mut settings = settings(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let mut settings = settings(directory.path());
         change(&mut settings);
         let runtime = runtime();
         let receiver = runtime.block_on(Receiver::start(settings)).unwrap();
-        Running { runtime, receiver, folder }
+        Running { runtime, receiver, directory }
     }
 
     fn http(&self) -> SocketAddr {
@@ -61,13 +61,13 @@ impl Running {
     /// Ends it; yields the spans of its file too.
     fn stop(self) -> (Counts, TraceSet) {
         let counts = self.runtime.block_on(self.receiver.stop()).unwrap();
-        let traces = read(&self.folder.path().join("out.otlp.jsonl"));
+        let traces = read(&self.directory.path().join("out.otlp.jsonl"));
         (counts, traces)
     }
 }
 
-fn settings(folder: &Path) -> Settings {
-    Settings::new("127.0.0.1:0,0".parse().unwrap(), folder.join("out.otlp.jsonl"))
+fn settings(directory: &Path) -> Settings {
+    Settings::new("127.0.0.1:0,0".parse().unwrap(), directory.join("out.otlp.jsonl"))
 }
 
 fn runtime() -> Runtime {
@@ -125,7 +125,7 @@ fn assert_same(mut found: TraceSet, expected: &TraceSet) {
 }
 
 #[test]
-fn what_a_program_sends_over_http_is_in_the_file() {
+fn spans_sent_over_http_are_in_the_file() {
     let running = Running::start(|_| {});
     let recorded = record(init().otlp(format!("http://{}", running.http())));
     let (counts, traces) = running.stop();
@@ -134,7 +134,7 @@ fn what_a_program_sends_over_http_is_in_the_file() {
 }
 
 #[test]
-fn what_a_program_sends_over_grpc_is_in_the_file() {
+fn spans_sent_over_grpc_are_in_the_file() {
     let running = Running::start(|_| {});
     let recorded = record(init().otlp_grpc(running.grpc()));
     let (counts, traces) = running.stop();
@@ -247,7 +247,7 @@ fn half_good() -> ExportTraceServiceRequest {
 }
 
 #[test]
-fn spans_without_ids_are_left_out_and_the_sender_is_told() {
+fn spans_without_ids_are_skipped_and_reported_to_the_sender() {
     let running = Running::start(|_| {});
     let answer = post(running.http(), PROTOBUF, &half_good().encode_to_vec());
     let over_http = ExportTraceServiceResponse::decode(&*answer.body).unwrap();
@@ -361,12 +361,12 @@ fn a_broken_call_of_grpc_is_refused_and_counted() {
 fn a_port_that_is_taken_is_named_and_nothing_is_left() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let mut settings = settings(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut settings = settings(directory.path());
     settings.listen.http = Some(address);
     let error = runtime().block_on(Receiver::start(settings)).unwrap_err();
     assert!(matches!(error, ReceiverError::PortTaken { address: port } if port == address));
-    assert!(std::fs::read_dir(folder.path()).unwrap().next().is_none());
+    assert!(std::fs::read_dir(directory.path()).unwrap().next().is_none());
 }
 
 #[test]

@@ -80,7 +80,7 @@ pub(crate) fn peak_kb(status: &str) -> Option<u64> {
 /// Writes `text` where `dot` can read it.
 pub(crate) fn file(dir: &Path, name: &str, text: &str) -> PathBuf {
     let path = dir.join(format!("{name}.dot"));
-    fs::write(&path, text).expect("room for a file in the temporary folder");
+    fs::write(&path, text).expect("room for a file in the temporary directory");
     path
 }
 

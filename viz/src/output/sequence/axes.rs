@@ -132,7 +132,7 @@ impl<'a> TimeAxis<'a> {
             // A slow message has room for its label beside it.
             let is_slow = message.time_ns.end.saturating_sub(message.time_ns.start)
                 > sequence.duration_ns() / 5;
-            let frame = sequence.loops.iter().any(|it| it.first == at);
+            let frame = sequence.loops.iter().any(|repeated| repeated.first == at);
             let room =
                 ARROW_GAP + if is_slow { 0.0 } else { label } + if frame { 12.0 } else { 0.0 };
             for (other_at, other) in sequence.messages.iter().enumerate() {
@@ -173,7 +173,7 @@ impl<'a> TimeAxis<'a> {
                 let is_outside = *ns <= window.start || last_ns >= window.end;
                 y = ys[last] + if is_outside { step.min(22.0) } else { step };
             }
-            while let Some((_, earlier, distance)) = distances.next_if(|it| it.0 <= at) {
+            while let Some((_, earlier, distance)) = distances.next_if(|next| next.0 <= at) {
                 y = y.max(ys.get(*earlier).map_or(top, |earlier| earlier + distance));
             }
             ys.push(y);

@@ -15,7 +15,7 @@ pub(super) const LABEL_SIZE: f64 = 14.5;
 pub(super) const DETAIL_SIZE: f64 = 13.5;
 /// Line height as a multiple of the font size.
 pub(super) const LINE_HEIGHT: f64 = 1.28;
-/// How much wider Liberation Sans Bold is than the regular face, on English text.
+/// The width of Liberation Sans Bold relative to the regular face, on English text.
 pub(super) const BOLD_FACTOR: f64 = 1.08;
 /// [`wrap`] measures in the widest fallback font, which is about this much wider than ours.
 pub(super) const FALLBACK_FACTOR: f64 = 1.15;

@@ -45,7 +45,7 @@ pub fn mermaid(sequence: &Sequence) -> String {
     // stays open until those that began within it have ended.
     let mut open: Vec<Option<usize>> = Vec::new();
     for (_, message, emphasis, statement) in statements {
-        for repeated in sequence.loops.iter().filter(|it| Some(it.first) == message) {
+        for repeated in sequence.loops.iter().filter(|repeated| Some(repeated.first) == message) {
             let text = repeated.text.strip_prefix("loop: ").unwrap_or(&repeated.text);
             lines.push(format!("loop {}", escaped(text)));
             open.push(Some(repeated.last));

@@ -43,8 +43,11 @@ impl Scene {
             marks: marks(sequence, &axis),
             bottom: (axis.bottom() + 14.0).max(top + MIN_HEIGHT),
         };
-        scene.bars =
-            sequence.activations.iter().map(|it| (scene.bar(sequence, &axis, it), None)).collect();
+        scene.bars = sequence
+            .activations
+            .iter()
+            .map(|activation| (scene.bar(sequence, &axis, activation), None))
+            .collect();
         for (at, message) in sequence.messages.iter().enumerate() {
             let [sent, arrived] = axis.message(at, message);
             let is_rightward = message.to > message.from;
@@ -56,7 +59,8 @@ impl Scene {
             }
             scene.arrows.push(([from, to], None));
         }
-        scene.frames = sequence.loops.iter().map(|it| scene.frame(sequence, it)).collect();
+        scene.frames =
+            sequence.loops.iter().map(|repeated| scene.frame(sequence, repeated)).collect();
         scene.place_labels(sequence, top);
         scene
     }
@@ -111,8 +115,8 @@ impl Scene {
     ) -> Option<[Rect; 2]> {
         let message = sequence.messages.get(repeated.first)?;
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
-        let [left, right] =
-            [message.from.min(message.to), message.from.max(message.to)].map(|it| self.x(it));
+        let [left, right] = [message.from.min(message.to), message.from.max(message.to)]
+            .map(|lifeline| self.x(lifeline));
         let (x, y) = (left - BAR_WIDTH, first[0].y - 24.0);
         let frame = Rect { x, y, width: right + BAR_WIDTH - x, height: last[1].y + 6.0 - y };
         let width = Line::new(&repeated.text, DETAIL_SIZE).width;
@@ -186,8 +190,10 @@ impl Scene {
                     self.columns.get(bar.lifeline + 1).map_or(WIDTH - 14.0, |x| x - BAR_WIDTH);
                 (Anchor::Start, edge + LABEL_GAP, next - edge - LABEL_GAP)
             } else {
-                let previous =
-                    bar.lifeline.checked_sub(1).map_or(AXIS_X + 8.0, |it| self.x(it) + BAR_WIDTH);
+                let previous = bar
+                    .lifeline
+                    .checked_sub(1)
+                    .map_or(AXIS_X + 8.0, |left| self.x(left) + BAR_WIDTH);
                 (Anchor::End, edge - LABEL_GAP, edge - LABEL_GAP - previous)
             };
             // A label on the far side of another bar would seem to belong to that one.
@@ -229,12 +235,17 @@ fn has_two_lanes(sequence: &Sequence, axis: &TimeAxis<'_>, lifeline: usize) -> b
 /// Chooses the marks of the time axis: the ends of the request, of the cause, and of the other long
 /// intervals, as far as they have room.
 fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
-    let bars = sequence.activations.iter().map(|it| (it.emphasis, &it.time_ns, axis.bar(it)));
+    let bars = sequence
+        .activations
+        .iter()
+        .map(|activation| (activation.emphasis, &activation.time_ns, axis.bar(activation)));
     let arrows = sequence.messages.iter().enumerate();
     let arrows = arrows.map(|(at, it)| (it.emphasis, &it.time_ns, axis.message(at, it)));
     let length = |time_ns: &std::ops::Range<u64>| time_ns.end.saturating_sub(time_ns.start);
-    let mut long: Vec<_> =
-        bars.chain(arrows).filter(|it| length(it.1) > sequence.duration_ns() / 8).collect();
+    let mut long: Vec<_> = bars
+        .chain(arrows)
+        .filter(|element| length(element.1) > sequence.duration_ns() / 8)
+        .collect();
     long.order_by_key(|(emphasis, time_ns, _)| Reverse((*emphasis, length(time_ns))));
     let window = &sequence.time_ns;
     let ends = long

@@ -234,7 +234,11 @@ impl Svg {
     /// Draws the bars and arrows, the more important on top.
     fn shapes(&mut self, sequence: &Sequence, scene: &Scene) {
         // Labels interrupt the lifelines and the grid, but no bar or arrow.
-        let labels = scene.bars.iter().map(|it| &it.1).chain(scene.arrows.iter().map(|it| &it.1));
+        let labels = scene
+            .bars
+            .iter()
+            .map(|element| &element.1)
+            .chain(scene.arrows.iter().map(|element| &element.1));
         for label in labels.flatten() {
             self.rect(&label.rect, 0.0, GROUND);
         }

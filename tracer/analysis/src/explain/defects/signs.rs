@@ -204,7 +204,7 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
                 && middle.duration_ns() >= top.duration_ns() / 2
                 && inner.duration_ns() >= middle.duration_ns() / 2
             {
-                let outermost = around.first().map_or(*first, |it| it.0);
+                let outermost = around.first().map_or(*first, |entry| entry.0);
                 deepest = deepest.max(Some((around.len(), inner.duration_ns(), outermost, index)));
             }
         }

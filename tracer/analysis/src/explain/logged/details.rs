@@ -1,4 +1,4 @@
-//! What a stream's compact spans do not keep of logs and of etcd's spans: SQL, digests, quotes and errors.
+//! The fields of logs and of etcd's spans that a stream's compact spans omit: SQL, digests, quotes and errors.
 
 use std::collections::HashMap;
 

@@ -75,7 +75,7 @@ pub struct LogReport {
     pub traced: Sketch,
     /// The slow requests that are within the latency tail of a healthy cluster, and have no cause.
     pub ordinary: Sketch,
-    /// What the input cannot show, and the log level or the metrics that would.
+    /// The causes that the input cannot show, and the log level or the metrics that would.
     pub limits: Vec<String>,
     /// The findings, strongest first.
     pub findings: Vec<LogFinding>,

@@ -67,7 +67,7 @@ pub(super) struct Meaning {
     note: Option<String>,
     /// Whether the event's peer is at fault, and not the node that logged it.
     pub(super) blames_peer: bool,
-    /// The event counts only if it occurs this many times within so many seconds.
+    /// The event counts only if it occurs N times within S seconds, given as (N, S).
     pub(super) at_least: Option<(u64, u64)>,
     /// An event that cancels this one if any node logs it within those seconds afterwards.
     pub(super) unless: Option<String>,

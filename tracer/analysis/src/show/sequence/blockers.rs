@@ -79,16 +79,16 @@ impl NodeWork {
 
     fn during(&self, key: (Role, i64, Option<i64>), time_ns: &Range<u64>) -> Vec<Range<u64>> {
         let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
-        let later = all[all.partition_point(|it| it.end <= time_ns.start)..].iter();
-        later.take(MAX_COMPARED).filter(|it| it.start < time_ns.end).cloned().collect()
+        let later = all[all.partition_point(|interval| interval.end <= time_ns.start)..].iter();
+        later.take(MAX_COMPARED).filter(|interval| interval.start < time_ns.end).cloned().collect()
     }
 
     /// Returns when a message that was ready at the start of `time_ns`, and arrived at its end, left
     /// `store`: after an fsync that covers most of that time, or else at once.
     pub(super) fn persisted_by(&self, store: i64, time_ns: Range<u64>) -> u64 {
         let fsyncs = self.during((Role::Persist, store, None), &time_ns).into_iter();
-        let mut blocking = fsyncs.filter(|it| overlap(it, &time_ns) > length(&time_ns) / 2);
-        blocking.find(|it| it.end <= time_ns.end).map_or(time_ns.start, |it| it.end)
+        let mut blocking = fsyncs.filter(|fsync| overlap(fsync, &time_ns) > length(&time_ns) / 2);
+        blocking.find(|fsync| fsync.end <= time_ns.end).map_or(time_ns.start, |fsync| fsync.end)
     }
 }
 
@@ -135,7 +135,7 @@ pub(super) fn draw(
 /// Returns the longest wait for a quorum.
 fn quorum_wait(stores: &Stores<'_>) -> Option<Range<u64>> {
     let waits =
-        [WaitState::Quorum, WaitState::Agreement].map(|it| stores.read.longest_interval(it));
+        [WaitState::Quorum, WaitState::Agreement].map(|state| stores.read.longest_interval(state));
     waits.into_iter().flatten().max_by_key(length)
 }
 
@@ -148,8 +148,11 @@ fn round_name(stores: &Stores<'_>) -> &'static str {
 fn connect_follower(stores: &mut Stores<'_>, place: Option<i64>) {
     let follower = place.and_then(|store| stores.lifeline_of(store));
     let Some((leader, follower)) = stores.leader.zip(follower) else { return };
-    let is_connected =
-        stores.sequence.messages.iter().any(|it| [it.from, it.to].contains(&follower));
+    let is_connected = stores
+        .sequence
+        .messages
+        .iter()
+        .any(|message| [message.from, message.to].contains(&follower));
     let wait =
         quorum_wait(stores).filter(|_| !is_connected && ![leader, stores.home].contains(&follower));
     let (Some(Range { start, end }), name) = (wait, round_name(stores)) else { return };
@@ -170,13 +173,14 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
     };
     let window = window.unwrap_or(sequence.time_ns.clone());
     let mut found = work.during(key, &window);
-    let total_ns = found.iter().map(|it| overlap(it, &window)).fold(0, u64::saturating_add);
+    let total_ns =
+        found.iter().map(|interval| overlap(interval, &window)).fold(0, u64::saturating_add);
     if total_ns < length(&window) / 4 {
         return;
     }
     // Ordinary work around the slow spans would only clutter the diagram.
-    let longest_ns = found.iter().map(|it| overlap(it, &window)).max().unwrap_or(0);
-    found.retain(|it| overlap(it, &window) >= longest_ns / 5);
+    let longest_ns = found.iter().map(|interval| overlap(interval, &window)).max().unwrap_or(0);
+    found.retain(|interval| overlap(interval, &window) >= longest_ns / 5);
     let (name, owner) = match role {
         Role::Persist if is_write => ("fsync", "Raft log append"),
         Role::Apply if is_write => ("apply", "committed entries"),
@@ -298,8 +302,11 @@ fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
     };
     // A message that the read did not wait for is marked only if no other is slow.
     let messages = &mut stores.sequence.messages;
-    let highest = messages.iter().filter(|it| is_cause(it)).map(|it| it.emphasis).max();
-    for message in messages.iter_mut().filter(|it| is_cause(it) && Some(it.emphasis) == highest) {
+    let highest =
+        messages.iter().filter(|message| is_cause(message)).map(|message| message.emphasis).max();
+    for message in
+        messages.iter_mut().filter(|message| is_cause(message) && Some(message.emphasis) == highest)
+    {
         message.emphasis = Emphasis::Finding;
     }
     let (&[first, second], None) = (named, highest) else { return };

@@ -37,7 +37,9 @@ impl Focus {
         let own = match finding.map(|finding| finding.pattern) {
             None => reasons.next(),
             Some(None) => None,
-            Some(Some(pattern)) => reasons.find(|it| it.kind == ReasonKind::Pattern(pattern)),
+            Some(Some(pattern)) => {
+                reasons.find(|reason| reason.kind == ReasonKind::Pattern(pattern))
+            }
         };
         let mut focus = Focus::default();
         if let Some(reason) = own {

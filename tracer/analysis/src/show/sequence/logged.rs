@@ -67,7 +67,8 @@ pub(super) fn draw(
     }
     if let Some(client) = client {
         let size = entry.bytes.filter(|bytes| *bytes >= 1_000_000);
-        let response = size.map_or("response".to_owned(), |it| format!("{} MB", it / 1_000_000));
+        let response =
+            size.map_or("response".to_owned(), |bytes| format!("{} MB", bytes / 1_000_000));
         let time_ns = request.end_ns()..request.end_ns();
         sequence.send((home, client), time_ns, MessageKind::Response).label =
             Label::new(facts.error.as_deref().unwrap_or(&response));
@@ -78,7 +79,7 @@ pub(super) fn draw(
         true => sentence,
         false => verdict_title(&sentence, what, (0, request.duration_ns), facts.error.is_some()),
     };
-    let confidence = diagnosis.as_ref().map(|it| format!(" ({})", it.confidence));
+    let confidence = diagnosis.as_ref().map(|diagnosis| format!(" ({})", diagnosis.confidence));
     sequence.subtitle = vec![
         format!("{}{}", verdict.cause.as_str(), confidence.unwrap_or_default()),
         format!("{} {operation} on {}", entry.store, entry.node.name),
@@ -202,7 +203,8 @@ fn draw_round(
     (home, leader): (usize, usize),
     slow_link: Option<Option<usize>>,
 ) {
-    let waits = [WaitState::Quorum, WaitState::Agreement].map(|it| request.longest_interval(it));
+    let waits =
+        [WaitState::Quorum, WaitState::Agreement].map(|state| request.longest_interval(state));
     let Some(wait) = waits.into_iter().flatten().max_by_key(length) else { return };
     let is_write = request.facts.logged.as_ref().is_some_and(|entry| entry.is_write);
     let (forward, round) = match is_write {
@@ -308,7 +310,10 @@ fn draw_inferred(
     let mut name = cause_label(cause);
     if cause == Cause::LeaderChange && sequence.lifelines[lifeline].role.starts_with("leader") {
         // The cited events are those of the election, and the last of them ends it.
-        let events = sequence.activations.iter().filter(|it| it.kind == ActivationKind::Concurrent);
+        let events = sequence
+            .activations
+            .iter()
+            .filter(|activation| activation.kind == ActivationKind::Concurrent);
         let elected_ns =
             events.map(|event| event.time_ns.end).filter(|ns| time_ns.contains(ns)).max();
         time_ns.end = elected_ns.unwrap_or(time_ns.end);

@@ -130,7 +130,8 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
 /// Returns the ack that completed the quorum: the last one before the quorum wait ended.
 fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
     let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
-    let mut voters: Vec<i64> = steps.iter().filter(|it| it.is_ack()).map(|it| it.from).collect();
+    let mut voters: Vec<i64> =
+        steps.iter().filter(|step| step.is_ack()).map(|step| step.from).collect();
     voters.sort_unstable();
     voters.dedup();
     let in_time = steps.iter().filter(|step| step.is_ack() && step.handled_ns.start <= end_ns);
@@ -144,8 +145,9 @@ fn is_repetition(step: &Step, steps: &[Step], deciding: Option<&Step>) -> bool {
     if step.kind.is_none() {
         return false;
     }
-    let mut same =
-        steps.iter().filter(|it| (it.kind, it.from, it.to) == (step.kind, step.from, step.to));
+    let mut same = steps
+        .iter()
+        .filter(|other| (other.kind, other.from, other.to) == (step.kind, step.from, step.to));
     let drawn = match deciding {
         Some(ack) if step.is_ack() && step.from == ack.from => Some(ack),
         _ => same.next(),
@@ -175,8 +177,10 @@ fn caused_ns(read: &Attribution, steps: &[Step], step: &Step, deciding: Option<&
             // A voter acks its heartbeats in order.
             let acks = steps.iter().filter(|other| other.is_ack() && other.from == step.from);
             let number = acks.take_while(|other| !std::ptr::eq(*other, step)).count();
-            let mut heartbeats =
-                steps.iter().filter(earlier).filter(|it| it.kind == Some(RaftMessage::Heartbeat));
+            let mut heartbeats = steps
+                .iter()
+                .filter(earlier)
+                .filter(|other| other.kind == Some(RaftMessage::Heartbeat));
             heartbeats.nth(number).or_else(|| last_of(RaftMessage::Heartbeat))
         }
         Some(RaftMessage::ReadIndexResponse) => {
@@ -265,7 +269,7 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
         sequence.send((home, leader), sent_ns, MessageKind::Lost).label =
             Label::new("ReadIndex, never handled");
     }
-    if state != WaitState::NoAnswer && !steps.iter().any(|it| Some(it.to) == read.facts.store) {
+    if state != WaitState::NoAnswer && !steps.iter().any(|step| Some(step.to) == read.facts.store) {
         sequence.send((leader, home), wait.end..wait.end, MessageKind::Request).label =
             Label::new("ReadIndex response");
     }

@@ -68,14 +68,14 @@ fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
         None => {
             let roots = assembly.tops().iter().map(|root| &traces.spans[*root]);
             let roots = roots.filter(|span| !span.has(Key::LogEvent));
-            let raft = background.requests.all.iter().map(|it| (it.duration_ns, it.trace_id));
+            let raft = background.requests.all.iter().map(|read| (read.duration_ns, read.trace_id));
             roots.map(|span| (span.duration_ns(), span.trace_id)).chain(raft).max()?.1
         }
     };
     background.draw(&assembly, id, &report.findings, &verdicts)
 }
 
-/// What best shows a finding.
+/// The best example of a finding.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Example {
@@ -91,7 +91,8 @@ impl Example {
         let finding = report.first_finding()?;
         let logged = || {
             let found = LogReport::new(explained.reads.logs(), explained.writes.logs()).findings;
-            let found = found.into_iter().find(|it| Some(it.diagnosis.cause) == finding.cause)?;
+            let found =
+                found.into_iter().find(|logged| Some(logged.diagnosis.cause) == finding.cause)?;
             let example = found.example.map(|example| Example::Trace(example.trace_id));
             Some(example.unwrap_or(Example::Events(Box::new(found.diagnosis))))
         };
@@ -99,7 +100,7 @@ impl Example {
     }
 }
 
-/// What the diagrams of an input need from its other traces. It is built once for all of them.
+/// The data that the diagrams of an input need from its other traces. It is built once for all of them.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Background {
@@ -130,22 +131,25 @@ impl Background {
         let request =
             request.or_else(|| assembly.tops().iter().copied().filter(is_own).map(timed).max());
         let own = reads_and_writes(assembly).into_iter().filter(is_own);
-        let read = own.filter_map(|root| attribute(assembly, root)).max_by_key(|it| it.duration_ns);
+        let read =
+            own.filter_map(|root| attribute(assembly, root)).max_by_key(|read| read.duration_ns);
         let least_ns = request.map_or(0, |(ns, _)| ns / 3);
-        if let Some(read) = read.filter(|it| it.facts.error.is_some() || it.duration_ns >= least_ns)
+        if let Some(read) =
+            read.filter(|read| read.facts.error.is_some() || read.duration_ns >= least_ns)
         {
             let judged = verdicts.get(&assembly.traces().spans[read.root]);
             let verdict = judged.map_or_else(
                 || judge(&read, self.requests.baseline(&read)),
-                |it| it.verdict.clone(),
+                |judged| judged.verdict.clone(),
             );
             return Some(match &read.facts.logged {
                 Some(entry) => logged::draw(assembly, (&read, &verdict), entry, self),
                 None => raft::draw(assembly, (&read, &verdict), self),
             });
         }
-        let finding =
-            findings.iter().find(|it| it.examples.contains(&id) || it.requests.contains(&id));
+        let finding = findings
+            .iter()
+            .find(|finding| finding.examples.contains(&id) || finding.requests.contains(&id));
         Some(request::draw(assembly, request?.1, finding))
     }
 

@@ -16,13 +16,13 @@ pub struct Sequence {
     pub time_ns: Range<u64>,
     /// The stores or services, from left to right.
     pub lifelines: Vec<Lifeline>,
-    /// What each of them did.
+    /// The activity of each lifeline.
     pub activations: Vec<Activation>,
-    /// What they sent to each other. Of two messages sent at one time, the cause comes first.
+    /// The messages between the lifelines. Of two messages sent at one time, the cause comes first.
     pub messages: Vec<Message>,
     /// Repeated calls.
     pub loops: Vec<Loop>,
-    /// What was inferred or omitted.
+    /// Notes on inferred or omitted elements.
     pub notes: Vec<String>,
 }
 
@@ -36,7 +36,7 @@ pub struct Lifeline {
     pub role: String,
 }
 
-/// How much an element matters to the latency.
+/// The importance of an element to the latency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Emphasis {
     /// The request did not wait for it.
@@ -58,7 +58,7 @@ pub struct Label {
     pub details: Vec<String>,
 }
 
-/// What a lifeline did during an [`Activation`].
+/// The activity of a lifeline during an [`Activation`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ActivationKind {
@@ -80,9 +80,9 @@ pub struct Activation {
     pub lifeline: usize,
     /// Its start and end.
     pub time_ns: Range<u64>,
-    /// What happened.
+    /// The kind of activity.
     pub kind: ActivationKind,
-    /// How much it matters.
+    /// Its importance to the latency.
     pub emphasis: Emphasis,
     /// Its text.
     pub label: Label,
@@ -112,7 +112,7 @@ pub struct Message {
     pub time_ns: Range<u64>,
     /// Its kind.
     pub kind: MessageKind,
-    /// How much it matters.
+    /// Its importance to the latency.
     pub emphasis: Emphasis,
     /// Its text.
     pub label: Label,
@@ -188,7 +188,9 @@ impl Sequence {
     pub fn finding_intervals(&self) -> impl Iterator<Item = &Range<u64>> {
         let bars = self.activations.iter().map(|bar| (bar.emphasis, &bar.time_ns));
         let arrows = self.messages.iter().map(|message| (message.emphasis, &message.time_ns));
-        bars.chain(arrows).filter(|(emphasis, _)| *emphasis == Emphasis::Finding).map(|it| it.1)
+        bars.chain(arrows)
+            .filter(|(emphasis, _)| *emphasis == Emphasis::Finding)
+            .map(|element| element.1)
     }
 
     /// Returns the time of the request that the cause covers, in nanoseconds.

@@ -137,7 +137,7 @@ fn add_lifelines(
         _ if id == leader => "leader",
         _ => "follower",
     };
-    let has_socket_wait = read.shares.first().is_some_and(|it| it.state == WaitState::Queue);
+    let has_socket_wait = read.shares.first().is_some_and(|share| share.state == WaitState::Queue);
     let is_alone = voters.is_empty() && !facts.asked_leader();
     let client = (has_socket_wait || is_alone || facts.error.is_some())
         .then(|| stores.add(None, "client", ""));

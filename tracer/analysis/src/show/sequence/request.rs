@@ -26,7 +26,7 @@ use raftlens_model::{SpanKind, TraceId};
 const MAX_GROUPS: usize = 10;
 /// A call of less than 1/N of the request is drawn only while the diagram is at most half full.
 const SHORT_DIVISOR: u64 = 50;
-/// Maximum number of calls on the way to the cause; the middle of a longer chain is skipped.
+/// Maximum number of calls on the path to the cause; the middle of a longer chain is skipped.
 const MAX_DEPTH: usize = 4;
 /// The calls of a larger group are too thin to tell apart, and are drawn as one bar.
 const MAX_BARS: usize = 60;
@@ -77,13 +77,14 @@ pub(super) fn draw(assembly: &Assembly<'_>, root: usize, finding: Option<&Findin
     let groups = drawing.choose();
     drawing.draw_groups(&groups);
     drawing.draw_self_times(&path);
-    if let Some(stall) = finding.filter(|it| it.pattern == Some(Pattern::Standstill)) {
+    if let Some(stall) = finding.filter(|finding| finding.pattern == Some(Pattern::Standstill)) {
         drawing.draw_stall(&stall.component.service);
     }
     drawing.note_omitted();
     let id = drawing.calls.span(root).trace_id;
-    let example =
-        finding.and_then(|it| it.culprits.get(it.examples.iter().position(|it| *it == id)?));
+    let example = finding.and_then(|finding| {
+        finding.culprits.get(finding.examples.iter().position(|example| *example == id)?)
+    });
     if let Some(culprit) = example {
         drawing.draw_culprit(*culprit);
     }
@@ -248,7 +249,7 @@ impl Drawing<'_> {
         let mut bars: Vec<(Range<u64>, bool)> =
             group.calls.iter().map(|call| (time_ns(*call), focus.calls.contains(call))).collect();
         let causes: Vec<Range<u64>> =
-            bars.iter().filter(|it| it.1).map(|it| it.0.clone()).collect();
+            bars.iter().filter(|bar| bar.1).map(|bar| bar.0.clone()).collect();
         if bars.len() > MAX_BARS {
             let end_ns = bars.iter().map(|(time_ns, _)| time_ns.end).max().unwrap_or(0);
             bars = vec![(bars[0].0.start..end_ns, !causes.is_empty())];
@@ -268,7 +269,7 @@ impl Drawing<'_> {
             }
         }
         .with(self.details(server).filter(|_| !causes.is_empty()));
-        let mut before_label = bars.iter().filter(|it| it.1).count() / 2;
+        let mut before_label = bars.iter().filter(|bar| bar.1).count() / 2;
         for (time_ns, is_cause) in bars {
             let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Wait);
             if is_cause {
@@ -395,7 +396,7 @@ impl Drawing<'_> {
             let call = self.calls.within(step.span);
             let Some(lifeline) = call.and_then(|call| self.lifelines.get(&call)) else { continue };
             let [is_visible, is_long] =
-                SELF_TIME_DIVISORS.map(|it| self.sequence.covers(&time_ns, it));
+                SELF_TIME_DIVISORS.map(|divisor| self.sequence.covers(&time_ns, divisor));
             let is_cause = is_cause(step) && step.duration_ns() >= least_ns && marked < MAX_BARS;
             let label = match (is_cause, is_long) {
                 (true, _) if marked == 0 => self.cause_label(step, count, cause_ns),
@@ -427,7 +428,7 @@ impl Drawing<'_> {
         let wait = self
             .focus
             .pattern
-            .filter(|it| !matches!(it, Pattern::RepeatedCalls | Pattern::Retries));
+            .filter(|pattern| !matches!(pattern, Pattern::RepeatedCalls | Pattern::Retries));
         let (name, detail) = match (wait, self.step_name(step)) {
             (Some(Pattern::ConcurrencyLimit), _) => {
                 ("queued".to_owned(), format!("in {operation}"))
@@ -450,12 +451,16 @@ impl Drawing<'_> {
     /// A message to a paused process looks like transit time. Moves the accent to that process.
     fn draw_stall(&mut self, service: &str) {
         let sequence = &mut self.sequence;
-        let Some(lifeline) = sequence.lifelines.iter().position(|it| it.name == service) else {
+        let Some(lifeline) =
+            sequence.lifelines.iter().position(|lifeline| lifeline.name == service)
+        else {
             return;
         };
-        let marked = sequence.messages.iter_mut().filter(|it| it.emphasis == Emphasis::Finding);
-        let Some(message) =
-            marked.filter(|it| it.to == lifeline).max_by_key(|it| length(&it.time_ns))
+        let marked =
+            sequence.messages.iter_mut().filter(|message| message.emphasis == Emphasis::Finding);
+        let Some(message) = marked
+            .filter(|message| message.to == lifeline)
+            .max_by_key(|message| length(&message.time_ns))
         else {
             return;
         };
@@ -474,7 +479,8 @@ impl Drawing<'_> {
     fn note_omitted(&mut self) {
         let all = &self.calls.all;
         let omitted = || (0..all.len()).filter(|call| !self.lifelines.contains_key(call));
-        let is_drawn = |name: &&str| self.sequence.lifelines.iter().any(|it| it.name == *name);
+        let is_drawn =
+            |name: &&str| self.sequence.lifelines.iter().any(|lifeline| lifeline.name == *name);
         let services: HashSet<&str> =
             omitted().map(|call| all[call].callee).filter(|name| !is_drawn(name)).collect();
         let calls = counted(omitted().count(), "call");

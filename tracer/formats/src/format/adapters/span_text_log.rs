@@ -11,7 +11,7 @@
 //! ```
 //!
 //! These logs have no ids. A span's parent is the next span to close that has the logged names and
-//! fields and started before it. Without timestamps, spans are laid out one after another.
+//! fields and started before it. Without timestamps, spans are laid out sequentially.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A duration is the time for which the span was entered, without the time that a future was idle.
-//! Children are therefore laid out one after another, from the start of their parent.
+//! Children are therefore laid out sequentially, from the start of their parent.
 
 use super::printed_spans::each_line;
 use super::tracing_line::{Line, Time, plain};

@@ -133,7 +133,7 @@ fn thresholds_for_url(
             .add_all(&operation.durations);
     }
     operations.order_by_key(|operation| {
-        let median = |it: &Operation| it.durations.quantile_ns(0.5).max(1) as f64;
+        let median = |operation: &Operation| operation.durations.quantile_ns(0.5).max(1) as f64;
         let ratio = median(operation) / services.get(&operation.service).map_or(1.0, median);
         std::cmp::Reverse((ratio.log2().abs() * 2.0) as u32)
     });

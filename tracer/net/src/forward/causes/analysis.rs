@@ -298,8 +298,8 @@ fn latency_cause(
     let own = time_reasons(assembly, root).into_iter().next();
     let place = own.as_ref().and_then(|own| traces.spans.get(own.span));
     // These findings name their service, regardless of where this request spent most time.
-    let is_service = |it: &&Reason| {
-        matches!(it.kind, ReasonKind::Changed | ReasonKind::Pattern(Pattern::Standstill))
+    let is_service = |reason: &&Reason| {
+        matches!(reason.kind, ReasonKind::Changed | ReasonKind::Pattern(Pattern::Standstill))
     };
     let named = reason.filter(is_service).map(|reason| &*reason.what);
     let named = named.filter(|name| {

@@ -92,9 +92,9 @@ impl CauseGroup {
         let CauseGroup { causes, reads, last_ns } = self;
         let mut causes: Vec<(String, Group)> = causes.into_iter().collect();
         causes.order_by_key(|(_, it)| std::cmp::Reverse(it.reads));
-        let is_there = move |it: &Group| {
-            it.reads >= MIN_ONGOING_READS
-                && last_ns.saturating_sub(it.until_ns) <= RESOLVED_AFTER_NS
+        let is_there = move |group: &Group| {
+            group.reads >= MIN_ONGOING_READS
+                && last_ns.saturating_sub(group.until_ns) <= RESOLVED_AFTER_NS
         };
         causes.into_iter().filter(move |(_, it)| is_there(it)).map(move |(cause, it)| Ongoing {
             sentence: format!("{} of {reads} slow reads: {}", it.reads, it.sentence),

@@ -296,8 +296,9 @@ mod tests {
         sampler.sample(&mut first, &found);
         // Later results must not change a decision and split a trace.
         sampler.sample(&mut second, &Found::default());
-        let spans =
-            |it: &ExportTraceServiceRequest| it.resource_spans[0].scope_spans[0].spans.clone();
+        let spans = |request: &ExportTraceServiceRequest| {
+            request.resource_spans[0].scope_spans[0].spans.clone()
+        };
         let (first, second) = (spans(&first), spans(&second));
         let ids =
             |spans: &[Span]| spans.iter().map(|span| span.trace_id.clone()).collect::<Vec<_>>();

@@ -54,7 +54,7 @@ impl Add for Backlog {
 /// Queue state shared by the writer and the reader.
 #[derive(Debug)]
 pub(crate) struct Queue {
-    folder: PathBuf,
+    directory: PathBuf,
     segment_bytes: u64,
     /// Locked before `state`.
     writer: Mutex<Writer>,
@@ -104,8 +104,8 @@ impl From<io::Error> for OpenError {
 }
 
 /// Locks a directory for this process; `None` if another process holds the lock.
-fn lock(folder: &Path) -> io::Result<Option<File>> {
-    let file = open_append(&folder.join("lock"))?;
+fn lock(directory: &Path) -> io::Result<Option<File>> {
+    let file = open_append(&directory.join("lock"))?;
     match file.try_lock() {
         Ok(()) => Ok(Some(file)),
         Err(TryLockError::WouldBlock) => Ok(None),
@@ -117,24 +117,24 @@ fn open_append(path: &Path) -> io::Result<File> {
     OpenOptions::new().append(true).create(true).open(path)
 }
 
-fn file_path(folder: &Path, number: u64) -> PathBuf {
-    folder.join(format!("{number:08}.queue"))
+fn file_path(directory: &Path, number: u64) -> PathBuf {
+    directory.join(format!("{number:08}.queue"))
 }
 
 impl Queue {
     /// Opens the queue in a directory, recovering any records of an earlier process.
-    pub(crate) fn open(folder: &Path, max_bytes: u64) -> Result<Arc<Queue>, OpenError> {
-        fs::create_dir_all(folder)?;
-        let Some(lock) = lock(folder)? else { return Err(OpenError::InUse) };
-        version::check(folder)?;
-        let recover::Recovered { first, end, backlog, segments } = recover::recover(folder)?;
-        let mut position = recover::open_position(folder)?;
+    pub(crate) fn open(directory: &Path, max_bytes: u64) -> Result<Arc<Queue>, OpenError> {
+        fs::create_dir_all(directory)?;
+        let Some(lock) = lock(directory)? else { return Err(OpenError::InUse) };
+        version::check(directory)?;
+        let recover::Recovered { first, end, backlog, segments } = recover::recover(directory)?;
+        let mut position = recover::open_position(directory)?;
         // Allocates the file while there is space. On a full disk the queue must open regardless.
         let _ = recover::write_position(&mut position, first);
         let file_bytes = segments.values().sum();
         let state = State { first, end, backlog, segments, file_bytes, damaged_bytes: 0, position };
         Ok(Arc::new(Queue {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             segment_bytes: (max_bytes / 8).clamp(1, MAX_SEGMENT_BYTES),
             writer: Mutex::default(),
             state: Mutex::new(state),
@@ -145,13 +145,13 @@ impl Queue {
 
     /// Recreates and relocks a deleted directory, unless another process got there first.
     fn recreate_directory(&self) -> io::Result<()> {
-        fs::create_dir_all(&self.folder)?;
+        fs::create_dir_all(&self.directory)?;
         let mut known = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
-        if !is_at(&known, &self.folder.join("lock")) {
+        if !is_at(&known, &self.directory.join("lock")) {
             let taken = || io::Error::other("another recorder has locked the queue directory");
-            *known = lock(&self.folder)?.ok_or_else(taken)?;
-            self.state().position = recover::open_position(&self.folder)?;
-            let _ = version::check(&self.folder);
+            *known = lock(&self.directory)?.ok_or_else(taken)?;
+            self.state().position = recover::open_position(&self.directory)?;
+            let _ = version::check(&self.directory);
         }
         Ok(())
     }
@@ -219,7 +219,7 @@ impl Queue {
         {
             let (number, bytes) = oldest.remove_entry();
             state.file_bytes -= bytes;
-            match fs::remove_file(file_path(&self.folder, number)) {
+            match fs::remove_file(file_path(&self.directory, number)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => result = Err(error),
                 _ => {}
             }
@@ -233,7 +233,7 @@ impl Queue {
         let Writer { file, buffer } = &mut *writer;
         let mut end = self.state().end;
         // Data written to a deleted file would never be read.
-        let is_usable = |file: &File| is_at(file, &file_path(&self.folder, end.file));
+        let is_usable = |file: &File| is_at(file, &file_path(&self.directory, end.file));
         let reused = file.take().filter(|file| end.byte < self.segment_bytes && is_usable(file));
         let segment = match reused {
             Some(segment) => file.insert(segment),
@@ -243,10 +243,10 @@ impl Queue {
                     end = Position { file: end.file + 1, byte: 0 };
                     self.state().end = end;
                 }
-                let segment = open_append(&file_path(&self.folder, end.file))?;
+                let segment = open_append(&file_path(&self.directory, end.file))?;
                 segment.set_len(0)?;
                 if is_synced && cfg!(unix) {
-                    File::open(&self.folder)?.sync_all()?;
+                    File::open(&self.directory)?.sync_all()?;
                 }
                 file.insert(segment)
             }
@@ -363,7 +363,7 @@ impl QueueReader {
     fn read(&mut self, limit: Option<u64>) -> io::Result<Option<Request>> {
         let damaged = || io::Error::from(io::ErrorKind::InvalidData);
         if self.file.is_none() {
-            let file = File::open(file_path(&self.queue.folder, self.at.file))?;
+            let file = File::open(file_path(&self.queue.directory, self.at.file))?;
             self.file = Some(OpenFile { number: self.at.file, file, byte: 0 });
         }
         let Some(open) = &mut self.file else { return Err(damaged()) };

@@ -22,22 +22,22 @@ pub(super) struct Recovered {
 }
 
 /// Scans the directory and deletes consumed segments.
-pub(super) fn recover(folder: &Path) -> io::Result<Recovered> {
-    let mut numbers = numbers(folder)?;
-    let saved = read_position(folder);
+pub(super) fn recover(directory: &Path) -> io::Result<Recovered> {
+    let mut numbers = numbers(directory)?;
+    let saved = read_position(directory);
     // Segment numbers never restart, so that a stale checkpoint cannot match a new segment.
     let oldest = numbers.first().copied();
     let oldest = oldest.unwrap_or(saved.map_or(1, |position| position.file.saturating_add(1)));
     let saved = saved.filter(|position| numbers.contains(&position.file));
     let first = saved.unwrap_or(Position { file: oldest, byte: 0 });
     for done in numbers.extract_if(.., |number| *number < first.file) {
-        fs::remove_file(file_path(folder, done))?;
+        fs::remove_file(file_path(directory, done))?;
     }
     let mut found = Recovered { first, end: first, ..Recovered::default() };
     let last = numbers.last().copied();
     for number in numbers {
         let from = if number == first.file { first.byte } else { 0 };
-        let path = file_path(folder, number);
+        let path = file_path(directory, number);
         let valid = valid_prefix(&path, from)?;
         if !valid.is_damaged && Some(number) == last {
             // Drop a record that a kill truncated; it was never acknowledged.
@@ -57,9 +57,9 @@ pub(super) fn recover(folder: &Path) -> io::Result<Recovered> {
 }
 
 /// Segment numbers in ascending order.
-fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
+fn numbers(directory: &Path) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let name = entry?.file_name();
         let number = name.to_str().and_then(|name| name.strip_suffix(".queue"));
         numbers.extend(number.and_then(|stem| stem.parse::<u64>().ok()));
@@ -104,8 +104,8 @@ fn valid_prefix(path: &Path, from: u64) -> io::Result<ValidPrefix> {
     Ok(valid)
 }
 
-pub(super) fn open_position(folder: &Path) -> io::Result<File> {
-    OpenOptions::new().write(true).create(true).truncate(false).open(folder.join("position"))
+pub(super) fn open_position(directory: &Path) -> io::Result<File> {
+    OpenOptions::new().write(true).create(true).truncate(false).open(directory.join("position"))
 }
 
 /// Writes the checkpoint in a single write, so that a kill leaves either the old or the new one.
@@ -118,8 +118,8 @@ pub(super) fn write_position(file: &mut File, position: Position) -> io::Result<
     file.write_all(&bytes)
 }
 
-fn read_position(folder: &Path) -> Option<Position> {
-    let bytes = fs::read(folder.join("position")).ok()?;
+fn read_position(directory: &Path) -> Option<Position> {
+    let bytes = fs::read(directory.join("position")).ok()?;
     let (position, checksum) = bytes.split_at_checked(16)?;
     if crc32fast::hash(position).to_le_bytes() != checksum {
         return None;

@@ -15,8 +15,8 @@ fn request(number: u32, bytes: usize) -> Request {
     }
 }
 
-fn open(folder: &Path) -> Arc<Queue> {
-    Queue::open(folder, 1 << 30).unwrap()
+fn open(directory: &Path) -> Arc<Queue> {
+    Queue::open(directory, 1 << 30).unwrap()
 }
 
 /// The numbers of all queued requests.
@@ -29,8 +29,8 @@ fn numbers(queue: &Arc<Queue>) -> Vec<u64> {
 
 #[test]
 fn reopening_replays_only_unconsumed_requests() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let queue = open(directory.path());
     queue.append(&[request(1, 10), request(2, 0)], false).unwrap();
     queue.append(&[request(3, 100_000)], true).unwrap();
     let mut reader = queue.reader();
@@ -38,9 +38,9 @@ fn reopening_replays_only_unconsumed_requests() {
     assert_eq!(first.request, request(1, 10));
     queue.commit(first.end, first.size).unwrap();
     assert_eq!(queue.backlog().spans, 5);
-    assert!(matches!(Queue::open(folder.path(), 1), Err(OpenError::InUse)));
+    assert!(matches!(Queue::open(directory.path(), 1), Err(OpenError::InUse)));
     drop((queue, reader));
-    let queue = open(folder.path());
+    let queue = open(directory.path());
     assert_eq!(numbers(&queue), [2, 3]);
     assert_eq!(queue.backlog().spans, 5);
     queue.append(&[request(4, 1)], false).unwrap();
@@ -49,15 +49,15 @@ fn reopening_replays_only_unconsumed_requests() {
 
 #[test]
 fn recovery_discards_a_truncated_record() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let queue = open(directory.path());
     queue.append(&[request(1, 10)], false).unwrap();
     drop(queue);
-    let path = file_path(folder.path(), 1);
+    let path = file_path(directory.path(), 1);
     let mut half = Vec::new();
     record::write(&request(2, 50), &mut half);
     OpenOptions::new().append(true).open(&path).unwrap().write_all(&half[..40]).unwrap();
-    let queue = open(folder.path());
+    let queue = open(directory.path());
     queue.append(&[request(3, 5)], false).unwrap();
     assert_eq!(numbers(&queue), [1, 3]);
     assert_eq!(queue.damaged_bytes(), 0);
@@ -65,27 +65,27 @@ fn recovery_discards_a_truncated_record() {
 
 #[test]
 fn corruption_loses_at_most_one_segment_and_is_counted() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let queue = open(directory.path());
     for number in 1..=5 {
         queue.append(&[request(number, 9 << 20)], false).unwrap();
     }
     drop(queue);
-    let path = file_path(folder.path(), 2);
+    let path = file_path(directory.path(), 2);
     let mut bytes = fs::read(&path).unwrap();
     let middle = bytes.len() - 10;
     bytes[middle] ^= 1;
     fs::write(&path, bytes).unwrap();
-    fs::write(folder.path().join("position"), "no position").unwrap();
-    let queue = open(folder.path());
+    fs::write(directory.path().join("position"), "no position").unwrap();
+    let queue = open(directory.path());
     assert_eq!(numbers(&queue), [1, 2, 3, 5]);
     assert_eq!(queue.damaged_bytes(), (9 << 20) + HEADER_BYTES as u64);
 }
 
 #[test]
 fn a_drained_queue_frees_its_disk_space() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let queue = open(directory.path());
     let mut reader = queue.reader();
     let mut pass = |number, bytes| {
         queue.append(&[request(number, bytes)], false).unwrap();
@@ -94,7 +94,7 @@ fn a_drained_queue_frees_its_disk_space() {
         queue.commit(entry.end, entry.size).unwrap();
     };
     pass(1, 2 << 20);
-    assert_eq!((queue.file_bytes(), file_path(folder.path(), 1).exists()), (0, false));
+    assert_eq!((queue.file_bytes(), file_path(directory.path(), 1).exists()), (0, false));
     // A small segment stays until the space is needed.
     pass(2, 100);
     assert_eq!(queue.file_bytes(), 121);
@@ -103,18 +103,18 @@ fn a_drained_queue_frees_its_disk_space() {
     queue.append(&[request(3, 1)], false).unwrap();
     queue.reclaim().unwrap();
     drop((queue, reader));
-    assert_eq!(numbers(&open(folder.path())), [3]);
+    assert_eq!(numbers(&open(directory.path())), [3]);
 }
 
 #[test]
 fn a_corrupt_tail_does_not_occupy_the_queue() {
-    let folder = tempfile::tempdir().unwrap();
-    open(folder.path()).append(&[request(1, 10)], false).unwrap();
-    let path = file_path(folder.path(), 1);
+    let directory = tempfile::tempdir().unwrap();
+    open(directory.path()).append(&[request(1, 10)], false).unwrap();
+    let path = file_path(directory.path(), 1);
     let mut bytes = fs::read(&path).unwrap();
     bytes[25] ^= 1;
     fs::write(&path, bytes).unwrap();
-    let queue = open(folder.path());
+    let queue = open(directory.path());
     let mut reader = queue.reader();
     assert!(reader.next_entry().unwrap().is_none());
     reader.commit_skipped().unwrap();
@@ -123,20 +123,20 @@ fn a_corrupt_tail_does_not_occupy_the_queue() {
 
 #[test]
 fn an_unknown_format_is_refused_and_left_alone() {
-    let folder = tempfile::tempdir().unwrap();
-    open(folder.path()).append(&[request(1, 10)], false).unwrap();
-    let format = folder.path().join("format");
+    let directory = tempfile::tempdir().unwrap();
+    open(directory.path()).append(&[request(1, 10)], false).unwrap();
+    let format = directory.path().join("format");
     assert_eq!(fs::read_to_string(&format).unwrap(), "1\n");
     fs::write(&format, "2\n").unwrap();
-    assert!(matches!(Queue::open(folder.path(), 1), Err(OpenError::Format(it)) if it == "2"));
+    assert!(matches!(Queue::open(directory.path(), 1), Err(OpenError::Format(it)) if it == "2"));
     fs::remove_file(format).unwrap();
-    assert_eq!(numbers(&open(folder.path())), [1]);
+    assert_eq!(numbers(&open(directory.path())), [1]);
 }
 
 #[test]
 fn deleted_queue_is_recreated() {
-    let folder = tempfile::tempdir().unwrap();
-    let inside = folder.path().join("queue");
+    let directory = tempfile::tempdir().unwrap();
+    let inside = directory.path().join("queue");
     let queue = open(&inside);
     queue.append(&[request(1, 10)], false).unwrap();
     fs::remove_dir_all(&inside).unwrap();
@@ -147,8 +147,8 @@ fn deleted_queue_is_recreated() {
 
 #[tokio::test]
 async fn reader_wakes_on_append() {
-    let folder = tempfile::tempdir().unwrap();
-    let queue = open(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let queue = open(directory.path());
     let mut reader = queue.reader();
     let waiting = tokio::spawn(async move {
         reader.ready().await;

@@ -12,8 +12,8 @@ use super::OpenError;
 const VERSION: &str = "1";
 
 /// Refuses a queue of another format without modifying it, and marks an unmarked one.
-pub(super) fn check(folder: &Path) -> Result<(), OpenError> {
-    let path = folder.join("format");
+pub(super) fn check(directory: &Path) -> Result<(), OpenError> {
+    let path = directory.join("format");
     let found = match fs::read(&path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
         read => read?,

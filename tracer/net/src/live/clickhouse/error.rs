@@ -95,7 +95,7 @@ pub(super) fn server_error(text: &str) -> ClickHouseError {
     let start = text.find("Code: ").unwrap_or(0);
     let rest = &text[start..];
     let digits = rest.strip_prefix("Code: ").unwrap_or_default();
-    let end = digits.find(|it: char| !it.is_ascii_digit()).unwrap_or(digits.len());
+    let end = digits.find(|character: char| !character.is_ascii_digit()).unwrap_or(digits.len());
     let code = digits[..end].parse().unwrap_or(0);
     let rest = rest.split_once("DB::Exception: ").map_or(rest, |(_, rest)| rest);
     let words: Vec<&str> = rest.split_whitespace().collect();

@@ -110,8 +110,8 @@ impl ClickHouseQuery {
             Ok(()) | Err(ClickHouseError::NoSpans(_)) => {}
             Err(error) => return Err(error),
         }
-        let written = |it: statement::SqlQuery| {
-            format!("-- {}\n{}\n{};", it.purpose, it.sql, self.bounds.settings())
+        let written = |sql: statement::SqlQuery| {
+            format!("-- {}\n{}\n{};", sql.purpose, sql.sql, self.bounds.settings())
         };
         Ok(recorder.statements().into_iter().map(written).collect())
     }

@@ -66,7 +66,7 @@ pub struct CallFlowOptions {
     pub max_nodes: usize,
     /// Maximum number of edges from `root`, or to `to`. Ignored if both are set.
     pub max_depth: Option<usize>,
-    /// How much of the comments the nodes show.
+    /// The amount of comments that the nodes show.
     pub notes: Notes,
     /// Functions, types or modules that are not drawn.
     pub hide: Vec<String>,
@@ -90,7 +90,7 @@ impl Default for CallFlowOptions {
     }
 }
 
-/// How much of the source's comments a node shows.
+/// The amount of the source's comments that a node shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Notes {

@@ -67,7 +67,7 @@ impl Node {
     }
 }
 
-/// How control or data passes along an edge.
+/// The kind of control or data flow along an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Relation {
     Call,

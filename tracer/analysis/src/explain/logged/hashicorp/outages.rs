@@ -36,7 +36,7 @@ type Line<'a> = (&'a NodeLog, &'a Event);
 pub(super) fn find(logs: &Logs) -> Vec<Problem> {
     let losses = episodes(logs, LostLeader);
     let mut found: Vec<Problem> =
-        losses.iter().filter_map(|(leader, lines)| of_leader(logs, leader, lines)).collect();
+        losses.iter().filter_map(|(leader, lines)| leader_outage(logs, leader, lines)).collect();
     let mut windows: Vec<Window> = found.iter().filter_map(|problem| problem.window).collect();
     windows.order_by_key(|window| window.from_ns);
     let is_new = |event: &Event| {
@@ -47,10 +47,10 @@ pub(super) fn find(logs: &Logs) -> Vec<Problem> {
     };
     for node in nodes(logs) {
         let steps_down = node.all(LostQuorum).iter().filter(|event| is_new(event));
-        found.extend(steps_down.filter_map(|event| of_late_lease(node, event)));
+        found.extend(steps_down.filter_map(|event| late_lease_outage(node, event)));
     }
     let failures = episodes(logs, LostPeer).into_iter().filter(|(_, lines)| is_new(lines[0].1));
-    found.extend(failures.filter_map(|(peer, lines)| of_follower(logs, peer, &lines)));
+    found.extend(failures.filter_map(|(peer, lines)| follower_outage(logs, peer, &lines)));
     found
 }
 
@@ -87,7 +87,7 @@ fn ends_by(node: &NodeLog, at_ns: u64) -> bool {
 }
 
 /// Explains why followers timed out on `name`; `None` if the trouble was their own.
-fn of_leader(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Problem> {
+fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Problem> {
     let (follower, timeout) = *timeouts.first()?;
     let lost_ns = timeout.end_ns;
     let elections = nodes(logs).filter_map(|node| {
@@ -205,7 +205,7 @@ fn by_own_log(
 }
 
 /// Explains a leader that stepped down without first warning of its peers, as a running one does.
-fn of_late_lease(leader: &NodeLog, stepped_down: &Event) -> Option<Problem> {
+fn late_lease_outage(leader: &NodeLog, stepped_down: &Event) -> Option<Problem> {
     let before = Window::new(stepped_down.end_ns, 0).wider(TIMEOUT_NS, 0);
     let took_ns =
         leader.events(LostPeer).overlapping(before).filter_map(|event| event.took_ns).min();
@@ -241,7 +241,7 @@ fn cite_failure((node, event): Line<'_>) -> Evidence {
 }
 
 /// Explains why others got no response from `name`; `None` for a blip, or without its log.
-fn of_follower(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Problem> {
+fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Problem> {
     let (node, first_failure) = (logs.member(name)?, *failures.first()?);
     let (from_ns, to_ns) =
         (first_failure.1.start_ns, failures.iter().map(|(_, event)| event.end_ns).max()?);

@@ -3,7 +3,7 @@
 //! This is accounting, not a test for a pattern: the critical-path time of slow requests, less that
 //! of typical requests of the same root operation. In a healthy system the excess is spread over the
 //! components roughly as the typical time is. One that holds far more than that is a finding, even if
-//! its durations have no second mode and no attribute or period sets them apart.
+//! its durations have no second mode and they correlate with no attribute or period.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ enum Speed {
 
 /// The time of one component in slow requests, in nanoseconds.
 struct Account {
-    /// What typical requests of the same operations spend there.
+    /// The time that typical requests of the same operations spend there, in nanoseconds.
     expected_ns: f64,
     /// The time beyond that, by request.
     excess_ns: Vec<f64>,

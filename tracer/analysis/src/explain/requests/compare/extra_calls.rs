@@ -15,7 +15,7 @@ use crate::explain::requests::tuning::TUNING;
 /// Most operations that are examined: those with the most critical-path time.
 const EXAMINED_MAX: usize = 16;
 
-/// Returns the calls that set slow requests apart.
+/// Returns the calls that correlate with slow requests.
 pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
     let data = cx.data;
     // By root operation and operation: the rows that call it, and its critical-path time.
@@ -49,7 +49,7 @@ pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
             entry.1 += ns;
         }
     }
-    let mut optional: Vec<_> = optional.into_iter().filter(|it| it.1.1 >= least_ns).collect();
+    let mut optional: Vec<_> = optional.into_iter().filter(|entry| entry.1.1 >= least_ns).collect();
     optional.sort_by(|a, b| b.1.1.total_cmp(&a.1.1));
     let examined = optional.into_iter().take(EXAMINED_MAX);
     examined.filter_map(|(operation, (rows, ns))| candidate(cx, operation, rows, ns)).collect()
@@ -62,7 +62,9 @@ fn candidate(cx: &Context<'_>, operation: u32, mut rows: Vec<u32>, ns: f64) -> O
     roots.sort_unstable();
     roots.dedup();
     let alike = |all: &[Observation]| -> Vec<Observation> {
-        let is_alike = |it: &&Observation| roots.binary_search(&data.row(it.row).root).is_ok();
+        let is_alike = |observation: &&Observation| {
+            roots.binary_search(&data.row(observation.row).root).is_ok()
+        };
         all.iter().filter(is_alike).copied().collect()
     };
     let current = alike(cx.series.requests.current());
@@ -79,7 +81,9 @@ fn candidate(cx: &Context<'_>, operation: u32, mut rows: Vec<u32>, ns: f64) -> O
     // Requests that call the same operation on another replica instead make no fewer calls.
     let calls_replica = |request: &Observation| {
         let mut calls = data.row(request.row).calls.iter().skip(1);
-        calls.any(|it| it.operation != operation && data.name(it.operation) == data.name(operation))
+        calls.any(|call| {
+            call.operation != operation && data.name(call.operation) == data.name(operation)
+        })
     };
     let [with, without] = [&target, &reference]
         .map(|group| group.iter().filter(|request| calls_replica(request)).count());
@@ -94,7 +98,11 @@ fn candidate(cx: &Context<'_>, operation: u32, mut rows: Vec<u32>, ns: f64) -> O
                 && row.call(call.parent).is_none_or(|parent| parent.operation != operation)
         });
         for call in tops.flat_map(|(top, _)| row.subtree(top)) {
-            claims.extend(row.call(call).map(|it| Claim { row: at, call, ns: it.path_ns as f64 }));
+            claims.extend(row.call(call).map(|found| Claim {
+                row: at,
+                call,
+                ns: found.path_ns as f64,
+            }));
         }
     }
     let calls = |request: &Observation| {

@@ -53,18 +53,24 @@ fn candidate(cx: &Context<'_>, periods: Periods, series: &Series) -> Option<Cand
     }
     let all = |value: fn(&Children) -> f64| {
         groups.each_ref().map(|group| {
-            group.iter().map(|it| (value(it), it.span.weight)).collect::<Distribution>()
+            group
+                .iter()
+                .map(|children| (value(children), children.span.weight))
+                .collect::<Distribution>()
         })
     };
-    let [now, before] = all(|it| it.seriality);
+    let [now, before] = all(|children| children.seriality);
     let (auc, usual) = (now.superiority(&before), before.median());
     if auc < TUNING.confirmed_auc || now.median() - usual < TUNING.min_seriality_rise {
         return None;
     }
-    let lost_ns = |it: &Children| ((it.seriality - usual) * it.range_ns).max(0.0);
-    let median_ns =
-        groups[0].iter().map(|it| (lost_ns(it), 1.0)).collect::<Distribution>().median();
-    let [totals_ns, counts] = [all(|it| it.total_ns), all(|it| it.count)]
+    let lost_ns = |children: &Children| ((children.seriality - usual) * children.range_ns).max(0.0);
+    let median_ns = groups[0]
+        .iter()
+        .map(|children| (lost_ns(children), 1.0))
+        .collect::<Distribution>()
+        .median();
+    let [totals_ns, counts] = [all(|children| children.total_ns), all(|children| children.count)]
         .map(|groups| groups.map(|group| group.median()));
     let variance = (1.0 / now.len() as f64 + 1.0 / before.len() as f64) / 12.0;
     // Calls that got slower, or additional ones, shift the scale too.

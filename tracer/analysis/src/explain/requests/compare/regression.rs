@@ -62,7 +62,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     let Some(whole) = overall_effect(cx, periods, &effects) else { return found };
     if !is_widespread(cx, periods, &effects) {
         return if found.is_empty() {
-            unclear.into_iter().filter(|it| !it.claims.is_empty()).collect()
+            unclear.into_iter().filter(|candidate| !candidate.claims.is_empty()).collect()
         } else {
             found
         };

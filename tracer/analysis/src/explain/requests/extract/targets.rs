@@ -14,10 +14,10 @@ use super::statements::{self, abbreviate, fingerprint};
 use crate::explain::requests::detect::relabel_siblings;
 use raftlens_model::SpanKind;
 
-/// Most statements of one operation that are told apart: the most frequent. The rest stay together.
+/// Most statements of one operation that are distinguished: the most frequent. The rest stay together.
 const STATEMENTS_MAX: usize = 32;
 
-/// What an operation calls, if that has no spans of its own.
+/// The system that an operation calls, if that has no spans of its own.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Target {
     /// The kind of system, such as `redis`.

@@ -75,8 +75,8 @@ const NAMES: [&str; 62] = [
 ];
 
 /// Decodes base64 and decompresses Snappy.
-pub(super) fn decompress(packed: &str) -> Option<Vec<u8>> {
-    let bytes = STANDARD.decode(packed).ok()?;
+pub(super) fn decompress(compressed: &str) -> Option<Vec<u8>> {
+    let bytes = STANDARD.decode(compressed).ok()?;
     if snap::raw::decompress_len(&bytes).ok()? > DECOMPRESSED_BYTES_MAX {
         return None;
     }
@@ -85,8 +85,8 @@ pub(super) fn decompress(packed: &str) -> Option<Vec<u8>> {
 
 /// Decodes the operators of an encoded plan. Returns `None` if it is invalid or was discarded as
 /// too long.
-pub(super) fn operators(packed: &str) -> Option<Vec<Operator>> {
-    let text = String::from_utf8(decompress(packed)?).ok()?;
+pub(super) fn operators(compressed: &str) -> Option<Vec<Operator>> {
+    let text = String::from_utf8(decompress(compressed)?).ok()?;
     Some(text.lines().take(OPERATORS_MAX).filter_map(operator).collect())
 }
 
@@ -123,12 +123,12 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_packed_plan_has_its_operators() {
-        let packed = pack(
+    fn a_compressed_plan_has_its_operators() {
+        let compressed = pack(
             "0\t17_36\t0\t10000\tinner join\t0\ttime:16.1s, loops:1\t1 KB\t0 Bytes\n\
              1\t43_7\t1_0\t2.50\ttable:carts, keep order:false\n",
         );
-        let found = operators(&packed).unwrap();
+        let found = operators(&compressed).unwrap();
         assert_eq!(found.len(), 2);
         assert_eq!((&*found[0].name, found[0].took_ns()), ("HashJoin_36", Some(16_100_000_000)));
         assert_eq!((&*found[1].name, found[1].is_in_store), ("TableFullScan_7", true));

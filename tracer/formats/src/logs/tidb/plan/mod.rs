@@ -88,11 +88,12 @@ pub(in crate::logs) struct Plan {
 impl Plan {
     /// The plan in a field of the slow log, or in a column of `cluster_slow_query`.
     pub(super) fn from_field(text: &str) -> Option<Plan> {
-        let packed = |function| text.strip_prefix(function)?.strip_prefix("('")?.split('\'').next();
-        let operators = if let Some(packed) = packed("tidb_decode_plan") {
-            encoded::operators(packed)?
-        } else if let Some(packed) = packed("tidb_decode_binary_plan") {
-            binary::operators(&encoded::decompress(packed)?)
+        let compressed =
+            |function| text.strip_prefix(function)?.strip_prefix("('")?.split('\'').next();
+        let operators = if let Some(compressed) = compressed("tidb_decode_plan") {
+            encoded::operators(compressed)?
+        } else if let Some(compressed) = compressed("tidb_decode_binary_plan") {
+            binary::operators(&encoded::decompress(compressed)?)
         } else {
             printed::operators(text)
         };

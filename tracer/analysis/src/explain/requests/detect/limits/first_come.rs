@@ -48,9 +48,9 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
         }
     }
     let (_, limit, waits) = best.filter(|best| follows_waits(calls, &best.2, 2 * best.1.slots))?;
-    let (queued, alone): (Vec<_>, Vec<_>) = calls.iter().zip(&waits).partition(|it| it.1.0 > 0);
+    let (queued, alone): (Vec<_>, Vec<_>) = calls.iter().zip(&waits).partition(|pair| pair.1.0 > 0);
     let alone_ns =
-        alone.iter().map(|it| it.0.duration_ns() as f64).sum::<f64>() / alone.len() as f64;
+        alone.iter().map(|pair| pair.0.duration_ns() as f64).sum::<f64>() / alone.len() as f64;
     let waits = queued.into_iter().map(|(call, (ns, before))| (*call, *ns, calls[*before]));
     let waits = waits.filter(|(call, ns, _)| *ns < call.duration_ns()).collect();
     let queue = Queue { limit, waits };

@@ -81,7 +81,8 @@ impl Flights<'_> {
         let mut time_ns = vec![0.0];
         let (mut started, mut now_ns) = (0, 0);
         for (ended, last) in self.ended.iter().enumerate() {
-            while let Some(next) = self.started.get(started).filter(|it| it.start_ns <= last.end_ns)
+            while let Some(next) =
+                self.started.get(started).filter(|call| call.start_ns <= last.end_ns)
             {
                 time_ns[started - ended] += (next.start_ns - now_ns) as f64;
                 (started, now_ns) = (started + 1, next.start_ns);

@@ -76,7 +76,7 @@ struct Caller {
     is_sampled: bool,
 }
 
-/// What several operations of a process may share.
+/// A resource that several operations of a process may share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Shared {
     Threads,
@@ -87,7 +87,7 @@ enum Shared {
 #[derive(Debug)]
 struct Group {
     calls: Vec<Usage>,
-    /// What it may share with other operations, and the name of all calls that do.
+    /// The resource that it may share with other operations, and the name of all calls that do.
     shared: Option<(Shared, String)>,
 }
 
@@ -238,9 +238,11 @@ impl Limits {
         }
         let (mut queues, mut others) = (Vec::new(), Vec::new());
         for ((_, shared), members) in pools {
-            let own_ns: f64 = members.iter().flat_map(|it| &it.1).map(Queue::total_ns).sum();
+            let own_ns: f64 =
+                members.iter().flat_map(|member| &member.1).map(Queue::total_ns).sum();
             let pool = shared.filter(|_| members.len() > 1).and_then(|(_, name)| {
-                let mut calls: Vec<Usage> = members.iter().flat_map(|it| &it.0).copied().collect();
+                let mut calls: Vec<Usage> =
+                    members.iter().flat_map(|member| &member.0).copied().collect();
                 let mut queue = handoffs::find(&mut calls, least_ns)?;
                 queue.limit.shared_by = name;
                 (queue.total_ns() * TUNING.agreement > own_ns).then_some(queue)
@@ -255,7 +257,8 @@ impl Limits {
         }
         // The parent of a call that queues has the same wait inside its span.
         let waiting = queues.iter().flat_map(|queue| &queue.waits);
-        let parents: HashSet<u32, RandomState> = waiting.map(|it| it.0.parent_operation).collect();
+        let parents: HashSet<u32, RandomState> =
+            waiting.map(|wait| wait.0.parent_operation).collect();
         others.retain(|calls| calls.first().is_some_and(|call| !parents.contains(&call.operation)));
         // If some server spans were lost, the time of their callers is not their own.
         others.retain(|calls| {
@@ -276,7 +279,8 @@ impl Limits {
         for (.., before) in &waits {
             *held_ns.entry(caller(before).root).or_default() += before.duration_ns() as f64;
         }
-        let holder = held_ns.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)).map_or(NONE, |it| it.0);
+        let holder =
+            held_ns.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)).map_or(NONE, |held| held.0);
         // For each request: its longest wait, and the time for which its own calls took all slots.
         let mut times_ns: BTreeMap<u32, [u64; 2]> = BTreeMap::new();
         for (call, ns, before) in &waits {
