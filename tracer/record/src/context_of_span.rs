@@ -13,7 +13,8 @@ impl TraceContext {
     /// Returns the context of `span`, which need not have been entered.
     ///
     /// Returns `None` if the span is disabled, or is recorded neither by a flight recorder nor by a
-    /// subscriber from `init`. This call fixes the span's trace id, so call
+    /// subscriber from `init`. A span that only another layer has enabled gives the context of its
+    /// nearest recorded ancestor. This call fixes the span's trace id, so call
     /// [`follow`](Self::follow) first.
     pub fn of(span: &Span) -> Option<TraceContext> {
         #[cfg(feature = "recorder")]

@@ -400,3 +400,26 @@ fn another_layer_keeps_its_own_level() {
         }
     }
 }
+
+#[test]
+fn a_span_that_only_the_logger_has_stands_for_its_recorded_ancestor() {
+    let logger = || tracing_subscriber::registry().with(Names::default());
+    let front_ends: [&dyn Fn(&FlightRecorder) -> tracing::Dispatch; 2] =
+        [&|recorder| logger().with(recorder.layer()).into(), &|recorder| {
+            recorder.tee(logger()).into()
+        }];
+    for front_end in front_ends {
+        let builder = FlightRecorder::builder().no_percentile().baseline_per_second(0);
+        let recorder = builder.memory_bytes(1 << 18).poll_every(None).build();
+        tracing::dispatcher::with_default(&front_end(&recorder), || {
+            assert!(!recorder.keep(&tracing::debug_span!("outside")));
+            let request = info_span!("request").entered();
+            let query = tracing::debug_span!("query");
+            for span in [query.in_scope(tracing::Span::current), query] {
+                assert!(recorder.keep(&span));
+                assert_eq!(TraceContext::of(&span), Some(TraceContext::of(&request).unwrap()));
+            }
+        });
+        assert_eq!(recorder.counts().kept, [(Reason::Manual, 1)]);
+    }
+}

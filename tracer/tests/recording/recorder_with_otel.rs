@@ -221,3 +221,18 @@ fn in_a_tee_spans_that_only_the_recorder_enables_are_safe_for_opentelemetry() {
     );
     assert!(outer.attribute("step").is_some() && inner.events.len() == 1);
 }
+
+#[test]
+fn keep_reaches_the_trace_from_spans_that_only_opentelemetry_has() {
+    for setup in [Setup::Tee(LevelFilter::DEBUG), Setup::LayerFirst, Setup::LayerLast] {
+        let recorded = record_with(setup, FlightRecorder::builder(), |recorder| {
+            drop(info_span!("ordinary"));
+            let _request = info_span!("request").entered();
+            let query = debug_span!("query");
+            let _fetch = debug_span!(parent: &query, "fetch").entered();
+            assert!(recorder.keep(&tracing::Span::current()), "{setup:?}");
+        });
+        let names: Vec<&str> = recorded.kept.iter().map(|span| &*span.name).collect();
+        assert_eq!(names, ["request"], "{setup:?}");
+    }
+}

@@ -4,7 +4,7 @@
 use std::sync::mpsc;
 use std::time::Duration;
 
-use raftlens_record::recorder::FlightRecorder;
+use raftlens_record::recorder::{FlightRecorder, Reason};
 use raftlens_record::{TraceContext, init};
 use tracing::level_filters::LevelFilter;
 use tracing::{Dispatch, Span, Subscriber, debug_span, info_span, warn_span};
@@ -62,10 +62,9 @@ fn stress<S: Subscriber + Send + Sync>(front_end: impl FnOnce(&FlightRecorder) -
         }
         tracing::dispatcher::with_default(dispatch, || work(jobs, &recorder));
     });
-    // This copies the kept traces under the sanitizer. As a layer, the recorder sometimes keeps none.
-    drop(recorder.kept());
-    let counts = recorder.counts();
-    assert!(counts.traces > 0, "{counts:?}");
+    let (kept, counts) = (recorder.kept(), recorder.counts());
+    assert!(!kept.spans.is_empty(), "{counts:?}");
+    assert!(counts.kept.iter().any(|(reason, _)| *reason == Reason::Manual), "{counts:?}");
     assert_eq!(recorder.open_traces(Duration::ZERO).spans, []);
 }
 

@@ -254,14 +254,16 @@ impl FlightRecorder {
         all.collect()
     }
 
-    /// Forces the trace of `span` to be kept. Returns whether this recorder has the span.
+    /// Forces the trace of `span` to be kept. Returns whether this recorder has that trace.
+    ///
+    /// `span` may be one that only another layer has enabled, as `Span::current()` often is. Its
+    /// nearest recorded ancestor then stands for it.
     pub fn keep(&self, span: &tracing::Span) -> bool {
-        let address = with_recorder(span, |recorder, address| {
+        let address = with_enclosing(span, |recorder, address| {
             Arc::ptr_eq(&recorder.0, &self.0).then_some(address)
         });
         address.flatten().is_some_and(|address| {
-            self.0.recording.flag(address, Reason::Manual);
-            self.0.recording.span(address).is_some()
+            self.0.recording.keep_when_it_ends(address, Reason::Manual)
         })
     }
 
@@ -403,9 +405,30 @@ fn with_recorder<T>(
     .flatten()
 }
 
-/// Returns the context of a span, if a flight recorder has it.
+/// Like [`with_recorder`], but a span that the recorder filtered out gives its nearest recorded
+/// ancestor. Without another layer, that is what `Span::current()` would have returned.
+fn with_enclosing<T>(
+    span: &tracing::Span,
+    act: impl FnOnce(&FlightRecorder, SpanRef) -> T,
+) -> Option<T> {
+    span.with_subscriber(|(id, dispatch)| {
+        if let Some(lookup) = dispatch.downcast_ref::<Lookup>() {
+            return Some(act(&lookup.recorder, lookup.find_enclosing(dispatch, id)?));
+        }
+        let in_table = dispatch.downcast_ref::<IdTable>().and_then(|table| table.enclosing(id));
+        let address = in_table.unwrap_or_else(|| SpanRef::from_id(id));
+        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, address))
+    })
+    .flatten()
+}
+
+/// Returns the context of a span or of its nearest recorded ancestor, if a flight recorder has it.
 pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
-    let own = with_recorder(span, |recorder, address| recorder.0.recording.context_of(address))??;
+    let own = with_enclosing(span, |recorder, address| {
+        let recording = &recorder.0.recording;
+        // A tee holds no handle to an ancestor, whose block may be reused while it is read.
+        recording.context_of(address).filter(|_| recording.span(address).is_some())
+    })??;
     let adopted = span
         .with_subscriber(|(id, dispatch)| dispatch.downcast_ref::<Lookup>()?.adopt(dispatch, id));
     adopted.flatten().or(Some(own))

@@ -304,15 +304,16 @@ impl Recording {
         self.set_flags(span, Reasons::only(reason).bits());
     }
 
-    /// Like [`flag`](Self::flag), for callers that hold no handle to the span.
-    pub(super) fn keep_when_it_ends(&self, span: SpanRef, reason: Reason) {
+    /// Like [`flag`](Self::flag), for callers that hold no handle to the span. Returns whether the
+    /// trace was still open.
+    pub(super) fn keep_when_it_ends(&self, span: SpanRef, reason: Reason) -> bool {
         thread::with(|thread| {
-            if let Ok(place) = self.pool.claim(span, 0, thread, self) {
-                let flags = self.pool.block(place.root).word(HEAD_FLAGS);
-                flags.fetch_or(Reasons::only(reason).bits(), Ordering::Relaxed);
-                self.pool.release(place.root, thread, self);
-            }
-        });
+            let Ok(place) = self.pool.claim(span, 0, thread, self) else { return false };
+            let flags = self.pool.block(place.root).word(HEAD_FLAGS);
+            flags.fetch_or(Reasons::only(reason).bits(), Ordering::Relaxed);
+            self.pool.release(place.root, thread, self);
+            true
+        })
     }
 
     pub(super) fn set_flags(&self, span: SpanRef, flags: u64) {

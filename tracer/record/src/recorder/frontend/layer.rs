@@ -44,7 +44,8 @@ impl FlightRecorder {
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
     {
-        let lookup = Lookup::new(self.clone(), find_in::<S>, find_unadopted_in::<S>);
+        let lookup = 
+            Lookup::new(self.clone(), find_in::<S>, find_unadopted_in::<S>, find_enclosing_in::<S>);
         RecorderLayer { lookup, registry: PhantomData }
     }
 }
@@ -56,6 +57,14 @@ where
     let span = dispatch.downcast_ref::<S>()?.span(id)?;
     let extensions = span.extensions();
     extensions.get::<Recorded>().map(|recorded| recorded.0)
+}
+
+fn find_enclosing_in<S>(dispatch: &Dispatch, id: &Id) -> Option<SpanRef>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+{
+    let mut scope = dispatch.downcast_ref::<S>()?.span(id)?.scope();
+    scope.find_map(|span| span.extensions().get::<Recorded>().map(|recorded| recorded.0))
 }
 
 fn find_unadopted_in<S>(dispatch: &Dispatch, id: &Id) -> Option<SpanRef>

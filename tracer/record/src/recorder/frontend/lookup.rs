@@ -19,6 +19,8 @@ pub(crate) struct Lookup {
     find: Finder,
     /// Like `find`, but only once for each span, so that its ids are stored once.
     find_unadopted: Finder,
+    /// Like `find`, but for a span that the recorder filtered out, its nearest recorded ancestor.
+    find_enclosing: Finder,
     dispatch: OnceLock<WeakDispatch>,
 }
 
@@ -26,8 +28,13 @@ pub(crate) struct Lookup {
 type Finder = fn(&Dispatch, &Id) -> Option<SpanRef>;
 
 impl Lookup {
-    pub(crate) fn new(recorder: FlightRecorder, find: Finder, find_unadopted: Finder) -> Self {
-        Lookup { recorder, find, find_unadopted, dispatch: OnceLock::new() }
+    pub(crate) fn new(
+        recorder: FlightRecorder,
+        find: Finder,
+        find_unadopted: Finder,
+        find_enclosing: Finder,
+    ) -> Self {
+        Lookup { recorder, find, find_unadopted, find_enclosing, dispatch: OnceLock::new() }
     }
 
     /// Stores the subscriber that contains the front end.
@@ -44,6 +51,10 @@ impl Lookup {
 
     pub(crate) fn find(&self, dispatch: &Dispatch, id: &Id) -> Option<SpanRef> {
         (self.find)(dispatch, id)
+    }
+
+    pub(crate) fn find_enclosing(&self, dispatch: &Dispatch, id: &Id) -> Option<SpanRef> {
+        (self.find_enclosing)(dispatch, id)
     }
 
     /// Gives a span its OpenTelemetry ids, and returns them.

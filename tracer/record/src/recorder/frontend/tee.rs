@@ -69,6 +69,7 @@ impl FlightRecorder {
                 self.clone(),
                 |dispatch, id| Some(dispatch.downcast_ref::<Tee<S>>()?.table.get(id)?.address),
                 |dispatch, id| dispatch.downcast_ref::<Tee<S>>()?.table.take_unadopted(id),
+                |dispatch, id| dispatch.downcast_ref::<Tee<S>>()?.table.enclosing(id),
             ),
             placeholders: Placeholders::default(),
         });
@@ -112,7 +113,7 @@ impl<S: Subscriber> Tee<S> {
         self.recorder.clone_span(&address.id());
         let other = other.map(|id| self.other.call(|other| other.clone_span(&id)));
         let id = self.unrecorded_address(Unrecorded::Alias).id();
-        self.table.insert(&id, SpanIds { address, other });
+        self.table.insert(&id, SpanIds { address, other }, None);
         id
     }
 
@@ -171,6 +172,17 @@ impl<S: Subscriber> Tee<S> {
             let parent = parent.filter(|parent| !parent.is_filtered());
             recording.begin_traced(thread, parent.map_or(Parent::None, Parent::Span), attributes)
         })
+    }
+
+    /// Returns the nearest ancestor of a new span that the recorder has.
+    fn recorded_ancestor(&self, attributes: &Attributes<'_>) -> Option<SpanRef> {
+        match attributes.parent() {
+            Some(id) => Some(self.table.enclosing(id).unwrap_or_else(|| self.unpaired(id).address)),
+            None if attributes.is_contextual() => {
+                thread::with(|thread| self.recorder.0.recording.current(thread))
+            }
+            None => None,
+        }
     }
 
     /// Creates a span in the other subscriber, translating the parent id.
@@ -238,7 +250,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
                 return self.inert_id(attributes);
             }
             let id = placeholders.acquire(registry, attributes, address);
-            self.table.insert(&id, SpanIds { address, other: None });
+            self.table.insert(&id, SpanIds { address, other: None }, None);
             return id;
         }
         if address == SpanRef::NOTHING {
@@ -250,7 +262,8 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             self.adopt_parent_ids(attributes);
             id = other.clone();
         }
-        self.table.insert(&id, SpanIds { address, other: Some(other) });
+        let ancestor = address.is_filtered().then(|| self.recorded_ancestor(attributes)).flatten();
+        self.table.insert(&id, SpanIds { address, other: Some(other) }, ancestor);
         id
     }
 

@@ -27,6 +27,9 @@ pub(crate) struct SpanIds {
 
 struct Entry {
     ids: SpanIds,
+    /// For a span that the recorder filtered out, its nearest recorded ancestor. This is no handle, so
+    /// that trace may have finished.
+    ancestor: Option<SpanRef>,
     /// The number of `Span` handles. The other subscriber's own count is of no use here, because a
     /// registry also counts children, and releases those references past the tee.
     handles: usize,
@@ -62,9 +65,16 @@ impl IdTable {
     }
 
     /// Adds a span with one handle.
-    pub(crate) fn insert(&self, id: &Id, ids: SpanIds) {
+    pub(crate) fn insert(&self, id: &Id, ids: SpanIds, ancestor: Option<SpanRef>) {
         self.len.fetch_add(1, Ordering::Relaxed);
-        lock(self.shard(id)).insert(id.into_u64(), Entry { ids, handles: 1, is_adopted: false });
+        let entry = Entry { ids, ancestor, handles: 1, is_adopted: false };
+        lock(self.shard(id)).insert(id.into_u64(), entry);
+    }
+
+    /// Returns the address of a span or, if the recorder filtered it out, of its nearest recorded
+    /// ancestor.
+    pub(crate) fn enclosing(&self, id: &Id) -> Option<SpanRef> {
+        self.with_entry(id, |entry| entry.ancestor.unwrap_or(entry.ids.address))
     }
 
     #[inline(always)]
