@@ -417,3 +417,16 @@ fn a_read_index_round_is_a_read_only_in_a_log_without_reads() {
     let files = vec![("m1.log", format!("{round}\n{}", slow_read(10.0)))];
     assert_eq!(explain_with(&files, None, None).reads.count(), 1);
 }
+
+#[test]
+fn a_nats_server_that_starts_after_the_election_is_no_finding() {
+    let line = |second: &str, text: &str| format!("[7] 2024/04/02 08:00:{second}00000 {text}\n");
+    let warning = "[WRN] JetStream has not established contact with a meta leader";
+    let start = line("01.0", "[INF] Starting nats-server") + &line("01.2", warning);
+    let elected = line("01.3", "[INF] Self is new JetStream cluster metadata leader");
+    let findings = |late: String| {
+        headlines(&report(&vec![("n1.log", start.clone() + &elected), ("n2.log", late)]))
+    };
+    assert_eq!(findings(start.clone()), [""; 0]);
+    assert_eq!(findings(start.clone() + &line("41.0", warning)), ["no_leader: n2 had no leader"]);
+}

@@ -343,6 +343,7 @@ impl Logs {
     /// Sorts the events, names the members and estimates the clock offsets. Call it before any verdict.
     pub(crate) fn settle(&mut self) {
         self.nodes.all_mut().iter_mut().for_each(NodeLog::settle);
+        NodeLog::drop_warnings_of_late_starts(self.nodes.all_mut());
         hashicorp::drop_startup_events(self.nodes.all_mut());
         let has_aliases =
             |node: &&mut NodeLog| *node.store == *HASHICORP || LIBRARIES.contains(&&*node.store);

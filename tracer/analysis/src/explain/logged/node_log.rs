@@ -77,6 +77,26 @@ impl NodeLog {
         }
     }
 
+    /// Drops the warning of having no leader from NATS servers that started after the election. They
+    /// never log its result, so it is taken from the other logs.
+    pub(super) fn drop_warnings_of_late_starts(all: &mut [NodeLog]) {
+        let is_nats = |node: &NodeLog| *node.store == *"NATS";
+        let elections = all.iter().filter(|node| is_nats(node)).flat_map(NodeLog::first_leader);
+        let Some(elected_ns) = elections.map(|event| event.end_ns).min() else { return };
+        for node in all.iter_mut().filter(|node| is_nats(node) && node.first_leader().is_none()) {
+            let start = node.period().map(|log| Window::new(log.from_ns, STARTUP_NS));
+            let start = start.filter(|start| elected_ns <= start.to_ns);
+            node.drop_within(Happening::NoLeader.into(), start.as_slice());
+        }
+    }
+
+    /// Returns the first event that names a leader, or makes this node one.
+    fn first_leader(&self) -> Option<&Event> {
+        let first =
+            [Happening::NewLeader, Happening::RoleChange].map(|kind| self.all(kind).first());
+        first.into_iter().flatten().min_by_key(|event| event.start_ns)
+    }
+
     /// Drops the events of a kind that lie within one of `periods`, which are sorted by start.
     pub(super) fn drop_within(&mut self, kind: EventKind, periods: &[Window]) {
         if !periods.is_empty() {
@@ -124,11 +144,7 @@ impl NodeLog {
             (led_ns - from_ns <= STARTUP_NS).then_some(Window { from_ns, to_ns })
         });
         // NATS warns of having no leader at every start, and an excerpt may lack the start.
-        let first =
-            [Happening::NewLeader, Happening::RoleChange].map(|kind| self.all(kind).first());
-        let first = first.into_iter().flatten().min_by_key(|event| event.start_ns);
-        let first =
-            first.filter(|event| *self.store == *"NATS" || event.term_number() == BOOTSTRAP_TERM);
+        let first = self.first_leader().filter(|event| *self.store == *"NATS" || event.term_number() == BOOTSTRAP_TERM);
         let implied = first.map(|event| Window::new(event.start_ns, 0).wider(STARTUP_NS, 0));
         let mut startups: Vec<Window> = logged.collect();
         if startups.is_empty() {
