@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_tracer::Threads;
+use raftlens_tracer::explain::Explainer;
 use raftlens_tracer::format::{
     self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
 };
@@ -54,14 +55,19 @@ pub(crate) fn read_error(input: &str, error: FormatError) -> anyhow::Error {
     }
 }
 
-/// Repairs the spans, applies `--raft-spans`, and redacts them.
+/// Applies `--raft-spans`, and redacts and repairs the spans.
 fn prepare(mut traces: TraceSet, options: &InputOptions) -> TraceSet {
+    map_and_redact(&mut traces, options);
     options.repairs.apply(&mut traces);
-    if let Some(mapping) = &options.raft_spans {
-        mapping.apply(&mut traces);
-    }
-    redaction::selected().apply(&mut traces);
     traces
+}
+
+/// The part of [`prepare`] that has no side effects.
+fn map_and_redact(traces: &mut TraceSet, options: &InputOptions) {
+    if let Some(mapping) = &options.raft_spans {
+        mapping.apply(traces);
+    }
+    redaction::selected().apply(traces);
 }
 
 /// Reads the traces of several inputs, as [`read`] does.
@@ -473,6 +479,27 @@ impl Inputs {
         let opens = self.reading.len() < MAX_OPEN && self.waiting.peek() > self.reading.peek();
         let Reverse((_, index)) = if opens { self.waiting.pop() } else { self.reading.pop() }?;
         Some(index)
+    }
+
+    /// Adds batches to `explainer` for as long as a single input can be parsed in parallel. This is
+    /// faster than [`next_batch`](Self::next_batch), which must then read on.
+    pub(crate) fn feed(&mut self, explainer: &mut Explainer) {
+        let [Open { name, source: Some(Source::Stream(stream)), .. }] = &mut self.open[..] else {
+            return;
+        };
+        let options = &self.options;
+        let in_parallel = |batch: &mut TraceSet| {
+            name_file(batch, name);
+            map_and_redact(batch, options);
+        };
+        while stream.can_feed() {
+            explainer.add_from(|add| {
+                stream.feed(&in_parallel, &mut |mut batch| {
+                    options.repairs.apply(&mut batch);
+                    add(batch);
+                });
+            });
+        }
     }
 
     /// Returns the next batch of spans. Fails on a truncated or corrupt input, or if no input has

@@ -362,6 +362,9 @@ fn explain(
             explainer.explain_only(period(between, &batch));
         }
         explainer.add(batch);
+        if !is_first {
+            open.feed(&mut explainer);
+        }
     }
     let explained = explainer.finish();
     open.warn(explained.whole.as_ref());
@@ -384,6 +387,7 @@ fn read_baseline(args: &SlowArgs, inputs: &[&str], options: &InputOptions) -> Re
     let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, options)?;
     while let Some(batch) = open.next_batch()? {
         explainer.add(batch);
+        open.feed(&mut explainer);
     }
     let mut explained = explainer.finish();
     open.warn(explained.whole.take().as_ref());

@@ -4,10 +4,10 @@
 //! Results keep the input order, so the thread count affects only the run time.
 
 use std::num::NonZeroUsize;
-use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicIsize, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 /// Maximum thread count. There is not enough parallel work for more.
@@ -100,6 +100,35 @@ impl Threads {
         let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
         self.for_each(items.len(), &|at| *lock(&results[at]) = Some(work(&items[at])));
         results.iter().filter_map(|result| lock(result).take()).collect()
+    }
+
+    /// Maps `items` in parallel, and passes the results to `consume` in order until it returns false.
+    /// Each result is consumed by the thread that computed it, while it is in that core's cache.
+    #[doc(hidden)]
+    pub fn map_into<T: Sync, R>(
+        &self,
+        items: &[T],
+        work: impl Fn(&T) -> R + Sync,
+        consume: impl FnMut(R) -> bool + Send,
+    ) {
+        // The index of the item whose turn it is; `None` once no more are wanted.
+        let (state, changed) = (Mutex::new((Some(0), consume)), Condvar::new());
+        self.for_each(items.len(), &|at| {
+            let outcome = catch_unwind(AssertUnwindSafe(|| {
+                let result = work(&items[at]);
+                let waited = changed.wait_while(lock(&state), |(turn, _)| {
+                    turn.is_some_and(|turn| turn < at)
+                });
+                let (turn, consume) = &mut *waited.unwrap_or_else(PoisonError::into_inner);
+                *turn = (turn.take().is_some() && consume(result)).then_some(at + 1);
+            }));
+            // After a panic, the other threads must not wait for this item.
+            if outcome.is_err() {
+                lock(&state).0 = None;
+            }
+            changed.notify_all();
+            outcome.unwrap_or_else(|panic| resume_unwind(panic));
+        });
     }
 
     /// Lazily yields each item with its result, computing at most `each` items per thread ahead.
@@ -243,6 +272,23 @@ mod tests {
             });
             assert_eq!((results, peak.into_inner()), (items, count));
             assert_eq!(threads.items_at_once(1), count, "all are idle again");
+        }
+    }
+
+    #[test]
+    fn map_into_consumes_in_order_on_the_computing_thread_and_stops() {
+        let items: Vec<usize> = (0..200).collect();
+        for count in [1, 2, 5] {
+            let mut consumed = Vec::new();
+            let work = |item: &usize| (*item, thread::current().id());
+            threads(count).map_into(&items, work, |(item, id)| {
+                assert_eq!(id, thread::current().id());
+                consumed.push(item);
+                item < 150
+            });
+            assert_eq!(consumed, items[..=150]);
+            let fails = || threads(count).map_into(&items, |at| assert_ne!(*at, 7), |()| true);
+            assert!(catch_unwind(fails).is_err(), "it neither hangs nor hides the panic");
         }
     }
 

@@ -296,6 +296,22 @@ impl Explainer {
         }
     }
 
+    /// Adds the batches that `feed` passes to its argument, on the threads that pass them.
+    #[doc(hidden)]
+    pub fn add_from(&mut self, feed: impl FnOnce(&mut (dyn FnMut(TraceSet) + Send))) {
+        {
+            let (intake, spans) = (&mut *self.intake.get(), &mut self.spans);
+            intake.batches.extend(self.waiting.drain(..));
+            feed(&mut |batch| {
+                *spans += batch.spans.len() as u64;
+                intake.batches.push_back(batch);
+                intake.fill();
+            });
+        }
+        // Only now is a thread idle for the round.
+        self.explain_full_windows();
+    }
+
     /// Starts a round each time the submitted batches fill the window.
     fn explain_full_windows(&mut self) {
         let mut intake = self.intake.get();

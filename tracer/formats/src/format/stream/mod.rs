@@ -28,7 +28,7 @@ use members::Members;
 use pending::PendingSpans;
 use raftlens_model::TraceSet;
 use raftlens_model::threads::Threads;
-use sections::Sections;
+use sections::{BatchSink, Sections};
 
 /// Size of the prefix used for format detection, in bytes.
 const DETECT_BYTES: usize = detect::PREFIX_BYTES;
@@ -242,17 +242,55 @@ impl<R: BufRead> SpanStream<R> {
         self
     }
 
-    /// Returns the batches of the next sections, if parallel reading is possible here.
-    fn read_sections(&mut self, batch_spans: usize) -> Option<Vec<TraceSet>> {
-        let is_allowed = self.window.taken() as u64 <= self.max_bytes;
-        let sections =
-            self.sections.as_ref().filter(|_| is_allowed && self.reader.is_between_items())?;
-        let batches =
-            sections.read(&mut self.window, &*self.reader, &mut self.builder, batch_spans);
-        if batches.is_none() {
+    /// Returns whether [`feed`](Self::feed) can read on. Otherwise, call `next`.
+    #[doc(hidden)]
+    pub fn can_feed(&self) -> bool {
+        self.sections.is_some()
+            && self.section_batches.as_slice().is_empty()
+            && self.members.is_none()
+            && !self.has_ended
+            && self.window.taken() as u64 <= self.max_bytes
+            && self.reader.is_between_items()
+    }
+
+    /// Passes the next few batches, if any, to `prepare` in parallel and then to `consume` in order.
+    /// A batch stays on the thread that parsed it, because moving spans between cores is slow.
+    #[doc(hidden)]
+    pub fn feed(
+        &mut self,
+        prepare: &(dyn Fn(&mut TraceSet) + Sync),
+        consume: &mut (dyn FnMut(TraceSet) + Send),
+    ) {
+        let prepare = &|batch: &mut TraceSet, builder: &mut Builder| {
+            builder.emitted += batch.spans.len();
+            builder.notices.without_start += complete(batch, false);
+            *batch = enclosed::open(std::mem::take(batch));
+            prepare(batch);
+        };
+        let consume = &mut |batch: TraceSet| {
+            if !batch.spans.is_empty() {
+                consume(batch);
+            }
+        };
+        self.read_sections(self.options.batch_spans.max(1), BatchSink { prepare, consume });
+    }
+
+    /// Passes the batches of the next sections to `sink`, if parallel reading is possible here.
+    fn read_sections(&mut self, batch_spans: usize, sink: BatchSink<'_>) {
+        let Some(sections) = self.sections.as_ref().filter(|_| self.can_feed()) else { return };
+        if !sections.read(&mut self.window, &*self.reader, &mut self.builder, batch_spans, sink) {
             self.sections = None;
         }
-        batches
+    }
+
+    /// Returns the next batch of the parallel reader, if that can read on.
+    fn next_of_sections(&mut self) -> Option<TraceSet> {
+        while self.can_feed() {
+            let mut batches = Vec::new();
+            self.feed(&|_| {}, &mut |batch| batches.push(batch));
+            self.section_batches = batches.into_iter();
+        }
+        self.section_batches.next()
     }
 
     /// Returns the detected format.
@@ -392,13 +430,6 @@ impl<R: BufRead> SpanStream<R> {
 
     /// Returns the reader's next batch, which may be empty.
     fn read_batch(&mut self, batch_spans: usize) -> TraceSet {
-        if self.section_batches.as_slice().is_empty() {
-            self.section_batches = self.read_sections(batch_spans).unwrap_or_default().into_iter();
-        }
-        if let Some(batch) = self.section_batches.next() {
-            self.builder.emitted += batch.spans.len();
-            return batch;
-        }
         self.reader.allow_deferred();
         if self.reader.has_deferred() {
             return self.deferred_batch();
@@ -456,6 +487,9 @@ impl<R: BufRead> Iterator for SpanStream<R> {
             return Some(Ok(batch));
         }
         while !self.has_ended || self.reader.has_deferred() {
+            if let Some(batch) = self.next_of_sections() {
+                return Some(Ok(batch));
+            }
             let is_zipkin = self.format == Format::ZipkinJson;
             let mut batch = self.read_batch(batch_spans);
             self.builder.notices.without_start += complete(&mut batch, is_zipkin);

@@ -32,6 +32,15 @@ struct Section {
     builder: Builder,
 }
 
+/// Where batches go. Both functions run on the thread that parsed a batch.
+pub(super) struct BatchSink<'a> {
+    /// Runs in parallel, with the builder of the section for its counts. The batch may then be
+    /// discarded and parsed again.
+    pub(super) prepare: &'a (dyn Fn(&mut TraceSet, &mut Builder) + Sync),
+    /// Runs in input order.
+    pub(super) consume: &'a mut (dyn FnMut(TraceSet) + Send),
+}
+
 /// Parallel reader for the sections of an input.
 pub(super) struct Sections {
     kind: &'static Kind,
@@ -45,37 +54,43 @@ impl Sections {
         Sections { kind, threads, interners: Mutex::default() }
     }
 
-    /// Consumes the next sections from the window, returns them as batches of about `batch_spans`,
-    /// and adds their notices to `builder`. Returns `None` if `reader` must continue sequentially.
+    /// Consumes the next sections from the window, passes them to `sink` as batches of about
+    /// `batch_spans`, and adds their notices to `builder`. Returns false if `reader` must continue
+    /// sequentially.
     pub(super) fn read<R: Input>(
         &self,
         window: &mut Window<R>,
         reader: &dyn Reader,
         builder: &mut Builder,
         batch_spans: usize,
-    ) -> Option<Vec<TraceSet>> {
+        BatchSink { prepare, consume }: BatchSink<'_>,
+    ) -> bool {
         let count = self.threads.items_at_once(SECTIONS_PER_THREAD);
         let ranges = ranges(window, reader, count, self.threads.section_bytes(SECTION_BYTES));
-        let sections = self.read_all(window.rest(), &ranges, batch_spans);
-        let taken = ranges.get(sections.len().checked_sub(1)?)?.end;
-        window.take(taken);
-        let mut batches = Vec::new();
-        for section in sections {
+        let (bytes, mut taken) = (window.rest(), 0);
+        let parse = |range: &Range<usize>| {
+            let mut section = self.read_one(bytes.get(range.clone())?, batch_spans)?;
+            section.builder.emitted = 0;
+            section.batches.iter_mut().for_each(|batch| prepare(batch, &mut section.builder));
+            Some((section, range.end))
+        };
+        self.threads.map_into(&ranges, parse, |parsed| {
+            let Some((section, end)) = parsed else { return false };
+            taken = end;
+            builder.emitted += section.builder.emitted;
             builder.lost_scope_attributes += section.builder.lost_scope_attributes;
             builder.notices.without_id += section.builder.notices.without_id;
+            builder.notices.without_start += section.builder.notices.without_start;
             builder.notices.no_spans += section.builder.notices.no_spans;
             builder.notices.other_signals += section.builder.notices.other_signals;
-            batches.extend(section.batches);
-        }
-        Some(batches)
+            section.batches.into_iter().for_each(&mut *consume);
+            true
+        });
+        window.take(taken);
+        taken > 0
     }
 
-    /// Parses sections up to the first one that is not self-contained.
-    fn read_all(&self, bytes: &[u8], ranges: &[Range<usize>], batch_spans: usize) -> Vec<Section> {
-        let read = |range: &Range<usize>| self.read_one(bytes.get(range.clone())?, batch_spans);
-        self.threads.map(ranges, read).into_iter().map_while(|section| section).collect()
-    }
-
+    /// Parses a section; `None` if it is not self-contained.
     fn read_one(&self, mut bytes: &[u8], batch_spans: usize) -> Option<Section> {
         let mut reader = (self.kind.reader)(bytes);
         let mut builder = Builder::default();

@@ -3,6 +3,7 @@
 use std::io::{self, BufRead};
 
 use super::{SpanStream, enclosed};
+use super::sections::BatchSink;
 use crate::format::builder::report;
 use crate::format::builder::report::ReadReport;
 use crate::format::error::FormatError;
@@ -46,7 +47,10 @@ impl<R: BufRead> SpanStream<R> {
         if may_be_list && self.fill_batch(1, usize::MAX)? {
             return Ok(());
         }
-        while let Some(batches) = self.read_sections(usize::MAX) {
+        while self.can_feed() {
+            let mut batches = Vec::new();
+            let consume = &mut |batch| batches.push(batch);
+            self.read_sections(usize::MAX, BatchSink { prepare: &|_, _| {}, consume });
             batches.into_iter().for_each(|batch| self.builder.append(batch));
             self.check_memory()?;
         }
