@@ -6,6 +6,8 @@
 //! | 0.9 | none; it is always built | `raftlens_openraft::Tracer` |
 //! | 0.10 | `openraft-0_10` | `raftlens_openraft::v0_10::Tracer` |
 //!
+//! The tracer for 0.10 is tested with 0.10.0-alpha.37.
+//!
 //! A tracer records the spans of the raftlens span convention with `tracing`. A host makes six
 //! changes:
 //!
@@ -15,7 +17,8 @@
 //!    provides.
 //! 4. Pass received ones to `Tracer::append_entries`, with that header.
 //! 5. Hold a `Tracer::persist_span` from each log append to its flush.
-//! 6. Spawn `Tracer::watch_runtime`.
+//! 6. Spawn `Tracer::watch_runtime`. It records stalls from 5 ms, or from
+//!    `Tracer::with_stall_threshold`.
 //!
 //! The header is one line of ASCII, for an HTTP header, gRPC metadata or a field of the message. It
 //! makes a request one trace across all nodes. With the flight recorder it also carries the ids of

@@ -45,6 +45,10 @@
 //! transport does not change, and traced and untraced nodes can share a group. With the flight
 //! recorder, heartbeats also carry the ids of kept traces, and every node keeps its part of them.
 //!
+//! In a group of three, a read costs six spans and a write seven. To trace only a sample, use
+//! [`ReadAttempt::untraced`] and `propose` for the other requests. [`TracedNode::watch_runtime`]
+//! records stalls from 5 ms, or from [`TracedNode::with_stall_threshold`].
+//!
 //! A Multi-Raft store wraps the node of each group, and calls [`TracedNode::with_group_id`]; also
 //! [`TracedNode::with_store_ids`] if its replicas have Raft ids of their own.
 
