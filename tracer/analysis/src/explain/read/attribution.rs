@@ -7,7 +7,8 @@
 //! `unattributed`.
 //!
 //! A batched read waited for the quorum of its batch leader, so its acks come from that trace; see
-//! [`Facts::carrier`]. A write is a span `raft.write`, and `write.rs` lists its wait states.
+//! [`Facts::carrier`]. A write is a span `raft.write` or `async_write`, and `write.rs` lists its wait
+//! states.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -107,8 +108,8 @@ pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     spans.filter(|(_, span)| is_read(*span)).map(|(index, _)| index).collect()
 }
 
-/// The reads of a set and its spans `raft.write`, in the order of the set. [`attribute`] takes both,
-/// and [`Facts::is_write`] tells them apart.
+/// The reads of a set and its spans `raft.write` and `async_write`, in the order of the set.
+/// [`attribute`] takes both, and [`Facts::is_write`] tells them apart.
 pub fn reads_and_writes<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     let is_request = |span: S::View<'_>| {
         matches!(Role::from_span(span), Some(Role::Read | Role::Write)) || logged::is_request(span)
@@ -167,7 +168,9 @@ pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<
     }
     let (now, end) = (span.start_ns(), span.end_ns().max(span.start_ns()));
     let mut timeline = Timeline { now, end, shares: Vec::with_capacity(TYPICAL_SHARES) };
-    if stages.is_write && stages.attempts().next().is_none() {
+    if stages.is_write && neutral_role(span.name()).is_none() {
+        attribute_write_stages(&mut timeline, &stages, &facts);
+    } else if stages.is_write && stages.attempts().next().is_none() {
         let applying = stages.phase(Role::ApplyWait).map_or(end, SpanView::start_ns);
         timeline.until(applying, WaitState::Agreement);
         attribute_phases(&mut timeline, assembly, &stages, &facts);
@@ -300,6 +303,39 @@ fn attribute_stages<'a, S: SpanSet>(
     }
     timeline.with_engine(apply_reads.end_ns(), engine, WaitState::Answer);
     timeline.with_engine(timeline.end, engine.on_caller(), WaitState::Wake);
+}
+
+/// Attributes a write with the stages of `raftlens-core`.
+fn attribute_write_stages<'a, V: SpanView<'a>>(
+    timeline: &mut Timeline,
+    stages: &Stages<V>,
+    facts: &Facts,
+) {
+    let ns = |span: V, key| span.nanoseconds(key).unwrap_or(0);
+    let before = |span: V, key| span.start_ns().saturating_sub(ns(span, key));
+    let Some(propose) = stages.propose else {
+        let state =
+            if facts.error.is_some() { WaitState::Mailbox } else { WaitState::Unattributed };
+        return timeline.until(timeline.end, state);
+    };
+    timeline.until(propose.start_ns(), WaitState::Mailbox);
+    timeline.until(propose.end_ns(), WaitState::Propose);
+    if let Some(persisted) = stages.persisted {
+        timeline.lasting(ns(persisted, Key::Poller), WaitState::PollBatch);
+        timeline.until(before(persisted, Key::Disk), WaitState::Propose);
+        timeline.until(persisted.start_ns(), WaitState::RaftLog);
+    }
+    let Some((_, answer)) = stages.apply_reads else {
+        let state =
+            if facts.error.is_some() { WaitState::NoAnswer } else { WaitState::Unattributed };
+        return timeline.until(timeline.end, state);
+    };
+    timeline.until(before(answer, Key::Apply), WaitState::Quorum);
+    let applied_ns = before(answer, Key::Mailbox);
+    timeline.until(applied_ns.saturating_sub(ns(answer, Key::Engine)), WaitState::ApplyLag);
+    timeline.until(applied_ns, WaitState::Applying);
+    timeline.until(answer.start_ns(), WaitState::ApplyLag);
+    timeline.until(timeline.end, WaitState::Wake);
 }
 
 /// Attributes a read or write of the neutral convention, whose child spans are its waits.

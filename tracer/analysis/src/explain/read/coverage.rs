@@ -87,7 +87,7 @@ impl Coverage {
             match Role::from_span(span) {
                 Some(Role::Write) => counts.writes += 1,
                 _ if !span.has(Key::Store) => {}
-                Some(Role::Commit) => counts.commits += 1,
+                Some(Role::Commit | Role::Persisted) => counts.commits += 1,
                 Some(Role::Persist) => counts.disk += 1,
                 Some(Role::Stall) => counts.stall += 1,
                 Some(Role::Heartbeat) if span.has(Key::MessageFrom) => {

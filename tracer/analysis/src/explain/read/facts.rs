@@ -162,7 +162,8 @@ pub struct Facts {
     pub role: Option<ArcStr>,
     /// The read's wait in the mailbox of its region.
     pub stay: Option<MailboxWait>,
-    /// The sender and mailbox waits of a follower's ReadIndex request and its response.
+    /// The sender and mailbox waits of a follower's ReadIndex request and its response, or the mailbox
+    /// wait of a write's apply result.
     pub hop_stays: Vec<MailboxWait>,
     /// The part of the apply wait that the Raft thread spent on disk I/O, in nanoseconds.
     pub apply_disk_ns: Option<u64>,
@@ -261,6 +262,7 @@ impl Facts {
             stay: stages.propose.and_then(MailboxWait::in_mailbox),
             hop_stays: hops
                 .flat_map(|step| [MailboxWait::on_sender(step), MailboxWait::in_mailbox(step)])
+                .chain([applied.and_then(MailboxWait::in_mailbox)])
                 .flatten()
                 .collect(),
             apply_disk_ns: applied.and_then(|span| span.nanoseconds(Key::ApplyDisk)),

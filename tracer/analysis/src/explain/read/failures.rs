@@ -26,6 +26,13 @@ const ERRORS: &[(&str, &[&str], Cause, &str)] = &[
         "leader election during the read",
     ),
     ("not_leader", &["not the leader"], Cause::LeaderChange, "sent to a former leader"),
+    ("stale_command", &[], Cause::LeaderChange, "the leader changed before the response"),
+    (
+        "proposal_refused",
+        &[],
+        Cause::LeaseSuspect,
+        "proposal dropped (leader transfer, or too many uncommitted entries)",
+    ),
     ("region_splitting", &["being split"], Cause::SplitOrMerge, "region split in progress"),
     ("region_merging", &["being merged"], Cause::SplitOrMerge, "region merge in progress"),
     ("epoch_not_match", &["is at epoch"], Cause::EpochChange, "stale region epoch"),
@@ -100,6 +107,12 @@ pub(super) fn failure_cause(
         {
             (Cause::LeaderChange, "leader election during the write".to_owned())
         }
+        // Its epoch was current when it was proposed.
+        Some((Cause::EpochChange, _))
+            if read.facts.is_traced_write() && read.facts.role.is_some() =>
+        {
+            (Cause::SplitOrMerge, "region split or merge during the write".to_owned())
+        }
         Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
             leaderless_cause(read, cause, context).unwrap_or_else(|| (cause, sentence.to_owned()))
         }
@@ -146,7 +159,12 @@ fn leaderless_cause(
     context: &ReadBaseline,
 ) -> Option<(Cause, String)> {
     let (region, store) = (read.facts.region?, read.facts.store?);
-    let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, read.end_ns());
+    // A deposed leader fails its writes only once the next leader has overwritten their entries.
+    let (at_ns, requests) = match read.facts.is_traced_write() {
+        true => (read.end_ns() - read.duration_ns / 2, "writes"),
+        false => (read.end_ns(), "reads"),
+    };
+    let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, at_ns);
     let gap = write_duration(gap_ns);
     if was_long {
         let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
@@ -157,7 +175,8 @@ fn leaderless_cause(
     }
     let after = after?;
     if before.is_some_and(|before| before != after) {
-        let sentence = format!("leader election: store {after} took over, {gap} without reads");
+        let sentence =
+            format!("leader election: store {after} took over, {gap} without {requests}");
         return Some((Cause::LeaderChange, sentence));
     }
     if after == store {

@@ -36,8 +36,10 @@ pub(crate) enum Role {
     Propose,
     /// TiKV: the lease is inspected.
     Inspect,
-    /// TiKV: the confirmed read is served.
+    /// TiKV: the confirmed read is served, or the applied write answered.
     ApplyReads,
+    /// `raftlens-core`: the leader has persisted the entry of a write.
+    Persisted,
     /// TiKV: a Ready round that reads are waiting for.
     ReadyRound,
 }
@@ -68,6 +70,12 @@ impl Role {
     pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<Role> {
         match &**span.name() {
             "async_snapshot" => Some(Role::Read),
+            // An admin command has the same span, without keys.
+            "async_write" if span.has(Key::WrittenKeys) && span.has(Key::Store) => {
+                Some(Role::Write)
+            }
+            "on_persisted" if span.has(Key::Disk) => Some(Role::Persisted),
+            "answer_write" if span.has(Key::Apply) => Some(Role::ApplyReads),
             "route" => Some(Role::Route),
             "propose" => Some(Role::Propose),
             "step" => Some(Role::Step),

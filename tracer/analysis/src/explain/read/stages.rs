@@ -16,6 +16,7 @@ pub(crate) struct Stages<V> {
     pub(crate) route: Option<V>,
     pub(crate) propose: Option<V>,
     pub(crate) inspect: Option<V>,
+    pub(crate) persisted: Option<V>,
     pub(crate) apply_reads: Option<(usize, V)>,
     /// The attempts, and the `raft.apply_wait` and `raft.storage_read` spans, by start time.
     pub(crate) phases: Vec<(Role, V)>,
@@ -73,6 +74,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
             route: None,
             propose: None,
             inspect: None,
+            persisted: None,
             apply_reads: None,
             phases: Vec::new(),
             steps: Vec::new(),
@@ -113,6 +115,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         let is_stage = match Role::from_span(span) {
             Some(Role::Route) => keep_first(&mut self.route, span),
             Some(Role::Propose) => keep_first(&mut self.propose, span),
+            Some(Role::Persisted) => keep_first(&mut self.persisted, span),
             Some(Role::Step) => {
                 self.steps.push(Step { at, span, message: MessageKind::from_span(span) });
                 true

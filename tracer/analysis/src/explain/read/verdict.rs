@@ -365,6 +365,16 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         {
             (Cause::DiskSync, format!("apply delayed by a Raft log fsync{on}"))
         }
+        // The entry was applied, and the result waited for the Raft thread.
+        WaitState::ApplyLag
+            if facts.is_traced_write()
+                && facts
+                    .hop_stays
+                    .iter()
+                    .any(|wait| wait.wait_ns > read.in_state_ns(state) / 2) =>
+        {
+            mailbox_cause(facts.hop_stays.last())
+        }
         WaitState::ApplyLag | WaitState::Applying => apply_lag(facts),
         WaitState::RaftLog => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
         WaitState::Agreement => replication_cause(read, state, context),

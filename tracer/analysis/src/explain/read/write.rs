@@ -11,7 +11,8 @@
 //!
 //! One fsync or apply serves a batch of writes, so its span is in none of their traces. A write is
 //! therefore attributed in two steps: from its own trace like a read, and then by [`split_write`],
-//! which matches the spans of its store by time.
+//! which matches the spans of its store by time. The stages of `raftlens-core` (`propose`,
+//! `on_persisted` and `answer_write`) carry all of these waits as attributes.
 
 use std::ops::Range;
 

@@ -307,6 +307,10 @@ impl Findings {
         let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
         if read.facts.logged.is_none() {
             let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
+            // Only failed reads show the election timeout, which the verdicts on writes need too.
+            if read.facts.error.is_some() && !is_write(&read) {
+                self.writes.add_context(&read);
+            }
             let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
             return judge.add(read, span, stored_verdict);
         }

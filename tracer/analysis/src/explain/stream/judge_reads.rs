@@ -121,6 +121,11 @@ impl ReadJudge {
         self.totals.baseline = baseline.to_baseline();
     }
 
+    /// Adds a request that another judge counts, as context only.
+    pub(crate) fn add_context(&mut self, request: &Attribution) {
+        self.baseline.add_context(request);
+    }
+
     /// Adds a read, with the id of its span and the verdict that was stored with it, if any.
     pub(crate) fn add(&mut self, read: Attribution, span: SpanId, stored: Option<StoredVerdict>) {
         self.stored.extend(stored.map(|stored| (self.block.len(), stored)));

@@ -235,16 +235,26 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
         waits.extend(share.map(|share| (wait, share.to_ns)));
     }
     waits.extend(facts.acks.iter().flat_map(|ack| ack_waits(ack, read.quorum_from_ns())));
-    let on_disk = facts.apply_disk_ns.map(|disk_ns| MailboxWait {
+    let fsync = |disk_ns| MailboxWait {
         store: facts.store,
         wait_ns: disk_ns,
         disk_ns: Some(disk_ns),
         poller_ns: Some(0),
         ..MailboxWait::default()
-    });
+    };
+    let on_disk = facts.apply_disk_ns.map(fsync);
     let applying = [WaitState::ApplyLag, WaitState::HeadOfLine, WaitState::Answer];
     let applied_ns = applying.into_iter().filter_map(|state| read.longest_interval(state));
-    let applied_ns = applied_ns.max_by_key(length).map(|wait| wait.end);
+    let mut applied_ns = applied_ns.max_by_key(length).map(|wait| wait.end);
+    let persisting = read.longest_interval(WaitState::RaftLog);
+    let own_fsync = persisting.as_ref().map(|wait| fsync(length(wait)));
+    waits.extend(own_fsync.as_ref().zip(persisting.map(|wait| wait.end)));
+    if facts.is_write() {
+        // A write waits before its apply, and again for the Raft thread to take the result.
+        let last = read.shares.iter().rfind(|share| share.state == WaitState::ApplyLag);
+        applied_ns = last.map(|share| share.to_ns);
+        waits.extend(facts.hop_stays.last().zip(applied_ns));
+    }
     waits.extend(on_disk.as_ref().zip(applied_ns));
     waits.order_by_key(|(wait, _)| std::cmp::Reverse(wait.wait_ns));
     let mut drawn: Vec<Range<u64>> = Vec::new();

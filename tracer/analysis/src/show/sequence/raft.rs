@@ -165,7 +165,7 @@ pub(super) fn describe(state: WaitState, read: &Attribution) -> (ActivationKind,
     use WaitState as State;
     // A write without child spans is one wait, unless its store measured an apply.
     let is_bare = read.facts.is_write() && read.facts.role.is_none();
-    if is_bare && !matches!(state, State::Queue | State::NoAnswer) {
+    if is_bare && !matches!(state, State::Queue | State::Mailbox | State::NoAnswer) {
         let is_apply = |state| matches!(state, State::ApplyLag | State::Applying);
         let name = match is_apply(state) {
             true => "apply wait",
@@ -229,7 +229,8 @@ fn draw_waits(stores: &mut Stores<'_>) {
             let indices = facts.read_index.zip(facts.applied_index);
             let detail = match (state, indices) {
                 (WaitState::ApplyLag, Some((index, applied))) if applied < index => {
-                    Some(format!("applied index {applied}, read index {index}"))
+                    let name = if facts.is_write() { "entry" } else { "read" };
+                    Some(format!("applied index {applied}, {name} index {index}"))
                 }
                 (WaitState::Quorum, _) if facts.batch > 1 => {
                     Some(format!("one round for {} reads", facts.batch))
