@@ -22,6 +22,7 @@ mod reports;
 mod sequence;
 mod shared_options;
 mod sim;
+mod store_writes;
 mod suggestions;
 mod tempo;
 mod views;

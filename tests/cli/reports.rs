@@ -129,7 +129,9 @@ fn slow_and_explain_on_raft_reads() {
         .find(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
     let report = raftlens(directory, "slow reads.jsonl");
-    assert!(report.lines().count() <= 24, "{report}");
+    // The budget of the writes follows the findings.
+    let lines = report.lines().take_while(|line| !line.contains(" writes, "));
+    assert!(lines.count() <= 25, "{report}");
     assert_golden("reads.txt", &report);
     assert_golden("read.txt", &example(directory, &report));
 }

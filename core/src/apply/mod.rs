@@ -10,11 +10,13 @@ mod merge;
 mod snapshot;
 mod split;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use prost::Message as _;
 use raft::eraftpb::{ConfChangeV2, Entry, EntryType};
 
+use crate::clock::Instant;
 use crate::codec::conf_change_context;
 use crate::engine::{Durability, Engine, Family, WriteBatch};
 use crate::error::Error;
@@ -108,6 +110,8 @@ pub(crate) struct ApplyRes {
     pub(crate) results: Vec<Applied>,
     /// Changes to the region, in log order.
     pub(crate) changes: Vec<RegionChange>,
+    /// When the task ran, for the spans of its writes. The apply worker sets it.
+    pub(crate) applying: Option<Range<Instant>>,
 }
 
 /// The effect of an admin command, which the peer must follow.
@@ -250,7 +254,13 @@ fn apply_entries<E: Engine>(
     let state = ApplyState { applied_index, applied_term };
     put_apply_state(region_id, &state, &mut ctx.batch);
     engine.write(&ctx.batch, Durability::Unsynced)?;
-    Ok(Some(ApplyRes { applied_index, applied_term, results, changes: ctx.changes }))
+    Ok(Some(ApplyRes {
+        applied_index,
+        applied_term,
+        results,
+        changes: ctx.changes,
+        applying: None,
+    }))
 }
 
 /// Whether this store has or had a peer of a region.

@@ -67,7 +67,7 @@ pub(super) fn ingest<E: Engine>(engine: &E, region: RegionId) -> Result<Option<A
     discard_staging(region, &mut batch);
     engine.write(&batch, Durability::Unsynced)?;
     let changes = vec![RegionChange::SnapshotInstalled];
-    Ok(Some(ApplyRes { applied_index, applied_term, results: Vec::new(), changes }))
+    Ok(Some(ApplyRes { applied_index, applied_term, results: Vec::new(), changes, applying: None }))
 }
 
 /// Deletes everything of a peer except its tombstone and its vote, in one write.

@@ -22,6 +22,7 @@ mod step;
 #[cfg(test)]
 mod tests;
 mod write;
+mod write_spans;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -51,6 +52,7 @@ use crate::local_reader::delegate::{Progress, ReadDelegate, ReadProgress};
 use crate::pd::PdTask;
 use crate::peer::context::PollContext;
 use crate::peer::read::queue::ReadIndexQueue;
+use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
 use crate::region::{PeerMeta, Region};
 use crate::request::callback::RaftCommand;
@@ -67,6 +69,19 @@ pub(crate) struct Proposal<S> {
     pub(crate) kind: ProposalKind,
     /// `None` for internal entries, such as the no-op that renews a suspect lease.
     pub(crate) command: Option<RaftCommand<S>>,
+    pub(crate) traced: Option<TracedWrite>,
+}
+
+impl<S> Proposal<S> {
+    /// A proposal that no client waits for.
+    pub(crate) fn internal(
+        index: u64,
+        term: u64,
+        propose_time: Instant,
+        kind: ProposalKind,
+    ) -> Self {
+        Proposal { index, term, propose_time, kind, command: None, traced: None }
+    }
 }
 
 /// The kind of a proposal. Some kinds affect reads as soon as they are committed.
@@ -202,6 +217,8 @@ pub(crate) struct Peer<E: Engine> {
     pub(crate) head_of_line: Option<HeadOfLine>,
     pub(crate) progress: Arc<ReadProgress>,
     pub(crate) message_traces: MessageTraces,
+    /// The traced appends stepped since the last Ready was persisted.
+    pub(crate) traced_appends: Vec<TracedAppend>,
     /// Index of the last entry passed to the apply worker.
     pub(crate) last_applying_index: u64,
     /// The index of the last split that is known to be committed (rule M1).
@@ -296,6 +313,7 @@ impl<E: Engine> Peer<E> {
             head_of_line: None,
             progress,
             message_traces: MessageTraces::default(),
+            traced_appends: Vec::new(),
             last_applying_index: applied_index,
             last_committed_split_index: 0,
             merging: Merging::default(),

@@ -56,6 +56,8 @@ impl<E: Engine> Peer<E> {
         let Some(mut ready) = self.unpersisted.take() else { return };
         let messages = ready.take_persisted_messages();
         self.send_raft_messages(ctx, messages);
+        self.traced_appends.clear();
+        self.record_persisted(ctx, ready.entries());
         let became_leader = ready.ss().is_some_and(|state| state.raft_state == StateRole::Leader);
         if became_leader && !self.rules.holds(Rule::L12) {
             let now = ctx.monotonic_raw_now();
@@ -115,6 +117,7 @@ impl<E: Engine> Peer<E> {
         if entries.is_empty() {
             return;
         }
+        self.record_committed(ctx, &entries);
         if self.is_leader() {
             let newest = entries
                 .iter()
@@ -126,7 +129,8 @@ impl<E: Engine> Peer<E> {
         }
         if !self.rules.holds(Rule::T5) {
             for Entry { index, term, .. } in &entries {
-                self.answer_write(Applied { index: *index, term: *term, result: Ok(()) });
+                let applied = Applied { index: *index, term: *term, result: Ok(()) };
+                self.answer_write(ctx, applied, None);
             }
         }
         self.give_to_apply(ctx, entries);
@@ -148,7 +152,7 @@ impl<E: Engine> Peer<E> {
             self.publish(ctx, Progress::AppliedTerm(term));
         }
         for applied in result.results {
-            self.answer_write(applied);
+            self.answer_write(ctx, applied, result.applying.as_ref());
         }
         self.report_caught_up(ctx);
         self.answer_lagging_reads(ctx);

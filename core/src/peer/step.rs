@@ -12,6 +12,7 @@ use crate::lease::state::LeaseState;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::read::read_index::read_id;
+use crate::peer::write_spans::TracedAppend;
 use crate::peer_storage::ApplyState;
 use crate::region::{PeerMeta, PeerRole};
 use crate::router::message::{Kept, Payload, RaftMessage, acknowledged_read};
@@ -123,7 +124,9 @@ impl<E: Engine> Peer<E> {
 
     /// Keeps a message's trace context for its response, or for the read that it confirms.
     fn propagate_trace(&mut self, message: &Message, trace: Option<TraceContext>, now: Instant) {
-        let (Some(context), Some(trace)) = (read_context(message), trace) else { return };
+        let Some(trace) = trace else { return };
+        self.traced_appends.extend(TracedAppend::new(message, trace, now));
+        let Some(context) = read_context(message) else { return };
         // Ignore a response to a request that is already complete.
         let is_expired = matches!(
             message.get_msg_type(),
@@ -304,6 +307,9 @@ impl<E: Engine> Peer<E> {
             let is_own = read_id(context).is_some_and(|id| self.pending_reads.has(id));
             self.message_traces.on_send(context, is_response && !is_own)
         });
+        let sent = sent.or_else(|| {
+            self.replication_trace(&message).map(|(trace, since)| (trace, Some(since)))
+        });
         let kept = sent.and_then(|(_, since)| {
             let (since, now) = (since?, ctx.monotonic_raw_now());
             let WaitParts { disk, poller, .. } = ctx.log.split(since, now);
@@ -326,11 +332,14 @@ impl<E: Engine> Peer<E> {
 
     /// The propose time of the entry at `index`, if this peer proposed it in `term`.
     pub(crate) fn find_propose_time(&self, term: u64, index: u64) -> Option<Instant> {
-        let position = self
-            .proposals
+        self.proposals.get(self.find_proposal(term, index)?).map(|proposal| proposal.propose_time)
+    }
+
+    /// The position of that entry in `proposals`.
+    pub(crate) fn find_proposal(&self, term: u64, index: u64) -> Option<usize> {
+        self.proposals
             .binary_search_by_key(&(term, index), |proposal| (proposal.term, proposal.index))
-            .ok()?;
-        self.proposals.get(position).map(|proposal| proposal.propose_time)
+            .ok()
     }
 }
 

@@ -1,12 +1,16 @@
 //! Proposes writes and admin commands, and responds once they are applied.
 
+use std::ops::Range;
+
 use prost::Message as _;
 
 use crate::apply::{Applied, split_region};
+use crate::clock::Instant;
 use crate::engine::{Engine, Family, check_key};
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::peer::context::PollContext;
+use crate::peer::write_spans::TracedWrite;
 use crate::peer::{Peer, Proposal, ProposalKind};
 use crate::peer_storage::load_region_state;
 use crate::region::{PeerMeta, PeerRole};
@@ -60,6 +64,7 @@ impl<E: Engine> Peer<E> {
                 // Start of the poll round, before the entry was passed to raft-rs (rule L1).
                 propose_time: ctx.now,
                 kind: kind_of(&command.request),
+                traced: TracedWrite::new(ctx, &command),
                 command: Some(command),
             }),
             Err(error) => command.callback.fail(error, self.term()),
@@ -80,7 +85,7 @@ impl<E: Engine> Peer<E> {
         if let Ok(index) = self.propose_data(Vec::new(), Vec::new()) {
             let (term, propose_time) = (self.term(), ctx.now);
             let kind = ProposalKind::Normal;
-            self.proposals.push_back(Proposal { index, term, propose_time, kind, command: None });
+            self.proposals.push_back(Proposal::internal(index, term, propose_time, kind));
         }
     }
 
@@ -191,7 +196,7 @@ impl<E: Engine> Peer<E> {
         };
         if let Ok(index) = self.propose_data(context, log.encode_to_vec()) {
             let (term, propose_time) = (self.term(), ctx.now);
-            self.proposals.push_back(Proposal { index, term, propose_time, kind, command: None });
+            self.proposals.push_back(Proposal::internal(index, term, propose_time, kind));
         }
     }
 
@@ -206,12 +211,18 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Responds to the write at an applied index. Proposals with a lower (term, index) were
-    /// overwritten by a later leader and fail.
-    pub(crate) fn answer_write(&mut self, applied: Applied) {
+    /// overwritten by a later leader and fail. `applying` is when the apply worker ran its batch.
+    pub(crate) fn answer_write(
+        &mut self,
+        ctx: &PollContext<E>,
+        applied: Applied,
+        applying: Option<&Range<Instant>>,
+    ) {
         let region = self.region_id();
         let last = (applied.term, applied.index);
         while self.proposals.front().is_some_and(|next| (next.term, next.index) <= last) {
-            let Some(Proposal { index, term, command, .. }) = self.proposals.pop_front() else {
+            let Some(Proposal { index, term, command, traced, .. }) = self.proposals.pop_front()
+            else {
                 return;
             };
             let Some(command) = command else { continue };
@@ -221,7 +232,10 @@ impl<E: Engine> Peer<E> {
                 let reason = "another leader overwrote its log entry";
                 Err(Error::StaleCommand { region, reason })
             };
-            let trace = command.trace;
+            let span =
+                traced.and_then(|write| self.enter_answer_write(ctx, (index, write), applying));
+            let trace =
+                span.as_ref().and_then(|span| ctx.tracer.context_of(span)).or(command.trace);
             command.callback.invoke_write(WriteResponse { result, trace });
         }
     }

@@ -4,6 +4,8 @@ pub(crate) mod record;
 
 use std::time::Duration;
 
+use tokio::sync::oneshot;
+
 use crate::clock::Instant;
 use crate::engine::Engine;
 use crate::error::Error;
@@ -12,15 +14,17 @@ use crate::local_reader::reject::{RejectCounters, RejectReason};
 use crate::local_reader::router::{LocalReadRouter, ServerRaftStoreRouter};
 use crate::local_reader::snapshot_cache::ThreadReadId;
 use crate::local_reader::{LocalRead, LocalRejection};
-use crate::raft_kv::record::{record_engine, record_error, record_outcome, record_reject};
+use crate::raft_kv::record::{
+    record_engine, record_error, record_outcome, record_reject, record_write,
+};
 use crate::request::admin::AdminCommand;
 use crate::request::callback::{
-    Callback, ReadMode, ReadResponse, ReadValue, ReadWaits, ReplyTo, ResponseSlot,
+    Callback, ReadMode, ReadResponse, ReadValue, ReadWaits, ReplyTo, ResponseSlot, WriteResponse,
 };
 use crate::request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};
 use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
-use crate::trace::context::{HandOver, Tracer};
-use crate::trace::spans::{enter_function, lean_stage_span};
+use crate::trace::context::Tracer;
+use crate::trace::spans::{enter_function, lean_stage_span, stage_span};
 
 /// Target region, peer and options of a request.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -358,40 +362,42 @@ impl<E: Engine> RaftKv<E> {
     }
 
     async fn async_write(&self, ctx: SnapContext, body: Body) -> Result<u64, Error> {
-        let span = tracing::info_span!(
-            "async_write",
-            owner = "RaftKV",
-            code.function.name = "RaftKv::async_write",
-            raft.store_id = ctx.header.store_id.0 as i64,
-            raft.region_id = ctx.header.region_id.0 as i64,
+        let (region, deadline) = (ctx.header.region_id, self.deadline(&ctx));
+        let (span, receiver) =
+            self.submit_write(RaftCmdRequest { header: ctx.header, body }, deadline);
+        let failed = |error| WriteResponse { result: Err(error), trace: None };
+        let response = match tokio::time::timeout(deadline, receiver).await {
+            Err(_) => failed(deadline_exceeded(region, deadline)),
+            Ok(Err(_)) => failed(Error::Stopped(region)),
+            Ok(Ok(response)) => response,
+        };
+        record_write(&self.tracer, &span, &response);
+        response.result
+    }
+
+    /// First half of a write or admin command: submits it, and returns its `async_write` span and
+    /// the channel of its response. Only a write has `write.keys`.
+    pub(crate) fn submit_write(
+        &self,
+        request: RaftCmdRequest,
+        deadline: Duration,
+    ) -> (tracing::Span, oneshot::Receiver<WriteResponse>) {
+        let keys = match &request.body {
+            Body::Write(mutations) => Some(mutations.len() as i64),
+            _ => None,
+        };
+        let span = stage_span!(
+            "async_write", "RaftKV", "RaftKv::async_write",
+            raft.store_id = request.header.store_id.0 as i64,
+            raft.region_id = request.header.region_id.0 as i64,
+            write.keys = keys,
             otel.status_code = tracing::field::Empty,
             error.type = tracing::field::Empty,
             error = tracing::field::Empty,
         );
-        let region = ctx.header.region_id;
-        let deadline = self.deadline(&ctx);
-        let receiver = span.in_scope(|| {
-            let (callback, receiver) = Callback::write(region);
-            let at = self.router.clock().monotonic_raw_now() + deadline;
-            let request = RaftCmdRequest { header: ctx.header, body };
-            self.router.send(request, callback, Some(at));
-            receiver
-        });
-        let waited = tokio::time::timeout(deadline, receiver).await;
-        let result = match waited {
-            Err(_) => Err(deadline_exceeded(region, deadline)),
-            Ok(Err(_)) => Err(Error::Stopped(region)),
-            Ok(Ok(response)) => {
-                self.tracer.link(&span, response.trace, HandOver::Callback);
-                response.result
-            }
-        };
-        span.in_scope(|| {
-            if let Err(error) = &result {
-                record_error(&span, error);
-            }
-        });
-        result
+        let (callback, receiver) = Callback::write(request.header.region_id);
+        span.in_scope(|| self.router.send(request, callback, Some(self.now() + deadline)));
+        (span, receiver)
     }
 
     /// Starts a batch of reads that share an engine snapshot. End it with [`RaftKv::end_batch`].

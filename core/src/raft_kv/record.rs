@@ -1,10 +1,10 @@
-//! Records the outcome of a read on its `async_snapshot` span: mode, wait times, engine statistics
-//! or error.
+//! Records the outcome of a request on its `async_snapshot` or `async_write` span: mode, wait times,
+//! engine statistics or error.
 
 use crate::engine::EngineUsage;
 use crate::error::Error;
 use crate::local_reader::LocalRejection;
-use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits};
+use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits, WriteResponse};
 use crate::trace::context::{HandOver, Tracer};
 use crate::trace::spans::record_fields;
 
@@ -92,7 +92,17 @@ pub(crate) fn record_engine(span: &tracing::Span, waits: &ReadWaits, reader: &st
     );
 }
 
-/// Records the error of a failed read.
+/// Records the response to a write or admin command.
+pub(crate) fn record_write(tracer: &Tracer, span: &tracing::Span, response: &WriteResponse) {
+    tracer.link(span, response.trace, HandOver::Callback);
+    // Entered again because a span ends at its last exit.
+    let _entered = span.enter();
+    if let Err(error) = &response.result {
+        record_error(span, error);
+    }
+}
+
+/// Records the error of a failed request.
 #[cold]
 pub(crate) fn record_error(span: &tracing::Span, error: &Error) {
     tracing::record_all!(span, otel.status_code = "ERROR", error.type = error.code(), error = %error);

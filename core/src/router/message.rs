@@ -47,12 +47,13 @@ pub struct RaftMessage {
     pub payload: Payload,
     /// On a `MsgReadIndexResp`: the leader used its lease instead of a heartbeat round (rule P13).
     pub from_lease: bool,
-    /// The W3C trace context of the read that caused the message, if any.
+    /// The W3C trace context of the read or write that caused the message, if any.
     pub trace: Option<TraceContext>,
     /// Arrival time on the receiver's clock, for measuring the mailbox wait; not transmitted. Set
     /// only if the message is traced or acknowledges a round that a traced read may have joined.
     pub received_at: Option<Instant>,
-    /// The delay on the sender. Set only on the first transmission of a traced message.
+    /// The delay on the sender. Set only if the message is traced, and for a read only on its first
+    /// transmission.
     pub kept: Option<Kept>,
 }
 

@@ -7,6 +7,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use tokio::sync::mpsc;
 
 use crate::apply::{ApplyTask, apply};
+use crate::clock::ClockHandle;
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::router::Router;
@@ -71,6 +72,7 @@ impl fmt::Debug for ApplyGate {
 /// One apply thread.
 pub(crate) struct ApplyWorker<E: Engine> {
     pub(crate) engine: E,
+    pub(crate) clock: ClockHandle,
     pub(crate) router: Router<E::Snapshot>,
     pub(crate) tasks: mpsc::UnboundedReceiver<ApplyTask>,
     pub(crate) gate: ApplyGate,
@@ -95,9 +97,11 @@ impl<E: Engine> ApplyWorker<E> {
         while let Some(task) = self.tasks.blocking_recv() {
             self.gate.pass();
             let region = task.region_id;
+            let started_at = self.clock.0.monotonic_raw_now();
             let result = apply(&self.engine, task)?;
             // The result is dropped only if the store is stopping or the peer is destroyed.
-            if let Some(result) = result {
+            if let Some(mut result) = result {
+                result.applying = Some(started_at..self.clock.0.monotonic_raw_now());
                 self.router.post(region, PeerMsg::ApplyRes(result));
             }
         }

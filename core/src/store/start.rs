@@ -325,6 +325,7 @@ impl Starting {
             let (sender, tasks) = mpsc::unbounded_channel();
             let worker = ApplyWorker {
                 engine: self.engine.clone(),
+                clock: ClockHandle(Arc::clone(&self.store.clock)),
                 router: self.router.clone(),
                 tasks,
                 gate: self.gate.clone(),

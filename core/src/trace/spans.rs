@@ -3,7 +3,8 @@
 //! | kind | level | when |
 //! |---|---|---|
 //! | stage: `async_snapshot`, `route`, `propose`, `inspect`, `apply_reads` | INFO | always |
-//! | message: `step`, for a message that a read caused | INFO | always |
+//! | stage of a write: `async_write`, `route`, `propose`, `on_persisted`, `answer_write` | INFO | always |
+//! | message: `step`, for a message that a read or write caused | INFO | always |
 //! | function: every other function in the charts | TRACE | when enabled |
 //! | event `case`, `variable`, `struct`: the other chart nodes | TRACE | when enabled |
 //!
@@ -17,18 +18,19 @@
 //! | `read.id` | | the `Uuid` of a ReadIndex request |
 //! | `read.mode` | | the path that served the read, see `ReadMode` |
 //! | `read.policy` | | `ReadLocal`, `ReadIndex`, `StaleRead`, `Propose...` |
-//! | `read.index` | | the index that the read waited for |
+//! | `read.index` | | the index that the read waited for, or that of the write |
+//! | `write.keys` | | the number of keys that a write changes; an admin command has none |
 //! | `lease.state`, `lease.remaining_ns`, `lease.renewed_by` | ns | the lease when it was inspected |
 //! | `reject.reason` | | why the local reader failed or redirected the read |
 //! | `wait.snapshot_ns` | ns | time to take the engine snapshot |
-//! | `wait.mailbox_ns`, `wait.quorum_ns`, `wait.apply_ns` | ns | mailbox, quorum and apply wait of a redirected read |
-//! | `wait.disk_ns`, `wait.poller_ns` | ns | parts of `wait.mailbox_ns` that the Raft threads spent on disk I/O and on polling regions |
+//! | `wait.mailbox_ns`, `wait.quorum_ns`, `wait.apply_ns` | ns | mailbox, quorum and apply wait of a redirected read or a write; on `answer_write`, the mailbox wait is that of the apply result |
+//! | `wait.disk_ns`, `wait.poller_ns` | ns | parts of `wait.mailbox_ns` that the Raft threads spent on disk I/O and on polling regions; on `on_persisted`, of the time since the proposal |
 //! | `poller.region_id` | | the region that took most of `wait.poller_ns` |
 //! | `wait.apply_disk_ns` | ns | part of `wait.apply_ns` that the Raft threads spent on disk I/O |
 //! | `message.kept_ns`, `message.kept_disk_ns`, `message.kept_poller_ns` | ns | delay on the sender, and its disk and polling parts |
 //! | `wait.install_ns` | ns | part of `wait.apply_ns` spent installing a snapshot |
 //! | `wait.reader_snapshot_ns` | ns | time lost on a snapshot that the lease did not cover |
-//! | `wait.engine_ns` | ns | reading the engine for a get or a scan |
+//! | `wait.engine_ns` | ns | reading the engine for a get or a scan, or applying the batch of a write |
 //! | `engine.thread` | | the thread that read the engine: `caller` or `raft` |
 //! | `engine.block_reads`, `engine.block_read_ns` | , ns | block cache misses, and their read time (scans only) |
 //! | `engine.tombstones`, `engine.keys` | | tombstones skipped and keys returned by a scan |

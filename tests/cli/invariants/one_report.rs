@@ -102,11 +102,13 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
         span.attribute("slow") == Some(&Attr::Bool(true))
             || span.attribute("slow").is_some() && span.attribute("error.type").is_some()
     });
-    for read in flagged.clone() {
+    let (writes, reads): (Vec<_>, Vec<_>) = flagged.partition(|it| it.name.starts_with("write"));
+    for read in &reads {
         let cause = expected.get(&read.trace_id.to_string());
         assert_eq!(read.text("cause"), cause.map(String::as_str), "{}", read.trace_id);
     }
-    assert!(flagged.count() as u64 >= report["budgets"][0]["slow"].as_u64().unwrap());
+    assert!(reads.len() as u64 >= report["budgets"][0]["slow"].as_u64().unwrap());
+    assert!(writes.len() as u64 >= report["budgets"][1]["slow"].as_u64().unwrap_or(0));
 
     let page = sandbox.page(&["input"]).remove(0);
     let mut on_page: BTreeMap<String, usize> = BTreeMap::new();

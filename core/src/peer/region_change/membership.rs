@@ -184,7 +184,7 @@ impl<E: Engine> Peer<E> {
         }
         if let Ok(index) = self.propose_change_peers_to_leave(ctx) {
             let (term, propose_time, kind) = (self.term(), ctx.now, ProposalKind::Normal);
-            self.proposals.push_back(Proposal { index, term, propose_time, kind, command: None });
+            self.proposals.push_back(Proposal::internal(index, term, propose_time, kind));
         }
     }
 

@@ -417,7 +417,7 @@ impl World {
                     let words = format!("region {region} on n{node}: {words}");
                     self.violate(Invariant::Linearizability, words, Vec::new());
                 }
-                if let Some(result) = result {
+                if let Some(mut result) = result {
                     let mut changes = String::new();
                     for change in &result.changes {
                         *self.changes.entry(change.as_str()).or_default() += 1;
@@ -428,6 +428,8 @@ impl World {
                     let met: Vec<_> = result.changes.iter().map(|change| change.as_str()).collect();
                     let last = result.applied_index;
                     let before = running.applied.insert(region, last);
+                    let now = running.ctx.monotonic_raw_now();
+                    result.applying = Some(now..now);
                     running.router.post(region, PeerMsg::ApplyRes(result));
                     if let (Some(first), Some(before)) = (first, before)
                         && let Err(words) =

@@ -277,7 +277,6 @@ impl World {
     }
 
     fn enter(&self, reader: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
-        let region = RegionId(request.region);
         let deadline = request.deadline.unwrap_or(self.config.core.deadline);
         match &request.what {
             RequestBody::Read(_) => {
@@ -305,10 +304,8 @@ impl World {
                 }
             }
             RequestBody::Write(_) | RequestBody::Transfer(_) | RequestBody::Admin(_) => {
-                let (callback, receiver) = Callback::write(region);
-                let at = reader.now() + deadline;
-                reader.router().send(command, callback, Some(at));
-                Receiver::Write(receiver)
+                let (span, receiver) = reader.submit_write(command, deadline);
+                Receiver::Write(receiver, span)
             }
         }
     }

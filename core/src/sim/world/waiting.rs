@@ -6,6 +6,7 @@ use tokio::sync::oneshot::error::TryRecvError;
 use crate::error::Error;
 use crate::ids::RegionId;
 use crate::raft_kv::RaftKv;
+use crate::raft_kv::record::record_write;
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, WriteResponse};
 use crate::sim::disk::{Disk, DiskSnapshot};
 use crate::sim::world::requests::OpId;
@@ -18,7 +19,8 @@ pub(in crate::sim) enum Receiver {
     Read(oneshot::Receiver<ReadResponse<DiskSnapshot>>, tracing::Span),
     /// A read served locally. Its caller has the response from this time on.
     Answered(Box<Answer>, u64),
-    Write(oneshot::Receiver<WriteResponse>),
+    /// A pending write or admin command, with its span.
+    Write(oneshot::Receiver<WriteResponse>, tracing::Span),
 }
 
 /// A response as delivered to a callback.
@@ -84,7 +86,10 @@ impl Waiting {
                     RaftKv::<Disk>::record_response(tracer, span, &response);
                     Answer::from_read(response)
                 }),
-                Receiver::Write(receiver) => receiver.try_recv().map(Answer::from_write),
+                Receiver::Write(receiver, span) => receiver.try_recv().map(|response| {
+                    record_write(tracer, span, &response);
+                    Answer::from_write(response)
+                }),
             };
             let answer = match answer {
                 Ok(answer) => answer,

@@ -1,0 +1,145 @@
+//! The spans of a write on the Raft threads after `propose`: its fsync, its appends and its response.
+//!
+//! An append carries the trace context of the oldest traced write in its entries, and the follower
+//! returns it with the ack for the append's last index. Other writes in that append have no `step`
+//! spans; the analysis takes their follower and link from concurrent writes.
+
+use std::ops::Range;
+
+use raft::eraftpb::{Entry, Message, MessageType};
+use tracing::field::Empty;
+use tracing::span::EnteredSpan;
+
+use crate::clock::Instant;
+use crate::engine::Engine;
+use crate::peer::context::PollContext;
+use crate::peer::read::apply_reads::record_apply;
+use crate::peer::{Peer, Proposal};
+use crate::request::Body;
+use crate::request::callback::RaftCommand;
+use crate::trace::context::{HandOver, TraceContext};
+use crate::trace::spans::stage_span;
+
+/// The trace context and the timestamps of a proposed write.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TracedWrite {
+    /// Its `propose` span.
+    trace: TraceContext,
+    proposed_at: Instant,
+    committed_at: Option<Instant>,
+}
+
+impl TracedWrite {
+    /// Returns `None` for an admin command, and for a write that is not traced.
+    pub(super) fn new<E: Engine>(
+        ctx: &PollContext<E>,
+        command: &RaftCommand<E::Snapshot>,
+    ) -> Option<Self> {
+        let trace = command.trace.filter(|_| matches!(command.request.body, Body::Write(_)))?;
+        Some(TracedWrite { trace, proposed_at: ctx.monotonic_raw_now(), committed_at: None })
+    }
+}
+
+/// A traced append that a follower has stepped. Its ack is sent after the next Ready is persisted.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TracedAppend {
+    last_index: u64,
+    /// Its `step` span.
+    trace: TraceContext,
+    stepped_at: Instant,
+}
+
+impl TracedAppend {
+    /// Returns `None` for other messages.
+    pub(super) fn new(message: &Message, trace: TraceContext, now: Instant) -> Option<Self> {
+        let is_append = message.get_msg_type() == MessageType::MsgAppend;
+        let last_index = message.entries.last().filter(|_| is_append)?.index;
+        Some(TracedAppend { last_index, trace, stepped_at: now })
+    }
+}
+
+impl<E: Engine> Peer<E> {
+    fn traced_write(&self, entry: &Entry) -> Option<TracedWrite> {
+        self.proposals.get(self.find_proposal(entry.term, entry.index)?)?.traced
+    }
+
+    /// The trace context for an outgoing append or ack, and the time since which it has waited.
+    pub(super) fn replication_trace(&self, message: &Message) -> Option<(TraceContext, Instant)> {
+        match message.get_msg_type() {
+            MessageType::MsgAppend => {
+                let write = message.entries.iter().find_map(|entry| self.traced_write(entry))?;
+                Some((write.trace, write.proposed_at))
+            }
+            MessageType::MsgAppendResponse if !message.reject => {
+                let mut appends = self.traced_appends.iter();
+                let append = appends.find(|append| append.last_index == message.index)?;
+                Some((append.trace, append.stepped_at))
+            }
+            _ => None,
+        }
+    }
+
+    /// Records an `on_persisted` span for each traced write in `entries`, with the activity of the
+    /// Raft threads since its proposal.
+    pub(super) fn record_persisted(&self, ctx: &PollContext<E>, entries: &[Entry]) {
+        for write in entries.iter().filter_map(|entry| self.traced_write(entry)) {
+            let span = stage_span!(
+                root: "on_persisted", "Peer", "Peer::on_persisted",
+                raft.store_id = ctx.store_id.0 as i64,
+                raft.region_id = self.region().id as i64,
+                wait.disk_ns = Empty,
+                wait.poller_ns = Empty,
+                poller.region_id = Empty,
+            );
+            ctx.tracer.follow(&span, Some(write.trace), HandOver::Callback);
+            let _entered = span.enter();
+            ctx.log.split(write.proposed_at, ctx.monotonic_raw_now()).record(&span);
+        }
+    }
+
+    /// Notes the commit time of each traced write in `entries`.
+    pub(super) fn record_committed(&mut self, ctx: &PollContext<E>, entries: &[Entry]) {
+        for entry in entries {
+            if let Some(position) = self.find_proposal(entry.term, entry.index)
+                && let Some(Proposal { traced: Some(write), .. }) = self.proposals.get_mut(position)
+            {
+                write.committed_at = Some(ctx.monotonic_raw_now());
+            }
+        }
+    }
+
+    /// Creates and enters the `answer_write` span of the write at `index`, if it was committed.
+    /// `applying` is when the apply worker ran its batch.
+    pub(super) fn enter_answer_write(
+        &self,
+        ctx: &PollContext<E>,
+        (index, write): (u64, TracedWrite),
+        applying: Option<&Range<Instant>>,
+    ) -> Option<EnteredSpan> {
+        let committed_at = write.committed_at?;
+        let span = stage_span!(
+            root: "answer_write", "Peer", "Peer::answer_write",
+            raft.store_id = ctx.store_id.0 as i64,
+            raft.region_id = self.region().id as i64,
+            read.index = index as i64,
+            wait.quorum_ns = committed_at.saturating_since(write.proposed_at).as_nanos() as i64,
+            wait.apply_ns = Empty,
+            wait.apply_disk_ns = Empty,
+            wait.engine_ns = Empty,
+            wait.mailbox_ns = Empty,
+            wait.disk_ns = Empty,
+            wait.poller_ns = Empty,
+            poller.region_id = Empty,
+        );
+        ctx.tracer.follow(&span, Some(write.trace), HandOver::Apply);
+        let span = span.entered();
+        let now = ctx.monotonic_raw_now();
+        record_apply(&span, ctx, now.saturating_since(committed_at));
+        if let Some(&Range { start, end }) = applying {
+            span.record("wait.engine_ns", end.saturating_since(start).as_nanos() as i64);
+            span.record("wait.mailbox_ns", now.saturating_since(end).as_nanos() as i64);
+            ctx.log.split(end, now).record(&span);
+        }
+        Some(span)
+    }
+}
