@@ -12,7 +12,8 @@ use raftlens_tracer::logs::{Deduplicator, name_file};
 use raftlens_tracer::model::TraceSet;
 
 use super::{
-    expand_directories, finish, is_empty, map_and_redact, prepare, print_mapping, read_error, reader, stream,
+    expand_directories, finish, is_empty, map_and_redact, prepare, print_mapping, read_error,
+    reader, stream,
 };
 use crate::backend::{fetch_baseline, is_live, read_live};
 use crate::input_names::{source_name, source_names};

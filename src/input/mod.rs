@@ -14,9 +14,7 @@ use raftlens_tracer::logs::{Deduplicator, name_file};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 
-use crate::backend::{
-    clickhouse, clickhouse_error, is_database, is_live, read_live, with_trace,
-};
+use crate::backend::{clickhouse, clickhouse_error, is_database, is_live, read_live, with_trace};
 use crate::input_names::{source_name, source_names};
 use crate::input_options::InputOptions;
 use crate::output::{error_chain, note};

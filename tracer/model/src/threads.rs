@@ -116,9 +116,8 @@ impl Threads {
         self.for_each(items.len(), &|at| {
             let outcome = catch_unwind(AssertUnwindSafe(|| {
                 let result = work(&items[at]);
-                let waited = changed.wait_while(lock(&state), |(turn, _)| {
-                    turn.is_some_and(|turn| turn < at)
-                });
+                let waited = changed
+                    .wait_while(lock(&state), |(turn, _)| turn.is_some_and(|turn| turn < at));
                 let (turn, consume) = &mut *waited.unwrap_or_else(PoisonError::into_inner);
                 *turn = (turn.take().is_some() && consume(result)).then_some(at + 1);
             }));

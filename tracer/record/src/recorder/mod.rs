@@ -262,9 +262,9 @@ impl FlightRecorder {
         let address = with_enclosing(span, |recorder, address| {
             Arc::ptr_eq(&recorder.0, &self.0).then_some(address)
         });
-        address.flatten().is_some_and(|address| {
-            self.0.recording.keep_when_it_ends(address, Reason::Manual)
-        })
+        address
+            .flatten()
+            .is_some_and(|address| self.0.recording.keep_when_it_ends(address, Reason::Manual))
     }
 
     /// Returns up to `limit` ids of the traces kept since `cursor` and of those that they link to, and

@@ -144,7 +144,9 @@ impl NodeLog {
             (led_ns - from_ns <= STARTUP_NS).then_some(Window { from_ns, to_ns })
         });
         // NATS warns of having no leader at every start, and an excerpt may lack the start.
-        let first = self.first_leader().filter(|event| *self.store == *"NATS" || event.term_number() == BOOTSTRAP_TERM);
+        let first = self
+            .first_leader()
+            .filter(|event| *self.store == *"NATS" || event.term_number() == BOOTSTRAP_TERM);
         let implied = first.map(|event| Window::new(event.start_ns, 0).wider(STARTUP_NS, 0));
         let mut startups: Vec<Window> = logged.collect();
         if startups.is_empty() {

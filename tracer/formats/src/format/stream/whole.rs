@@ -2,8 +2,8 @@
 
 use std::io::{self, BufRead};
 
-use super::{SpanStream, enclosed};
 use super::sections::BatchSink;
+use super::{SpanStream, enclosed};
 use crate::format::builder::report;
 use crate::format::builder::report::ReadReport;
 use crate::format::error::FormatError;

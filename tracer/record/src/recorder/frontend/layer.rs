@@ -44,7 +44,7 @@ impl FlightRecorder {
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
     {
-        let lookup = 
+        let lookup =
             Lookup::new(self.clone(), find_in::<S>, find_unadopted_in::<S>, find_enclosing_in::<S>);
         RecorderLayer { lookup, registry: PhantomData }
     }
