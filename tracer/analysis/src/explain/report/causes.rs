@@ -78,6 +78,12 @@ fn finding(
     let mut finding = Finding::from_cause(cause, headline, confidence(cause));
     finding.label = label;
     finding.waits = totals.main_waits();
+    // A wait that is small beside those of the writes may be a main row of the reads' budget.
+    for wait in parts.iter().flat_map(|part| part.totals.main_waits()) {
+        if !finding.waits.contains(&wait) {
+            finding.waits.push(wait);
+        }
+    }
     if let Some((state, place)) = finding.waits.first() {
         finding.wait_state = Some(*state);
         finding.place = (!place.is_empty()).then(|| place.clone());
