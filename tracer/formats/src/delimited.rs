@@ -1,6 +1,7 @@
 //! Splits a row of CSV, TSV or a console table into cells. `csv-core` handles the quoting.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 
@@ -19,8 +20,8 @@ pub(crate) fn cells(text: &[u8], separator: u8) -> Vec<String> {
 /// Returns the cells of the first row, and the offset of its line end if it has one.
 fn split(text: &[u8], separator: u8) -> (Vec<String>, Option<usize>) {
     thread_local! {
-        /// The last separator and its parser, whose DFA takes microseconds to build.
-        static PARSER: RefCell<(u8, Reader)> = RefCell::new((b',', Reader::new()));
+        /// The parser of each separator. Its DFA takes microseconds to build, and detection tries several.
+        static PARSERS: RefCell<BTreeMap<u8, Reader>> = const { RefCell::new(BTreeMap::new()) };
     }
     let line_end = memchr::memchr2(b'\n', b'\r', text);
     let line = &text[..line_end.unwrap_or(text.len())];
@@ -33,10 +34,9 @@ fn split(text: &[u8], separator: u8) -> (Vec<String>, Option<usize>) {
     {
         return (cells, line_end);
     }
-    PARSER.with_borrow_mut(|(current, parser)| {
-        if *current != separator {
-            (*current, *parser) = (separator, ReaderBuilder::new().delimiter(separator).build());
-        }
+    PARSERS.with_borrow_mut(|parsers| {
+        let build = || ReaderBuilder::new().delimiter(separator).build();
+        let parser = parsers.entry(separator).or_insert_with(build);
         parser.reset();
         quoted_cells(parser, text)
     })
