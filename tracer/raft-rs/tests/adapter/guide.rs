@@ -27,7 +27,7 @@ fn record(id: u64, serve: impl FnOnce()) -> Result<(), Box<dyn Error>> {
     let logger = tracing_subscriber::registry();
     recorder.tee(logger).try_init()?;
     serve();
-    std::fs::create_dir_all("traces")?;
+    fs::create_dir_all("traces")?;
     recorder.dump(&DumpTo::otlp_protobuf(format!("traces/store-{id}.otlp.pb")))?;
     Ok(())
 }
