@@ -2,7 +2,6 @@
 //! one of the `cluster` examples.
 
 use std::error::Error;
-use std::fs;
 use std::time::Duration;
 
 use raftlens_record::recorder::{DumpTo, FlightRecorder};
@@ -27,7 +26,7 @@ fn record(id: u64, serve: impl FnOnce()) -> Result<(), Box<dyn Error>> {
     let logger = tracing_subscriber::registry();
     recorder.tee(logger).try_init()?;
     serve();
-    fs::create_dir_all("traces")?;
+    std::fs::create_dir_all("traces")?;
     recorder.dump(&DumpTo::otlp_protobuf(format!("traces/store-{id}.otlp.pb")))?;
     Ok(())
 }
@@ -58,9 +57,9 @@ fn snippets(guide: &str) -> Vec<&str> {
 
 #[test]
 fn the_snippets_of_the_guide_compile() {
-    let sources = SOURCES.map(|path| fs::read_to_string(path).unwrap());
+    let sources = SOURCES.map(|path| std::fs::read_to_string(path).unwrap());
     let is_compiled = |line: &&str| sources.iter().any(|source| source.contains(line));
-    let guide = fs::read_to_string("../../docs/own-store.md").unwrap();
+    let guide = std::fs::read_to_string("../../docs/own-store.md").unwrap();
     let (compiled, missing): (Vec<_>, Vec<_>) = snippets(&guide).into_iter().partition(is_compiled);
     assert_eq!(missing, [""; 0]);
     assert!(compiled.len() > 20, "only {} lines were found", compiled.len());
