@@ -112,9 +112,20 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
 
     let page = sandbox.page(&["input"]).remove(0);
     let mut on_page: BTreeMap<String, usize> = BTreeMap::new();
-    for why in items(&page["rows"]["why"]).filter_map(Value::as_u64) {
-        *on_page.entry(text(&page["whys"][why as usize]["cause"])).or_default() += 1;
+    let (mut writes_on_page, mut slow_writes_on_page) = (0, 0);
+    for (row, operation) in items(&page["rows"]["op"]).filter_map(Value::as_u64).enumerate() {
+        let why = page["rows"]["why"][row].as_u64();
+        if text(&page["ops"][operation as usize]["name"]).ends_with("async_write") {
+            writes_on_page += 1;
+            slow_writes_on_page += page["rows"]["slow"][row].as_u64().unwrap();
+        } else if let Some(why) = why {
+            *on_page.entry(text(&page["whys"][why as usize]["cause"])).or_default() += 1;
+        }
     }
+    let traced_writes = traces.spans.iter().filter(|span| &*span.name == "async_write");
+    let traced_writes: BTreeSet<TraceId> = traced_writes.map(|span| span.trace_id).collect();
+    assert_eq!(writes_on_page, traced_writes.len());
+    assert_eq!(slow_writes_on_page, report["budgets"][1]["slow"].as_u64().unwrap_or(0));
     for group in items(&report["groups"]) {
         assert_eq!(group["count"], on_page[&text(&group["name"])], "{}", group["name"]);
     }

@@ -69,7 +69,7 @@ pub(super) struct CauseInfo<'a> {
     pub(super) tail: bool,
 }
 
-/// Counts of the requests that are reads of a store; `raftlens slow` reports only on those.
+/// Counts of the requests that are reads of a store.
 #[derive(Debug, Serialize)]
 pub(super) struct Reads {
     pub(super) requests: usize,

@@ -44,7 +44,7 @@ use foldhash::HashSet;
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Explained, Finding, ReadVerdicts, clocks};
+use raftlens_tracer::explain::{Explained, Finding, ReadVerdicts, clocks, is_read, is_write};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
 use raftlens_tracer::sequence::Background;
 use raftlens_tracer::view::Key;
@@ -245,8 +245,8 @@ impl Page {
         let verdicts = match self.live {
             Some(_) => {
                 clocks::correct(&mut traces);
-                let has_reads = traces.spans.iter().any(raftlens_tracer::explain::is_read);
-                if has_reads { ReadVerdicts::new(traces.clone()) } else { ReadVerdicts::default() }
+                let is_store = traces.spans.iter().any(|span| is_read(span) || is_write(span));
+                if is_store { ReadVerdicts::new(traces.clone()) } else { ReadVerdicts::default() }
             }
             None => self.explain(&mut traces),
         };
@@ -376,7 +376,9 @@ impl Page {
     }
 
     fn reads(&self) -> Option<Reads> {
-        let reads = || self.requests.iter().filter(|request| request.is_read && !request.is_logged);
+        let traced =
+            || self.requests.iter().filter(|request| request.is_raft && !request.is_logged);
+        let reads = || traced().filter(|request| !request.is_write);
         let requests = reads().count();
         let slow = reads().filter(|request| request.is_slow).count();
         (self.live.is_none() && requests > 0).then_some(Reads { requests, slow })

@@ -67,13 +67,13 @@ pub(super) fn classify(
 ) {
     let mut verdicts = verdicts_of_reads(batch, verdicts);
     for request in requests.iter_mut() {
-        request.is_read = verdicts.contains_key(&request.root);
-        if !request.is_read {
+        request.is_raft = verdicts.contains_key(&request.root);
+        if !request.is_raft {
             baseline.durations.entry(request.operation).or_default().add(request.duration_ns);
         }
     }
     for request in requests.iter_mut() {
-        request.is_slow = !request.is_read && baseline.is_slow(request);
+        request.is_slow = !request.is_raft && baseline.is_slow(request);
         if request.is_slow {
             continue;
         }
@@ -191,7 +191,7 @@ impl Baseline {
             .filter_map(|(operation, sketch)| Some((*operation, threshold_ns(sketch)?)));
         let limits_ns: HashMap<u32, u64> = limits.collect();
         let mut count = 0;
-        for request in requests.iter_mut().filter(|request| !request.is_slow && !request.is_read) {
+        for request in requests.iter_mut().filter(|request| !request.is_slow && !request.is_raft) {
             if limits_ns.get(&request.operation).is_some_and(|limit| request.duration_ns >= *limit)
             {
                 count += 1;

@@ -5,8 +5,8 @@ use std::sync::{Arc, OnceLock};
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::conventions::OWNER;
-use raftlens_tracer::explain::ReadVerdicts;
-use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
+use raftlens_tracer::explain::{CriticalPath, ReadVerdicts, attribute, critical_path};
+use raftlens_tracer::explain::{is_store_work, is_write, reads_and_writes};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 use raftlens_tracer::sequence::Background;
 
@@ -47,8 +47,10 @@ pub(super) struct Request {
     pub(super) duration_ns: u64,
     pub(super) operation: u32,
     pub(super) has_failed: bool,
-    /// Whether it is a read of a store, or a write taken from a log.
-    pub(super) is_read: bool,
+    /// Whether it is a read or a write of a Raft store.
+    pub(super) is_raft: bool,
+    /// Whether it is a traced write of a Raft store.
+    pub(super) is_write: bool,
     /// Whether it was taken from a log.
     pub(super) is_logged: bool,
     /// Whether `raftlens slow` calls it slow.
@@ -115,7 +117,7 @@ impl Batch {
     }
 }
 
-/// Returns the requests of a batch, by start time. `stores` are the processes known to serve reads.
+/// Returns the requests of a batch, by start time. `stores` are the processes known to be Raft stores.
 pub(super) fn find(
     batch: &Batch,
     number: usize,
@@ -130,12 +132,12 @@ pub(super) fn find(
     // Stacks are numbered in this order, and one input must give one page.
     roots.sort_unstable();
     let mut found: Vec<Request> = Vec::with_capacity(roots.len());
-    for (trace_id, (root, is_read)) in roots {
+    for (trace_id, (root, is_raft)) in roots {
         let Some(span) = traces.spans.get(root) else { continue };
         let indices = batch.span_indices.get(&trace_id).map_or(&[][..], Vec::as_slice);
         let operation = operation_ids.get(root).copied().unwrap_or_default();
         let path = critical_path(&assembly, root);
-        let read = is_read.then(|| attribute(&assembly, root)).flatten();
+        let read = is_raft.then(|| attribute(&assembly, root)).flatten();
         let stacks = match &read {
             Some(read) => operations.frames.add_read(read, operation),
             None => operations.frames.add_path(&assembly, &path, &operation_ids),
@@ -148,13 +150,14 @@ pub(super) fn find(
             duration_ns: span.duration_ns(),
             operation,
             has_failed: matches!(span.status, Status::Error(_)),
-            is_read: false,
+            is_raft: false,
+            is_write: is_write(span),
             is_logged: read.is_some_and(|read| read.facts.logged.is_some()),
             is_slow: false,
             spans: indices.len() as u32,
             is_kept: true,
             reason: None,
-            values: values(traces, span, indices, is_read),
+            values: values(traces, span, indices, is_raft),
             work: work(&path, indices, &operation_ids, operations),
             stacks,
         });
@@ -170,17 +173,17 @@ pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, verdicts: &ReadVerd
     requests.retain(|request| !request.is_logged || counted.contains(&request.trace_id));
 }
 
-/// Picks each trace's root: its longest read, since a client waited for that, or else its longest
-/// parentless span. Also returns whether it is a read.
+/// Picks each trace's root: its longest Raft read or write, since a client waited for that, or else
+/// its longest parentless span. Also returns whether it is a read or write.
 ///
-/// Where there are reads, a store's threads also do work on behalf of many at once. Such work is
+/// A store's threads also do work on behalf of many at once. Such work is
 /// not a request, because it returns no response.
 fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, (usize, bool)> {
     let TraceSet { resources, spans } = assembly.traces();
     let mut roots: HashMap<TraceId, (bool, u64, usize)> = HashMap::new();
-    let reads = reads(assembly);
+    let served = reads_and_writes(assembly);
     let resource = |at: &usize| spans.get(*at).map(|span| span.resource);
-    let mut stores: HashSet<u32> = reads.iter().filter_map(resource).collect();
+    let mut stores: HashSet<u32> = served.iter().filter_map(resource).collect();
     for (number, resource) in (0..).zip(resources) {
         if known.contains(resource) {
             stores.insert(number);
@@ -195,15 +198,15 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
             || is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
     };
     let others = assembly.tops().iter().copied().filter(is_request).map(|top| (top, false));
-    for (root, is_read) in reads.into_iter().map(|read| (read, true)).chain(others) {
+    for (root, is_raft) in served.into_iter().map(|root| (root, true)).chain(others) {
         let Some(span) = spans.get(root) else { continue };
-        let candidate = (is_read, span.duration_ns(), root);
+        let candidate = (is_raft, span.duration_ns(), root);
         let known = roots.entry(span.trace_id).or_insert(candidate);
         if (candidate.0, candidate.1) > (known.0, known.1) {
             *known = candidate;
         }
     }
-    roots.into_iter().map(|(trace, (is_read, _, root))| (trace, (root, is_read))).collect()
+    roots.into_iter().map(|(trace, (is_raft, _, root))| (trace, (root, is_raft))).collect()
 }
 
 /// Returns each operation's critical-path time and call count.
@@ -246,7 +249,7 @@ fn values<'a>(
     traces: &'a TraceSet,
     root: &'a Span,
     indices: &[u32],
-    is_read: bool,
+    is_raft: bool,
 ) -> Vec<(ArcStr, Value)> {
     let spans = || indices.iter().filter_map(|index| traces.spans.get(*index as usize));
     let mut seen = HashSet::default();
@@ -258,9 +261,9 @@ fn values<'a>(
     let mut by_key: HashMap<&'a str, Vec<&'a Value>> = HashMap::new();
     let is_new = |Attribute { key, value }: &&'a Attribute| {
         let is_simple = !matches!(value, Value::Bytes(_) | Value::Array(_) | Value::Map(_));
-        // In a read, `owner` is the type of a function.
+        // In a Raft request, `owner` is the type of a function.
         if !is_simple
-            || is_read && **key == *OWNER
+            || is_raft && **key == *OWNER
             || IGNORED_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
         {
             return false;
