@@ -201,7 +201,7 @@ impl std::str::FromStr for Rule {
 
 /// The error for a rule ID that does not exist or cannot be disabled.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
-#[error("there is no rule {0:?} with a switch; there are {known}", known = known())]
+#[error("there is no rule {0:?} that can be disabled; choose one of {known}", known = known())]
 pub struct UnknownRule(String);
 
 fn known() -> String {

@@ -170,7 +170,9 @@ mod tests {
         clock.set_rate_ppm(100_000);
         assert_eq!(shows(2_000_000), 2_100_500);
         assert_eq!(clock.true_span_ns(1_100_000), Some(1_000_001));
+        assert!(!clock.is_frozen());
         clock.freeze();
+        assert!(clock.is_frozen());
         assert_eq!((shows(9_000_000), clock.true_span_ns(1)), (2_100_500, None));
         clock.set_rate_ppm(-500_000);
         clock.step_ns(-100_500);
