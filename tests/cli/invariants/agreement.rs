@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 use proptest::sample::select;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::model::{Span, SpanId, TraceId, TraceSet};
+use raftlens_tracer::model::{Resource, Span, SpanId, TraceId, TraceSet};
 use raftlens_viz::{FlowGraph, Options};
 use serde_json::Value;
 
@@ -168,4 +168,23 @@ fn every_subcommand_reports_requests_beside_a_raft_read() {
     assert_eq!(overview["requests"], 201);
     assert_eq!(overview["answers"][0]["sentence"], alone["reasons"][0]["sentence"]);
     assert!(sandbox.json(&["diff", "mixed", "mixed"])["reads"].is_null());
+}
+
+#[test]
+fn a_lone_request_is_not_explained_by_a_slower_raft_write() {
+    let span = |id: u64, name: &str, duration_ns: u64| Span {
+        trace_id: TraceId(id.into()),
+        span_id: SpanId(id),
+        name: name.into(),
+        start_ns: MS,
+        end_ns: MS + duration_ns,
+        ..Span::default()
+    };
+    let spans = vec![span(1, "change_membership", 90 * MS), span(2, "raft.write", 170 * MS)];
+    let sandbox = Sandbox::new();
+    let traces = TraceSet { resources: vec![Resource::default()], spans };
+    sandbox.write("input", &traces, Format::OtlpJsonLines);
+    let report = sandbox.json(&["slow", "input"]);
+    let sentence = report["reasons"][0]["sentence"].as_str().unwrap();
+    assert!(sentence.contains("change_membership has 90"), "{sentence}");
 }

@@ -16,10 +16,11 @@ use super::tuning::TUNING;
 use crate::explain::clocks::correct;
 use crate::explain::confidence::Confidence;
 use crate::explain::critical_path::{CriticalPath, StepKind, request_path, whole_path};
+use crate::explain::read::attribution::{is_store_work, reads_and_writes};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::operation_names::shape;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanKind, TraceSet};
 
 /// Most reasons for one request.
@@ -273,7 +274,11 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
     let mut traces = traces.clone();
     correct(&mut traces);
     let assembly = Assembly::new(&traces);
-    let paths = assembly.roots().map(|root| request_path(&assembly, root));
+    // The report on Raft requests covers the work of stores, which `requests` does not count.
+    let has_stores = !reads_and_writes(&assembly).is_empty()
+        || traces.spans.iter().any(|span| span.has(Key::LogEvent));
+    let roots = assembly.roots().filter(|root| !(has_stores && is_store_work(&assembly, *root)));
+    let paths = roots.map(|root| request_path(&assembly, root));
     let slowest = paths.max_by_key(|(path, async_ns)| path.duration_ns().max(*async_ns));
     let Some((path, async_ns)) = slowest else { return Vec::new() };
     let Some(root) = traces.spans.get(path.root) else { return Vec::new() };
