@@ -148,6 +148,24 @@ fn a_lost_leader_is_dead_paused_or_partitioned_by_its_own_log() {
 }
 
 #[test]
+fn a_silent_follower_is_down_unless_replication_resumes() {
+    let timeout = r#"failed to heartbeat to: peer=10.0.0.2:8201 error="context deadline exceeded""#;
+    let lines = [
+        (102.5, "failed to contact: server-id=id-b time=2.5s"),
+        (110.2, timeout),
+        (120.7, timeout),
+        (122.0, timeout),
+        (123.0, r#"pipelining replication: peer="{Voter id-b 10.0.0.2:8201}""#),
+    ];
+    for (leader, expected) in
+        [(&lines[..4], "quorum_voter: b went down or"), (&lines, "runtime_stall: b stalled")]
+    {
+        let found = headlines(&report(&cluster([leader, &[], &[]])));
+        assert!(found.len() == 1 && found[0].starts_with(expected), "{found:?}");
+    }
+}
+
+#[test]
 fn a_follower_has_one_name_and_its_own_log_gives_the_cause() {
     let silent = [
         (102.5, "failed to contact: server-id=id-b time=2.5s"),

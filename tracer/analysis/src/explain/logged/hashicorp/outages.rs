@@ -21,6 +21,9 @@ use raftlens_model::sorting::Order as _;
 const SECOND_NS: u64 = 1_000_000_000;
 /// The longest heartbeat timeout, with the defaults of Vault and Consul: twice 5 s.
 const TIMEOUT_NS: u64 = 10 * SECOND_NS;
+/// The longest time between two failed requests to a silent peer, with Vault's defaults: a heartbeat
+/// interval of 1 s, a backoff of 2.5 s and an RPC timeout of 10 s.
+const RETRY_NS: u64 = 13_500_000_000;
 /// The time in which the followers replace a lost leader, over several election timeouts.
 pub(super) const ELECTION_NS: u64 = 6 * TIMEOUT_NS;
 /// Events of two nodes within this many nanoseconds have no certain order.
@@ -34,7 +37,7 @@ type Line<'a> = (&'a NodeLog, &'a Event);
 
 /// Returns the outages of leaders and of followers.
 pub(super) fn find(logs: &Logs) -> Vec<Problem> {
-    let losses = episodes(logs, LostLeader);
+    let losses = episodes(logs, LostLeader, TIMEOUT_NS);
     let mut found: Vec<Problem> =
         losses.iter().filter_map(|(leader, lines)| leader_outage(logs, leader, lines)).collect();
     let mut windows: Vec<Window> = found.iter().filter_map(|problem| problem.window).collect();
@@ -49,13 +52,15 @@ pub(super) fn find(logs: &Logs) -> Vec<Problem> {
         let steps_down = node.all(LostQuorum).iter().filter(|event| is_new(event));
         found.extend(steps_down.filter_map(|event| late_lease_outage(node, event)));
     }
-    let failures = episodes(logs, LostPeer).into_iter().filter(|(_, lines)| is_new(lines[0].1));
+    let failures =
+        episodes(logs, LostPeer, RETRY_NS).into_iter().filter(|(_, lines)| is_new(lines[0].1));
     found.extend(failures.filter_map(|(peer, lines)| follower_outage(logs, peer, &lines)));
     found
 }
 
-/// Groups the events of a kind by their peer, and by time. Each group has at least one.
-fn episodes(logs: &Logs, kind: Happening) -> Vec<(&str, Vec<Line<'_>>)> {
+/// Groups the events of a kind by their peer, and splits them at gaps longer than `gap_ns`. Each group
+/// has at least one.
+fn episodes(logs: &Logs, kind: Happening, gap_ns: u64) -> Vec<(&str, Vec<Line<'_>>)> {
     let mut by_peer: BTreeMap<&str, Vec<Line<'_>>> = BTreeMap::new();
     for (node, event) in
         nodes(logs).flat_map(|node| node.all(kind).iter().map(move |event| (node, event)))
@@ -71,7 +76,7 @@ fn episodes(logs: &Logs, kind: Happening) -> Vec<(&str, Vec<Line<'_>>)> {
                 Some((_, episode)) => episode.push(line),
                 None => episodes.push((peer, vec![line])),
             }
-            until_ns = until_ns.max(Some(event.end_ns.saturating_add(TIMEOUT_NS)));
+            until_ns = until_ns.max(Some(event.end_ns.saturating_add(gap_ns)));
         }
     }
     episodes
@@ -263,6 +268,10 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
         EventKind::FAILED_REQUEST,
     ];
     let running = signs.into_iter().find_map(|kind: EventKind| first(node, kind, meanwhile));
+    let has_log_ended = ends_by(node, from_ns.saturating_add(SECOND_NS));
+    // After so long a pause, the member logs its timeout or the leader logs that replication resumed.
+    let is_still_silent =
+        time_ns >= TIMEOUT_NS && ends_by(first_failure.0, to_ns.saturating_add(MOMENT_NS));
     let diagnosis = if let Some(start) =
         first(node, EventKind::STARTUP, window.wider(0, TIMEOUT_NS))
     {
@@ -274,12 +283,21 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
             format!("{name} was partitioned from the leader for {took}"),
         )
         .cite([node.cite(event, "kept running meanwhile")])
-    } else if closed.is_some() && ends_by(node, from_ns.saturating_add(SECOND_NS)) {
+    } else if closed.is_some() && has_log_ended {
         Diagnosis::likely(
             Cause::QuorumVoter,
             format!("{name} went down: its connections were closed, and its log ends"),
         )
         .or([Cause::QuorumNetwork])
+    } else if has_log_ended && is_still_silent {
+        // Vault reports a refused connection as a timeout.
+        Diagnosis::possible(
+            Cause::QuorumVoter,
+            format!(
+                "{name} went down or is still paused: no response for {took}, and its log ends"
+            ),
+        )
+        .or([Cause::RuntimeStall])
     } else if closed.is_some() {
         Diagnosis::likely(
             Cause::QuorumNetwork,
