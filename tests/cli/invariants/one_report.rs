@@ -112,20 +112,26 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
 
     let page = sandbox.page(&["input"]).remove(0);
     let mut on_page: BTreeMap<String, usize> = BTreeMap::new();
-    let (mut writes_on_page, mut slow_writes_on_page) = (0, 0);
+    // The number of requests, of slow ones and of failed ones: for reads, then for writes.
+    let mut counts = [[0; 3]; 2];
     for (row, operation) in items(&page["rows"]["op"]).filter_map(Value::as_u64).enumerate() {
-        let why = page["rows"]["why"][row].as_u64();
-        if text(&page["ops"][operation as usize]["name"]).ends_with("async_write") {
-            writes_on_page += 1;
-            slow_writes_on_page += page["rows"]["slow"][row].as_u64().unwrap();
-        } else if let Some(why) = why {
+        let cell = |column: &str| page["rows"][column][row].as_u64();
+        let name = &page["ops"][operation as usize]["name"];
+        let Some(kind) = ["async_snapshot", "async_write"].iter().position(|root| name == root)
+        else {
+            continue;
+        };
+        let [requests, slow, failed] = &mut counts[kind];
+        *requests += 1;
+        *slow += cell("slow").unwrap();
+        *failed += cell("failed").unwrap();
+        if let (0, Some(why)) = (kind, cell("why")) {
             *on_page.entry(text(&page["whys"][why as usize]["cause"])).or_default() += 1;
         }
     }
-    let traced_writes = traces.spans.iter().filter(|span| &*span.name == "async_write");
-    let traced_writes: BTreeSet<TraceId> = traced_writes.map(|span| span.trace_id).collect();
-    assert_eq!(writes_on_page, traced_writes.len());
-    assert_eq!(slow_writes_on_page, report["budgets"][1]["slow"].as_u64().unwrap_or(0));
+    for (budget, counts) in items(&report["budgets"]).zip(counts) {
+        assert_eq!(json!(counts), json!([budget["requests"], budget["slow"], budget["failed"]]));
+    }
     for group in items(&report["groups"]) {
         assert_eq!(group["count"], on_page[&text(&group["name"])], "{}", group["name"]);
     }

@@ -149,7 +149,8 @@ pub(super) fn find(
             start_ns: span.start_ns,
             duration_ns: span.duration_ns(),
             operation,
-            has_failed: matches!(span.status, Status::Error(_)),
+            has_failed: matches!(span.status, Status::Error(_))
+                || read.as_ref().is_some_and(|read| read.facts.error.is_some()),
             is_raft: false,
             is_write: is_write(span),
             is_logged: read.is_some_and(|read| read.facts.logged.is_some()),
