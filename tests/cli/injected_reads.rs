@@ -51,7 +51,7 @@ fn share((runs, right): (u64, u64)) -> f64 {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test-full`")]
 fn injected_causes_are_found_in_five_hundred_runs() {
     let mut tally = Tally::default();
     // In batches, since all traces together take gigabytes.

@@ -67,7 +67,8 @@ pub(super) fn lanes(page: &Page, request: &Request) -> Vec<Lane> {
     lanes
 }
 
-/// The longest spans by which a request entered a process, by start time. Of a Raft request, only its root.
+/// The longest spans by which a request entered a process, by start time. Of a Raft request, only
+/// its root.
 fn entry_spans<'a>(batch: &'a Batch, request: &Request) -> Vec<&'a Span> {
     if request.is_raft {
         return batch.traces.spans.get(request.root).into_iter().collect();

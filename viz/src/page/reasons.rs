@@ -97,7 +97,7 @@ pub(super) fn classify(
     }
 }
 
-/// Returns the cause of each slow or failed read, and `None` for the others, by span index.
+/// Returns the cause of each slow or failed read or write, and `None` for the others, by span index.
 fn verdicts_of_reads(
     batch: &Batch,
     verdicts: &ReadVerdicts,

@@ -177,8 +177,8 @@ pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, verdicts: &ReadVerd
 /// Picks each trace's root: its longest Raft read or write, since a client waited for that, or else
 /// its longest parentless span. Also returns whether it is a read or write.
 ///
-/// A store's threads also do work on behalf of many at once. Such work is
-/// not a request, because it returns no response.
+/// A store's threads also work for many requests at once. Such work is not a request, because it
+/// returns no response.
 fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, (usize, bool)> {
     let TraceSet { resources, spans } = assembly.traces();
     let mut roots: HashMap<TraceId, (bool, u64, usize)> = HashMap::new();

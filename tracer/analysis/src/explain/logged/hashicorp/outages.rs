@@ -21,8 +21,8 @@ use raftlens_model::sorting::Order as _;
 const SECOND_NS: u64 = 1_000_000_000;
 /// The longest heartbeat timeout, with the defaults of Vault and Consul: twice 5 s.
 const TIMEOUT_NS: u64 = 10 * SECOND_NS;
-/// The longest time between two failed requests to a silent peer, with Vault's defaults: a heartbeat
-/// interval of 1 s, a backoff of 2.5 s and an RPC timeout of 10 s.
+/// The longest time between two failed requests to a silent peer: an RPC timeout of 10 s, plus 3.5 s
+/// for the backoff and the heartbeat interval. Vault 2.0.1 logged them up to 10.5 s apart.
 const RETRY_NS: u64 = 13_500_000_000;
 /// The time in which the followers replace a lost leader, over several election timeouts.
 pub(super) const ELECTION_NS: u64 = 6 * TIMEOUT_NS;
@@ -290,7 +290,7 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
         )
         .or([Cause::QuorumNetwork])
     } else if has_log_ended && is_still_silent {
-        // Vault reports a refused connection as a timeout.
+        // Requests to a dead peer may only time out, with no closed connection in the log.
         Diagnosis::possible(
             Cause::QuorumVoter,
             format!(
