@@ -3,11 +3,8 @@
 
 #![allow(deprecated, reason = "released names may be deprecated")]
 
-#[macro_use]
-mod macros;
-
 #[rustfmt::skip]
-#[allow(unused, clippy::all, reason = "generated, and only compiled")]
+#[allow(unused, unused_qualifications, clippy::all, reason = "generated, and only compiled")]
 mod api;
 
 #[test]

@@ -318,7 +318,8 @@ const ONE_PLACE: [(&[&str], &[&str]); 6] = [
 /// Reports uses of such a library elsewhere. A crate's tests may use the libraries that they test
 /// against.
 fn place_faults(name: &str, text: &str) -> Vec<String> {
-    let is_source = name.starts_with("src/") || name.contains("/src/");
+    let in_src = name.starts_with("src/") || name.contains("/src/");
+    let is_source = in_src && !name.starts_with("tests/");
     let code = |line: &&str| !line.trim_start().starts_with("//");
     let mut faults = Vec::new();
     for (number, line) in text.lines().enumerate().filter(|(_, line)| is_source && code(line)) {

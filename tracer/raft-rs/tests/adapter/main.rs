@@ -8,6 +8,10 @@ mod guide;
 mod multi_raft;
 mod writes;
 
+#[rustfmt::skip]
+#[allow(unused, deprecated, unused_qualifications, clippy::all, reason = "generated, and only compiled")]
+mod released_api;
+
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};
 
