@@ -147,19 +147,19 @@ soak: setup
 ## Fuzz each reader and the layout for a minute. Needs nightly Rust and cargo-fuzz.
 ## `cfg(fuzzing)` is off, because proc-macro2 drops line numbers under it.
 fuzz: setup
-	for crate in tracer viz; do cd $$crate && for target in $$($(CARGO) +nightly fuzz list); do \
+	for crate in tracer viz/graph; do cd $$crate && for target in $$($(CARGO) +nightly fuzz list); do \
 		mkdir -p fuzz/corpus/$$target; \
 		CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" $(CARGO) +nightly fuzz run --no-cfg-fuzzing --sanitizer none \
 			$$target fuzz/corpus/$$target fuzz/seeds/$$target -- -max_total_time=60 || exit 1; \
-	done; cd ..; done
-	cd viz && mkdir -p fuzz-layout/corpus/place && \
+	done; cd "$(CURDIR)"; done
+	cd viz/graph && mkdir -p fuzz-layout/corpus/place && \
 		CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/fuzz" $(CARGO) +nightly fuzz run --no-cfg-fuzzing --fuzz-dir fuzz-layout \
 			--sanitizer none place fuzz-layout/corpus/place fuzz-layout/seeds/place -- -max_total_time=60
 
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/loom tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/fuzz viz/fuzz-layout; do \
+	for package in core/loom tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
@@ -174,9 +174,9 @@ bench: setup
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
-	$(CARGO) bench --locked -p raftlens-viz --bench layout
-	$(CARGO) bench --locked -p raftlens-viz --features source --bench source
-	$(CARGO) bench --locked -p raftlens-viz --features source --bench views
+	$(CARGO) bench --locked -p raftlens-graph --bench layout
+	$(CARGO) bench --locked -p raftlens-graph --features source --bench source
+	$(CARGO) bench --locked -p raftlens-graph --features source --bench views
 
 ## Measure the overhead of the flight recorder on a store, against a build without instrumentation.
 bench-reads: setup

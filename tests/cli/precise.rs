@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 fn shop() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/tests/precise/shop")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/graph/tests/precise/shop")
 }
 
 fn raftlens(arguments: &[&str], directory: &Path) -> Output {

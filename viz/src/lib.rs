@@ -33,9 +33,9 @@
 //!
 //! [`CallFlow`] is the chart of traces that the command line draws, with their first finding marked.
 //!
-//! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
-//! diffs and checks it; `call_flow` adds the report; `layout` assigns coordinates; `output` renders it. `dot` reads and writes
-//! the DOT language, and `page` is the web page of `raftlens view`.
+//! Everything that needs no analysis is defined in `raftlens-graph`, and re-exported here. This crate
+//! adds the pictures of a report: [`CallFlow`], [`sequence`] diagrams, and the web [`page`] of
+//! `raftlens view`.
 //!
 //! The crate is independent of Raft and of how spans are recorded.
 //!
@@ -70,54 +70,10 @@
 #![forbid(unsafe_code)]
 
 mod call_flow;
-mod change;
 mod deprecated;
-mod dot;
-mod graph;
-mod input;
-mod layout;
-mod output;
 pub mod page;
+pub mod sequence;
 
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn};
-#[cfg(feature = "source")]
-pub use change::check;
-pub use change::collapse::{
-    CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
-};
-pub use change::diff;
-#[cfg(feature = "source")]
-pub use change::merge;
-pub use deprecated::*;
-pub use dot::{DotError, DotErrorKind};
-pub use graph::authored::{
-    Align, ArrowHead, AuthoredCluster, AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank,
-    AuthoredStyle, Cell, DotAttribute, GridCell, Rgba, Shape, TextLine,
-};
-pub use graph::flow_graph::{
-    ChartKind, Cluster, EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
-    Tone,
-};
-pub use graph::heat::Heat;
-pub use graph::latency::Latency;
-pub use graph::provenance::{Presence, Provenance};
-pub use graph::units::duration;
-pub use input::chart::{Chart, ChartEdge, ChartError, ChartNode};
-pub use input::from_dot::DotOptions;
-#[cfg(feature = "source")]
-pub use input::from_source;
-pub use input::from_trace::{FromTraceError, Options, RootOperation, root_operations};
-pub use input::previous::{Previous, PreviousError};
-pub use layout::{
-    Direction, EdgeHints, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed,
-    PlacedEdge, Point, Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph,
-    SizedNode, SizedPort, Splines, layout_json, layout_violations, quality,
-};
-pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw, draw_with, sized};
-pub use output::interactive::interactive;
-pub use output::legible::fitted_font_size;
-#[cfg(feature = "pdf")]
-pub use output::picture::pdf;
-#[cfg(feature = "png")]
-pub use output::picture::{Picture, PictureError, PictureFonts, PictureOptions, png};
-pub use output::sequence;
+#[doc(inline)]
+pub use raftlens_graph::*;

@@ -84,6 +84,7 @@ fn directories_have_no_import_cycle() {
         "tracer/net",
         "tracer/record",
         "viz",
+        "viz/graph",
     ];
     for source in
         crates.map(|name| format!("{name}/src/")).iter().map(String::as_str).chain(["src/"])

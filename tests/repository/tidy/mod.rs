@@ -176,7 +176,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
-const FORBIDDEN: [(&str, &[&str]); 5] = [
+const FORBIDDEN: [(&str, &[&str]); 6] = [
     (
         "core/src",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
@@ -200,6 +200,7 @@ const FORBIDDEN: [(&str, &[&str]); 5] = [
             "tokio",
         ],
     ),
+    ("viz/graph", &["raft", "rocksdb", "opentelemetry*", "tracing*", "tokio"]),
 ];
 
 /// Dependencies of `krate` that the design does not allow.
@@ -292,6 +293,15 @@ fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
     assert!(!crates.iter().any(|name| name.contains("(proc-macro)")), "{crates:#?}");
 }
 
+/// An edit in the analysis must not recompile the layout, the source reader or their tests.
+#[test]
+fn the_graph_crate_does_not_depend_on_the_analysis() {
+    let manifest = fs::read_to_string(root().join("viz/graph/Cargo.toml")).unwrap();
+    let names = dependencies(&manifest).into_iter().map(|dependency| dependency.name);
+    let ours: Vec<&str> = names.filter(|name| name.starts_with("raftlens")).collect();
+    assert_eq!(ours, ["raftlens-model", "raftlens-formats"]);
+}
+
 // --- One place for each heavy library. ---
 
 /// Libraries that are confined to certain paths: the prefixes of their crate names, and those
@@ -312,7 +322,7 @@ const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     ),
     (&["rustls", "hyper_rustls"], &["tracer/http/src/"]),
     (&["rocksdb"], &["core/src/engine/"]),
-    (&["graphviz_rust"], &["viz/src/dot/syntax.rs"]),
+    (&["graphviz_rust"], &["viz/graph/src/dot/syntax.rs"]),
 ];
 
 /// Reports uses of such a library elsewhere. A crate's tests may use the libraries that they test
@@ -375,11 +385,13 @@ fn heavy_libraries_are_named_in_one_place_each() {
 
 #[test]
 fn a_heavy_library_elsewhere_is_noticed() {
-    let faults =
-        place_faults("viz/src/output/draw.rs", "fn a() {\n    graphviz_rust::parse(text)\n}\n");
+    let faults = place_faults(
+        "viz/graph/src/output/draw.rs",
+        "fn a() {\n    graphviz_rust::parse(text)\n}\n",
+    );
     assert_eq!(
         faults,
-        ["viz/src/output/draw.rs:2: only viz/src/dot/syntax.rs may name graphviz_rust"]
+        ["viz/graph/src/output/draw.rs:2: only viz/graph/src/dot/syntax.rs may name graphviz_rust"]
     );
     assert_eq!(place_faults("core/src/store/start.rs", "use rocksdb::DB;").len(), 1);
     assert_eq!(place_faults("src/main.rs", "use opentelemetry_sdk::Resource;").len(), 1);

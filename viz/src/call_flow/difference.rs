@@ -1,14 +1,13 @@
 //! Shows a finding in the chart of the difference between two runs.
 
+use raftlens_graph::FlowGraph;
+use raftlens_graph::internal::{Distribution, PlotKind, Scope};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Finding, is_read};
 use raftlens_tracer::model::TraceSet;
 
 use super::requests::RequestFlow;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
-use crate::graph::distribution::{Distribution, PlotKind};
-use crate::graph::flow_graph::FlowGraph;
-use crate::input::from_trace::Scope;
 
 impl CallFlow {
     /// Marks `finding` in `difference`, the graph of [`diff`](crate::diff::diff) for the two `runs`,

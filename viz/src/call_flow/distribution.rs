@@ -2,12 +2,11 @@
 
 use std::collections::HashSet;
 
+use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Finding, Part, Predicate, Test};
 use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
 use raftlens_tracer::view::SpanView as _;
-
-use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
 
 /// Minimum number of calls for a plot; fewer have no distribution.
 const MIN_SAMPLES: usize = 10;

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeSet, HashSet};
 
+use raftlens_graph::internal::{Distribution, Mark, NodeMap, ReportSummary, Scope, units};
+use raftlens_graph::{FlowGraph, NodeId};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Component, Finding, Part, Pattern};
 use raftlens_tracer::model::{Span, SpanKind, Value};
@@ -11,12 +13,6 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
 use super::CallFlowOptions;
-use crate::graph::annotations::Mark;
-use crate::graph::distribution::Distribution;
-use crate::graph::emphasis::ReportSummary;
-use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::graph::units;
-use crate::input::from_trace::{NodeMap, Scope};
 
 /// Maximum number of nodes with the accent; a finding on a whole service names all of its entry points.
 const MAX_MARKED: usize = 3;

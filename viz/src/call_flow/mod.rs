@@ -7,24 +7,24 @@
 
 mod difference;
 mod distribution;
-mod documented;
 mod finding;
 mod reads;
 mod requests;
+#[cfg(test)]
+mod tests;
 
 use std::collections::HashSet;
 
+use raftlens_graph::internal::{Scope, TITLE_SIZE, is_legible, pluralize};
+use raftlens_graph::{
+    CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
+    RootOperation, fitted_font_size, root_operations,
+};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Finding, is_read, is_write};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use thiserror::Error;
 
-use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
-use crate::graph::flow_graph::FlowGraph;
-use crate::graph::style::TITLE_SIZE;
-use crate::graph::units::pluralize;
-use crate::input::from_trace::{FromTraceError, Options, RootOperation, Scope, root_operations};
-use crate::output::legible::{fitted_font_size, is_legible};
 use reads::ReadFlow;
 use requests::RequestFlow;
 
@@ -275,11 +275,11 @@ fn narrow(
 fn collapse(graph: &FlowGraph, options: &CallFlowOptions) -> Result<FlowGraph, ExpandError> {
     // An explicit chart is drawn with all of its nodes.
     let default_max = if options.spans.boxes.is_some() { usize::MAX } else { DEFAULT_MAX_NODES };
-    let limits = CollapseOptions {
-        boxes_max: options.max_nodes.unwrap_or(default_max),
-        depth_max: options.max_depth,
-        open: options.expand.clone(),
-    };
+    let mut limits = CollapseOptions::default();
+    limits.boxes_max = options.max_nodes.unwrap_or(default_max);
+    limits.depth_max = options.max_depth;
+    limits.open = options.expand.clone();
+
     let Options { root, trace_id, boxes, .. } = &options.spans;
     if options.max_nodes.is_some() || root.is_some() || trace_id.is_some() || boxes.is_some() {
         return graph.collapsed(&limits);

@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use raftlens_graph::internal::{Distribution, Mark, PlotKind, span_to_node, units};
+use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Attribution, Cause, Finding, WaitState, attribute, is_read};
 use raftlens_tracer::model::{Span, TraceId};
@@ -16,12 +18,6 @@ use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::requests::in_time_order;
 use super::{CallFlowOptions, distribution, finding};
-use crate::graph::annotations::Mark;
-use crate::graph::distribution::{Distribution, PlotKind};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
-use crate::graph::latency::Latency;
-use crate::graph::units;
-use crate::input::from_trace::span_to_node;
 
 /// The span names of stages: TiKV's, and those of the span convention.
 const STAGES: [&str; 9] = [

@@ -2,6 +2,10 @@
 
 use std::collections::HashSet;
 
+use raftlens_graph::internal::{
+    Distribution, NodeMap, Scope, apply_node_filter, graph_of_scope, is_legible, units,
+};
+use raftlens_graph::{DEFAULT_MAX_NODES, FlowGraph, FromTraceError, NodeId, Options};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Finding, StepKind, is_read, is_store_span, request_path};
 use raftlens_tracer::model::TraceId;
@@ -9,14 +13,6 @@ use raftlens_tracer::sorting::Order as _;
 
 use super::reads::is_stage;
 use super::{CallFlowOptions, distribution, finding};
-use crate::change::collapse::DEFAULT_MAX_NODES;
-use crate::graph::distribution::Distribution;
-use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::graph::units;
-use crate::input::from_trace::{
-    FromTraceError, NodeMap, Options, Scope, apply_node_filter, graph_of_scope,
-};
-use crate::output::legible::is_legible;
 
 /// Minimum share of the time for which a node without edges is drawn.
 const MIN_ISOLATED_SHARE: f64 = 0.1;

@@ -6,6 +6,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Write as _;
 
+use raftlens_graph::internal::{Line, TITLE_SIZE, corners, place_to_fit_viewport, wrap};
+use raftlens_graph::{
+    CollapseOptions, DrawOptions, EdgeKind, Embedded, FlowEdge, FlowGraph, FlowNode, Heat, Placed,
+    Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, draw,
+};
 use raftlens_tracer::operation_names::{OperationName, shape};
 use raftlens_tracer::sorting::Order as _;
 
@@ -14,16 +19,6 @@ use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
 use super::operations::{Count, EdgeType, Operation, Operations};
 use super::values::truncate;
 use crate::call_flow::{CallFlow, CallFlowOptions};
-use crate::change::collapse::CollapseOptions;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode};
-use crate::graph::heat::Heat;
-use crate::graph::style::TITLE_SIZE;
-use crate::graph::text::{Line, wrap};
-use crate::layout::{
-    Embedded, Placed, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, corners,
-    place_to_fit_viewport,
-};
-use crate::output::draw::{DrawOptions, draw};
 
 /// Expands as much as fits.
 pub(super) const EXPAND_AUTO: &str = "";

@@ -1,0 +1,105 @@
+//! The parts of a graph that a reader must see first: the finding, and the main path to it.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use crate::graph::distribution::Distribution;
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
+use crate::graph::geometry::EdgeHints;
+use crate::graph::provenance::Provenance;
+
+/// The parts of a report that a chart shows besides its title and its graph.
+#[derive(Clone, Debug, Default)]
+pub struct ReportSummary {
+    /// The line below the title: the confidence and size of the finding, and the input.
+    pub subtitle: String,
+    /// The latencies of the affected group and of the others, drawn beside the graph.
+    pub distribution: Option<Distribution>,
+}
+
+/// The emphasized nodes and edges of a graph. They stay emphasized through selection and collapsing.
+#[derive(Clone, Debug, Default)]
+pub struct Emphasis {
+    pub finding_nodes: BTreeSet<NodeId>,
+    pub finding_edges: HashSet<EdgeId>,
+    /// Nodes that are never collapsed, besides those of the finding.
+    pub pinned: HashSet<NodeId>,
+    /// The nodes at which the main path ends.
+    pub main_targets: BTreeSet<NodeId>,
+    /// The edges that a documented chart puts on the main path.
+    pub(crate) main_edges: HashSet<EdgeId>,
+    /// The routing hints of a documented chart.
+    pub(crate) routing: HashMap<EdgeId, EdgeHints>,
+}
+
+impl Emphasis {
+    /// Gives node `to` the emphasis of node `from` in `other`.
+    pub(crate) fn merge_node(&mut self, to: NodeId, other: &Emphasis, from: NodeId) {
+        self.finding_nodes.extend(other.finding_nodes.contains(&from).then_some(to));
+        self.pinned.extend(other.pinned.contains(&from).then_some(to));
+        self.main_targets.extend(other.main_targets.contains(&from).then_some(to));
+    }
+
+    /// Gives edge `to` the emphasis of edge `from` in `other`.
+    pub(crate) fn merge_edge(&mut self, to: EdgeId, other: &Emphasis, from: EdgeId) {
+        self.finding_edges.extend(other.finding_edges.contains(&from).then_some(to));
+        self.main_edges.extend(other.main_edges.contains(&from).then_some(to));
+        self.routing.extend(other.routing.get(&from).map(|hints| (to, *hints)));
+    }
+
+    pub(crate) fn has_main_path(&self) -> bool {
+        !self.main_targets.is_empty() || !self.main_edges.is_empty()
+    }
+
+    /// Whether a node must not be collapsed.
+    pub fn is_pinned(&self, id: NodeId) -> bool {
+        self.pinned.contains(&id) || self.finding_nodes.contains(&id)
+    }
+}
+
+impl FlowGraph {
+    /// Whether the chart has a subtitle and the quiet palette of a report.
+    #[doc(hidden)]
+    pub fn is_report(&self) -> bool {
+        self.annotations.report.is_some()
+    }
+
+    /// Whether a provenance has no colour here. In a report, labels say what is slower, and the only
+    /// orange is that of the finding.
+    pub(crate) fn mutes(&self, provenance: Provenance) -> bool {
+        self.is_report() && provenance == Provenance::Slower
+    }
+
+    /// Returns, for each edge, whether it is on the main path. That path is traced backwards from
+    /// each of its targets, along the most frequent incoming call or hand-off.
+    pub(crate) fn main_path(&self) -> Vec<bool> {
+        let mut is_main: Vec<bool> =
+            self.edges().map(|(id, ..)| self.emphasis.main_edges.contains(&id)).collect();
+        if self.emphasis.main_targets.is_empty() {
+            return is_main;
+        }
+        let mut incoming: Vec<Vec<(EdgeId, NodeId)>> = vec![Vec::new(); self.node_count()];
+        for (id, from, to, edge) in self.edges() {
+            // A callback leads back to the start, and a data edge of an event passes no control.
+            let passes_control = edge.via.as_deref() != Some("callback")
+                && (edge.kind == EdgeKind::Call || !self.timings.untimed_edges.contains(&id));
+            if edge.count > 0 && passes_control {
+                incoming[to.index()].push((id, from));
+            }
+        }
+        for target in &self.emphasis.main_targets {
+            let (mut at, mut seen) = (*target, HashSet::from([*target]));
+            loop {
+                let unseen = incoming[at.index()].iter().filter(|(_, from)| !seen.contains(from));
+                // Of equally frequent edges, the first wins.
+                let Some((id, from)) = unseen.rev().max_by_key(|(id, _)| self.edge(*id).count)
+                else {
+                    break;
+                };
+                is_main[id.index()] = true;
+                seen.insert(*from);
+                at = *from;
+            }
+        }
+        is_main
+    }
+}

@@ -1,0 +1,114 @@
+//! Additional timings of nodes and edges: self time, wait time and transit time.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
+use crate::graph::latency::Latency;
+use crate::graph::units;
+
+/// A wait is drawn if it is at least 1/10 of its node's longest wait, and a transit time if it is
+/// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
+pub(crate) const SIGNIFICANCE_DIVISOR: u128 = 10;
+
+/// The distance between two consecutive call positions. It leaves room for the calls of wrappers.
+pub(crate) const POSITION_UNIT: u128 = 1 << 30;
+
+/// The additional times of a graph made from spans.
+#[derive(Clone, Debug, Default)]
+pub struct Timings {
+    pub(crate) self_times: HashMap<NodeId, Latency>,
+    /// By the name in the attribute `wait.NAME_ns`.
+    pub(crate) waits: HashMap<NodeId, BTreeMap<String, Latency>>,
+    /// Transit times of calls between processes.
+    pub(crate) transits: HashMap<EdgeId, Latency>,
+    /// Time on the critical paths of the drawn requests, in nanoseconds.
+    pub path_ns: HashMap<NodeId, u128>,
+    /// The identities of the wrappers that were collapsed into a node.
+    pub(crate) wrappers: HashMap<NodeId, Vec<String>>,
+    /// The sum of an edge's positions among the calls of its tail, in units of [`POSITION_UNIT`].
+    /// Unlike start times, positions do not depend on which requests were slow.
+    pub call_positions: HashMap<EdgeId, u128>,
+    /// Edges of span events. Their time is only the position of the event in its span.
+    pub(crate) untimed_edges: HashSet<EdgeId>,
+    /// Hand-offs from one trace to another.
+    pub(crate) cross_trace_edges: HashSet<EdgeId>,
+}
+
+impl Timings {
+    /// Adds the times of node `from` in `other` to node `to`.
+    pub(crate) fn merge_node(&mut self, to: NodeId, other: &Timings, from: NodeId) {
+        if let Some(times) = other.self_times.get(&from) {
+            self.self_times.entry(to).or_default().merge(times);
+        }
+        if let Some(path_ns) = other.path_ns.get(&from) {
+            *self.path_ns.entry(to).or_default() += path_ns;
+        }
+        if let Some(wrappers) = other.wrappers.get(&from) {
+            self.wrappers.entry(to).or_default().extend_from_slice(wrappers);
+        }
+        for (name, times) in other.waits.get(&from).into_iter().flatten() {
+            self.waits.entry(to).or_default().entry(name.clone()).or_default().merge(times);
+        }
+    }
+
+    /// Adds the times of edge `from` in `other` to edge `to`.
+    pub(crate) fn merge_edge(&mut self, to: EdgeId, other: &Timings, from: EdgeId) {
+        if let Some(times) = other.transits.get(&from) {
+            self.transits.entry(to).or_default().merge(times);
+        }
+        if let Some(position) = other.call_positions.get(&from) {
+            *self.call_positions.entry(to).or_default() += position;
+        }
+        self.untimed_edges.extend(other.untimed_edges.contains(&from).then_some(to));
+        self.cross_trace_edges.extend(other.cross_trace_edges.contains(&from).then_some(to));
+    }
+}
+
+impl FlowGraph {
+    /// Returns the self time of each execution of a node: its duration minus the time covered by
+    /// its child spans and by the waits that it records. `None` if the graph was not built from
+    /// spans.
+    pub fn self_time(&self, id: NodeId) -> Option<&Latency> {
+        self.timings.self_times.get(&id)
+    }
+
+    /// Returns the time that each call along an edge spent in transit between two processes. `None`
+    /// for a call within one process.
+    pub fn transit_time(&self, id: EdgeId) -> Option<&Latency> {
+        self.timings.transits.get(&id)
+    }
+
+    /// Returns a node's share of the critical paths of all drawn requests, from 0 to 1.
+    #[doc(hidden)]
+    pub fn time_share(&self, id: NodeId) -> Option<f64> {
+        let total_ns = self.annotations.total_ns;
+        let path_ns = self.timings.path_ns.get(&id).filter(|_| total_ns > 0)?;
+        Some(*path_ns as f64 / total_ns as f64)
+    }
+
+    /// Returns the mean position of an edge among the calls of its tail.
+    #[doc(hidden)]
+    pub fn mean_call_position(&self, id: EdgeId) -> Option<u128> {
+        self.timings.call_positions.get(&id)?.checked_div(u128::from(self.edge(id).count))
+    }
+
+    /// Whether the latencies of nodes were measured from spans.
+    pub(crate) fn is_from_spans(&self) -> bool {
+        !self.timings.self_times.is_empty() || self.is_report()
+    }
+
+    /// Returns the graph with significant transit times as edge labels, or `None` if there are
+    /// none.
+    pub(crate) fn with_transit_labels(&self) -> Option<FlowGraph> {
+        let mut labelled = None;
+        for (id, transit) in &self.timings.transits {
+            let is_significant =
+                transit.sum_ns() * SIGNIFICANCE_DIVISOR >= self.edge(*id).latency.sum_ns().max(1);
+            if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
+                let graph = labelled.get_or_insert_with(|| self.clone());
+                graph.edge_mut(*id).words.extend(["transit".to_owned(), times]);
+            }
+        }
+        labelled
+    }
+}

@@ -1,0 +1,145 @@
+//! Finds the unresolved calls that could connect a root with a target.
+//!
+//! Each unresolved call is assumed to reach every function that it could name. If the target is out of
+//! reach even then, there is no path.
+
+use std::collections::HashMap;
+
+use raftlens_model::sorting::Order as _;
+
+use super::program::{Node, Program};
+use super::search::{dijkstra, successors};
+use crate::input::from_source::naming;
+use crate::input::from_source::outline::{BlockKind, Step, StepKind};
+
+/// Path cost of an unresolved call; more than any chain of resolved ones, so that paths with a single
+/// gap come first.
+const GAP_COST: u32 = 1_000;
+/// Maximum number of gaps that are named.
+const MAX_GAPS: usize = 3;
+
+/// The code that unresolved calls may reach.
+struct Candidates<'a, 'm> {
+    program: &'a Program<'m>,
+    /// Closures and functions that are stored or passed as values.
+    values: Vec<Node>,
+    /// Functions that receive from a channel.
+    receivers: Vec<Node>,
+    /// Functions that run when their task is woken or notified.
+    sleepers: Vec<Node>,
+}
+
+/// Describes the unresolved calls below `roots` that could lead to `targets`, nearest first.
+pub(super) fn nearest(program: &Program<'_>, roots: &[usize], targets: &[usize]) -> Vec<String> {
+    let candidates = Candidates::new(program);
+    let roots: Vec<Node> = roots.iter().copied().map(Node::Function).collect();
+    let next = |node: &Node| {
+        let assumed = candidates.gaps(node).into_iter().flat_map(|(.., callees)| callees);
+        successors(program, node)
+            .into_iter()
+            .chain(assumed.map(|to| (to, GAP_COST)))
+            .collect::<Vec<_>>()
+    };
+    let forward = dijkstra(&roots, next);
+    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
+    for node in forward.keys() {
+        next(node)
+            .into_iter()
+            .for_each(|(to, cost)| before.entry(to).or_default().push((node.clone(), cost)));
+    }
+    let ends: Vec<Node> = forward.keys().filter(|node| node.is_one_of(targets)).cloned().collect();
+    let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let mut found: Vec<(u32, String)> = Vec::new();
+    for (node, reached) in forward.iter().filter(|(_, reached)| reached.cost < GAP_COST) {
+        for (function, step, callees) in candidates.gaps(node) {
+            let rest = callees.iter().filter_map(|callee| Some(backward.get(callee)?.cost)).min();
+            let caller = &program.model.graph.functions[function];
+            let describe = |rest| {
+                let callee = program.written_callee(function, step);
+                (
+                    reached.cost + rest,
+                    format!(
+                        "`{callee}` in {} ({}:{})",
+                        caller.typed_name(),
+                        caller.file,
+                        step.line
+                    ),
+                )
+            };
+            found.extend(rest.map(describe));
+        }
+    }
+    found.order();
+    found.dedup();
+    found.into_iter().take(MAX_GAPS).map(|(_, text)| text).collect()
+}
+
+impl<'a, 'm> Candidates<'a, 'm> {
+    fn new(program: &'a Program<'m>) -> Candidates<'a, 'm> {
+        let mut found =
+            Candidates { program, values: Vec::new(), receivers: Vec::new(), sleepers: Vec::new() };
+        for (index, outline) in program.model.outlines.functions.iter().enumerate() {
+            found.receivers.extend(outline.has_receiver.then_some(Node::Function(index)));
+            let is_poll =
+                program.model.graph.functions[index].of_trait.as_deref() == Some("Future");
+            let waits = |step: &Step| matches!(&step.kind, StepKind::Boundary(call) if call.name == "notified" || call.owner.as_deref() == Some("Condvar"));
+            found.sleepers.extend(
+                (is_poll || outline.steps.iter().any(waits)).then_some(Node::Function(index)),
+            );
+            found.values.extend(outline.steps.iter().filter_map(|step| match step.kind {
+                StepKind::Call { to, .. } if step.context.is_reference => Some(Node::Function(to)),
+                StepKind::Closure(block) => {
+                    let closure = &outline.blocks[block];
+                    let escapes =
+                        closure.kind == BlockKind::Callback || closure.passed_to.is_some();
+                    escapes.then_some(Node::Callback((index, block)))
+                }
+                _ => None,
+            }));
+        }
+        found
+    }
+
+    /// Returns the calls of `node` that may run code to which it has no edge, each with that code.
+    fn gaps(&self, node: &Node) -> Vec<(usize, &'a Step, Vec<Node>)> {
+        let Some((function, block)) = node.body() else { return Vec::new() };
+        let (outline, functions) =
+            (self.program.outline(function), &self.program.model.graph.functions);
+        let steps = &outline.steps[outline.blocks[block].steps.clone()];
+        let follows_message = |step: &Step| {
+            steps.iter().any(|other| {
+                other.line == step.line
+                    && matches!(other.kind, StepKind::Send(id) if self.program.is_received(id))
+            })
+        };
+        let callees = |step: &Step| match &step.kind {
+            StepKind::Invoke => self.values.clone(),
+            StepKind::Boundary(boundary) => {
+                let is_channel = boundary.owner.as_deref().is_some_and(naming::is_channel);
+                if is_channel && naming::is_send(&boundary.name) && !follows_message(step) {
+                    return self.receivers.clone();
+                }
+                if matches!(
+                    boundary.name.as_str(),
+                    "wake" | "wake_by_ref" | "notify_one" | "notify_all" | "notify_waiters"
+                ) {
+                    return self.sleepers.clone();
+                }
+                // The source may implement the trait of another crate that is called here.
+                let may_run = |callee: &&usize| {
+                    boundary.is_unresolved
+                        || (boundary.owner.is_some()
+                            && functions[**callee].of_trait == boundary.owner)
+                };
+                let named = self.program.relevance.named(&boundary.name).iter();
+                named.filter(may_run).copied().map(Node::Function).collect()
+            }
+            _ => Vec::new(),
+        };
+        steps
+            .iter()
+            .map(|step| (function, step, callees(step)))
+            .filter(|(.., callees)| !callees.is_empty())
+            .collect()
+    }
+}

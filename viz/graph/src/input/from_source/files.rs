@@ -1,0 +1,286 @@
+//! Source file discovery: from the given paths to crates, and from `lib.rs` through each `mod` to
+//! its file.
+
+use std::collections::HashMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use proc_macro2::{TokenStream, TokenTree};
+use syn::{Item, ItemMod};
+
+use raftlens_model::sorting::Order as _;
+
+use super::cfg;
+use super::manifest::Manifest;
+use super::{SkippedSource, SourceError};
+use super::{item_macros, parse};
+
+/// Directories next to a crate's source that are not part of it.
+const IGNORED_DIRS: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
+/// Maximum nesting depth of directories and modules.
+const MAX_DEPTH: usize = 64;
+/// Maximum number of modules that one file may back via `#[path]`. A file that includes itself
+/// twice would otherwise never terminate.
+const MAX_MODULES: usize = 16;
+
+/// One file that was parsed.
+pub(super) struct File {
+    pub(super) path: Arc<str>,
+    pub(super) syntax: syn::File,
+    pub(super) text: String,
+}
+
+/// A `mod x;` declaration: its file, and the line and column of its name.
+pub(super) type ModuleKey = (usize, u32, u32);
+
+/// Returns the key of a module that is declared in `file`.
+pub(super) fn module_key(file: usize, item: &ItemMod) -> ModuleKey {
+    let start = item.ident.span().start();
+    (file, start.line as u32, start.column as u32 + 1)
+}
+
+/// All files of a source.
+#[derive(Default)]
+pub(super) struct Files {
+    pub(super) files: Vec<File>,
+    /// Manifest and root file of each crate; its other files follow the root.
+    pub(super) crates: Vec<(Manifest, usize)>,
+    /// The files of each module, with the predicate of `#[cfg_attr(predicate, path = "..")]`.
+    pub(super) modules: HashMap<ModuleKey, Vec<(usize, Option<TokenStream>)>>,
+    pub(super) skipped: Vec<SkippedSource>,
+    pub(super) lines: usize,
+    /// Number of modules that each file backs.
+    module_counts: HashMap<PathBuf, usize>,
+}
+
+/// A module whose file has still to be read.
+struct PendingModule {
+    path: PathBuf,
+    /// The directory of its submodule files.
+    dir: PathBuf,
+    key: Option<(ModuleKey, Option<TokenStream>)>,
+    depth: usize,
+}
+
+impl Files {
+    pub(super) fn read(paths: &[PathBuf]) -> Result<Files, SourceError> {
+        let mut all = Files::default();
+        for path in paths {
+            let mut roots = Vec::new();
+            let io = |error| SourceError::Io { path: path.clone(), error };
+            match fs::metadata(path).map_err(io)?.is_dir() {
+                true => find_roots(path, 0, &mut roots).map_err(io)?,
+                false => roots.push(path.clone()),
+            }
+            if roots.is_empty() {
+                return Err(SourceError::NoSource { path: path.clone() });
+            }
+            roots.order();
+            for root in roots {
+                all.read_crate(&root);
+            }
+        }
+        item_macros::expand(&mut all);
+        Ok(all)
+    }
+
+    fn read_crate(&mut self, root: &Path) {
+        let first = self.files.len();
+        let dir = root.parent().unwrap_or(Path::new("")).to_owned();
+        let mut stack = vec![PendingModule { path: root.to_owned(), dir, key: None, depth: 0 }];
+        while let Some(next) = stack.pop() {
+            let Some(index) = self.read_file(&next.path) else { continue };
+            if let Some((key, predicate)) = next.key {
+                self.modules.entry(key).or_default().push((index, predicate));
+            }
+            let mut found = Vec::new();
+            let items = &self.files[index].syntax.items;
+            find_modules(items, &mut Vec::new(), &mut |item, inline_modules| {
+                let mut dir = next.dir.clone();
+                dir.extend(inline_modules);
+                // A `#[path]` is relative to the file itself where no inline module is around it.
+                let base = next.path.parent().filter(|_| inline_modules.is_empty()).unwrap_or(&dir);
+                for candidate in module_files(item, &dir, base) {
+                    found.push((module_key(index, item), item.ident.to_string(), candidate));
+                }
+            });
+            for (key, name, (path, dir, predicate)) in found.into_iter().rev() {
+                let exists = path.is_file();
+                if exists && next.depth < MAX_DEPTH && self.try_add_module(&path) {
+                    let key = Some((key, predicate));
+                    stack.push(PendingModule { path, dir, key, depth: next.depth + 1 });
+                    continue;
+                }
+                self.skipped.push(SkippedSource {
+                    file: self.files[index].path.clone(),
+                    line: key.1,
+                    column: key.2,
+                    why: match exists {
+                        true => format!("`mod {name}` is circular"),
+                        false => format!("file not found for `mod {name}`"),
+                    },
+                });
+            }
+        }
+        if self.files.len() > first {
+            self.crates.push((Manifest::for_root(root), first));
+        }
+    }
+
+    /// Counts another module backed by the file at `path`; returns `false` if that exceeds the
+    /// limit.
+    fn try_add_module(&mut self, path: &Path) -> bool {
+        let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        let count = self.module_counts.entry(real).or_default();
+        *count += 1;
+        *count <= MAX_MODULES
+    }
+
+    /// Parses one file, recording any error.
+    fn read_file(&mut self, path: &Path) -> Option<usize> {
+        let name: Arc<str> = path.to_string_lossy().replace('\\', "/").into();
+        let skipped = |line: usize, column: usize, reason: String| SkippedSource {
+            file: name.clone(),
+            line: line as u32,
+            column: column as u32,
+            why: reason,
+        };
+        let bytes = match fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) => {
+                self.skipped.push(skipped(1, 1, format!("cannot be read: {error}")));
+                return None;
+            }
+        };
+        let text = match String::from_utf8(bytes) {
+            Ok(text) => text,
+            Err(error) => {
+                let (bytes, at) = (error.as_bytes(), error.utf8_error().valid_up_to());
+                let valid = String::from_utf8_lossy(&bytes[..at]);
+                let line = valid.matches('\n').count() + 1;
+                let column = valid.chars().rev().take_while(|c| *c != '\n').count() + 1;
+                let byte = bytes[at];
+                self.skipped.push(skipped(line, column, format!("byte {byte:#04x} is not UTF-8")));
+                return None;
+            }
+        };
+        match parse::file(&text) {
+            Ok(syntax) => {
+                self.lines += text.lines().count();
+                self.files.push(File { path: name, syntax, text });
+                Some(self.files.len() - 1)
+            }
+            Err(error) => {
+                self.skipped.push(skipped(error.line, error.column, error.message));
+                None
+            }
+        }
+    }
+}
+
+/// Finds the crate root files in a directory; loose files are separate crates.
+fn find_roots(dir: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    let crate_roots = |dir: &Path| -> Vec<PathBuf> {
+        let names = ["lib.rs", "main.rs"].map(|name| dir.join(name));
+        names.into_iter().filter(|path| path.is_file()).collect()
+    };
+    let own = crate_roots(dir);
+    if !own.is_empty() {
+        roots.extend(own);
+        return find_binaries(&dir.join("bin"), roots);
+    }
+    let source = dir.join("src");
+    let package = crate_roots(&source);
+    let is_package = !package.is_empty();
+    if is_package {
+        roots.extend(package);
+        find_binaries(&source.join("bin"), roots)?;
+    }
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+        // A symlink may point to an ancestor.
+        let kind = entry.file_type()?;
+        let is_own_source = is_package && name == "src";
+        let is_hidden = name.starts_with('.') || IGNORED_DIRS.contains(&name.as_str());
+        if kind.is_dir() && !is_hidden && !is_own_source && depth < MAX_DEPTH {
+            find_roots(&path, depth + 1, roots)?;
+        } else if kind.is_file() && name.ends_with(".rs") && name != "build.rs" {
+            roots.push(path);
+        }
+    }
+    Ok(())
+}
+
+/// Finds the binaries in a crate's `bin` directory.
+fn find_binaries(dir: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    if !dir.is_dir() {
+        return Ok(());
+    }
+    for entry in fs::read_dir(dir)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "rs") {
+            roots.push(path);
+        } else if path.join("main.rs").is_file() {
+            roots.push(path.join("main.rs"));
+        }
+    }
+    Ok(())
+}
+
+/// Every `mod x;` in `items` that is not for tests, with the inline modules around it.
+fn find_modules(
+    items: &[Item],
+    inline_modules: &mut Vec<String>,
+    found: &mut impl FnMut(&ItemMod, &[String]),
+) {
+    for item in items {
+        let Item::Mod(module) = item else { continue };
+        if cfg::is_excluded(&module.attrs) {
+            continue;
+        }
+        match &module.content {
+            None => found(module, inline_modules),
+            Some((_, items)) => {
+                inline_modules.push(module.ident.to_string());
+                find_modules(items, inline_modules, found);
+                inline_modules.pop();
+            }
+        }
+    }
+}
+
+/// Returns the files that may back `mod x;` in `dir`, each with the directory of its submodules and
+/// its `cfg_attr` predicate. A `#[path]` is relative to `base`.
+fn module_files(
+    item: &ItemMod,
+    dir: &Path,
+    base: &Path,
+) -> Vec<(PathBuf, PathBuf, Option<TokenStream>)> {
+    let named = |meta: &syn::Meta, predicate| {
+        let path = base.join(cfg::string_value(meta).filter(|_| meta.path().is_ident("path"))?);
+        Some((path.clone(), path.parent()?.to_owned(), predicate))
+    };
+    if let Some(only) = item.attrs.iter().find_map(|attribute| named(&attribute.meta, None)) {
+        return vec![only];
+    }
+    let conditional = item.attrs.iter().filter_map(|attribute| {
+        let list =
+            attribute.meta.require_list().ok().filter(|list| list.path.is_ident("cfg_attr"))?;
+        let mut tokens = list.tokens.clone().into_iter();
+        let is_comma =
+            |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
+        let predicate = tokens.by_ref().take_while(|token| !is_comma(token)).collect();
+        named(&syn::parse2(tokens.collect()).ok()?, Some(predicate))
+    });
+    let mut files: Vec<_> = conditional.collect();
+    let inner = dir.join(&*super::collect::ident_text(&item.ident));
+    let path = Some(inner.with_extension("rs"))
+        .filter(|path| path.is_file())
+        .unwrap_or(inner.join("mod.rs"));
+    if files.is_empty() || path.is_file() {
+        files.push((path, inner, None));
+    }
+    files
+}

@@ -1,0 +1,77 @@
+//! Root operations: groups traces into one chart per root span operation.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use foldhash::{HashMap, HashMapExt as _};
+use raftlens_model::operation_names::{OperationName, shape};
+use raftlens_model::{Span, TraceId, TraceSet};
+
+/// All requests with the same root operation and service.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RootOperation {
+    /// The service; empty if it is not stated.
+    pub service: String,
+    /// The root span name, with variable parts replaced by `*`.
+    pub name: String,
+    /// Its traces.
+    pub traces: HashSet<TraceId>,
+    /// Total duration, in nanoseconds.
+    pub total_ns: u128,
+    /// Total number of spans.
+    pub spans: usize,
+}
+
+impl RootOperation {
+    /// Whether it is all that happens in its traces.
+    pub fn has_no_child_spans(&self) -> bool {
+        self.spans <= self.traces.len()
+    }
+}
+
+/// Returns the root operations of `traces`, by descending total time.
+///
+/// A trace's root is its first span without a parent, or else its first span.
+pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
+    let mut roots: HashMap<TraceId, (&Span, usize)> = HashMap::new();
+    for span in &traces.spans {
+        let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
+        let (known, count) = roots.entry(span.trace_id).or_insert((span, 0));
+        *count += 1;
+        if key(span) < key(known) {
+            *known = span;
+        }
+    }
+    let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
+    roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
+    let mut indices: HashMap<(&str, String), usize> = HashMap::new();
+    let mut found: Vec<(OperationName, RootOperation)> = Vec::new();
+    for (span, spans) in roots {
+        let resource = traces.resources.get(span.resource as usize);
+        let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
+        let shape = shape(&span.name).unwrap_or_else(|| span.name.to_string());
+        let index = *indices.entry((service, shape)).or_insert_with(|| {
+            let operation = RootOperation {
+                service: service.to_owned(),
+                name: String::new(),
+                traces: HashSet::new(),
+                total_ns: 0,
+                spans: 0,
+            };
+            found.push((OperationName::new(span.name.clone()), operation));
+            found.len() - 1
+        });
+        let (name, operation) = &mut found[index];
+        name.add(&span.name);
+        operation.traces.insert(span.trace_id);
+        operation.total_ns += u128::from(span.duration_ns());
+        operation.spans += spans;
+    }
+    let mut found: Vec<RootOperation> = found
+        .into_iter()
+        .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
+        .collect();
+    found.sort_by_key(|operation| Reverse(operation.total_ns));
+    found
+}

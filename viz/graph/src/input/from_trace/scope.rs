@@ -1,0 +1,158 @@
+//! Selects the spans to draw: all, one trace, or one root's subtree plus the spans reached by
+//! links.
+
+use std::collections::BTreeSet;
+use std::hash::BuildHasher as _;
+
+use foldhash::fast::RandomState;
+use foldhash::{HashMap, HashMapExt as _};
+use hashbrown::HashTable;
+use raftlens_model::conventions;
+use raftlens_model::operation_names::is_name_of;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{Span, SpanId, SpanKind, TraceId, TraceSet};
+
+use super::{FromTraceError, Options, similar_names};
+
+/// The selected spans, and an index of all input spans by ID.
+pub struct Scope<'a> {
+    /// Indices of the selected spans by start time, so that the chart does not depend on input
+    /// order.
+    pub spans: Vec<usize>,
+    all: &'a [Span],
+    // Stores only indices. The IDs are in the spans, and a million-entry table with IDs would
+    // exceed the CPU caches.
+    by_id: HashTable<u32>,
+    state: RandomState,
+}
+
+impl<'a> Scope<'a> {
+    /// Picks the spans that `options` asks for.
+    pub fn new(
+        traces: &'a TraceSet,
+        options: &Options,
+        is_wanted: impl Fn(&Span) -> bool,
+    ) -> Result<Self, FromTraceError> {
+        if traces.spans.is_empty() {
+            return Err(FromTraceError::Empty);
+        }
+        let in_trace =
+            |span: &Span| options.trace_id.is_none_or(|id| id == span.trace_id) && is_wanted(span);
+        let spans: Vec<usize> =
+            (0..traces.spans.len()).filter(|index| in_trace(&traces.spans[*index])).collect();
+        if spans.is_empty() {
+            return Err(trace_not_found(traces, options.trace_id.unwrap_or_default()));
+        }
+        let mut scope = Scope {
+            spans,
+            all: &traces.spans,
+            by_id: HashTable::with_capacity(traces.spans.len()),
+            state: RandomState::default(),
+        };
+        scope.index();
+        if let Some(root) = &options.root {
+            scope.spans = scope.reachable(traces, root)?;
+        }
+        sort_by_start(traces, &mut scope.spans);
+        Ok(scope)
+    }
+
+    fn index(&mut self) {
+        let (all, state) = (self.all, &self.state);
+        let hash = |index: &u32| state.hash_one(span_key(all, *index));
+        // More spans than a `u32` can index would not fit in memory.
+        for (index, span) in (0..u32::MAX).zip(all) {
+            let id = (span.trace_id, span.span_id);
+            // For duplicate IDs the first span wins; a duplicate is drawn but is never a parent.
+            let same = |known: &u32| span_key(all, *known) == id;
+            self.by_id.entry(state.hash_one(id), same, hash).or_insert(index);
+        }
+    }
+
+    /// The span with this id, if it is in the input.
+    pub(super) fn index_of(&self, trace_id: TraceId, span_id: SpanId) -> Option<usize> {
+        let id = (trace_id, span_id);
+        let found =
+            self.by_id.find(self.state.hash_one(id), |known| span_key(self.all, *known) == id);
+        found.map(|known| *known as usize)
+    }
+
+    /// The caller of a span, if it is in the input.
+    pub(crate) fn parent_of(&self, span: &Span) -> Option<usize> {
+        span.parent_span_id.and_then(|id| self.index_of(span.trace_id, id))
+    }
+
+    /// The spans called `root` with all their descendants, and all that follow from those by links.
+    fn reachable(&self, traces: &TraceSet, root: &str) -> Result<Vec<usize>, FromTraceError> {
+        let is_root = |span: &Span| {
+            is_name_of(root, &span.name)
+                || span.text(conventions::FUNCTION) == Some(root)
+                || span.kind == SpanKind::Client && is_name_of(root, &span.operation())
+        };
+        let mut stack: Vec<usize> =
+            self.spans.iter().copied().filter(|index| is_root(&traces.spans[*index])).collect();
+        if stack.is_empty() {
+            let names = self.spans.iter().flat_map(|index| {
+                let span = &traces.spans[*index];
+                [Some(&*span.name), span.text(conventions::FUNCTION)].into_iter().flatten()
+            });
+            return Err(FromTraceError::RootNotFound {
+                root: root.to_owned(),
+                near: similar_names(root, names),
+            });
+        }
+        let next = self.successors(traces);
+        let mut reached: BTreeSet<usize> = stack.iter().copied().collect();
+        // Links may form cycles between traces; each span is entered once.
+        while let Some(index) = stack.pop() {
+            for successor in next.get(&index).into_iter().flatten() {
+                if reached.insert(*successor) {
+                    stack.push(*successor);
+                }
+            }
+        }
+        Ok(reached.into_iter().collect())
+    }
+
+    /// For each span, its children and the spans that link to it.
+    fn successors(&self, traces: &TraceSet) -> HashMap<usize, Vec<usize>> {
+        let mut next: HashMap<usize, Vec<usize>> = HashMap::new();
+        for index in &self.spans {
+            let span = &traces.spans[*index];
+            let linked =
+                span.links.iter().filter_map(|link| self.index_of(link.trace_id, link.span_id));
+            for before in self.parent_of(span).into_iter().chain(linked) {
+                next.entry(before).or_default().push(*index);
+            }
+        }
+        next
+    }
+}
+
+/// Sorts by start, then by ids.
+fn sort_by_start(traces: &TraceSet, spans: &mut [usize]) {
+    let ids = |index: usize| (traces.spans[index].trace_id, traces.spans[index].span_id);
+    // Sort with the start times inline, to avoid dereferencing a span per comparison.
+    let mut starts: Vec<(u64, usize)> =
+        spans.iter().map(|index| (traces.spans[*index].start_ns, *index)).collect();
+    starts.order_by(|a, b| a.0.cmp(&b.0).then_with(|| ids(a.1).cmp(&ids(b.1))));
+    for (slot, (_, index)) in spans.iter_mut().zip(starts) {
+        *slot = index;
+    }
+}
+
+fn span_key(all: &[Span], index: u32) -> (TraceId, SpanId) {
+    let span = &all[index as usize];
+    (span.trace_id, span.span_id)
+}
+
+/// Names a few traces that are there, so that the right id can be copied.
+fn trace_not_found(traces: &TraceSet, trace_id: TraceId) -> FromTraceError {
+    let known: BTreeSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
+    FromTraceError::TraceNotFound {
+        trace_id: trace_id.to_string(),
+        traces: known.len(),
+        known: known.iter().take(5).map(TraceId::to_string).collect(),
+    }
+}

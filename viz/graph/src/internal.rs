@@ -1,0 +1,15 @@
+//! What `raftlens-viz` needs beyond the public API. It may change in any release.
+
+pub use crate::graph::annotations::Mark;
+pub use crate::graph::distribution::{Distribution, PlotKind, Sample, Series};
+pub use crate::graph::emphasis::ReportSummary;
+pub use crate::graph::style::{BACKGROUND, Color, FONT_STACK, SECONDARY_TEXT, TEXT, TITLE_SIZE};
+pub use crate::graph::text::{Line, printable, wrap};
+pub use crate::graph::units;
+pub use crate::graph::units::pluralize;
+pub use crate::input::from_trace::{
+    NodeMap, Scope, apply_node_filter, graph_of_scope, span_to_node,
+};
+pub use crate::layout::{corners, place_to_fit_viewport};
+pub use crate::output::legible::is_legible;
+pub use crate::output::svg::markup::{Markup, number};

@@ -1,0 +1,55 @@
+//! Numbers the calls of a node where the layout could not keep them in time order.
+
+use raftlens_model::sorting::Order as _;
+
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
+use crate::graph::style::EDGE_LABEL_SIZE;
+use crate::graph::text::Line;
+use crate::layout::{Direction, Placed};
+use crate::output::measure::Scene;
+
+/// Maximum number of numbered calls of a node; more numbers would overlap.
+const MAX_CALLS: usize = 9;
+
+/// Labels the calls of each node of a report whose callees are not placed in the order of their
+/// mean position. Returns the graph with a legend for those labels, if there are any.
+pub(super) fn number(graph: &FlowGraph, scene: &mut Scene, placed: &Placed) -> Option<FlowGraph> {
+    if !graph.is_report() {
+        return None;
+    }
+    let mut calls: Vec<Vec<(u128, EdgeId, NodeId)>> = vec![Vec::new(); graph.node_count()];
+    for (id, from, to, edge) in graph.edges() {
+        let is_single_call = edge.kind == EdgeKind::Call
+            && !graph.timings.untimed_edges.contains(&id)
+            && from != to
+            && graph.collapsed_group(to).is_none();
+        if let Some(position) = graph.mean_call_position(id).filter(|_| is_single_call) {
+            calls[from.index()].push((position, id, to));
+        }
+    }
+    let is_horizontal =
+        matches!(scene.sized.hints.direction, Direction::LeftRight | Direction::RightLeft);
+    let across = |id: NodeId| {
+        let center = placed.boxes[id.index()].center();
+        if is_horizontal { center.y } else { center.x }
+    };
+    let mut is_numbered = false;
+    for calls in calls.iter_mut().filter(|calls| calls.len() <= MAX_CALLS) {
+        calls.order();
+        if calls
+            .windows(2)
+            .any(|pair| pair[0].0 < pair[1].0 && across(pair[0].2) > across(pair[1].2))
+        {
+            for (at, (_, id, _)) in calls.iter().enumerate() {
+                scene.end_labels[id.index()][1] =
+                    vec![Line::new(&(at + 1).to_string(), EDGE_LABEL_SIZE)];
+            }
+            is_numbered = true;
+        }
+    }
+    is_numbered.then(|| {
+        let mut graph = graph.clone();
+        graph.annotations.legend.insert(0, "1, 2, 3: call order".to_owned());
+        graph
+    })
+}

@@ -1,0 +1,134 @@
+//! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
+
+use std::collections::{HashMap, HashSet};
+
+use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
+use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::graph::style::TITLE_SIZE;
+use crate::layout::{
+    CallTree, Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
+};
+use crate::output::measure::measure;
+use crate::output::svg::{self, SCREEN};
+
+/// Minimum legible font size, in points.
+const MIN_LEGIBLE_FONT_SIZE: f64 = 8.0;
+/// The same for the names in a chart that carries a report: its measurements then have 9 points.
+const MIN_REPORT_FONT_SIZE: f64 = 10.4;
+/// A report's graph leaves the plain left-to-right layout only to be displayed this much larger.
+const MIN_GAIN: f64 = 1.06;
+/// Percentages of the node limit to try in turn while names are too small.
+const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
+
+/// Returns the font size of node names, in points, when the chart of `graph` with title and legend
+/// is scaled to fit a 1440 by 800 point laptop window. It never exceeds the unscaled size.
+///
+/// # Errors
+/// Fails if layout fails.
+pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
+    let graph = &*graph.labelled();
+    let mut scene = measure(graph);
+    let placed = match graph.direction() {
+        _ if graph.is_call_tree() => CallTree.place(&scene.sized)?,
+        Some(_) => Embedded.place(&scene.sized)?,
+        None => place_on_screen(graph, &mut scene.sized)?,
+    };
+    Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(SCREEN))
+}
+
+/// Whether all text of a report's chart is legible on a laptop.
+pub fn is_legible(graph: &FlowGraph) -> bool {
+    fitted_font_size(graph).is_ok_and(|size| size >= MIN_REPORT_FONT_SIZE)
+}
+
+/// Lays out a graph in the direction that suits a screen, and stores that in the hints of `sized`.
+/// For a report, the title and the plot count too.
+pub(super) fn place_on_screen(
+    graph: &FlowGraph,
+    sized: &mut SizedGraph,
+) -> Result<Placed, LayoutError> {
+    if !graph.is_report()
+        || sized.hints.aspect.is_some()
+        || graph.node_count() > 4 * DEFAULT_MAX_NODES
+    {
+        return place_to_fit(&Embedded, sized);
+    }
+    let scale = |placed: &Placed| svg::screen_scale(svg::size(graph, placed));
+    let mut best = Embedded.place(sized)?;
+    let mut vertical = sized.clone();
+    vertical.hints.direction = Direction::TopDown;
+    // A call to another cluster may stay in its caller's rank, which shortens a chain of services.
+    let mut stepped = sized.clone();
+    let callers: HashSet<_> = graph.edges().map(|(_, from, ..)| from).collect();
+    let cluster = |id: NodeId| graph.node(id).owner.first();
+    let mut entries: HashMap<Option<&String>, usize> = HashMap::new();
+    for (_, _, to, _) in graph.edges().filter(|edge| cluster(edge.1) != cluster(edge.2)) {
+        *entries.entry(cluster(to)).or_default() += 1;
+    }
+    let is_main = graph.main_path();
+    for ((id, from, to, _), edge) in graph.edges().zip(&mut stepped.arrows) {
+        let leaves_cluster = cluster(from).is_some() && cluster(from) != cluster(to);
+        // Several such edges into one cluster would run over each other.
+        let is_alone = is_main[id.index()] || entries.get(&cluster(to)) == Some(&1);
+        if leaves_cluster && is_alone && callers.contains(&to) {
+            edge.hints.min_len = 0;
+        }
+    }
+    for (candidate, is_last_resort) in [(vertical, false), (stepped, true)] {
+        if is_last_resort && scale(&best) >= 1.0 {
+            break;
+        }
+        let placed = Embedded.place(&candidate)?;
+        if scale(&placed) > scale(&best) * MIN_GAIN {
+            (best, *sized) = (placed, candidate);
+        }
+    }
+    Ok(best)
+}
+
+impl FlowGraph {
+    /// Like [`FlowGraph::collapsed`], but keeps collapsing until node names are legible on a laptop
+    /// without zooming, if possible.
+    ///
+    /// # Errors
+    /// Fails if a name to expand matches nothing.
+    pub fn collapsed_until_legible(
+        &self,
+        options: &CollapseOptions,
+    ) -> Result<FlowGraph, ExpandError> {
+        // A layout failure is reported later, when the graph is drawn.
+        self.collapsed_until_legible_by(options, |graph| {
+            fitted_font_size(graph).unwrap_or(f64::INFINITY)
+        })
+    }
+
+    /// Like [`FlowGraph::collapsed_until_legible`], with `font_size` computing the font size of names.
+    #[doc(hidden)]
+    pub fn collapsed_until_legible_by(
+        &self,
+        options: &CollapseOptions,
+        font_size: impl Fn(&FlowGraph) -> f64,
+    ) -> Result<FlowGraph, ExpandError> {
+        let mut best = self.collapsed(options)?;
+        if !options.open.is_empty() {
+            return Ok(best);
+        }
+        let max_nodes = options.boxes_max.min(self.node_count());
+        let mut best_font_size = font_size(&best);
+        let min_font_size =
+            if self.is_report() { MIN_REPORT_FONT_SIZE } else { MIN_LEGIBLE_FONT_SIZE };
+        for percent in NODE_LIMIT_PERCENTS {
+            if best_font_size >= min_font_size {
+                break;
+            }
+            let mut fewer = options.clone();
+            fewer.boxes_max = max_nodes * percent / 100;
+            let collapsed = self.collapsed(&fewer)?;
+            let collapsed_font_size = font_size(&collapsed);
+            if collapsed_font_size > best_font_size {
+                (best, best_font_size) = (collapsed, collapsed_font_size);
+            }
+        }
+        Ok(best)
+    }
+}

@@ -1,0 +1,12 @@
+//! Graph output: measurement, then SVG, DOT, Mermaid or a raster image.
+
+mod call_order;
+pub(crate) mod draw;
+pub(crate) mod draw_options;
+pub(crate) mod interactive;
+pub(crate) mod legible;
+pub(crate) mod measure;
+pub(crate) mod mermaid;
+#[cfg(feature = "png")]
+pub(crate) mod picture;
+pub(crate) mod svg;

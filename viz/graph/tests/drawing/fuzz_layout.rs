@@ -1,0 +1,54 @@
+//! Runs the layout fuzz target on its seeds and on seeded random bytes, without a fuzzer. Every
+//! graph must give a typed error or a layout without violations.
+
+#[path = "../../fuzz-layout/src/lib.rs"]
+#[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
+mod target;
+
+use crate::corpus;
+
+use raftlens_graph::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
+
+const ROUNDS: u64 = 400;
+
+fn bytes(seed: u64) -> Vec<u8> {
+    let mut random = corpus::Random::new(seed);
+    let count = random.between(8, 600);
+    (0..count).map(|_| random.below(256) as u8).collect()
+}
+
+#[test]
+fn fuzz_seeds_pass() {
+    let dir = std::path::Path::new(".").join("fuzz-layout/seeds/place");
+    let files = std::fs::read_dir(dir).expect("seeds").map(|item| item.expect("a seed").path());
+    let count = files.map(|path| target::run(&std::fs::read(path).expect("a seed"))).count();
+    assert!(count >= 7, "{count} seeds");
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn random_graphs_are_rejected_or_laid_out_without_violations() {
+    let (mut placed, mut refused) = (0, 0);
+    for seed in 0..ROUNDS {
+        let graph = target::graph(&bytes(seed));
+        match target::check(&graph, Embedded.place(&graph)) {
+            true => placed += 1,
+            false => refused += 1,
+        }
+    }
+    // Guards against inputs that rarely reach the layout.
+    assert!(placed > ROUNDS / 2 && refused > ROUNDS / 20, "{placed} placed, {refused} refused");
+}
+
+#[test]
+#[cfg(panic = "unwind")]
+fn a_layout_violation_is_detected() {
+    let sized = SizedNode { size: Size { width: 10.0, height: 10.0 }, ..SizedNode::default() };
+    let graph = SizedGraph { boxes: vec![sized.clone(), sized], ..SizedGraph::default() };
+    let mut placed = Embedded.place(&graph).expect("two boxes");
+    assert!(target::check(&graph, Ok(placed.clone())));
+    placed.boxes[1] = placed.boxes[0];
+    let check = |placed: Placed| std::panic::catch_unwind(|| target::check(&graph, Ok(placed)));
+    assert!(check(placed).is_err());
+    assert!(target::graph(&[]).boxes.is_empty());
+}

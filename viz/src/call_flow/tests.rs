@@ -1,0 +1,282 @@
+//! The call flow that carries a report: what it marks, what it keeps, and how it counts.
+
+use raftlens_tracer::explain::{Explainer, Finding, Settings};
+use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
+
+use crate::diff::diff;
+use crate::{
+    CallFlow, CallFlowOptions, DotOptions, DrawOptions, FlowGraph, Format, Heat, Options, draw,
+};
+
+const START_NS: u64 = 1_700_000_000_000_000_000;
+
+/// A span of request `request`; its times are microseconds from the start of the request.
+fn span(request: u64, (id, parent): (u64, u64), name: &str, (from, to): (u64, u64)) -> Span {
+    let start_ns = START_NS + request * 200_000_000;
+    Span {
+        trace_id: TraceId(u128::from(request + 1)),
+        span_id: SpanId(id),
+        parent_span_id: (parent > 0).then_some(SpanId(parent)),
+        name: name.into(),
+        start_ns: start_ns + from * 1_000,
+        end_ns: start_ns + to * 1_000,
+        ..Span::default()
+    }
+}
+
+fn with(mut span: Span, key: &str, value: Value) -> Span {
+    span.attributes.push(Attribute { key: key.into(), value });
+    span
+}
+
+fn service(name: &str) -> Resource {
+    Resource {
+        attributes: vec![Attribute { key: "service.name".into(), value: Value::Str(name.into()) }],
+    }
+}
+
+/// 200 requests through three wrappers to `extra` small steps and a bank. With `is_faulty`, the bank
+/// is slow for region `<eu>`.
+fn shop(extra: u64, is_faulty: bool) -> TraceSet {
+    let mut spans = Vec::new();
+    for request in 0..200 {
+        let is_eu = request % 5 == 2;
+        let end = 5_000 + request % 7 * 50 + if is_eu && is_faulty { 80_000 } else { 0 };
+        spans.push(span(request, (1, 0), "POST /checkout", (0, end)));
+        for (id, name) in (2..).zip(["cors", "auth", "dispatch"]) {
+            spans.push(span(request, (id, id - 1), name, (id, end - id)));
+        }
+        // The first request skips the steps, so the order of appearance is not their time order.
+        for step in (0..extra).filter(|_| request > 0) {
+            let name: String =
+                [step / 26, step % 26].map(|at| char::from(b'a' + at as u8)).iter().collect();
+            spans.push(span(request, (10 + step, 4), &name, (10 + step * 10, 19 + step * 10)));
+        }
+        let bank =
+            Span { resource: 1, ..span(request, (5, 4), "charge", (20 + extra * 10, end - 10)) };
+        spans.push(with(bank, "region", Value::Str(if is_eu { "<eu>" } else { "us" }.into())));
+    }
+    TraceSet { resources: vec![service("shop"), service("bank")], spans }
+}
+
+/// 100 ReadIndex reads with TiKV's stages. Each tenth waits 40 ms for apply.
+fn reads() -> TraceSet {
+    let ns = |micros: u64| Value::Int(micros as i64 * 1_000);
+    let mut spans = Vec::new();
+    for read in 0..100 {
+        let apply = if read % 10 == 4 { 40_000 } else { 0 };
+        let stage = |ids, name: &str, time, follows: Option<(u64, &str)>| {
+            let mut span = with(span(read, ids, name, time), "raft.store_id", Value::Int(1));
+            span.links.extend(follows.map(|(id, kind)| Link {
+                trace_id: span.trace_id,
+                span_id: SpanId(id),
+                trace_state: "".into(),
+                attributes: vec![Attribute {
+                    key: "link.kind".into(),
+                    value: Value::Str(kind.into()),
+                }],
+                dropped_attributes: 0,
+                flags: 1,
+            }));
+            span
+        };
+        let waits = |span| with(with(span, "wait.quorum_ns", ns(300)), "wait.apply_ns", ns(apply));
+        let root = waits(stage((1, 0), "async_snapshot", (0, 500 + apply), None));
+        spans.push(with(root, "wait.mailbox_ns", ns(80)));
+        spans.push(stage((2, 1), "send_wrapper", (5, 25), None));
+        spans.push(stage((3, 2), "route", (10, 20), None));
+        let propose = stage((4, 0), "propose", (90, 150), Some((3, "mailbox")));
+        spans.push(with(
+            with(propose, "wait.mailbox_ns", ns(80)),
+            "raft.applied_index",
+            Value::Int(1),
+        ));
+        spans.push(stage((5, 4), "inspect", (95, 100), None));
+        spans.push(stage((6, 4), "read_index", (100, 145), None));
+        for (id, from, message) in [(7, 4, "MsgHeartbeat"), (8, 7, "MsgHeartbeatResponse")] {
+            let step = stage((id, 0), "step", (id * 50, id * 50 + 10), Some((from, "message")));
+            spans.push(with(step, "message.type", Value::Str(message.into())));
+        }
+        let served =
+            waits(stage((9, 0), "apply_reads", (450 + apply, 490 + apply), Some((4, "apply"))));
+        spans.push(with(
+            with(served, "raft.applied_index", Value::Int(2)),
+            "read.index",
+            Value::Int(2),
+        ));
+    }
+    TraceSet { resources: vec![service("store")], spans }
+}
+
+fn findings(traces: &TraceSet) -> Vec<Finding> {
+    let mut explainer = Explainer::new(Settings::default());
+    explainer.add(traces.clone());
+    explainer.finish().report().findings
+}
+
+fn flow(traces: &TraceSet, max_nodes: Option<usize>) -> FlowGraph {
+    let options = CallFlowOptions { max_nodes, ..CallFlowOptions::default() };
+    CallFlow::new(traces, &findings(traces), &options).unwrap().graph
+}
+
+fn svg(graph: &FlowGraph) -> String {
+    draw(graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() }).unwrap()
+}
+
+/// Returns the visible text of the elements with a class, one string each.
+fn texts(svg: &str, class: &str) -> Vec<String> {
+    let document = roxmltree::Document::parse(svg).unwrap();
+    let has_class = |node: &roxmltree::Node<'_, '_>| {
+        node.attribute("class").is_some_and(|all| all.split(' ').any(|one| one == class))
+    };
+    let text = |node: roxmltree::Node<'_, '_>| {
+        let texts = node.descendants().filter(|node| node.has_tag_name("text"));
+        texts.filter_map(|node| node.text()).collect::<Vec<_>>().join("|")
+    };
+    document.descendants().filter(has_class).map(text).collect()
+}
+
+fn titles(graph: &FlowGraph) -> Vec<&str> {
+    graph.nodes().map(|(_, node)| node.title.as_str()).collect()
+}
+
+fn has_edge(graph: &FlowGraph, tail: &str, head: &str) -> bool {
+    graph
+        .edges()
+        .any(|(_, from, to, _)| graph.node(from).title == tail && graph.node(to).title == head)
+}
+
+#[test]
+fn the_finding_is_the_title_the_accent_and_the_plot() {
+    let graph = flow(&shop(2, true), None);
+    assert!(graph.title.contains("region=<eu>"), "{}", graph.title);
+    let svg = svg(&graph);
+    let [marked] = &texts(&svg, "finding")[..] else { panic!("{svg}") };
+    assert!(marked.starts_with("charge|"), "{marked}");
+    let plot = texts(&svg, "plot").concat();
+    assert!(plot.contains("others: 160×") && plot.contains("region=<eu>: 40×"), "{plot}");
+    for format in [Format::Dot, Format::Mermaid] {
+        let text = draw(&graph, &DrawOptions { format, ..DrawOptions::default() }).unwrap();
+        assert_eq!(text.matches("#c2410c").count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_healthy_input_is_shaded_and_has_no_accent() {
+    let svg = svg(&flow(&shop(2, false), None));
+    assert_eq!(texts(&svg, "finding"), [""; 0]);
+    assert!(texts(&svg, "heat4").iter().any(|text| text.starts_with("charge|")), "{svg}");
+}
+
+#[test]
+fn wrappers_are_collapsed_first_and_siblings_are_in_time_order() {
+    let graph = flow(&shop(2, true), Some(5));
+    assert_eq!(titles(&graph), ["POST /checkout", "aa", "ab", "charge"]);
+    assert!(svg(&graph).contains(">+3 wrappers<"));
+}
+
+#[test]
+fn the_finding_stays_and_no_node_is_detached_at_any_limit() {
+    let traces = shop(60, true);
+    for max_nodes in [None, Some(3), Some(4), Some(9), Some(30)] {
+        let graph = flow(&traces, max_nodes);
+        assert!(titles(&graph).contains(&"charge"), "{max_nodes:?}: {:?}", titles(&graph));
+        for (id, node) in graph.nodes() {
+            assert!(graph.edges().any(|(_, from, to, _)| from == id || to == id), "{}", node.title);
+        }
+    }
+}
+
+#[test]
+fn each_wait_of_a_read_is_drawn_once_on_its_hand_off() {
+    let traces = reads();
+    // By stages, and with every function.
+    for max_nodes in [None, Some(100)] {
+        let graph = flow(&traces, max_nodes);
+        let titles = titles(&graph);
+        assert_eq!(titles.contains(&"send_wrapper"), max_nodes.is_some());
+        for name in [
+            "route",
+            "propose",
+            "inspect",
+            "apply_reads",
+            "mailbox wait",
+            "quorum wait",
+            "apply wait",
+        ] {
+            assert_eq!(
+                titles.iter().filter(|title| **title == name).count(),
+                1,
+                "{name}: {titles:?}"
+            );
+        }
+        let edges = [
+            ("route", "mailbox wait"),
+            ("mailbox wait", "propose"),
+            ("quorum wait", "apply wait"),
+            ("apply wait", "apply_reads"),
+        ];
+        assert!(edges.iter().all(|(tail, head)| has_edge(&graph, tail, head)), "{titles:?}");
+        let marked = texts(&svg(&graph), "finding");
+        assert!(marked.len() == 1 && marked[0].starts_with("apply wait|"), "{marked:?}");
+    }
+}
+
+#[test]
+fn steps_are_named_by_their_message_and_counts_add_up() {
+    let graph = flow(&reads(), None);
+    assert!(has_edge(&graph, "read_index", "MsgHeartbeat"));
+    assert!(has_edge(&graph, "MsgHeartbeat", "MsgHeartbeatResponse"));
+    for (id, node) in graph.nodes().skip(1) {
+        let incoming: u64 =
+            graph.edges().filter(|edge| edge.2 == id).map(|edge| edge.3.count).sum();
+        assert_eq!((incoming, node.calls), (100, 100), "{}", node.title);
+    }
+    assert_eq!(texts(&svg(&graph), "measured"), [""; 0], "an edge repeats a figure");
+}
+
+#[test]
+fn a_single_call_has_no_percentiles() {
+    let mut options = CallFlowOptions::default();
+    options.spans.trace_id = Some(TraceId(1));
+    let svg = svg(&CallFlow::new(&reads(), &[], &options).unwrap().graph);
+    let nodes = texts(&svg, "box");
+    assert!(nodes.iter().any(|text| text.starts_with("async_snapshot|500 µs")), "{nodes:?}");
+    assert!(nodes.iter().all(|text| !text.contains(" / ") && !text.contains('×')), "{nodes:?}");
+}
+
+#[test]
+fn a_difference_has_the_finding_and_a_histogram_of_each_run() {
+    let runs = [shop(2, false), shop(2, true)];
+    let [before, after] =
+        FlowGraph::from_two_runs(runs.each_ref(), &Options::default()).map(Result::unwrap);
+    let difference = diff("", &before, &after).graph;
+    let finding = &findings(&runs[1])[0];
+    let flow =
+        CallFlow::of_difference(&difference, runs.each_ref(), finding, &CallFlowOptions::default());
+    let svg = svg(&flow.unwrap().graph);
+    assert!(texts(&svg, "finding")[0].starts_with("charge|"), "{svg}");
+    let plot = texts(&svg, "plot").concat();
+    assert!(plot.contains("before: 200×") && plot.contains("after: 200×"), "{plot}");
+}
+
+#[test]
+fn a_documented_chart_counts_its_own_calls_and_keeps_its_data_edges() {
+    let chart = "digraph { fire -> heat [penwidth=2.4]; fire -> cool; heat -> cool [class=data] }";
+    let reference = FlowGraph::from_dot(chart.as_bytes(), &DotOptions::default()).unwrap();
+    let spans = vec![
+        span(0, (1, 0), "fire", (0, 90)),
+        span(0, (2, 1), "heat", (10, 20)),
+        span(0, (3, 1), "cool", (30, 40)),
+        span(1, (1, 0), "dry", (0, 90)),
+        span(1, (2, 1), "heat", (10, 20)),
+    ];
+    let traces = TraceSet { resources: vec![service("kiln")], spans };
+    let graph = FlowGraph::from_documented(&traces, &reference, &Options::default()).unwrap();
+    assert!(graph.nodes().all(|(_, node)| node.calls == 1) && has_edge(&graph, "heat", "cool"));
+    let svg = svg(&graph);
+    assert!(
+        svg.contains("id=\"call-fire--heat\" class=\"arrow call main\"") && !svg.contains("faint"),
+        "{svg}"
+    );
+}
