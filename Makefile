@@ -133,14 +133,14 @@ miri: setup
 	miri() { CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/miri" MIRIFLAGS=-Zmiri-disable-isolation \
 		$(CARGO) +nightly miri test --locked --no-default-features "$$@"; }; \
 	miri -p raftlens-record --features recorder --lib recorder:: && \
-	miri -p raftlens-tracer --features recorder --test recording -- flight_recorder::threads_and flight_recorder::direct_api \
+	miri -p raftlens-record --features formats,recorder --test recording -- flight_recorder::threads_and flight_recorder::direct_api \
 		flight_recorder::handoffs flight_recorder::open_traces && \
-	miri -p raftlens-tracer --features otel,recorder --test recording -- in_a_tee contexts_come
+	miri -p raftlens-record --features otel,recorder --test recording -- in_a_tee contexts_come
 
 ## Ten minutes each of the flight recorder at full load, and of stores that are killed at random
 ## during splits, merges and moves. Then the simulator on fresh seeds.
 soak: setup
-	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-tracer --test soak -- --nocapture
+	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-record --features formats,recorder --test recording soak:: -- --nocapture
 	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores soak:: -- --nocapture
 	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
 

@@ -1,6 +1,6 @@
 //! Generates realistic spans from a seed: few names and keys, and many values, some of them unique.
 
-use raftlens_tracer::model::{
+use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
     TraceSet, Value,
 };

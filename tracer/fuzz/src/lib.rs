@@ -1,8 +1,8 @@
 //! The invariants of the readers for any input. The fuzz targets check them, and so does the test
 //! `fuzz_seeds`, which needs no fuzzer.
 
-use raftlens_tracer::format::{Format, FormatError, ReadReport, read_as, read_partial, write};
-use raftlens_tracer::model::{Span, TraceSet, Value};
+use raftlens_formats::format::{Format, FormatError, ReadReport, read_as, read_partial, write};
+use raftlens_model::{Span, TraceSet, Value};
 
 /// A fuzz target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

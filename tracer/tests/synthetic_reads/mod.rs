@@ -1,9 +1,7 @@
 //! Generates the reads of a three-store cluster from a seed, for tests and benchmarks.
 #![allow(dead_code, unreachable_pub, reason = "each user takes what it needs")]
 
-use raftlens_tracer::model::{
-    ArcStr, Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value,
-};
+use raftlens_model::{ArcStr, Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 

@@ -10,7 +10,7 @@
 mod plan;
 mod run;
 
-use raftlens_tracer::model::TraceSet;
+use raftlens_model::TraceSet;
 
 pub(crate) use plan::{Cause, Shop};
 

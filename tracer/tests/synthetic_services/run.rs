@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use raftlens_tracer::model::{
+use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
 use rand::rngs::SmallRng;

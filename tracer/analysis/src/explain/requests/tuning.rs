@@ -1,7 +1,7 @@
 //! Every threshold of the request analysis. `docs/method.md` explains them.
 //!
 //! Values marked "generator" were set by judgement, not by a parameter sweep, and checked on seeds
-//! 0 to 399 of `tracer/tests/analysis/incidents`.
+//! 0 to 399 of `tracer/analysis/tests/analysis/incidents`.
 //! The first groups and `agreement` are shared by several detectors on purpose; the other fields have
 //! one purpose each. Bounds on memory and work are not thresholds;
 //! they stand beside the code that they bound.

@@ -1,0 +1,101 @@
+//! Runs that exceed the request sample get the same findings as short ones.
+
+use raftlens_model::{Attribute, SpanKind};
+
+use super::{Run, first_sentence, text};
+
+impl Run {
+    fn mark(&mut self, span: u64, key: &str, value: &str) {
+        let mark = Attribute { key: key.into(), value: text(value) };
+        self.spans[span as usize - 1].attributes.push(mark);
+    }
+}
+
+#[test]
+fn one_huge_customer_does_not_hide_a_widespread_cause() {
+    let mut run = Run::new();
+    for number in 0..20_000 {
+        let (is_huge, is_new) = (number % 500 == 7, number % 7 < 2);
+        let query = match is_huge {
+            true => 1_000_000,
+            false if is_new && number % 11 > 0 => run.about(50_000),
+            false => run.about(500),
+        };
+        let root = run.request(number, number * 2_000_000, (query, 100));
+        run.mark(root, "customer", if is_huge { "wholesale" } else { "retail" });
+        run.mark(root, "release", if is_new { "new" } else { "old" });
+    }
+    let found = run.reasons();
+    assert_eq!(found.reasons[0].what, "release=new");
+    assert!(found.slow > 5_000, "{}", found.slow);
+    assert!(
+        found.reasons.iter().any(|reason| reason.what == "customer=wholesale"),
+        "it is reported too"
+    );
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn a_cause_in_one_place_is_counted_among_all_requests() {
+    let mut run = Run::new();
+    for number in 0..60_000 {
+        let query = run.about(if number % 20 == 17 { 9_000 } else { 500 });
+        run.request(number, number * 50_000, (query, 100));
+    }
+    let found = run.reasons();
+    let first = &found.reasons[0];
+    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
+    assert_eq!(first.slow + first.others, 60_000);
+    assert!((2_700..3_300).contains(&found.findings[0].affected), "{}", first.sentence);
+}
+
+#[test]
+fn large_sizes_are_named_although_they_come_after_all_others() {
+    let mut run = Run::new();
+    for number in 0..40_000 {
+        let is_large = number > 30_000 && number % 7 == 0;
+        let bytes = number * 38_197 % 100_003 + if is_large { 5_000_000 } else { 0 };
+        let query = run.about(if is_large { 90_000 } else { 500 });
+        let root = run.request(number, number * 500_000, (query, 100));
+        run.mark(root, "cart.bytes", &bytes.to_string());
+    }
+    let found = run.reasons();
+    assert!(found.reasons[0].what.starts_with("cart.bytes>="), "{}", first_sentence(&found));
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn stalls_that_begin_late_are_found() {
+    let mut run = Run::new();
+    for number in 0..330_000_u64 {
+        let from_us = number * 1_000 + number.saturating_sub(300_000) / 100 * 630_000;
+        let is_held = number >= 300_000 && number % 100 >= 97;
+        let to_us = from_us + run.about(3_000) + if is_held { 630_000 } else { 0 };
+        let of = (0, "GET /", SpanKind::Server, None, (from_us, to_us));
+        run.span(u128::from(number) + 1, of, &[]);
+    }
+    let found = run.reasons();
+    let reported = first_sentence(&found);
+    assert!(reported.starts_with("stall: till paused 300 times"), "{reported}");
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn a_lock_that_is_first_held_late_is_found() {
+    let mut run = Run::new();
+    for number in 0..140_000 {
+        let from_us = number * 500_000;
+        let times = [from_us, from_us + 1_000, from_us + 12_000, from_us + 13_000];
+        run.statement(number, ("GET /shelves", "SELECT shelves"), times);
+        if number > 135_000 {
+            let waited_us = if number % 10 == 0 { 300_000 } else { 4_000 };
+            let times = [0, 1_000, 2_000, waited_us].map(|us| from_us + us);
+            run.statement(number + 200_000, ("POST /restock", "UPDATE shelves"), times);
+            let times = [2_000, 3_000, waited_us, waited_us + 1_000].map(|us| from_us + us);
+            run.statement(number + 400_000, ("POST /reserve", "UPDATE shelves"), times);
+        }
+    }
+    let found = run.reasons();
+    let reported = first_sentence(&found);
+    assert!(reported.contains("a lock held by store POST /restock"), "{reported}");
+}

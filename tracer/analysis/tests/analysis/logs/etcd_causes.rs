@@ -1,0 +1,160 @@
+//! Short etcd logs with one fault each, in the forms that users save and paste. That fault must rank first.
+//!
+//! The logs in `tests/etcd_causes/` were written for this test after the messages in etcd's source, or
+//! recorded from the clusters of `make test-etcd`.
+
+use std::fs;
+use std::path::Path;
+
+use raftlens_analysis::explain::{Explained, Explainer, Settings};
+use raftlens_formats::format;
+use raftlens_formats::logs::name_file;
+
+const CAUSES: &[(&str, Option<&str>)] = &[
+    ("alarm.jsonl", Some("out_of_space")),
+    ("all-peers-lost.log", Some("quorum_network")),
+    ("alone-for-a-while.log", Some("quorum_network")),
+    ("body.jsonl", Some("disk_sync")),
+    ("certificate-names.log", Some("certificate")),
+    ("certificate.log", Some("certificate")),
+    ("certificate.jsonl", Some("certificate")),
+    ("clean.log", None),
+    ("cloud.json", Some("disk_sync")),
+    ("cloudwatch.json", Some("disk_sync")),
+    ("compaction-of-little.log", Some("disk_sync")),
+    ("compaction.log", Some("compaction")),
+    ("console.log", Some("disk_sync")),
+    ("data-emptied.jsonl", Some("damaged_data")),
+    ("data-lost.log", Some("damaged_data")),
+    ("data-snapshot.jsonl", Some("damaged_data")),
+    ("data-wal.log", Some("damaged_data")),
+    ("defragmentation.log", Some("defragmentation")),
+    ("defragmentation-no-steps.log", Some("defragmentation")),
+    ("dropped-messages.txt", Some("quorum_network")),
+    ("elastic.json", Some("disk_sync")),
+    ("foreign-member.log", Some("foreign_member")),
+    ("grafana.json", Some("disk_sync")),
+    ("health-deadline.log", Some("disk_sync")),
+    ("heartbeats-only.log", Some("disk_sync")),
+    ("inside-pd.log", Some("compaction")),
+    ("journal-no-prefix.txt", Some("disk_sync")),
+    ("kibana.csv", Some("disk_sync")),
+    ("large-range.log", Some("large_range")),
+    ("late-before-no-answer.log", Some("disk_sync")),
+    ("leases-time-out.log", Some("no_leader")),
+    ("loki.json", Some("disk_sync")),
+    ("new-voter-3.4.log", Some("new_voter")),
+    ("one-entry-behind.log", Some("disk_sync")),
+    ("otlp.jsonl", Some("disk_sync")),
+    ("passwords.log", Some("authentication")),
+    ("returned-member.log", Some("leader_change")),
+    ("single-member.log", Some("disk_sync")),
+    ("snapshot.log", Some("snapshot_install")),
+    ("text-3.3-heartbeats.log", Some("disk_sync")),
+    ("text-3.3-index-timeouts.log", Some("quorum_slow")),
+    ("text-3.4-txn.log", Some("disk_sync")),
+    ("trace-3.7.log", Some("large_range")),
+    ("two-of-three-dead.log", Some("no_leader")),
+    ("wrapped-by-a-terminal.txt", Some("disk_sync")),
+];
+
+fn explain(name: &str) -> Explained {
+    explain_all(&[name])
+}
+
+fn explain_all(names: &[&str]) -> Explained {
+    let mut explainer = Explainer::new(Settings::default());
+    for name in names {
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/etcd_causes").join(name);
+        let text = fs::read(file).unwrap();
+        for batch in format::stream(&text[..]).unwrap() {
+            let mut batch = batch.unwrap();
+            name_file(&mut batch, name);
+            explainer.add(batch);
+        }
+    }
+    explainer.finish()
+}
+
+/// The cause of slow reads, or of writes where no read was slow.
+fn cause(explained: &Explained) -> Option<&str> {
+    let groups = [&explained.reads, &explained.writes].map(|totals| totals.groups());
+    groups.into_iter().find_map(|groups| groups.first().map(|(name, _)| *name))
+}
+
+#[test]
+fn each_log_gives_its_expected_cause() {
+    for (name, expected) in CAUSES {
+        assert_eq!(cause(&explain(name)), *expected, "{name}");
+    }
+}
+
+#[test]
+fn json_and_csv_logs_identify_their_pod() {
+    for name in
+        ["grafana.json", "elastic.json", "loki.json", "cloud.json", "otlp.jsonl", "kibana.csv"]
+    {
+        let explained = explain(name);
+        let nodes: Vec<_> = explained.reads.logs().nodes().map(|node| &*node.name).collect();
+        assert_eq!(nodes, ["etcd-kiwi"], "{name}");
+    }
+}
+
+#[test]
+fn took_too_long_lines_are_never_skipped() {
+    let explained = explain("cut-off.log");
+    assert_eq!(cause(&explained), Some("unknown"));
+}
+
+#[test]
+fn a_partitioned_member_is_reported_with_the_duration() {
+    let explained = explain("alone-for-a-while.log");
+    let groups = explained.writes.groups();
+    let groups = if groups.is_empty() { explained.reads.groups() } else { groups };
+    let sentence = &groups[0].1.slowest[0].verdict.sentence;
+    assert!(sentence.contains("was partitioned from the others"), "{sentence}");
+    assert!(sentence.contains("6.20 s"), "{sentence}");
+}
+
+#[test]
+fn a_single_warning_gives_the_key_count() {
+    let explained = explain("large-range.log");
+    let sentence = &explained.reads.groups()[0].1.slowest[0].verdict.sentence;
+    assert_eq!(sentence, "large range read: 41201 keys, 401.2 MB");
+}
+
+#[test]
+fn a_write_logged_in_several_lines_counts_once() {
+    let explained = explain("leases-time-out.log");
+    assert_eq!((explained.writes.count(), explained.writes.failed()), (3, 3));
+    let explained = explain("two-of-three-dead.log");
+    assert_eq!((explained.reads.count(), explained.reads.failed()), (1, 1));
+}
+
+#[test]
+fn metrics_resolve_an_ambiguous_log() {
+    let log = "waits-for-a-majority.log";
+    assert_eq!(cause(&explain(log)), Some("disk_sync"));
+    for (metrics, expected) in [
+        ("metrics-slow-disk.txt", "disk_sync"),
+        ("metrics-long-way.txt", "quorum_network"),
+        ("metrics-in-order.txt", "quorum_slow"),
+    ] {
+        let explained = explain_all(&[log, metrics]);
+        assert_eq!(cause(&explained), Some(expected), "{metrics}");
+        let lines = explained.reads.logs().measured_lines();
+        assert!(lines[0].starts_with("waits-for-a-majority: WAL fsync p99 <="), "{lines:?}");
+    }
+    assert_eq!(cause(&explain("metrics-slow-disk.txt")), Some("disk_sync"));
+    assert_eq!(cause(&explain("metrics-in-order.txt")), None);
+}
+
+#[test]
+fn a_kubernetes_request_gets_the_concurrent_etcd_cause() {
+    let api_server = "kube-apiserver.log";
+    assert_eq!(cause(&explain(api_server)), Some("quorum_slow"));
+    let explained = explain_all(&[api_server, "console.log"]);
+    let writes = explained.writes.groups();
+    let [("disk_sync", group)] = writes[..] else { panic!("{writes:?}") };
+    assert_eq!(group.slowest[0].read.duration_ns, 3_204_000_000);
+}

@@ -1,0 +1,22 @@
+//! Trace assembly, clock correction, critical paths, causes, and traces prepared for viewers.
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
+
+mod assembling;
+mod causes_in_services;
+mod clocks;
+mod critical_path;
+mod defects;
+mod explaining;
+mod explaining_streams;
+mod incidents;
+mod logs;
+mod own_store;
+mod path_totals;
+mod reader_view;
+mod services;
+#[path = "../../../tests/synthetic_reads/mod.rs"]
+mod synthetic_reads;
+#[path = "../../../tests/synthetic_services/mod.rs"]
+mod synthetic_services;
+mod threads;
+mod viewer;

@@ -1,0 +1,140 @@
+//! Verdicts on writes, with all spans of the convention and with only `raft.write`.
+
+use raftlens_analysis::explain::{JudgedRead, WaitState};
+
+use super::*;
+
+impl Cluster {
+    /// A cluster that has served 20 writes of 3 ms, with or without their child spans.
+    fn with_writes(has_children: bool) -> Cluster {
+        let mut cluster = Cluster { spans: Vec::new(), trace: 0 };
+        for at in (0..200).step_by(10) {
+            match has_children {
+                true => cluster.write(at, 0, &[(2, 1, 2), (3, 1, 3)], 1),
+                false => cluster.bare_write(at..at + 3),
+            }
+            (1..=3).for_each(|store| cluster.background("raft.persist", store, at..at + 1));
+        }
+        cluster
+    }
+
+    /// Adds a write like [`Cluster::read`], which is queued for `queued_ms` before its acks count.
+    fn write(&mut self, at: u64, queued_ms: u64, acks: &[(u32, u64, u64)], apply_ms: u64) {
+        self.trace += 1;
+        let (proposed, committed) = (at + queued_ms, at + queued_ms + acks[0].2);
+        let write = self.span("raft.write", 1, None, at..committed + apply_ms);
+        let commit = self.span("raft.commit", 1, Some(write), at..committed);
+        self.set("raft.role", Value::Str("leader".into()));
+        self.set("wait.mailbox_ns", Value::Int((queued_ms * MS) as i64));
+        for &(voter, received, acked) in acks {
+            let (received, acked) = (proposed + received, proposed + acked);
+            let append = self.span("raft.step", voter, Some(commit), received..received);
+            self.set("message.type", Value::Str("MsgApp".into()));
+            self.span("raft.step", 1, Some(append), acked..acked);
+            self.set("message.type", Value::Str("MsgAppResp".into()));
+            self.set("message.from_store", Value::Int(voter.into()));
+        }
+        self.span("raft.apply_wait", 1, Some(write), committed..committed + apply_ms);
+    }
+
+    /// Adds a write without children or attributes.
+    fn bare_write(&mut self, ms: Range<u64>) {
+        self.background("raft.write", 1, ms);
+        self.spans.last_mut().unwrap().attributes.clear();
+    }
+
+    #[track_caller]
+    fn slow_write(&self) -> JudgedRead {
+        let mut explainer = Explainer::new(Settings::default());
+        explainer.add(self.traces());
+        let explained = explainer.finish();
+        assert_eq!(explained.paths.reasons().requests, 0, "a write is no generic request");
+        assert_eq!(explained.writes.judged(), 1);
+        let write = explained.writes.groups()[0].1.slowest[0].clone();
+        assert_eq!(write.read.by_state().map(|(_, ns)| ns).sum::<u64>(), write.read.duration_ns);
+        write
+    }
+
+    #[track_caller]
+    fn assert_write(&self, cause: Cause, sentence: &str) {
+        let verdict = self.slow_write().verdict;
+        assert_eq!((verdict.cause, &*verdict.sentence), (cause, sentence));
+    }
+}
+
+#[test]
+fn a_write_passes_through_its_five_wait_states() {
+    let mut cluster = Cluster::with_writes(true);
+    cluster.write(T, 5, &[(2, 41, 43)], 9);
+    cluster.background("raft.persist", 1, T + 5..T + 45);
+    cluster.background("raft.apply", 1, T + 50..T + 57);
+    let write = cluster.slow_write();
+    let shares = write.read.shares.iter();
+    let shares: Vec<_> = shares.map(|at| (at.state, (at.to_ns - at.from_ns) / MS)).collect();
+    use WaitState::{ApplyLag, Applying, Mailbox, Quorum, RaftLog};
+    assert_eq!(shares, [(Mailbox, 5), (RaftLog, 40), (Quorum, 3), (ApplyLag, 2), (Applying, 7)]);
+    assert_eq!(write.verdict.sentence, "slow Raft log fsync on store 1");
+}
+
+#[test]
+fn replication_names_the_link_or_the_fsync_of_the_follower_that_committed() {
+    let mut cluster = Cluster::with_writes(true);
+    cluster.write(T, 0, &[(2, 39, 40), (3, 1, 90)], 1);
+    cluster.background("raft.persist", 3, T + 1..T + 30);
+    cluster.assert_write(Cause::QuorumNetwork, SLOW_LINK);
+    let mut cluster = Cluster::with_writes(true);
+    cluster.write(T, 0, &[(2, 1, 40), (3, 90, 91)], 1);
+    cluster.background("raft.persist", 2, T + 1..T + 39);
+    cluster.assert_write(Cause::DiskSync, "slow Raft log fsync on store 2");
+}
+
+#[test]
+fn routine_fsyncs_of_other_writes_do_not_hide_a_slow_link() {
+    let mut cluster = Cluster::with_writes(true);
+    cluster.write(T, 0, &[(2, 39, 40)], 1);
+    (T..T + 40).for_each(|at| cluster.background("raft.persist", 1, at..at + 1));
+    cluster.assert_write(Cause::QuorumNetwork, SLOW_LINK);
+}
+
+#[test]
+fn a_queued_write_is_explained_by_what_blocked_the_raft_loop() {
+    let mut cluster = Cluster::with_writes(true);
+    cluster.write(T, 30, &[(2, 1, 2)], 1);
+    cluster.assert_write(Cause::PollerBusy, "queued for the Raft thread on store 1");
+    cluster.background("raft.persist", 1, T - 5..T + 30);
+    cluster.assert_write(Cause::DiskSync, "slow Raft log fsync on store 1");
+}
+
+#[test]
+fn a_bare_write_is_explained_by_the_spans_around_it() {
+    let with = |spans: &[(&str, u32, Range<u64>)]| {
+        let mut cluster = Cluster::with_writes(false);
+        cluster.bare_write(T..T + 40);
+        for (name, store, ms) in spans {
+            cluster.background(name, *store, T + ms.start..T + ms.end);
+        }
+        cluster
+    };
+    let fsync = |store| format!("slow Raft log fsync on store {store}");
+    let unknown = "slow write on store 1; no recorded span accounts for the time";
+    with(&[("raft.persist", 1, 1..30)]).assert_write(Cause::DiskSync, &fsync(1));
+    with(&[("raft.apply", 1, 5..41)]).assert_write(Cause::ApplyLagLeader, "apply lag on store 1");
+    with(&[("raft.persist", 2, 1..90), ("raft.persist", 3, 1..30)])
+        .assert_write(Cause::DiskSync, &fsync(3));
+    // One slow follower delays nothing, unless the write ended with it.
+    with(&[("raft.persist", 3, 1..30)]).assert_write(Cause::Unknown, unknown);
+    with(&[("raft.persist", 3, 1..39)]).assert_write(Cause::DiskSync, &fsync(3));
+    with(&[]).assert_write(Cause::Unknown, unknown);
+}
+
+#[test]
+fn a_bare_write_takes_the_slow_links_of_concurrent_reads() {
+    let with = |acks: &[(u32, u64, u64)]| {
+        let mut cluster = Cluster::with_writes(false);
+        cluster.bare_write(T..T + 40);
+        cluster.read(T, acks, 0);
+        cluster.slow_write().verdict
+    };
+    assert_eq!(with(&[(2, 35, 36), (3, 50, 51)]).sentence, SLOW_LINK);
+    assert_eq!(with(&[(3, 1, 2), (2, 35, 36)]).cause, Cause::Unknown);
+}

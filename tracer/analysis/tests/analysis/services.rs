@@ -1,0 +1,107 @@
+//! Findings on generated services, against the injected cause. The rules were written with these
+//! seeds, so the test detects regressions but does not measure accuracy. `SEEDS=FIRST..LAST`
+//! selects others; `cargo test --test cli injected_services::` prints the confusion matrix.
+
+// A panic in a helper fails its test.
+#![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
+
+use crate::synthetic_services::{Cause, make, make_with};
+use raftlens_analysis::explain::{Explained, Explainer, ReasonKind, Settings};
+use raftlens_model::TraceSet;
+
+fn explain(traces: TraceSet) -> Explained {
+    let mut explainer =
+        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
+    explainer.add(traces);
+    explainer.finish()
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn injected_causes_are_the_first_finding() {
+    let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
+    let (first, last) = seeds.split_once("..").unwrap();
+    let (mut right, mut clean_right, mut all, mut clean) = (0, 0, 0, 0);
+    for seed in first.parse::<u64>().unwrap()..=last.parse().unwrap() {
+        let made = make(seed);
+        let explained = explain(made.traces);
+        let reasons = &explained.paths.reasons().reasons;
+        let found = reasons.first().map(|reason| match reason.kind {
+            ReasonKind::Attribute => match reason.what.split_once(">=") {
+                Some((key, _)) => format!("{key}>="),
+                None => reason.what.clone(),
+            },
+            kind => format!("{}: {}", kind.as_str(), reason.what),
+        });
+        let is_right = found.as_ref() == made.causes.first();
+        let counts = if made.causes.is_empty() {
+            (&mut clean, &mut clean_right)
+        } else {
+            (&mut all, &mut right)
+        };
+        *counts.0 += 1;
+        *counts.1 += usize::from(is_right);
+        if !is_right {
+            println!("seed {seed}: {}\n  found {found:?}", made.description);
+            for reason in reasons.iter().take(4) {
+                println!("    {:.2} {} {:?}", reason.share, reason.sentence, reason.evidence);
+            }
+        }
+    }
+    println!("{right} of {all} planted, {clean_right} of {clean} clean");
+    assert!(right * 100 >= all * 95 && clean_right == clean);
+}
+
+#[test]
+fn counts_can_be_checked() {
+    let made = make_with(7, Cause::Attribute);
+    let (key, value) = made.causes[0].split_once('=').unwrap();
+    let explained = explain(made.traces.clone());
+    let found = explained.paths.reasons();
+    let reason = &found.reasons[0];
+    assert_eq!(reason.what, made.causes[0]);
+    // Recount the roots with the attribute, above and below their operation's threshold. A finding
+    // may cover only some operations.
+    let limit = |name: &str| found.limits.iter().find(|limit| limit.operation.ends_with(name));
+    let (mut slow_with, mut slow, mut others_with, mut others) = (0, 0, 0, 0);
+    for span in made.traces.spans.iter().filter(|span| span.parent_span_id.is_none()) {
+        let has = u64::from(span.text(key) == Some(value));
+        let Some(limit) = limit(&span.name) else { continue };
+        if span.duration_ns() > limit.limit_ns {
+            (slow_with, slow) = (slow_with + has, slow + 1);
+        } else {
+            (others_with, others) = (others_with + has, others + 1);
+        }
+    }
+    let counted = [slow_with, slow, others_with, others];
+    assert_eq!([reason.slow_with, reason.slow, reason.others_with, reason.others], counted);
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn requests_of_a_reason_are_those_that_it_counts() {
+    let mut kinds = Vec::new();
+    for seed in 1..24 {
+        let mut explainer =
+            Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
+        explainer.keep_requests();
+        explainer.add(make(seed).traces);
+        let explained = explainer.finish();
+        let found = explained.paths.reasons();
+        assert_eq!(found.slow_requests.len() as u64, found.slow);
+        for reason in &found.reasons {
+            assert!(reason.kind == ReasonKind::Failures || reason.slow == found.slow);
+            // A pattern that most requests have has no slow count.
+            let counted = if reason.slow_with > 0 { reason.slow_with } else { reason.others_with };
+            assert_eq!(reason.requests.len() as u64, counted, "{}", reason.sentence);
+            let named = reason.requests.iter().map(ToString::to_string);
+            let named: std::collections::HashSet<String> = named.collect();
+            assert!(reason.traces.iter().all(|trace| named.contains(trace)), "{}", reason.sentence);
+            kinds.push(reason.kind);
+        }
+    }
+    for kind in [ReasonKind::Attribute, ReasonKind::SlowOperation] {
+        assert!(kinds.contains(&kind), "{kind:?}");
+    }
+    assert!(kinds.iter().any(|kind| matches!(kind, ReasonKind::Pattern(_))));
+}

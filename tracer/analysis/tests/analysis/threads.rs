@@ -1,0 +1,35 @@
+//! The result of the analysis does not depend on the thread count.
+
+#[path = "../../../benches/ingest/spans.rs"]
+#[allow(unreachable_pub)]
+mod spans;
+
+use std::num::NonZeroUsize;
+
+use raftlens_analysis::explain::{Explainer, Settings};
+use raftlens_formats::format::{self, Format};
+use raftlens_model::threads::Threads;
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
+fn analysis_does_not_depend_on_the_thread_count() {
+    let mut maker = spans::Maker::new(1);
+    let mut file = Vec::new();
+    for _ in 0..400 {
+        format::write(&maker.request(100), &mut file, Format::OtlpJsonLines).unwrap();
+    }
+
+    let explain = |count: usize| {
+        let settings = Settings { window_bytes: 4 << 20, ..Settings::default() };
+        let threads = Threads::new(NonZeroUsize::new(count).unwrap());
+        let mut explainer = Explainer::new(settings).with_threads(threads.clone());
+        for batch in format::stream(file.as_slice()).unwrap().with_threads(threads) {
+            explainer.add(batch.unwrap());
+        }
+        let found = explainer.finish();
+        assert!(found.whole.is_none() && found.paths.durations().count() > 400);
+        format!("{:?}", (found.spans, found.unfit, found.paths.reasons(), found.paths.operations()))
+    };
+    let alone = explain(1);
+    assert!([2, 3, 16].into_iter().all(|count| explain(count) == alone));
+}

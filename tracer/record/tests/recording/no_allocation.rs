@@ -1,0 +1,98 @@
+//! The recorder's hot path does not allocate: for spans, fields, events or links, with the subscriber
+//! or the direct API, or when the pool is exhausted.
+
+use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
+use std::time::Duration;
+
+use raftlens_record::recorder::{FlightRecorder, Kind};
+use raftlens_record::{TraceContext, kind};
+use tracing::info_span;
+
+thread_local! {
+    static ALLOCATIONS: Cell<u64> = const { Cell::new(0) };
+}
+
+/// Counts the allocations of each thread.
+struct CountingAllocator;
+
+// SAFETY: it delegates to the system allocator, and counting does not allocate.
+#[allow(unsafe_code)]
+unsafe impl GlobalAlloc for CountingAllocator {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        ALLOCATIONS.with(|count| count.set(count.get() + 1));
+        // SAFETY: the arguments are passed on unchanged.
+        unsafe { System.alloc(layout) }
+    }
+
+    unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
+        // SAFETY: the arguments are passed on unchanged.
+        unsafe { System.dealloc(pointer, layout) }
+    }
+}
+
+#[global_allocator]
+static HEAP: CountingAllocator = CountingAllocator;
+
+/// Returns the number of allocations in 1,000 calls of `act`, after a warm-up.
+fn allocations(mut act: impl FnMut()) -> u64 {
+    (0..200).for_each(|_| act());
+    let before = ALLOCATIONS.with(Cell::get);
+    (0..1000).for_each(|_| act());
+    ALLOCATIONS.with(Cell::get) - before
+}
+
+fn read(number: u64) {
+    let read = info_span!("read", number, mode = "read_index", key = %number, later = tracing::field::Empty);
+    let context = TraceContext::of(&read);
+    read.in_scope(|| {
+        info_span!("inspect", lease = "a text that is longer than a slot").in_scope(|| {
+            tracing::info!(number, title = "Expired", "case");
+        });
+        read.record("later", 5);
+        read.clone().in_scope(|| {});
+    });
+    let answer = info_span!(parent: None, "answer");
+    if let Some(context) = context {
+        TraceContext::follow(&answer, context, "callback");
+    }
+    drop((answer, read));
+}
+
+#[test]
+fn recording_a_read_does_not_allocate() {
+    let recorder = FlightRecorder::builder().baseline_per_second(0).no_percentile().build();
+    tracing::subscriber::with_default(recorder.clone(), || {
+        assert_eq!(allocations(|| read(7)), 0);
+    });
+    assert_eq!(recorder.counts().traces, 2 * 1200);
+    assert_eq!(recorder.counts().lost(), 0);
+
+    static READ: Kind = kind!("read", "number", "mode");
+    static STAGE: Kind = kind!("stage");
+    let calls = || {
+        let mut read = recorder.start(&READ, |values| values.unsigned(0, 7).text(1, "read_index"));
+        drop(read.child(&STAGE, |values| values));
+        read.mark(&STAGE);
+        read.mark(&STAGE);
+    };
+    assert_eq!(allocations(calls), 0);
+}
+
+#[test]
+fn an_exhausted_pool_does_not_allocate() {
+    let recorder = FlightRecorder::builder().memory_bytes(0).build();
+    tracing::subscriber::with_default(recorder.clone(), || {
+        let _open: Vec<_> = (0..64).map(|_| info_span!("open")).collect();
+        assert_eq!(allocations(|| read(7)), 0);
+    });
+    assert!(recorder.counts().traces_without_room >= 2 * 1200);
+}
+
+#[test]
+fn the_allocator_counts_allocations() {
+    let recorder = FlightRecorder::builder().build();
+    recorder.keep_all_for(Duration::from_secs(60));
+    let taken = allocations(|| drop(std::hint::black_box(Box::new(5))));
+    assert_eq!(taken, 1000);
+}
