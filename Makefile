@@ -109,7 +109,8 @@ test-clickhouse: setup
 test-etcd: setup
 	@$(TEST_SCRIPT) .ci/etcd
 
-## The same for Vault, Nomad, Consul and NATS, in about 20 minutes on an idle machine. Needs micromamba, Go and strace.
+## The same for Consul and NATS, and for Vault and Nomad if RAFTLENS_VAULT and RAFTLENS_NOMAD name their
+## binaries. Takes up to 20 minutes; needs an idle machine, micromamba, Go and strace.
 test-stores: setup
 	@$(TEST_SCRIPT) .ci/stores
 

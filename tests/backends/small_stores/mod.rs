@@ -1,5 +1,5 @@
 //! Injects faults into real three-member clusters on loopback, and runs `raftlens slow` on what they
-//! logged. `make test-stores` installs the programs and runs it.
+//! logged. `make test-stores` installs Consul and NATS, and runs it.
 //!
 //! `RAFTLENS_VAULT`, `RAFTLENS_NOMAD`, `RAFTLENS_CONSUL` and `RAFTLENS_NATS` name the binaries;
 //! `RAFTLENS_STORES_KEEP=DIR` keeps the logs in an absolute, empty directory.
