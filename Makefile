@@ -19,9 +19,10 @@ BUILD = $(ROCKSDB) && $(CARGO)
 
 # Every test target selects the same profile, packages and features, so that nothing is compiled twice.
 TESTED := --profile ci --locked --workspace --features rocksdb,raftlens-store/sim
-TEST = $(BUILD) test $(TESTED)
+TEST_ENV = $(ROCKSDB) && RUSTC_WORKSPACE_WRAPPER="$(CURDIR)/.ci/rustc-wrapper"
+TEST = $(TEST_ENV) $(CARGO) test $(TESTED)
 # Runs a script of .ci/, which gets the test command in CARGO_TEST.
-TEST_SCRIPT = $(ROCKSDB) && CARGO_TEST="$(CARGO) test $(TESTED)" sh
+TEST_SCRIPT = $(TEST_ENV) CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 # Name filters of the long searches, which `test-full` runs and `test` skips.
@@ -48,7 +49,7 @@ test-graphviz: setup
 
 ## Run `test`, the long searches, and the tests of the packages outside the workspace.
 test-full: test loom test-graphviz test-hosts test-go test-openraft test-prost
-	$(TEST) --tests -- $(SEARCHES)
+	$(TEST) --tests -- --include-ignored $(SEARCHES)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
 mutants: setup
@@ -160,9 +161,10 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/loom tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
+	for package in core/loom tests/api-pins tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
-	$(BUILD) clippy $(TESTED) --all-targets -- -D warnings
+	$(BUILD) clippy $(TESTED) --features raftlens-graph/elkrs --all-targets -- -D warnings
+	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings
 	$(BUILD) check --profile ci --locked --no-default-features --features rocksdb --bin raftlens
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(TESTED) --no-deps
 
@@ -175,7 +177,7 @@ bench: setup
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
-	$(CARGO) bench --locked -p raftlens-graph --bench layout
+	$(CARGO) bench --locked -p raftlens-graph --features elkrs --bench layout
 	$(CARGO) bench --locked -p raftlens-graph --features source --bench source
 	$(CARGO) bench --locked -p raftlens-graph --features source --bench views
 

@@ -168,7 +168,6 @@ fn changes(arguments: &[&str], directory: &Path) -> Vec<String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn the_service_that_changed_is_named_and_not_its_callers() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

@@ -52,7 +52,6 @@ fn built_in_charts_match_the_source() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn renamed_functions_and_changed_calls_are_reported_and_fixed() {
     let directory = copy_workspace();
     let source = directory.path().join("core/src/peer");

@@ -51,7 +51,7 @@ fn share((runs, right): (u64, u64)) -> f64 {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test-full`")]
+#[ignore = "a long search: make test-full"]
 fn injected_causes_are_found_in_five_hundred_runs() {
     let mut tally = Tally::default();
     // In batches, since all traces together take gigabytes.
@@ -73,7 +73,6 @@ fn injected_causes_are_found_in_five_hundred_runs() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn each_cause_can_be_injected_by_name() {
     let causes = [
         "engine_snapshot",
@@ -135,7 +134,6 @@ fn a_seed_is_one_run() {
 
 /// Every nanosecond of every read belongs to a wait state, and almost none is unattributed.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn shares_sum_to_the_whole_and_little_is_unattributed() {
     let directory = tempfile::tempdir().unwrap();
     raftlens(&["sim", "--plant", "random", "--seeds", "601..620", "-o", "."], directory.path());

@@ -31,7 +31,6 @@ fn kind(words: &str) -> &str {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn injected_causes_are_found_and_clean_runs_have_no_finding() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
     let (first, last) = seeds.split_once("..").unwrap();

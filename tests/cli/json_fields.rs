@@ -93,7 +93,6 @@ fn fields_of(program: &OsStr) -> BTreeSet<String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn released_fields_are_still_printed() {
     let pinned = fs::read_to_string(PINS).unwrap();
     let mut pinned: BTreeSet<String> = pinned.lines().map(str::to_owned).collect();

@@ -272,7 +272,6 @@ fn extreme_timestamps_are_drawn() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn each_injected_fault_is_marked_legibly() {
     let faults = [
         ("disk_sync", "fsync"),

@@ -83,7 +83,6 @@ fn the_printed_commands_lead_from_a_disabled_rule_to_the_offending_edge() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn each_kind_of_violation_has_its_picture() {
     let directory = tempfile::tempdir().unwrap();
     // (rule, faults that find it soon, what the picture must say)

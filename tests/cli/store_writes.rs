@@ -20,7 +20,6 @@ fn report(directory: &Path, fault: &str, seed: u64) -> Value {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_fault_that_slows_reads_and_writes_is_one_finding() {
     // Seed 1 slows the disks of the followers, and seed 11 that of the leader.
     for (fault, seed, state) in [

@@ -94,7 +94,6 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn drawing_the_written_traces_gives_the_same_charts() {
     let demo = demo();
     let out = demo.folder.path().join("out");
@@ -128,7 +127,6 @@ fn standard_input_and_a_single_trace_can_be_drawn() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn bad_input_is_rejected_with_its_position_and_leaves_no_files() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
@@ -204,7 +202,6 @@ fn a_data_directory_with_other_files_is_rejected() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn traces_are_drawn_when_the_collector_is_unreachable() {
     // A port that was free a moment ago, and has no listener now.
     let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();

@@ -22,7 +22,6 @@ fn dimmed(picture: &str) -> Vec<String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn every_unexecuted_element_is_explained() {
     let project = Path::new(".").canonicalize().unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -75,7 +75,6 @@ fn assert_complete(shown: &TraceSet) -> usize {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn demo_traces_are_complete() {
     let folder = demo_dir();
     let all = shown(&folder.join("traces.jaeger.json"));
@@ -90,7 +89,6 @@ fn demo_traces_are_complete() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn simulated_traces_are_complete_under_every_fault() {
     let folder = tempfile::tempdir().unwrap();
     raftlens(folder.path(), &["sim", "--plant", "random", "--seeds", "1..30", "-o", "."]);
@@ -106,7 +104,6 @@ fn simulated_traces_are_complete_under_every_fault() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn reader_view_and_full_record_give_the_same_verdicts_and_charts() {
     let folder = demo_dir();
     for verb in [&["slow", "--totals"][..], &["draw", "--title", "all"], &["slow", "--json"]] {
@@ -120,7 +117,6 @@ fn reader_view_and_full_record_give_the_same_verdicts_and_charts() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn slow_reads_file_has_the_same_causes_as_the_full_record() {
     let folder = demo_dir();
     let causes = |file: &str| {
@@ -136,7 +132,6 @@ fn slow_reads_file_has_the_same_causes_as_the_full_record() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn two_reads_are_compared_by_their_waits() {
     let folder = demo_dir();
     let all = shown(&folder.join("slow_reads.jaeger.json"));
@@ -158,7 +153,6 @@ fn two_reads_are_compared_by_their_waits() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn convert_filters_traces() {
     let folder = demo_dir();
     let convert = |arguments: &[&str]| {

@@ -24,7 +24,6 @@ fn run(script: &str, folder: &Path) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn readme_commands_work() {
     let scripts = scripts(include_str!("../../README.md"));
     let [first, own] = scripts[..] else { panic!("the README has {} scripts", scripts.len()) };

@@ -21,7 +21,6 @@ fn json_of(output: &Output) -> Value {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn the_slow_reads_of_the_demonstration_say_why() {
     let folder = tempfile::tempdir().unwrap();
     text(&raftlens(&["demo", "--out", "."], folder.path()));
@@ -162,7 +161,6 @@ fn what_if_says_what_would_be() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
     let folder = tempfile::tempdir().unwrap();
     text(&raftlens(&["demo", "--out", "."], folder.path()));
@@ -179,7 +177,6 @@ fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn the_time_of_all_reads_is_told_when_asked() {
     let folder = tempfile::tempdir().unwrap();
     text(&raftlens(&["demo", "--out", "."], folder.path()));

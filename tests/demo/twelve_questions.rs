@@ -90,7 +90,6 @@ fn any(answers: &[String], what: &str) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn one_which_mode_served_it_and_two_which_check_sent_it_on() {
     let run = Planted::new("lease_expired");
     any(&run.answers("lease_expired", "served by"), "read_index");
@@ -100,7 +99,6 @@ fn one_which_mode_served_it_and_two_which_check_sent_it_on() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn three_the_lease_and_who_renewed_it() {
     let run = Planted::new("lease_suspect");
     let answers = run.answers("lease_suspect", "lease");
@@ -111,7 +109,6 @@ fn three_the_lease_and_who_renewed_it() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn four_the_mailbox_and_what_its_thread_did() {
     let run = Planted::new("poller_busy");
     any(&run.answers("poller_busy", "mailbox, poll batch"), "polling regions");
@@ -120,7 +117,6 @@ fn four_the_mailbox_and_what_its_thread_did() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn five_the_carrier_of_a_read_that_joined_another_one() {
     let run = Planted::new("quorum_voter");
     let traces = std::fs::read_to_string(&run.traces).unwrap();
@@ -162,14 +158,12 @@ fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_i
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn six_who_acknowledged_it_and_when() {
     let run = Planted::new("quorum_voter");
     all(&run.answers("quorum_voter", "acknowledged by"), &format!("store {} after", run.store()));
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line() {
     let nanoseconds = |text: &str| raftlens_tracer::parse_duration(&text.replace(' ', "")).unwrap();
     for (cause, larger) in [("quorum_network", 0), ("apply_lag_leader", 1), ("head_of_line", 2)] {
@@ -190,7 +184,6 @@ fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again() {
     let run = Planted::new("read_index_late");
     any(&run.answers("read_index_late", "follower hop"), "request to store");
@@ -206,7 +199,6 @@ fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn ten_the_snapshot() {
     let run = Planted::new("engine_snapshot");
     let strength = run.what["strength_ns"].as_u64().unwrap();
@@ -215,7 +207,6 @@ fn ten_the_snapshot() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn eleven_the_last_stage_of_a_read_that_was_never_answered() {
     let run = Planted::new("deadline");
     let answers = run.answers("deadline", "last stage");
@@ -224,7 +215,6 @@ fn eleven_the_last_stage_of_a_read_that_was_never_answered() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn twelve_the_others_that_delayed_it() {
     let run = Planted::new("head_of_line");
     all(&run.answers("head_of_line", "delayed by others"), "the read ahead, span ");

@@ -55,13 +55,11 @@ fn records_what_is_sent(protocol: &str, address: fn(&Recorder) -> SocketAddr) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_cluster_is_recorded_over_grpc() {
     records_what_is_sent("grpc", |recorder| recorder.grpc);
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_cluster_is_recorded_over_http() {
     records_what_is_sent("http/protobuf", |recorder| recorder.http);
 }

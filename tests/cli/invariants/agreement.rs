@@ -40,7 +40,6 @@ proptest! {
     #![proptest_config(config(16))]
 
     #[test]
-    #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
     fn all_subcommands_see_the_generated_requests(workload in workloads(2..400), format in formats()) {
         let traces = workload.traces();
         let (requests, durations) = (workload.requests as u64, durations(&traces));
@@ -82,7 +81,6 @@ proptest! {
 
     /// Two exports whose time ranges overlap.
     #[test]
-    #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
     fn spans_that_are_in_two_files_count_once(
         workload in workloads(3..60),
         formats in [formats(), formats()],
@@ -108,7 +106,6 @@ proptest! {
     }
 
     #[test]
-    #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
     fn diff_sees_the_requests_that_slow_sees(
         workload in workloads(30..200),
         formats in [formats(), formats()],

@@ -148,7 +148,6 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn all_outputs_agree_on_raft_reads() {
     let inputs = [Input::Full, Input::TailSampled, Input::Retried];
     for (seed, (fault, input)) in (1..).zip(FAULTS.into_iter().zip(inputs.into_iter().cycle())) {

@@ -123,7 +123,6 @@ fn error_messages_do_not_repeat_credentials() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn text_from_the_input_cannot_control_the_terminal() {
     let hostile = |name: &str| {
         format!("{name}\x1b]0;title\x07\u{9b}2J\r\nforged line{}", " padding".repeat(20_000))

@@ -108,7 +108,6 @@ fn failures_and_rare_operations_are_counted() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_tempo_without_metrics_is_reported_in_one_line() {
     for (refusal, why) in [
         (("", 404, ""), "has no TraceQL metrics"),

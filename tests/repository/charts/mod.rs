@@ -314,7 +314,6 @@ fn demo_calls() -> BTreeSet<Call> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn demo_covers_90_percent_of_documented_calls() {
     let (recorded, ran) = (core_records(), demo_calls());
     let (mut all_found, mut all_missing) = (BTreeSet::new(), BTreeSet::new());

@@ -32,7 +32,6 @@ fn check(subcommand: &str, flag: &str) -> Result<(), String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn released_subcommands_and_flags_are_accepted() {
     let mut errors = Vec::new();
     for line in RELEASED.lines() {

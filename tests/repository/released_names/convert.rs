@@ -110,7 +110,6 @@ fn update() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn fixtures_convert_as_released() {
     if env::var_os("UPDATE_GOLDENFILES").is_some() {
         return update();

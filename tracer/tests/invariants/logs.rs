@@ -181,7 +181,6 @@ proptest! {
     #![proptest_config(config(60))]
 
     #[test]
-    #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
     fn encoding_and_chunking_do_not_matter(store in stores(), seed: u64, count in 1..500_usize) {
         let random = &mut SmallRng::seed_from_u64(seed);
         let original = text(&log(store, count, random));
@@ -230,7 +229,6 @@ proptest! {
     }
 
     #[test]
-    #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
     fn wrapped_lines_are_rejoined(store in stores(), seed: u64, count in 4..300_usize, width in 70..100_usize, at_words: bool) {
         let random = &mut SmallRng::seed_from_u64(seed);
         let original = text(&log(store, count, random));

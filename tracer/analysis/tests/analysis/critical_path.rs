@@ -171,7 +171,6 @@ fn links_to_a_missing_trace_change_nothing() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_million_nested_or_sibling_spans_are_walked() {
     let count = 1_000_000;
     let nested =

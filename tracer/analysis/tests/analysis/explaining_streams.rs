@@ -163,7 +163,6 @@ fn an_input_that_fits_is_given_back_with_its_resources_however_small_its_spans_a
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_trace_of_a_million_spans_is_analyzed_or_reported_as_truncated() {
     let count = 1_000_000;
     let spans = |from: u64| {

@@ -17,7 +17,6 @@ fn explain(traces: TraceSet) -> Explained {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn injected_causes_are_the_first_finding() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
     let (first, last) = seeds.split_once("..").unwrap();
@@ -78,7 +77,6 @@ fn counts_can_be_checked() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn requests_of_a_reason_are_those_that_it_counts() {
     let mut kinds = Vec::new();
     for seed in 1..24 {

@@ -11,7 +11,6 @@ use raftlens_formats::format::{self, Format};
 use raftlens_model::threads::Threads;
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn analysis_does_not_depend_on_the_thread_count() {
     let mut maker = spans::Maker::new(1);
     let mut file = Vec::new();

@@ -404,7 +404,6 @@ fn long_list(rounds: usize) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn streaming_a_long_third_party_file_gives_the_same_spans() {
     let whole = long_list(10_000);
     for text in [&whole[..], &whole[..whole.len() - 1_000], &whole.repeat(2)] {

@@ -73,7 +73,6 @@ fn assert_same(found: &TraceSet, expected: &TraceSet, what: &str) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn every_pair_of_formats_round_trips() {
     for seed in 0..80 {
         let set = Maker::new(seed).set();
@@ -89,7 +88,6 @@ fn every_pair_of_formats_round_trips() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn reported_losses_match_actual_losses() {
     for seed in 0..200 {
         let mut maker = Maker::new(seed);

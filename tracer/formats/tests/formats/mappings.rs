@@ -177,7 +177,6 @@ fn an_inferred_mapping_gives_the_same_spans_for_every_fixture() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn an_inferred_mapping_gives_the_same_spans_for_generated_records() {
     const KEYS: [&str; 16] = [
         "op",

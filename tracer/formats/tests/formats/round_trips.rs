@@ -52,7 +52,6 @@ fn a_nan_survives() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_truncated_file_yields_its_complete_spans() {
     for seed in 0..3 {
         let mut set = Maker(SmallRng::seed_from_u64(seed)).set();

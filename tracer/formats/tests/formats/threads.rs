@@ -61,7 +61,6 @@ fn content(batches: &[Batch]) -> Vec<(&Resource, Span)> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn streams_do_not_depend_on_the_thread_count() {
     for (case, file) in files(40).iter().flat_map(|file| variants(file)).enumerate() {
         let open = || format::stream(BufReader::new(file.as_bytes())).unwrap();
@@ -93,7 +92,6 @@ fn lists() -> [String; 2] {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn parsing_ahead_gives_the_same_spans() {
     for (case, file) in lists().iter().enumerate() {
         let at = (file.len() / 3 * 2..).find(|at| file[*at..].starts_with("\"")).unwrap();

@@ -111,7 +111,6 @@ fn profiled(number: usize) -> String {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn memory_does_not_grow_with_the_stream() {
     let _alone = lock_allocator();
     let set = Maker::new(1).set();

@@ -254,7 +254,6 @@ fn dense() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn long_lists_of_small_things() {
     let _alone = lock_allocator();
     for (name, bytes) in dense() {
@@ -267,7 +266,6 @@ fn long_lists_of_small_things() {
 macro_rules! tests {
     ($($name:ident)*) => {
         $(#[test]
-        #[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
         fn $name() {
             replay(stringify!($name));
         })*

@@ -26,7 +26,6 @@ fn fuzz_seeds_pass() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn random_graphs_are_rejected_or_laid_out_without_violations() {
     let (mut placed, mut refused) = (0, 0);
     for seed in 0..ROUNDS {

@@ -46,7 +46,6 @@ const DICTIONARY: [&str; 32] = [
 ];
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn any_source_is_read_or_rejected() {
     let (mut parsed, mut refused) = (0, 0);
     mutated::replay(source::TARGET, &DICTIONARY, ROUNDS, |bytes| {

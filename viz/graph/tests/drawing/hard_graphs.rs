@@ -162,7 +162,6 @@ fn hostile_names_stay_text() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn many_generated_graphs() {
     for seed in 0..100 {
         check(&format!("seed {seed}"), &generated(seed, 4 + seed as usize % 28));
@@ -170,7 +169,6 @@ fn many_generated_graphs() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn two_hundred_nodes() {
     check("200 boxes", &generated(7, 200));
 }
@@ -351,7 +349,6 @@ fn pathological_dot_gives_a_chart_or_a_typed_error() {
 
 /// Runs on a test thread's small stack, which is what most server threads have.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn subgraphs_are_drawn_up_to_the_parser_depth_limit() {
     let nested = |depth: usize| {
         let open: String =
@@ -365,7 +362,6 @@ fn subgraphs_are_drawn_up_to_the_parser_depth_limit() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn megabyte_labels_are_truncated() {
     const MEGABYTE: usize = 1 << 20;
     let words = "word <b>&amp; ".repeat(MEGABYTE / 14);
@@ -398,7 +394,6 @@ fn megabyte_labels_are_truncated() {
 
 /// Nodes without edges, and a chain; a tree of ten calls a node takes three to five times as long.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_hundred_thousand_nodes() {
     const NODES: usize = 100_000;
     type Line = fn(usize) -> String;

@@ -56,7 +56,6 @@ fn pdf_keeps_text_as_text() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn huge_images_are_scaled_down_or_rejected() {
     let blank = |side: u32| {
         format!(

@@ -35,7 +35,6 @@ fn one_huge_customer_does_not_hide_a_widespread_cause() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_cause_in_one_place_is_counted_among_all_requests() {
     let mut run = Run::new();
     for number in 0..60_000 {
@@ -64,7 +63,6 @@ fn large_sizes_are_named_although_they_come_after_all_others() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn stalls_that_begin_late_are_found() {
     let mut run = Run::new();
     for number in 0..330_000_u64 {
@@ -80,7 +78,6 @@ fn stalls_that_begin_late_are_found() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_lock_that_is_first_held_late_is_found() {
     let mut run = Run::new();
     for number in 0..140_000 {

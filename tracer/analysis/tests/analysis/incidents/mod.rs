@@ -129,7 +129,6 @@ fn measure(system: fn(u64) -> System) -> impl Fn(&str) -> f64 {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn limits_cache_misses_and_handled_errors_come_first() {
     let rate = measure(System::with_storage);
     assert!(rate("fault first") >= 0.89, "measured on seeds 0 to 59: 33 of 37");
@@ -138,7 +137,6 @@ fn limits_cache_misses_and_handled_errors_come_first() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn injected_faults_come_first_and_confirmed_findings_are_right() {
     let rate = measure(System::new);
     assert!(rate("fault first") >= 0.84, "measured on seeds 0 to 59: 27 of 32");

@@ -163,7 +163,6 @@ fn one_file_may_hold_all_nodes() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn a_file_may_begin_and_end_anywhere() {
     for (directory, _) in INJECTED_FAULTS {
         for (name, text) in logs(directory) {

@@ -44,7 +44,6 @@ fn depth_and_products_are_bounded() {
 
 /// A 100 MB file is rejected when it exceeds a limit, before memory runs out.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow without optimization: use `make test`")]
 fn oversized_graphs_are_rejected() {
     let nodes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
     let kind = refused(&format!("digraph {{{nodes}}}")).fault;
