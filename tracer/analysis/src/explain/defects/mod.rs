@@ -23,6 +23,7 @@ mod signs;
 
 use std::collections::BTreeMap;
 
+use raftlens_model::sorting::Order as _;
 use serde::{Serialize, Serializer};
 
 use raftlens_model::assemble::Assembly;
@@ -146,7 +147,7 @@ impl Defects {
     /// Returns the defects, the most frequent first.
     pub(crate) fn into_list(self) -> Vec<Defect> {
         let mut all: Vec<Defect> = self.0.into_values().collect();
-        all.sort_by_key(|defect| std::cmp::Reverse(defect.count));
+        all.order_by_key(|defect| std::cmp::Reverse(defect.count));
         all
     }
 }

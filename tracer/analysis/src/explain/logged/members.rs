@@ -8,6 +8,7 @@ use super::node_log::NodeLog;
 use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::SELF;
 use raftlens_model::ArcStr;
+use raftlens_model::sorting::Order as _;
 
 /// The names of the members of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,7 +68,7 @@ impl Members {
         if roots[0] == roots[1] || is_distinct || one.is_empty() || other.is_empty() {
             return;
         }
-        roots.sort_by_key(|name| (!self.nodes.contains(name), rank(name), name.clone()));
+        roots.order_by_key(|name| (!self.nodes.contains(name), rank(name), name.clone()));
         let [parent, child] = roots;
         self.parents.insert(child, parent);
     }

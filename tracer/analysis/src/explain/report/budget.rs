@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
+use raftlens_model::sorting::Order as _;
 use serde::{Deserialize, Serialize};
 
 use crate::explain::requests::{Component, Finding, Part, Pattern, by_name};
@@ -90,7 +91,7 @@ impl Budget {
             row.time_ns as f64 / time_ns.max(1) as f64
                 + row.excess_ns as f64 / excess_ns.max(1) as f64
         };
-        rows.sort_by(|a, b| weight(b).total_cmp(&weight(a)).then_with(|| a.name.cmp(&b.name)));
+        rows.order_by(|a, b| weight(b).total_cmp(&weight(a)).then_with(|| a.name.cmp(&b.name)));
         rows.truncate(MAX_ROWS);
         Budget { time_ns, excess_ns, rows, ..Budget::default() }
     }
@@ -100,7 +101,9 @@ impl Budget {
     pub fn top(&self, count: usize) -> Vec<BudgetRow> {
         let mut rows: Vec<BudgetRow> = self.rows.iter().take(count).cloned().collect();
         let has_finding = rows.iter().any(|row| !row.findings.is_empty());
-        rows.sort_by_key(|row| Reverse((if has_finding { row.excess_ns } else { 0 }, row.time_ns)));
+        rows.order_by_key(|row| {
+            Reverse((if has_finding { row.excess_ns } else { 0 }, row.time_ns))
+        });
         let other = BudgetRow {
             name: "other".to_owned(),
             time_ns: self.time_ns.saturating_sub(sum(&rows, |row| row.time_ns)),

@@ -13,6 +13,7 @@ use crate::explain::totals::cause_totals::{CauseKey, CauseTotals};
 use crate::explain::totals::read_totals::ReadTotals;
 use crate::explain::wait_labels::wait_label;
 use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
 
 /// Maximum number of further verdicts in the evidence, and of examples.
 const MAX_LISTED: usize = 2;
@@ -34,7 +35,7 @@ pub(super) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         .collect();
     // A verdict that only says that spans are missing explains less than any other. Many stores
     // trace their reads in full and their writes as one span.
-    findings.sort_by_key(|finding| {
+    findings.order_by_key(|finding| {
         let coarse = finding.cause.filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&(cause, finding.label)));
         let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
@@ -61,7 +62,7 @@ fn finding(
 ) -> Option<Finding> {
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
-    parts.sort_by_key(|part| Reverse(part.totals.excess_ns));
+    parts.order_by_key(|part| Reverse(part.totals.excess_ns));
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
     let verdicts = totals.verdicts();

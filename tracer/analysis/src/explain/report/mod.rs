@@ -9,6 +9,7 @@ mod causes;
 pub(crate) mod stored;
 mod verdicts;
 
+use raftlens_model::sorting::Order as _;
 use serde::{Deserialize, Serialize};
 
 pub use budget::{Budget, BudgetRow, Population};
@@ -76,7 +77,7 @@ impl Explained {
             false => causes::findings(&self.reads, &self.writes),
         };
         findings.extend(self.paths.reasons().findings.iter().cloned());
-        findings.sort_by_key(|finding| !finding.is_current());
+        findings.order_by_key(|finding| !finding.is_current());
         let mut budgets = vec![
             self.reads.budget(Population::Reads),
             self.writes.budget(Population::Writes),

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_model::sorting::Order as _;
 use serde::Serialize;
 
 use super::detect::{self, timers::timeout_of};
@@ -110,7 +111,7 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
             gaps.iter().any(|gap| gap.call as usize == at && gap.ns > node.own_ns / 2);
         found.push(self_time(assembly, &path, (node.span, node.own_ns), is_before_query));
     }
-    found.sort_by_key(|reason| std::cmp::Reverse(reason.ns));
+    found.order_by_key(|reason| std::cmp::Reverse(reason.ns));
     found.truncate(REASONS_MAX);
     found
 }

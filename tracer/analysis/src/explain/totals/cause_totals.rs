@@ -8,6 +8,7 @@ use crate::explain::read::Cause;
 use crate::explain::totals::read_totals::JudgedRead;
 use crate::explain::totals::tail::{Slowdown, TailTest};
 use crate::explain::totals::wait_totals::Place;
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
 /// Maximum number of distinct verdicts and waits counted per cause.
@@ -136,14 +137,14 @@ impl CauseTotals {
     pub(crate) fn verdicts(&self) -> Vec<(&str, &VerdictTotals)> {
         let mut all: Vec<_> =
             self.verdicts.iter().map(|(text, totals)| (&**text, totals)).collect();
-        all.sort_by_key(|(_, totals)| Reverse((totals.excess_ns, totals.count)));
+        all.order_by_key(|(_, totals)| Reverse((totals.excess_ns, totals.count)));
         all
     }
 
     /// Returns the wait states and places in which the cause costs time, the longest first.
     pub(crate) fn main_waits(&self) -> Vec<(WaitState, String)> {
         let mut all: Vec<_> = self.waits.iter().collect();
-        all.sort_by_key(|(_, ns)| Reverse(**ns));
+        all.order_by_key(|(_, ns)| Reverse(**ns));
         let least_ns = all.first().map_or(0, |(_, ns)| **ns / MIN_WAIT_FRACTION);
         all.retain(|(_, ns)| **ns >= least_ns);
         all.into_iter().map(|((state, place), _)| (*state, place.to_string())).collect()

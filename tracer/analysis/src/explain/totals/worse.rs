@@ -7,6 +7,7 @@ use std::fmt;
 
 use crate::explain::totals::histogram::Sketch;
 use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
 
 /// Minimum number of requests of a kind in each input.
 const REQUESTS_MIN: u64 = 20;
@@ -150,7 +151,7 @@ impl WorseThan {
             Ok((_, before_ns, now_ns)) => (false, now_ns as f64 / before_ns.max(1) as f64),
             Err([_, now]) => (true, now),
         };
-        self.worse.sort_by(|a, b| {
+        self.worse.order_by(|a, b| {
             severity(b).partial_cmp(&severity(a)).unwrap_or(std::cmp::Ordering::Equal)
         });
         self

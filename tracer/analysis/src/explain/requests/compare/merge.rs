@@ -8,6 +8,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_model::sorting::Order as _;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
@@ -34,7 +35,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         _ => 0,
     };
     let by_impact = |a: &Candidate, b: &Candidate| cx.impact_ns(b).total_cmp(&cx.impact_ns(a));
-    all.sort_by(|a, b| stage(a).cmp(&stage(b)).then_with(|| by_impact(a, b)));
+    all.order_by(|a, b| stage(a).cmp(&stage(b)).then_with(|| by_impact(a, b)));
     let mut merged: Vec<Candidate> = Vec::new();
     // Only candidates of one class merge: an old N+1 must not absorb a new slow host.
     let class = |candidate: &Candidate| (!candidate.is_new, candidate.is_chronic);
@@ -88,7 +89,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         _ => false,
     };
     let rank = |candidate: &Candidate| (class(candidate), only_describes(candidate));
-    merged.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
+    merged.order_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
     merged.truncate(FINDINGS_MAX);
     merged
 }

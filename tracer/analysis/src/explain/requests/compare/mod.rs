@@ -35,6 +35,7 @@ use super::select::change_point::find_window;
 use super::tuning::TUNING;
 use candidate::{Candidate, Context, Periods};
 use effect::Effect;
+use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 
 /// Most series that are searched for attributes, outliers and change points: those with the most
@@ -51,7 +52,7 @@ pub(super) fn candidates(
 ) -> Vec<Candidate> {
     let largest = |all: &'_ [Series], size: &dyn Fn(&Series) -> f64| {
         let mut sizes: Vec<(usize, f64)> = all.iter().map(size).enumerate().collect();
-        sizes.sort_by(|a, b| b.1.total_cmp(&a.1));
+        sizes.order_by(|a, b| b.1.total_cmp(&a.1));
         sizes.into_iter().take_while(|entry| entry.1 > 0.0).take(SEARCHED_MAX).map(|entry| entry.0)
     };
     let failed =
@@ -117,7 +118,7 @@ fn windows(
             Some((size, window))
         });
         let mut found: Vec<(f64, Window)> = found.into_iter().flatten().collect();
-        found.sort_by(|a, b| b.0.total_cmp(&a.0));
+        found.order_by(|a, b| b.0.total_cmp(&a.0));
         found.into_iter().map(|(_, window)| window)
     };
     let (components, requests) = times.split_at(times.len().saturating_sub(1));

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_model::sorting::Order as _;
+
 use crate::explain::requests::extract::dataset::Dataset;
 use crate::explain::requests::extract::row::Row;
 use crate::explain::requests::reason::NewError;
@@ -34,7 +36,7 @@ pub(crate) fn find(data: &Dataset) -> Vec<NewError> {
         })
         .filter(|error| error.message != "true")
         .collect();
-    found.sort_by(|a, b| {
+    found.order_by(|a, b| {
         (b.requests, &a.operation, &a.message).cmp(&(a.requests, &b.operation, &b.message))
     });
     found.truncate(LISTED_MAX);

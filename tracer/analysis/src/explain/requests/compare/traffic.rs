@@ -1,5 +1,7 @@
 //! Compares the traffic of two periods: the request mix, calls per request, and the request rate.
 
+use raftlens_model::sorting::Order as _;
+
 use super::candidate::{Basis, Blame, Candidate, Context, Periods};
 use super::effect::{Claim, Rate};
 use crate::explain::confidence::Confidence;
@@ -79,7 +81,7 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         (added_ns >= least_ns).then_some((added_ns, operation, counts))
     });
     let mut increases: Vec<(f64, u32, [f64; 2])> = increases.collect();
-    increases.sort_by(|a, b| b.0.total_cmp(&a.0));
+    increases.order_by(|a, b| b.0.total_cmp(&a.0));
     let mut found: Vec<Candidate> = Vec::new();
     for (added_ns, operation, counts) in increases.into_iter().take(EXAMINED_MAX) {
         let own = &calls[operation as usize];

@@ -16,6 +16,7 @@ use crate::explain::requests::select::attributes::{Condition, Split};
 use crate::explain::requests::select::outliers::{Mode, second_mode};
 use crate::explain::requests::statistics::Distribution;
 use crate::explain::requests::tuning::TUNING;
+use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 
 /// Most splits per series, such as bad hosts.
@@ -216,7 +217,7 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
 /// one key in the same component.
 fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     for by_value in [true, false] {
-        all.sort_by(|a, b| cx.impact_ns(b).total_cmp(&cx.impact_ns(a)));
+        all.order_by(|a, b| cx.impact_ns(b).total_cmp(&cx.impact_ns(a)));
         let mut joined: BTreeMap<(bool, String, Option<ComponentKey>), Candidate> = BTreeMap::new();
         for mut candidate in all {
             let Some(condition) = candidate.split.as_ref().map(|split| split.condition) else {

@@ -11,6 +11,7 @@ use crate::explain::requests::finding::{Component, Part};
 use crate::explain::requests::reason::CallsBetween;
 use raftlens_model::ArcStr;
 use raftlens_model::operation_names::shape;
+use raftlens_model::sorting::Order as _;
 
 /// Most edges of the service graph: the most frequent ones.
 const EDGES_MAX: usize = 400;
@@ -178,7 +179,7 @@ impl Dataset {
                 calls: calls.round() as u64,
             })
             .collect();
-        edges.sort_by_key(|edge| std::cmp::Reverse(edge.calls));
+        edges.order_by_key(|edge| std::cmp::Reverse(edge.calls));
         edges.truncate(EDGES_MAX);
         edges
     }

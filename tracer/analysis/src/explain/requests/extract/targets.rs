@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
+use raftlens_model::sorting::Order as _;
 
 use super::attributes::AttributeIds;
 use super::called_systems::backend_of;
@@ -72,7 +73,7 @@ pub(super) fn divide(
             targets[operation as usize].statement = Some(std::mem::take(only));
             continue;
         }
-        statements.sort_by_key(|(_, (calls, _))| std::cmp::Reverse(*calls));
+        statements.order_by_key(|(_, (calls, _))| std::cmp::Reverse(*calls));
         for (statement, (_, ids)) in statements.into_iter().take(STATEMENTS_MAX) {
             moves.extend(ids.into_iter().map(|id| ((operation, id), operations.len() as u32)));
             operations.push(operations[operation as usize].clone());

@@ -12,6 +12,7 @@ use crate::explain::requests::extract::series::{ComponentKey, Observation};
 use crate::explain::requests::finding::{Part, Pattern, ReasonKind};
 use crate::explain::requests::tuning::TUNING;
 use raftlens_model::TraceId;
+use raftlens_model::sorting::Order as _;
 
 /// The common properties of a candidate's calls.
 pub(super) struct Details {
@@ -36,7 +37,7 @@ pub(super) struct Details {
 impl Details {
     pub(super) fn new(cx: &Context<'_>, candidate: &Candidate) -> Details {
         let mut labels = pattern_labels(cx, candidate);
-        labels.sort_by_key(|(_, label)| label.ns);
+        labels.order_by_key(|(_, label)| label.ns);
         let median = labels.get(labels.len() / 2);
         let explain_label =
             median.and_then(|(row, label)| Some(ComponentKey::new(row, row.call(label.call)?)));

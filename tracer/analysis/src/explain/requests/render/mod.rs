@@ -4,6 +4,8 @@ mod details;
 pub(super) mod patterns;
 pub(super) mod text;
 
+use raftlens_model::sorting::Order as _;
+
 use super::compare::candidate::{Basis, Candidate, Context};
 use super::compare::effect::latency;
 use super::compare::novelty::is_in_baseline;
@@ -91,7 +93,7 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
     let weight: f64 = affected.iter().map(|(row, _)| data.row(*row).weight).sum();
     // The clearest example is the one in which the finding takes the largest share.
     let clarity = |(row, ns): &(u32, f64)| ns / data.row(*row).duration_ns.max(1) as f64;
-    affected.sort_by(|a, b| clarity(b).total_cmp(&clarity(a)));
+    affected.order_by(|a, b| clarity(b).total_cmp(&clarity(a)));
     let examples = affected.iter().map(|entry| entry.0).filter(|row| is_listed(*row as usize));
     let examples: Vec<u32> = examples.take(EXAMPLES_MAX).collect();
     let details = Details::new(cx, candidate);

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
+use raftlens_model::sorting::Order as _;
 
 use crate::explain::requests::extract::dataset::Dataset;
 use crate::explain::requests::extract::row::Row;
@@ -102,7 +103,7 @@ impl Slow {
             let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
             slow.limits.extend((all.len() > 0).then_some(limit));
         }
-        slow.limits.sort_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+        slow.limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
         slow
     }
 }
