@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
-use std::sync::OnceLock;
+use std::process::{Command, Stdio};
+
+use crate::shared_run::demo;
 
 /// Returns the command with its own temporary directory.
 fn raftlens(temporary: &Path) -> Command {
@@ -18,24 +19,6 @@ fn text(bytes: &[u8]) -> String {
 
 fn is_empty(folder: &Path) -> bool {
     fs::read_dir(folder).unwrap().next().is_none()
-}
-
-/// One demo run, shared by the tests that only read its output.
-struct Demo {
-    folder: tempfile::TempDir,
-    output: Output,
-}
-
-fn demo() -> &'static Demo {
-    static DEMO: OnceLock<Demo> = OnceLock::new();
-    DEMO.get_or_init(|| {
-        let folder = tempfile::tempdir().unwrap();
-        let temporary = folder.path().join("tmp");
-        fs::create_dir(&temporary).unwrap();
-        let out = folder.path().join("out");
-        let output = raftlens(&temporary).args(["demo", "-v", "--out"]).arg(out).output().unwrap();
-        Demo { folder, output }
-    })
 }
 
 const CHARTS: [&str; 6] =

@@ -8,5 +8,6 @@ mod injected_real;
 mod never_taken;
 mod reader_view;
 mod readme;
+mod shared_run;
 mod slow;
 mod twelve_questions;

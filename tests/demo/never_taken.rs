@@ -4,6 +4,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use crate::shared_run::copy_demo_output;
+
 const CHARTS: [&str; 6] = [
     "1_async_snapshot",
     "2_router_send",
@@ -33,7 +35,7 @@ fn every_unexecuted_element_is_explained() {
             .unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     };
-    raftlens(&["demo"]);
+    copy_demo_output(&folder.path().join("out"));
     let page = std::fs::read_to_string(project.join("tests/never_taken.md")).unwrap();
     let source = project.join("core/src");
     for chart in CHARTS {

@@ -13,6 +13,8 @@ use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_tracer::viewer;
 use serde_json::Value;
 
+use crate::shared_run::copy_demo_output;
+
 fn raftlens(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.env_remove("OTEL_EXPORTER_OTLP_ENDPOINT").current_dir(folder).args(arguments);
@@ -30,7 +32,7 @@ fn demo_dir() -> &'static Path {
     static FOLDER: OnceLock<tempfile::TempDir> = OnceLock::new();
     let folder = FOLDER.get_or_init(|| {
         let folder = tempfile::tempdir().unwrap();
-        raftlens(folder.path(), &["demo", "--out", "."]);
+        copy_demo_output(folder.path());
         folder
     });
     folder.path()

@@ -6,6 +6,8 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
+use crate::shared_run::copy_demo_output;
+
 fn raftlens(arguments: &[&str], folder: &Path) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.args(arguments).current_dir(folder).output().unwrap()
@@ -23,7 +25,7 @@ fn json_of(output: &Output) -> Value {
 #[test]
 fn the_slow_reads_of_the_demonstration_say_why() {
     let folder = tempfile::tempdir().unwrap();
-    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    copy_demo_output(folder.path());
     let trace = "traces.otlp.jsonl";
     let found = json_of(&raftlens(&["slow", trace, "--threshold", "2ms", "--json"], folder.path()));
     let alone = ["slow", trace, "--threshold", "2ms", "--json", "--threads", "1"];
@@ -163,7 +165,7 @@ fn what_if_says_what_would_be() {
 #[test]
 fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
     let folder = tempfile::tempdir().unwrap();
-    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    copy_demo_output(folder.path());
     let trace = "traces.otlp.jsonl";
     let whole = json_of(&raftlens(&["slow", trace, "--json"], folder.path()));
     let output = raftlens(&["slow", trace, "--json", "--window-bytes", "1"], folder.path());
@@ -179,7 +181,7 @@ fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
 #[test]
 fn the_time_of_all_reads_is_told_when_asked() {
     let folder = tempfile::tempdir().unwrap();
-    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    copy_demo_output(folder.path());
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
     let told = text(&raftlens(&arguments, folder.path()));
     assert!(told.contains("time of all reads, by wait state"), "{told}");
