@@ -4,6 +4,7 @@
 #![allow(clippy::print_stdout, reason = "the scores are the figures of BENCHMARKS.md")]
 
 use std::collections::{BTreeSet, HashMap};
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use raftlens_tracer::explain::{Cause, Explained, Explainer, Settings};
@@ -16,8 +17,11 @@ use crate::harness::{AFFECTED, Request, Run};
 const MIN_PERCENT_RIGHT: usize = 95;
 /// A fault affects about 20 reads and 6 writes; with fewer than this, it was not injected properly.
 const MIN_AFFECTED: usize = 10;
-/// Maximum number of runs per fault and kind of recording.
-const MAX_RUNS: usize = 3;
+/// Maximum number of runs per fault and kind of recording: on an idle machine, and on a busy one.
+const MAX_IDLE_RUNS: usize = 3;
+const MAX_RUNS: usize = 15;
+/// The machine is busy if a sleeping thread wakes this late: more than a time slice of Linux.
+const LATE_WAKEUP: Duration = Duration::from_millis(8);
 
 /// One run, analyzed without a threshold.
 struct Outcome {
@@ -45,15 +49,31 @@ fn run(fault: Fault, has_recorder: bool) -> Outcome {
     Outcome { run, traces, explained: explainer.finish(), requests }
 }
 
+/// Runs a cluster, and also returns whether the machine was busy, by a timer outside of the cluster.
+fn run_and_watch_machine(fault: Fault, has_recorder: bool) -> (Outcome, bool) {
+    let running = thread::spawn(move || run(fault, has_recorder));
+    let mut was_busy = false;
+    while !running.is_finished() {
+        let asleep = Instant::now();
+        thread::sleep(Duration::from_millis(1));
+        was_busy |= asleep.elapsed() > LATE_WAKEUP;
+    }
+    (running.join().unwrap(), was_busy)
+}
+
 /// Checks a run with each kind of recording. A stall of the test machine is a real fault that gets its
-/// own verdict, so a run that fails the check is repeated, twice at most.
+/// own verdict, so a run that fails the check is repeated: twice, and more often on a busy machine.
 fn assert_runs(fault: Fault, check: impl Fn(&Outcome) -> Result<(), String> + Sync) {
     let passes = |has_recorder| {
-        let mut errors = Vec::new();
-        while let Err(error) = check(&run(fault, has_recorder)) {
+        let (mut errors, mut idle_runs) = (Vec::new(), 0);
+        loop {
+            let (outcome, was_busy) = run_and_watch_machine(fault, has_recorder);
+            let Err(error) = check(&outcome) else { return };
+
             println!("{error}");
             errors.push(error);
-            assert!(errors.len() < MAX_RUNS, "{errors:#?}");
+            idle_runs += usize::from(!was_busy);
+            assert!(idle_runs < MAX_IDLE_RUNS && errors.len() < MAX_RUNS, "{errors:#?}");
         }
     };
     thread::scope(|scope| {
