@@ -4,6 +4,15 @@
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 
-mod deprecated;
-pub mod explain;
+mod account;
+pub mod analysis;
+mod compat;
+mod detect;
+mod prepare;
+mod report;
+mod results;
 pub mod show;
+mod stats;
+mod tuning;
+
+pub use compat::explain;

@@ -1,9 +1,10 @@
 //! The Raft reads and writes of an input with their baselines, for outputs that show single requests.
 
-use crate::explain::logged::Logs;
-use crate::explain::verdict::ReadBaseline;
-use crate::explain::{Attribution, attribute, reads_and_writes};
 use raftlens_model::assemble::Assembly;
+
+use crate::account::raft::attribution::{Attribution, attribute, reads_and_writes};
+use crate::detect::logs::cluster::Logs;
+use crate::detect::raft::verdict::ReadBaseline;
 
 /// The attributed reads and writes of traces that are in memory.
 #[derive(Debug, Default)]

@@ -3,14 +3,15 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-
-use crate::explain::{
-    Explained, Explainer, Settings, attribute, is_store_work, reads_and_writes, stored,
-};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::redact::Redaction;
 use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
+
+use crate::account::raft::attribution::{attribute, is_store_work, reads_and_writes};
+use crate::analysis::pipeline::{Explainer, Settings};
+use crate::detect::totals::Explained;
+use crate::report::stored;
 
 /// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,13 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-
-use super::names;
-use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
 use raftlens_model::conventions::OWNER;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
+
+use super::names;
+use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
 
 /// Removes background traces, and returns how many of them had been drawn as requests.
 ///

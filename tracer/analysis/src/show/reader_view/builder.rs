@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-
-use crate::show::viewer::enclosed::{SCOPE, enclose};
 use raftlens_formats::logs::{is_of_log, name_after_node};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
+
+use crate::show::viewer::enclosed::{SCOPE, enclose};
 
 /// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;

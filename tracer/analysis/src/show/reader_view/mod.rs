@@ -31,19 +31,21 @@ mod round;
 use std::collections::HashMap;
 use std::path::Path;
 
+use builder::{Services, TraceBuilder, US};
 use foldhash::fast::RandomState;
-
-use crate::explain::{ReadVerdicts, clocks, judge};
-use crate::show::raft_requests::RaftRequests;
-use crate::show::viewer::enclosed::{SCOPE, enclose};
+use owners::Owners;
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
-
-use builder::{Services, TraceBuilder, US};
-pub use names::{cause_label, wait_label};
-use owners::Owners;
 use read::ReadVerdict;
+
+use crate::detect::raft::verdict::judge;
+use crate::prepare::clocks;
+use crate::report::verdicts::ReadVerdicts;
+use crate::show::raft_requests::RaftRequests;
+use crate::show::viewer::enclosed::{SCOPE, enclose};
+
+pub use names::{cause_label, wait_label};
 
 /// Minimum duration of a read that gets a verdict: the lowest threshold of `raftlens slow`.
 const VERDICT_MIN_NS: u64 = 1_000_000;

@@ -1,10 +1,14 @@
 //! Span names and attributes of the reader's view.
 
-use super::builder::text;
-pub use crate::explain::wait_labels::wait_label;
-use crate::explain::{Cause, Facts, MailboxWait, ReadKind, Share, WaitState};
 use raftlens_model::duration::write_duration;
-use raftlens_model::{Attribute, Value};
+use raftlens_model::{Attribute, Value, WaitState};
+
+use super::builder::text;
+use crate::account::raft::attribution::Share;
+use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
+use crate::results::cause::Cause;
+
+pub use crate::results::wait_labels::wait_label;
 
 /// Names the root span of a read after its cause, if any, and its mode.
 ///
@@ -94,7 +98,7 @@ fn reject(reason: &str) -> String {
 pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribute> {
     let matters = |attribute: &&Attribute| {
         let key = &*attribute.key;
-        let hidden = ["code.", "wait.", crate::explain::stored::PREFIX];
+        let hidden = ["code.", "wait.", crate::report::stored::PREFIX];
         key != "owner" && !hidden.iter().any(|prefix| key.starts_with(prefix))
     };
     attributes.iter().filter(matters).map(|attribute| {

@@ -1,13 +1,18 @@
 //! Draws a read: one bar per wait state interval, with the known details as children.
 
-use super::builder::{Bar, TraceBuilder, US, text};
-use super::names;
-use super::round;
-use crate::explain::verdict::ReadBaseline;
-use crate::explain::{Attribution, Cause, MailboxWait, Share, ThreadActivity, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
-use raftlens_model::stored_verdicts;
-use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
+use raftlens_model::{
+    ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value, WaitState,
+    stored_verdicts,
+};
+
+use super::builder::{Bar, TraceBuilder, US, text};
+use super::{names, round};
+use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::facts::{MailboxWait, ThreadActivity};
+use crate::detect::raft::verdict::ReadBaseline;
+use crate::results::cause::Cause;
+use crate::results::verdict::Verdict;
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
 const SEQUENTIAL_LAYOUT: (&str, &str) =

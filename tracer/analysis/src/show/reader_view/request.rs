@@ -2,12 +2,13 @@
 //!
 //! A stage is the work between two handoffs: the functions that one thread ran for the request.
 
-use super::builder::{Bar, Services, TraceBuilder, text};
-use super::names;
-use crate::explain::{StepKind, critical_path};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, SpanKind};
+
+use super::builder::{Bar, Services, TraceBuilder, text};
+use super::names;
+use crate::account::critical_path::{StepKind, critical_path};
 
 /// A segment of the critical path: a stage, or the wait for one.
 #[derive(PartialEq)]

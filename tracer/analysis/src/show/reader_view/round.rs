@@ -2,11 +2,13 @@
 
 use std::cmp::Ordering;
 
-use super::builder::{Bar, TraceBuilder, US, text};
-use super::read::draw_mailbox_wait;
-use crate::explain::{Ack, Attribution, MailboxWait};
 use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
+
+use super::builder::{Bar, TraceBuilder, US, text};
+use super::read::draw_mailbox_wait;
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::facts::{Ack, MailboxWait};
 
 /// Draws the activity of the leader and the voters from `from` until the quorum was reached.
 /// `is_cause` is set if the voters or their links made the read slow.

@@ -3,19 +3,22 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind, length, overlap};
-use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
-use super::wording::{timed, trace};
-use crate::explain::logged::NodeName;
-use crate::explain::verdict::median;
-use crate::explain::{
-    Ack, Activity, ActivityKind, Cause, MailboxWait, Role, ThreadActivity, Verdict, WaitState,
-};
-use crate::show::reader_view::cause_label;
-use raftlens_model::TraceSet;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::{TraceSet, WaitState};
+
+use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind, length, overlap};
+use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
+use super::wording::{timed, trace};
+use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
+use crate::account::raft::node_activity::{Activity, ActivityKind};
+use crate::prepare::roles::Role;
+use crate::results::cause::Cause;
+use crate::results::evidence::NodeName;
+use crate::results::verdict::Verdict;
+use crate::show::reader_view::cause_label;
+use crate::stats::median;
 
 /// Maximum number of intervals of one kind and store that are compared with a read.
 const MAX_COMPARED: usize = 2_000;

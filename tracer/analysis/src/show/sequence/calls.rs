@@ -4,11 +4,12 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
-
-use crate::explain::{CriticalPath, operation_of};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::shape;
 use raftlens_model::{Span, SpanKind};
+
+use crate::account::critical_path::CriticalPath;
+use crate::prepare::names::operation_of;
 
 /// The attributes that name the peer of a client span, in the semantic conventions, best first.
 const PEER_KEYS: [&str; 7] = [

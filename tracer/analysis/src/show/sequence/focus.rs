@@ -2,11 +2,14 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::calls::Calls;
-use super::wording::capitalized;
-use crate::explain::{CriticalPath, Finding, Part, Pattern, ReasonKind, TimeReason, time_reasons};
 use raftlens_model::operation_names::is_name_of;
 use raftlens_model::view::SpanView as _;
+
+use super::calls::Calls;
+use super::wording::capitalized;
+use crate::account::critical_path::CriticalPath;
+use crate::detect::services::single::{TimeReason, time_reasons};
+use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
 const MAX_CALLERS: usize = 4;

@@ -4,17 +4,24 @@
 
 use std::ops::Range;
 
+use raftlens_model::WaitState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
+
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence, length, overlap};
 use super::raft::LABEL_DIVISOR;
 use super::wording::{capitalized, find_name, timed, trace, verdict_title};
 use super::{Background, MAX_LIFELINES};
-use crate::explain::logged::{Diagnosis, Evidence, Logs};
-use crate::explain::{Attribution, Cause, Logged, Verdict, WaitState};
+use crate::account::logs::Logged;
+use crate::account::raft::attribution::Attribution;
+use crate::detect::logs::cluster::Logs;
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::results::cause::Cause;
+use crate::results::evidence::Evidence;
+use crate::results::verdict::Verdict;
 use crate::show::reader_view::{cause_label, wait_label};
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
 
 /// Maximum number of cited lines drawn.
 const MAX_EVENTS: usize = 6;

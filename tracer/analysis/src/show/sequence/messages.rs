@@ -7,15 +7,19 @@
 
 use std::ops::Range;
 
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::{ArcStr, Span, WaitState};
+
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, length};
 use super::raft::{LABEL_DIVISOR, Stores};
 use super::wording::{counted, timed};
-use crate::explain::{Attribution, Facts, MessageKind as RaftMessage, Stages, WaitState};
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
-use raftlens_model::view::{Key, SpanView as _};
-use raftlens_model::{ArcStr, Span};
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::facts::Facts;
+use crate::account::raft::stages::Stages;
+use crate::prepare::roles::MessageKind as RaftMessage;
 
 /// Maximum number of messages drawn: two rounds of a follower read with five voters.
 const MAX_MESSAGES: usize = 20;

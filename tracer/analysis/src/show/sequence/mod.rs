@@ -18,17 +18,23 @@ mod messages;
 mod model;
 mod raft;
 mod request;
-mod wording;
+pub(crate) mod wording;
 
-use crate::explain::logged::{Diagnosis, LogReport};
-use crate::explain::{
-    Explained, Finding, ReadVerdicts, Report, attribute, clocks, judge, reads_and_writes,
-    request_path,
-};
 use blockers::NodeWork;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{TraceId, TraceSet};
+
+use crate::account::critical_path::request_path;
+use crate::account::raft::attribution::{attribute, reads_and_writes};
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::report::LogReport;
+use crate::detect::raft::verdict::judge;
+use crate::detect::totals::Explained;
+use crate::prepare::clocks;
+use crate::report::verdicts::ReadVerdicts;
+use crate::results::finding::Finding;
+use crate::results::report::Report;
 
 #[doc(hidden)]
 pub use super::raft_requests::RaftRequests;
@@ -58,7 +64,7 @@ fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
     let explained = Explained::from_traces(traces.clone());
     let (report, verdicts) = (explained.report(), explained.verdicts());
     let mut traces = traces.clone();
-    crate::explain::defects::repair_by_trace(&mut traces);
+    crate::prepare::defects::repair_by_trace(&mut traces);
     clocks::correct(&mut traces);
     let assembly = Assembly::new(&traces);
     let background = Background::new(&assembly);

@@ -1,13 +1,18 @@
 //! Draws a Raft read or write: the stores that took part, and the waits on the one that served it.
 
+use raftlens_model::WaitState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+
 use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
 use super::wording::{capitalized, named_stores, timed, trace, verdict_title};
 use super::{Background, MAX_LIFELINES, blockers, messages};
-use crate::explain::verdict::{ReadBaseline, blocker};
-use crate::explain::{Attribution, Cause, ReadKind, Share, Verdict, WaitState};
+use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::facts::ReadKind;
+use crate::detect::raft::verdict::{ReadBaseline, blocker};
+use crate::results::cause::Cause;
+use crate::results::verdict::Verdict;
 use crate::show::reader_view::wait_label;
-use raftlens_model::assemble::Assembly;
-use raftlens_model::duration::write_duration;
 
 /// An interval gets a label if it is at least 1/N of the read.
 pub(super) const LABEL_DIVISOR: u64 = 12;

@@ -8,19 +8,19 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 use std::ops::Range;
 
-use super::MAX_LIFELINES;
-use super::calls::Calls;
-use super::focus::Focus;
-use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence, length, overlap};
-use super::wording::{counted, timed, trace};
-use crate::explain::{
-    CriticalPath, Finding, Part, Pattern, Step, StepKind, request_path, whole_path,
-};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{SpanKind, TraceId};
+
+use super::MAX_LIFELINES;
+use super::calls::Calls;
+use super::focus::Focus;
+use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence, length, overlap};
+use super::wording::{counted, timed, trace};
+use crate::account::critical_path::{CriticalPath, Step, StepKind, request_path, whole_path};
+use crate::results::finding::{Finding, Part, Pattern};
 
 /// Maximum number of groups: each takes two arrows, and about 24 fit a screen.
 const MAX_GROUPS: usize = 10;

@@ -12,7 +12,7 @@
 //! - [`enclosed`] embeds recorded spans in the span that replaces them, and extracts them on
 //!   reading.
 
-mod check;
+pub(crate) mod check;
 mod links;
 
 pub use check::{DisplayError, Fault, check};

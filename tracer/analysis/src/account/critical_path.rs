@@ -1,0 +1,337 @@
+//! The critical path of a trace: the span that a request was waiting for at each moment.
+//!
+//! The walk runs backwards from the end of the root span. Within a span, it descends into the child
+//! or awaited span that ended last before the current time. At the start of a span, it moves to the
+//! span that this one follows from, or else to the parent. This applies Yang and Miller, "Critical
+//! path analysis for the execution of parallel and distributed programs" (1988), to spans. The walk
+//! is iterative and stores one entry per visited span, so it handles a chain of a million spans.
+//!
+//! Ambiguous cases are resolved as follows:
+//!
+//! - A child that ends exactly when its sibling starts precedes that sibling. (The Jaeger UI drops
+//!   such stages.) So does a child that ends up to one clock tick later, if start times are whole
+//!   microseconds or milliseconds: rounding makes sequential calls overlap by that much.
+//! - A link to a span that started earlier identifies the cause of the linking span, and the gap
+//!   between them is handoff time. A link to a span that started later identifies work that the
+//!   linking span waited for. Links within the trace take precedence over links to other traces.
+//! - A child is clipped to the start and end of its parent.
+//! - From a span whose parent is missing, the walk returns to the span that it came from.
+//!
+//! Steps stay within the root span and never overlap, so they sum to its duration.
+//!
+//! Async work may outlive the root span. The path of a server or client span ends with that span,
+//! because its caller waits no longer. Any other root that lasted at most 1% of the work it caused
+//! only triggered that work, and the path extends to the end of the work ([`request_path`]).
+//!
+//! Clock skew is not corrected here: steps in processes with skewed clocks are clipped, not
+//! shifted.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+use raftlens_model::SpanKind;
+use raftlens_model::assemble::{Assembly, HandOver};
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+
+/// A root span that lasted at most 1/N of the work it caused only triggered that work.
+const TRIGGER_DIVISOR: u64 = 100;
+
+/// The activity during a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// Self time: the span was running and not waiting for a child.
+    Running,
+    /// Handoff time: the work had been handed off, but the span had not started.
+    HandedOver {
+        /// The span that handed off the work, as an index into the span set.
+        from: usize,
+    },
+}
+
+/// One segment of a critical path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Step {
+    /// The span, as an index into the span set.
+    pub span: usize,
+    /// The start time, in nanoseconds since the Unix epoch.
+    pub from_ns: u64,
+    /// The end time, in nanoseconds since the Unix epoch.
+    pub to_ns: u64,
+    /// The activity during the step.
+    pub doing: StepKind,
+}
+
+impl Step {
+    /// Returns the duration of the step, in nanoseconds.
+    pub fn duration_ns(&self) -> u64 {
+        self.to_ns.saturating_sub(self.from_ns)
+    }
+}
+
+/// The critical path of one root span.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CriticalPath {
+    /// The root span, as an index into the span set.
+    pub root: usize,
+    /// The contiguous steps in time order. They sum to the duration of the request.
+    pub steps: Vec<Step>,
+}
+
+impl CriticalPath {
+    /// Returns the total duration of the steps, in nanoseconds.
+    pub fn duration_ns(&self) -> u64 {
+        let ends = self.steps.first().zip(self.steps.last());
+        ends.map_or(0, |(first, last)| last.to_ns.saturating_sub(first.from_ns))
+    }
+
+    /// Returns each span on the path with its critical-path time in nanoseconds, largest first.
+    pub fn by_span(&self) -> Vec<(usize, u64)> {
+        let mut sums: HashMap<usize, u64, RandomState> = HashMap::default();
+        for step in &self.steps {
+            *sums.entry(step.span).or_default() += step.duration_ns();
+        }
+        let mut sums: Vec<_> = sums.into_iter().collect();
+        sums.order_by_key(|(span, sum)| (std::cmp::Reverse(*sum), *span));
+        sums
+    }
+}
+
+/// The state of a visited span.
+#[derive(Debug)]
+struct Visit {
+    /// The children and linked spans that it may have waited for, by ascending end time.
+    awaited: Vec<usize>,
+    /// The span to return to if this one has neither a cause nor a parent.
+    back: usize,
+    /// Whether the walk has just entered it, so spans still running at that time qualify.
+    is_fresh: bool,
+    /// Whether the walk has reached its start.
+    is_done: bool,
+}
+
+struct Walk<'a, 'b, S> {
+    assembly: &'a Assembly<'b, S>,
+    root: usize,
+    visits: HashMap<usize, Visit, RandomState>,
+    /// The path so far, latest first.
+    steps: Vec<Step>,
+    now: u64,
+}
+
+/// Computes the critical path over the duration of `root`, an index into the span set. The cost is
+/// linear in the visited spans, plus sorting the children of each.
+pub fn critical_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
+    let now = assembly.traces().view(root).map_or(0, |span| span.end_ns().max(span.start_ns()));
+    path_until(assembly, root, now)
+}
+
+/// Computes the critical path up to the end of the last span that `root` caused, since async work
+/// often continues after the response. The gap before such work is handoff time.
+pub fn whole_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
+    path_until(assembly, root, last_end_ns(assembly, root))
+}
+
+/// Returns the latest end time of `root` and the spans it caused, in nanoseconds since the Unix
+/// epoch.
+pub fn last_end_ns<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> u64 {
+    assembly.traces().view(last_caused(assembly, root)).map_or(0, SpanView::end_ns)
+}
+
+/// Returns the last span to end among `root`, its descendants, and the work handed off through
+/// links within the trace.
+fn last_caused<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> usize {
+    let spans = assembly.traces();
+    let end_ns = |span: usize| spans.view(span).map_or(0, SpanView::end_ns);
+    let mut open = vec![root];
+    let mut seen: HashSet<usize, RandomState> = HashSet::default();
+    let mut last = root;
+    while let Some(span) = open.pop() {
+        if end_ns(span) > end_ns(last) {
+            last = span;
+        }
+        open.extend(assembly.children(span));
+        let handed = assembly.followers(span).iter().map(|link| link.to);
+        let handed =
+            handed.filter(|follower| assembly.is_handed_over(*follower) && *follower != root);
+        open.extend(handed.filter(|follower| seen.insert(*follower)));
+    }
+    last
+}
+
+/// Computes the critical path of the request with root span `root`. It covers the root's duration
+/// or, if the root only triggered the work, everything it caused. Also returns how long async work
+/// continued after the path, in nanoseconds.
+pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (CriticalPath, u64) {
+    let Some(span) = assembly.traces().view(root) else {
+        return (CriticalPath { root, steps: Vec::new() }, 0);
+    };
+    let end_ns = span.end_ns().max(span.start_ns());
+    // A voter that the quorum did not need acks after the response; that is no work of the request.
+    let last = assembly.traces().view(last_caused(assembly, root));
+    let last = last.filter(|last| !(last.has(Key::Store) && last.has(Key::MessageType)));
+    let last_ns = last.map_or(0, SpanView::end_ns).max(end_ns);
+    let is_waited_for = matches!(span.kind(), SpanKind::Server | SpanKind::Client);
+    let is_trigger =
+        span.duration_ns().saturating_mul(TRIGGER_DIVISOR) <= last_ns - span.start_ns();
+    if last_ns > end_ns && is_trigger && !is_waited_for {
+        return (path_until(assembly, root, last_ns), 0);
+    }
+    (path_until(assembly, root, end_ns), last_ns - end_ns)
+}
+
+fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> CriticalPath {
+    if assembly.traces().view(root).is_none() {
+        return CriticalPath { root, steps: Vec::new() };
+    }
+    let mut walk = Walk { assembly, root, visits: HashMap::default(), steps: Vec::new(), now };
+    walk.run();
+    walk.steps.reverse();
+    CriticalPath { root, steps: walk.steps }
+}
+
+/// Whether a call that ran during `call_ns` ended before the next one started, allowing for
+/// rounding.
+///
+/// Jaeger and Zipkin round all times to microseconds. Node.js and older Java agents take the start
+/// from a millisecond wall clock and the duration from a precise monotonic one. That resolution
+/// shows in the next start time itself or, after skew correction, in the difference between the two
+/// start times.
+pub(crate) fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
+    const MICROSECOND: u64 = 1_000;
+    const MILLISECOND: u64 = 1_000_000;
+    let overlap_ns = call_ns.end.saturating_sub(next_start_ns);
+    let has_millisecond_starts = || {
+        next_start_ns.is_multiple_of(MILLISECOND)
+            || next_start_ns.abs_diff(call_ns.start).is_multiple_of(MILLISECOND)
+    };
+    let is_rounding =
+        || overlap_ns == MICROSECOND || overlap_ns <= MILLISECOND && has_millisecond_starts();
+    overlap_ns == 0 || call_ns.start < next_start_ns && is_rounding()
+}
+
+impl<S: SpanSet> Walk<'_, '_, S> {
+    fn run(&mut self) {
+        let mut at = self.root;
+        self.visit(at, at);
+        // Work that outlives the root descends from the span that handed it off, which may have
+        // ended much earlier.
+        let last = if self.now > self.end(at) { last_caused(self.assembly, at) } else { at };
+        if last != at && self.end(last) >= self.now {
+            self.visit(last, at);
+            at = last;
+        }
+        while self.now > self.start(self.root) {
+            if let Some(inner) = self.last_awaited(at) {
+                self.step_to(at, self.end(inner), StepKind::Running);
+                self.visit(inner, at);
+                at = inner;
+                continue;
+            }
+            self.step_to(at, self.start(at), StepKind::Running);
+            at = self.before(at);
+        }
+    }
+
+    fn start(&self, span: usize) -> u64 {
+        self.assembly.traces().view(span).map_or(0, SpanView::start_ns)
+    }
+
+    fn end(&self, span: usize) -> u64 {
+        self.assembly.traces().view(span).map_or(0, |view| view.end_ns().max(view.start_ns()))
+    }
+
+    /// Attributes the time back to `until` to span `at`, clipped to the start of the root.
+    fn step_to(&mut self, at: usize, until: u64, doing: StepKind) {
+        let until = until.clamp(self.start(self.root), self.now);
+        let ended = self.end(at).max(until);
+        if ended < self.now
+            && let Some(next) = self.steps.last().map(|step| step.span)
+        {
+            // The span had ended, and the work that it handed off had not started.
+            let doing = StepKind::HandedOver { from: at };
+            self.steps.push(Step { span: next, from_ns: ended, to_ns: self.now, doing });
+            self.now = ended;
+        }
+        if until < self.now {
+            self.steps.push(Step { span: at, from_ns: until, to_ns: self.now, doing });
+            self.now = until;
+        }
+    }
+
+    fn visit(&mut self, span: usize, back: usize) {
+        let assembly = self.assembly;
+        let start = self.start(span);
+        let joined = assembly.follows(span).iter().map(|link| link.from);
+        let joined = joined.filter(|from| *from != span && self.start(*from) >= start);
+        let mut awaited: Vec<usize> = assembly.children(span).to_vec();
+        awaited.extend(joined);
+        awaited.sort_by_key(|inner| (self.end(*inner), self.start(*inner), *inner));
+        self.visits.insert(span, Visit { awaited, back, is_fresh: true, is_done: false });
+    }
+
+    /// Returns the last unvisited span that `at` waited for before the current time.
+    fn last_awaited(&mut self, at: usize) -> Option<usize> {
+        let mut awaited = std::mem::take(&mut self.visits.get_mut(&at)?.awaited);
+        let is_fresh = self.visits.get(&at).is_some_and(|visits| visits.is_fresh);
+        let mut found = None;
+        while let Some(inner) = awaited.pop() {
+            let ran_before = ends_before(self.start(inner)..self.end(inner), self.now);
+            let ran_now = is_fresh && self.start(inner) < self.now;
+            if (ran_before || ran_now) && !self.visits.contains_key(&inner) {
+                found = Some(inner);
+                break;
+            }
+        }
+        let visits = self.visits.get_mut(&at)?;
+        visits.awaited = awaited;
+        visits.is_fresh = false;
+        found
+    }
+
+    /// Returns the span that the walk moves to from the start of `at`.
+    fn before(&mut self, at: usize) -> usize {
+        let Some(visits) = self.visits.get_mut(&at) else { return self.root };
+        let back = visits.back;
+        if at == self.root || std::mem::replace(&mut visits.is_done, true) {
+            return self.root;
+        }
+        let caller = self.assembly.parent(at);
+        let called_at = caller.map_or(0, |caller| self.start(caller));
+        if let Some(from) = self.cause(at).filter(|from| self.end(*from) > called_at) {
+            self.step_to(at, self.end(from), StepKind::HandedOver { from });
+            self.visit(
+                from,
+                caller.filter(|parent| self.visits.contains_key(parent)).unwrap_or(back),
+            );
+            return from;
+        }
+        match caller {
+            Some(caller) => {
+                if !self.visits.contains_key(&caller) {
+                    self.visit(caller, back);
+                }
+                caller
+            }
+            None => back,
+        }
+    }
+
+    /// Returns the last span to end of those that handed off to `at`, preferring its own trace.
+    fn cause(&self, at: usize) -> Option<usize> {
+        let spans = self.assembly.traces();
+        let trace_of = |span: usize| spans.view(span).map(SpanView::trace_id);
+        let known = |link: &&HandOver<'_>| {
+            self.start(link.from) < self.start(at) && !self.visits.contains_key(&link.from)
+        };
+        let causes = self.assembly.follows(at).iter().filter(known);
+        let last =
+            causes.max_by_key(|link| (trace_of(link.from) == trace_of(at), self.end(link.from)));
+        last.map(|link| link.from)
+    }
+}
+
+// Released names. Enums are re-exported: `use Alias::Variant` does not compile with a type alias.
+#[doc(hidden)]
+pub use crate::account::critical_path::StepKind as Doing;

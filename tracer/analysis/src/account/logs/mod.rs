@@ -1,0 +1,109 @@
+//! Turns the record of a request in a log into wait states, as for a traced read.
+
+pub(crate) mod details;
+pub(crate) mod joined;
+pub(crate) mod waits;
+
+use raftlens_formats::logs::{READ_ROUND, STORE_REQUEST};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{ArcStr, Value, find};
+
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::facts::Facts;
+use crate::results::evidence::{Evidence, NodeName};
+
+/// Service names of stores.
+pub(crate) const ETCD: &str = "etcd";
+
+pub(crate) const KUBERNETES: &str = "kube-apiserver";
+
+pub(crate) const TIKV: &str = "TiKV";
+
+pub(crate) const HASHICORP: &str = "hashicorp/raft";
+
+pub(crate) const LIBRARIES: [&str; 2] = ["raft-rs", "openraft"];
+
+/// The [`Facts::mode`] of a write's apply phase on one member.
+pub(crate) const APPLY: &str = "apply";
+
+/// The [`Facts::mode`] of a node event or a metrics dump that stands in for a request.
+pub(crate) const EVENT: &str = "event";
+
+/// Returns whether a mode is only a part of a request: every member applies a write, a statement
+/// sends many store requests, and a read waits for a ReadIndex round.
+pub(crate) fn is_part(mode: &str) -> bool {
+    matches!(mode, APPLY | STORE_REQUEST | READ_ROUND)
+}
+
+/// The origin and size of a logged request.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Logged {
+    /// The store, such as `etcd`.
+    pub store: ArcStr,
+    /// The node that served it.
+    pub node: NodeName,
+    /// Its line number.
+    pub line: i64,
+    /// Whether it is a write.
+    pub is_write: bool,
+    /// The response size in bytes.
+    pub bytes: Option<i64>,
+    /// The number of keys returned.
+    pub keys: Option<i64>,
+}
+
+impl Logged {
+    /// Cites the request's own line.
+    pub(crate) fn cite(&self, request: &Attribution, text: String) -> Evidence {
+        let time_ns = request.start_ns.saturating_add(request.duration_ns);
+        Evidence { node: self.node.clone(), line: self.line, time_ns, text, quote: None }
+    }
+}
+
+/// Returns whether a span is a logged request.
+pub(crate) fn is_request<'a>(span: impl SpanView<'a>) -> bool {
+    span.has(Key::LogRequest)
+}
+
+/// Attributes the time of the request at span `root` to its waits, which are its children.
+pub(crate) fn attribute<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    root: usize,
+) -> Option<Attribution> {
+    let spans = assembly.traces();
+    let span = spans.view(root)?;
+    let (start_ns, end_ns) = (span.start_ns(), span.end_ns().max(span.start_ns()));
+    let (shares, waits) = waits::divide(assembly, root, (start_ns, end_ns));
+    let resource = spans.resources().get(span.resource() as usize);
+    let logged = Logged {
+        store: resource.and_then(|resource| resource.service_name()).unwrap_or_default().into(),
+        node: NodeName::from_resource(resource),
+        line: span.number(Key::LogLine).unwrap_or(0),
+        // Statements are compared with one another, whether they write or not.
+        is_write: span.text(Key::LogRequest).is_some_and(|kind| {
+            !matches!(&**kind, "read" | "statement" | STORE_REQUEST | READ_ROUND)
+        }),
+        bytes: span.number(Key::ResponseBytes),
+        keys: span.number(Key::Keys),
+    };
+    let facts = Facts {
+        read_index: span.number(Key::ReadIndex),
+        applied_index: span.number(Key::AppliedIndex),
+        error: span.text(Key::Error).cloned(),
+        mode: span.text(Key::LogRequest).filter(|kind| is_part(kind)).cloned(),
+        region: waits.as_ref().and_then(|waits| waits.longest.first()?.region),
+        logged: Some(Box::new(logged)),
+        waits: waits.map(Box::new),
+        version: resource.and_then(|resource| {
+            let mut names = ["service.version", "log.releases"].into_iter();
+            match names.find_map(|name| find(&resource.attributes, name))? {
+                Value::Str(version) => Some(ArcStr::clone(version)),
+                _ => None,
+            }
+        }),
+        ..Facts::default()
+    };
+    let (trace_id, duration_ns) = (span.trace_id(), end_ns - start_ns);
+    Some(Attribution { root, trace_id, start_ns, duration_ns, shares, facts })
+}

@@ -1,0 +1,16 @@
+//! Stage 2: says where the time of each request went.
+//!
+//! It gets complete traces, and assigns every nanosecond of a request to one thing that the request was
+//! waiting for. For any service that is a span on the critical path (`critical_path.rs`). A Raft store
+//! records the short steps between its waits, so there it is a wait state (`raft/`). A logged request
+//! gets the same wait states, and the records of one request in several sources are joined (`logs/`).
+//!
+//! Summing span durations would count parallel work twice and waits not at all. The segments of a
+//! request add up to its latency, so budgets add up too. They are facts, and name no cause.
+
+pub mod critical_path;
+pub(crate) mod logs;
+pub(crate) mod raft;
+pub(crate) mod slack;
+pub(crate) mod stacks;
+pub mod what_if;

@@ -1,0 +1,79 @@
+//! The errors with which a Raft read or write can fail.
+
+use crate::results::cause::Cause;
+
+/// Known errors: the `error.type`, parts of the message for traces that record no type, the cause,
+/// and the sentence.
+const ERRORS: &[(&str, &[&str], Cause, &str)] = &[
+    (
+        "new_leader",
+        &["has not committed an entry of its term"],
+        Cause::NewLeader,
+        "the new leader had not yet committed an entry of its term",
+    ),
+    ("no_leader", &["none is known"], Cause::NoLeader, "no known leader"),
+    (
+        "leader_changed",
+        &["leader or term changed", "led when the read arrived"],
+        Cause::LeaderChange,
+        "leader election during the read",
+    ),
+    ("not_leader", &["not the leader"], Cause::LeaderChange, "sent to a former leader"),
+    ("stale_command", &[], Cause::LeaderChange, "the leader changed before the response"),
+    (
+        "proposal_refused",
+        &[],
+        Cause::LeaseSuspect,
+        "proposal dropped (leader transfer, or too many uncommitted entries)",
+    ),
+    ("region_splitting", &["being split"], Cause::SplitOrMerge, "region split in progress"),
+    ("region_merging", &["being merged"], Cause::SplitOrMerge, "region merge in progress"),
+    ("epoch_not_match", &["is at epoch"], Cause::EpochChange, "stale region epoch"),
+    ("server_is_busy", &["busy"], Cause::MailboxFull, "the region's mailbox was full"),
+    (
+        "waits_for_snapshot",
+        &["waits for a snapshot"],
+        Cause::SnapshotInstall,
+        "the replica was installing a snapshot",
+    ),
+    (
+        "waits_for_data",
+        &["waits for its data"],
+        Cause::SnapshotInstall,
+        "the replica had no data yet",
+    ),
+    (
+        "replica_lags",
+        &["lags too far behind"],
+        Cause::ApplyLagReplica,
+        "the replica lagged too far behind",
+    ),
+];
+
+/// The `error.type` of a timeout, and a part of its message.
+const DEADLINE_EXCEEDED: (&str, &str) = ("deadline_exceeded", "no answer within");
+
+/// Whether an `error.type` is a cancellation: that of the convention, of gRPC, or of Go's `context`.
+pub(crate) fn is_cancellation(error_type: &str) -> bool {
+    ["cancelled", "canceled", "context.Canceled", "context canceled"]
+        .iter()
+        .any(|name| error_type.eq_ignore_ascii_case(name))
+}
+
+/// Looks up an error by its type, or by its message if it has no type.
+pub(crate) fn known_error(
+    error_type: Option<&str>,
+    message: &str,
+) -> Option<(Cause, &'static str)> {
+    let matches = |(known, parts, ..): &&(&str, &[&str], Cause, &str)| match error_type {
+        Some(error_type) => error_type == *known,
+        None => parts.iter().any(|part| message.contains(part)),
+    };
+    ERRORS.iter().find(matches).map(|(.., cause, sentence)| (*cause, *sentence))
+}
+
+/// Whether a failed read timed out.
+pub(crate) fn is_timeout(error_type: Option<&str>, message: &str) -> bool {
+    error_type
+        .map_or_else(|| message.contains(DEADLINE_EXCEEDED.1), |kind| kind == DEADLINE_EXCEEDED.0)
+}

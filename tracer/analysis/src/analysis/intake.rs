@@ -1,0 +1,85 @@
+//! Fills the window of open traces from batches. Can run on another thread while input is read.
+
+use std::collections::VecDeque;
+use std::mem;
+
+use raftlens_model::TraceSet;
+use raftlens_model::stored_verdicts::{self, Verdicts};
+use raftlens_model::threads::{Background, Threads};
+
+use crate::account::logs::details::Details;
+use crate::analysis::rounds::{Findings, Round};
+use crate::prepare::window::linked_traces::Parts;
+use crate::prepare::window::open_traces::OpenTraces;
+use crate::report::stored::Stored;
+
+/// The window and the batches queued for it.
+pub(super) struct Intake {
+    pub(super) open: OpenTraces,
+    pub(super) batches: VecDeque<TraceSet>,
+    /// Verdicts stored with the reads received since the last round.
+    stored_verdicts: Verdicts,
+    /// What an export of slow requests has stored about its source.
+    pub(super) stored: Stored,
+    log_details: Details,
+    /// Whether the window is full and its round has not started.
+    is_due: bool,
+}
+
+impl Intake {
+    pub(super) fn new(window_bytes: usize) -> Self {
+        let open = OpenTraces::new(window_bytes);
+        Intake {
+            open,
+            batches: VecDeque::new(),
+            stored_verdicts: Verdicts::default(),
+            stored: Stored::default(),
+            log_details: Details::default(),
+            is_due: false,
+        }
+    }
+
+    /// Adds queued batches until none remain or the window is full. Returns whether it is full.
+    pub(super) fn fill(&mut self) -> bool {
+        while !self.is_due
+            && let Some(mut batch) = self.batches.pop_front()
+        {
+            stored_verdicts::take(&mut batch, &mut self.stored_verdicts);
+            self.stored.take(&mut batch, &mut self.stored_verdicts);
+            self.log_details.collect(&batch);
+            self.open.add(batch);
+            self.is_due = self.open.is_full();
+        }
+        self.is_due
+    }
+
+    /// Builds a round from the traces that appear complete, or from all traces if `is_end`.
+    pub(super) fn next_round(
+        &mut self,
+        is_end: bool,
+        findings: &mut Background<Findings>,
+        threads: &Threads,
+    ) -> Round {
+        self.is_due = false;
+        let open = &mut self.open;
+        open.plan(is_end);
+        let resources = open.resource_ids();
+        let (parts, due, staying) = (Parts::new(open), open.due(), open.staying());
+        let records = match is_end {
+            true => mem::take(&mut open.records),
+            false => open.evict(mem::take(&mut findings.get().spare)),
+        };
+        Round {
+            records,
+            parts,
+            due,
+            staying,
+            attributes: open.attributes.take_new(),
+            resources,
+            stored_verdicts: mem::take(&mut self.stored_verdicts),
+            log_details: mem::take(&mut self.log_details),
+            whole: open.whole.take(),
+            threads: threads.clone(),
+        }
+    }
+}

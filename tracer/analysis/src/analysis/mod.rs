@@ -1,0 +1,5 @@
+//! Runs the stages.
+
+pub(crate) mod intake;
+pub(crate) mod pipeline;
+pub(crate) mod rounds;

@@ -1,0 +1,425 @@
+//! Runs the rounds of a stream and accumulates their results. A round assembles the complete traces
+//! of a full window, corrects clock skew, and aggregates their reads and other requests.
+//!
+//! Traces are assembled and walked in parallel, and then aggregated in input order.
+
+use std::collections::HashMap;
+use std::mem;
+
+use foldhash::fast::RandomState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::conventions::is_of_log;
+use raftlens_model::stored_verdicts::Verdicts;
+use raftlens_model::threads::Threads;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{SpanId, TraceSet};
+
+use crate::account::logs::details::Details;
+use crate::account::logs::is_part;
+use crate::account::logs::joined::{self, Joined, Record};
+use crate::account::raft::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
+use crate::detect::logs::incidents::incidents;
+use crate::detect::services::analyzer::Attributes;
+use crate::detect::services::paths::path_totals::PathTotals;
+use crate::detect::services::paths::walked::{WalkedRequest, walk};
+use crate::detect::store::judge::ReadJudge;
+use crate::prepare::attributes::{AttributeIds, NewAttributes};
+use crate::prepare::clocks::{Clocks, Messages, Shifts};
+use crate::prepare::defects::{self, Repair};
+use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
+use crate::prepare::window::linked_traces::{Part, Parts};
+
+/// Maximum number of partial requests from logs, such as applied writes, retained for the report.
+const PARTS_MAX: usize = 20_000;
+/// The number of parts of a round that justifies starting a thread.
+const PARTS_PER_THREAD: usize = 8;
+/// The number of parts whose requests are aggregated at once, regardless of the thread count.
+const PARTS_PER_CHUNK: usize = 16;
+
+/// A full window, with everything needed to analyze it.
+pub(super) struct Round {
+    pub(super) records: CompactSpans,
+    pub(super) parts: Parts,
+    /// Per span: whether its trace is analyzed in this round, and whether it stays for the next.
+    pub(super) due: Vec<bool>,
+    pub(super) staying: Vec<bool>,
+    pub(super) attributes: NewAttributes,
+    /// The attribute ids and the fingerprint of each resource.
+    pub(super) resources: Vec<(Vec<u32>, u64)>,
+    pub(super) stored_verdicts: Verdicts,
+    pub(super) log_details: Details,
+    /// The original spans, if this is the only round. They get the same skew correction.
+    pub(super) whole: Option<TraceSet>,
+    pub(super) threads: Threads,
+}
+
+impl Round {
+    /// Applies repairs to the spans at these indices, and returns the sorted ones to remove.
+    fn repair(&mut self, repairs: &[(u32, Repair)]) -> Vec<u32> {
+        let mut removed = Vec::new();
+        for (at, repair) in repairs {
+            self.records.repair(*at, *repair);
+            self.whole.iter_mut().for_each(|whole| repair.apply(whole, *at as usize));
+            removed.extend(matches!(repair, Repair::Remove).then_some(*at));
+        }
+        removed.sort_unstable();
+        removed
+    }
+}
+
+/// The results of the rounds so far.
+pub(super) struct Findings {
+    pub(super) clocks: Clocks,
+    pub(super) reads: ReadJudge,
+    pub(super) writes: ReadJudge,
+    /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
+    /// whole request.
+    partial_requests: Vec<(Attribution, SpanId)>,
+    /// Logged requests that may have a second record, in etcd's traces or in another log.
+    pub(super) joined: Joined,
+    pub(super) paths: PathTotals,
+    pub(super) attributes: AttributeIds,
+    pub(super) sent_again: u64,
+    pub(super) missing_carriers: u64,
+    /// Verdicts stored with reads, held until those reads are analyzed.
+    stored_verdicts: Verdicts,
+    log_details: Details,
+    /// Per span of the round: whether it was already analyzed as a root, or counted as a duplicate.
+    is_done: Vec<bool>,
+    /// The span records of the previous round, whose allocations are reused.
+    pub(super) spare: CompactSpans,
+}
+
+impl Findings {
+    pub(super) fn new(reads: ReadJudge, writes: ReadJudge, paths: PathTotals) -> Self {
+        Findings {
+            clocks: Clocks::default(),
+            reads,
+            writes,
+            partial_requests: Vec::new(),
+            joined: Joined::default(),
+            paths,
+            attributes: AttributeIds::default(),
+            sent_again: 0,
+            missing_carriers: 0,
+            stored_verdicts: Verdicts::default(),
+            log_details: Details::default(),
+            is_done: Vec::new(),
+            spare: CompactSpans::default(),
+        }
+    }
+
+    /// Analyzes the traces that are due.
+    pub(super) fn explain_round(&mut self, round: &mut Round) {
+        self.stored_verdicts.extend(round.stored_verdicts.drain());
+        self.log_details.append(&mut round.log_details);
+        self.attributes.learn(mem::take(&mut round.attributes));
+        self.is_done.resize(round.due.len(), false);
+        let (mut removed, mut is_repaired) = (Vec::new(), false);
+        while let Err(spans) = self.explain_parts(round, &mut is_repaired) {
+            round.parts.remove(&spans);
+            removed.extend(spans);
+        }
+        let mut staying = round.staying.iter();
+        self.is_done.retain(|_| staying.next() == Some(&true));
+        if let Some(whole) = &mut round.whole {
+            whole.resources.clone_from(&round.records.resources);
+            removed.sort_unstable();
+            let mut at = 0..;
+            whole
+                .spans
+                .retain(|_| at.next().is_some_and(|at: u32| removed.binary_search(&at).is_err()));
+        }
+        self.spare = mem::take(&mut round.records);
+    }
+
+    /// If the logs contain no whole request, judges their partial requests, or else their
+    /// incidents.
+    pub(super) fn judge_rest_of_logs(&mut self) {
+        let records = mem::take(&mut self.joined).finish(self.reads.logs());
+        records.into_iter().for_each(|record| self.add_logged(record));
+        let (writes, reads) = mem::take(&mut self.partial_requests)
+            .into_iter()
+            .partition::<Vec<_>, _>(|(request, _)| is_write(request));
+        if self.writes.count() == 0 {
+            writes.into_iter().for_each(|(write, span)| self.writes.add(write, span, None));
+        }
+        if self.reads.count() == 0 {
+            reads.into_iter().for_each(|(read, span)| self.reads.add(read, span, None));
+        }
+        if self.reads.count() + self.writes.count() == 0 {
+            incidents(self.writes.logs())
+                .into_iter()
+                .for_each(|incident| self.writes.add(incident, SpanId::default(), None));
+        }
+    }
+
+    /// Assembles and analyzes the parts. If there are duplicate spans or, the first time, defects to
+    /// repair, returns instead the indices of the spans that the caller must remove before it retries.
+    fn explain_parts(&mut self, round: &mut Round, is_repaired: &mut bool) -> Result<(), Vec<u32>> {
+        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
+        let assemblies = round.threads.map(&sets, Assembly::new);
+        let mut duplicates: Vec<u32> = assemblies
+            .iter()
+            .flat_map(|assembly| {
+                assembly.sent_again().filter_map(|at| assembly.traces().spans.get(at).copied())
+            })
+            .collect();
+        if !duplicates.is_empty() {
+            duplicates.sort_unstable();
+            self.count_duplicates(&duplicates);
+            return Err(duplicates);
+        }
+        let repairs = match mem::replace(is_repaired, true) {
+            true => Vec::new(),
+            false => self.find_defects(&assemblies, round),
+        };
+        if !repairs.is_empty() {
+            drop(assemblies);
+            return Err(round.repair(&repairs));
+        }
+        let Some(shifts) = self.compare_clocks(&assemblies, &round.due) else {
+            self.explain(&assemblies, round);
+            return Ok(());
+        };
+        drop(assemblies);
+        round.records.shift(&shifts);
+        if let Some(whole) = &mut round.whole {
+            shifts.apply(whole);
+        }
+        let sets: Vec<Part<'_>> = round.parts.each(&round.records).collect();
+        self.explain(&round.threads.map(&sets, Assembly::new), round);
+        Ok(())
+    }
+
+    /// Counts the defects of the traces that are due, and returns the repairs of all.
+    fn find_defects(
+        &mut self,
+        assemblies: &[Assembly<'_, Part<'_>>],
+        round: &Round,
+    ) -> Vec<(u32, Repair)> {
+        let mut repairs = Vec::new();
+        for (assembly, found) in assemblies.iter().zip(round.threads.map(assemblies, defects::find))
+        {
+            let set = assembly.traces();
+            for occurrence in found {
+                repairs.extend(
+                    occurrence.repairs.iter().map(|(at, repair)| (set.spans[*at], *repair)),
+                );
+                if set.is_among(&round.due, occurrence.span) {
+                    self.paths.defects.add(occurrence.defect);
+                }
+            }
+        }
+        repairs
+    }
+
+    fn count_duplicates(&mut self, duplicates: &[u32]) {
+        for at in duplicates {
+            if let Some(is_done) = self.is_done.get_mut(*at as usize) {
+                self.sent_again += u64::from(!mem::replace(is_done, true));
+            }
+        }
+    }
+
+    /// Updates the skew estimates from the parts, and returns the corrections, if any are needed.
+    fn compare_clocks(
+        &mut self,
+        assemblies: &[Assembly<'_, Part<'_>>],
+        due: &[bool],
+    ) -> Option<Shifts> {
+        let mut messages = Messages::default();
+        let collect = |assembly: &Assembly<'_, Part<'_>>| {
+            self.clocks
+                .collect_messages(&mut messages, assembly, |at| assembly.traces().is_among(due, at))
+        };
+        let nodes_of_parts: Vec<_> = assemblies.iter().map(collect).collect();
+        if !self.clocks.settle(&messages) {
+            return None;
+        }
+        let mut shifts = Shifts::none(due.len());
+        for (assembly, nodes) in assemblies.iter().zip(&nodes_of_parts) {
+            shifts.set(assembly.traces().spans, &self.clocks.shifts(assembly, nodes));
+        }
+        Some(shifts)
+    }
+
+    fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
+        let Round { due, threads, .. } = round;
+        self.reads.observe(assemblies);
+        if assemblies.iter().any(|assembly| {
+            assembly.traces().views().any(crate::account::raft::attribution::is_write)
+        }) {
+            self.writes.observe(assemblies);
+        }
+        let has_logs = round.records.resources.iter().any(is_of_log);
+        let has_etcd_log = joined::has_etcd_log(&round.records.resources);
+        for set in assemblies.iter().filter(|_| has_etcd_log).map(Assembly::traces) {
+            for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
+                self.joined.add_span(set, at, self.reads.logs(), &mut self.log_details);
+            }
+        }
+        for (assembly, reads) in
+            threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
+        {
+            let set = assembly.traces();
+            for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
+                if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
+                    let detail = self.log_details.take(span.trace_id());
+                    self.reads.logs().add(span, set.resources(), detail.as_ref());
+                    self.writes.logs().add(span, set.resources(), detail.as_ref());
+                }
+            }
+            for (root, read) in reads {
+                if self.mark_analyzed(set, root)
+                    && let Some(read) = read
+                {
+                    self.add_read(set, root, read);
+                }
+            }
+            self.missing_carriers += missing_carriers(assembly, due);
+        }
+        // The report on reads covers the work of stores, so that work is walked only for stacks.
+        let has_reads = self.reads.count() + self.writes.count() > 0 || has_logs;
+        let skips_stores = has_reads && !self.paths.has_stacks();
+        for parts in assemblies.chunks(PARTS_PER_CHUNK) {
+            let mut parts: Vec<_> = parts
+                .iter()
+                .zip(threads.map(parts, |assembly| walk_due(assembly, due, skips_stores)))
+                .collect();
+            for (assembly, requests) in &mut parts {
+                let is_store_request = |request: &mut WalkedRequest| {
+                    has_reads && is_store_work(assembly, request.path.root)
+                        || has_etcd_log
+                            && joined::is_etcd_span(assembly.traces(), request.path.root)
+                };
+                for walked in requests.extract_if(.., is_store_request) {
+                    self.paths.add_stacks(assembly, &walked.path);
+                }
+                requests.retain_mut(|request| {
+                    self.mark_analyzed(assembly.traces(), request.path.root)
+                        && self.paths.number(assembly, request)
+                });
+            }
+            let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
+            self.paths.add(&parts, attributes, threads);
+        }
+    }
+
+    fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
+        let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
+        if read.facts.logged.is_none() {
+            let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
+            // Only failed reads show the election timeout, which the verdicts on writes need too.
+            if read.facts.error.is_some() && !is_write(&read) {
+                self.writes.add_context(&read);
+            }
+            let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
+            return judge.add(read, span, stored_verdict);
+        }
+        let detail = self.log_details.take(read.trace_id);
+        if self.reads.logs().is_in_period(read.start_ns)
+            && let Some(record) = self.joined.hold((read, span, detail))
+        {
+            self.add_logged(record);
+        }
+    }
+
+    fn add_logged(&mut self, (request, span, detail): Record) {
+        let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
+        if is_partial && self.partial_requests.len() >= PARTS_MAX {
+            return;
+        }
+        let judge = if is_write(&request) { &mut self.writes } else { &mut self.reads };
+        judge.logs().details.insert(request.trace_id, detail);
+        let stored_verdict = self.stored_verdicts.remove(&(request.trace_id, span));
+        match is_partial {
+            true => self.partial_requests.push((request, span)),
+            false => judge.add(request, span, stored_verdict),
+        }
+    }
+
+    /// Marks a root span as analyzed, and returns whether this is the first time.
+    fn mark_analyzed(&mut self, set: &Part<'_>, root: usize) -> bool {
+        let is_done = set.spans.get(root).and_then(|index| self.is_done.get_mut(*index as usize));
+        is_done.is_some_and(|flag| !mem::replace(flag, true))
+    }
+}
+
+/// Returns the root span and latency breakdown of each read that is due and passes the filter.
+fn attribute_due(
+    assembly: &Assembly<'_, Part<'_>>,
+    due: &[bool],
+) -> Vec<(usize, Option<Attribution>)> {
+    let roots = reads_and_writes(assembly)
+        .into_iter()
+        .filter(|read| assembly.traces().is_among(due, *read));
+    let top = |read: usize| std::iter::successors(Some(read), |at| assembly.parent(*at)).last();
+    let roots = roots.filter(|read| is_selected(assembly, || top(*read).unwrap_or(*read)));
+    roots.map(|root| (root, attribute(assembly, root))).collect()
+}
+
+/// Walks the critical paths of the requests that are due, optionally without the work of stores.
+fn walk_due(
+    assembly: &Assembly<'_, Part<'_>>,
+    due: &[bool],
+    skips_stores: bool,
+) -> Vec<WalkedRequest> {
+    let roots = assembly.roots().filter(|root| assembly.traces().is_among(due, *root));
+    let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
+    let fragments = fragments(assembly);
+    let roots = roots
+        .filter(|root| fragments.binary_search(root).is_err() && is_selected(assembly, || *root));
+    let weight = |root: usize| assembly.traces().view(root).map_or(1.0, CompactSpanView::weight);
+    roots.map(|root| walk(assembly, root, weight(root))).collect()
+}
+
+/// Returns the sorted orphans that lie within the root span of their trace. They are fragments of
+/// that request whose parent span was lost, not separate requests.
+fn fragments(assembly: &Assembly<'_, Part<'_>>) -> Vec<usize> {
+    let spans = assembly.traces();
+    let mut orphans: Vec<usize> = assembly.orphans().collect();
+    if !orphans.is_empty() {
+        let roots = assembly
+            .roots()
+            .filter_map(|at| spans.view(at))
+            .filter(|span| span.parent_span_id().is_none());
+        let roots: HashMap<_, _, RandomState> =
+            roots.map(|root| (root.trace_id(), root.start_ns()..=root.end_ns())).collect();
+        orphans.retain(|at| {
+            spans.view(*at).is_some_and(|orphan| {
+                let root = roots.get(&orphan.trace_id());
+                root.is_some_and(|root| {
+                    root.contains(&orphan.start_ns()) && root.contains(&orphan.end_ns())
+                })
+            })
+        });
+        orphans.sort_unstable();
+    }
+    orphans
+}
+
+/// Whether the request of a root span passes the filter.
+fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce() -> usize) -> bool {
+    let set = assembly.traces();
+    set.filter().is_empty() || {
+        let spans = assembly.descendants(root()).into_iter().filter_map(|at| set.view(at));
+        spans.fold(0, |all, span| all | span.matches()) == set.filter().required()
+    }
+}
+
+/// Whether the request is a write.
+fn is_write(request: &Attribution) -> bool {
+    request.facts.is_write()
+}
+
+/// Counts the spans that are due and link to a missing batch leader.
+fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
+    let set = assembly.traces();
+    let is_missing = |at: &usize| {
+        let mut carriers = set.carriers(*at);
+        carriers.any(|link| assembly.find(link.trace_id, link.span_id).is_none())
+    };
+    let spans = (0..set.count()).filter(|at| set.is_among(due, *at));
+    spans.filter(is_missing).count() as u64
+}

@@ -1,0 +1,6 @@
+//! Released names and entry points, kept for the programs that use them.
+//!
+//! They are thin wrappers of the stages. No other product code may use them.
+
+pub mod explain;
+pub(crate) mod renamed;

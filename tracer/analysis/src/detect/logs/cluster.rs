@@ -1,0 +1,404 @@
+//! The logs and metrics of all nodes: their events, the leader at any time, and clock offsets.
+
+use std::ops::Range;
+
+use raftlens_formats::logs::EventKind;
+use raftlens_model::duration::write_duration;
+use raftlens_model::view::{Key, SpanView};
+use raftlens_model::{ArcStr, Happening, Resource, TraceSet};
+
+use super::diagnosis::Diagnosis;
+use super::events::{Event, Window};
+use super::hashicorp::{self, Problem};
+use super::members::Members;
+use super::memo::Memo;
+use super::metrics::Metrics;
+use super::node_log::NodeLog;
+use super::nodes::Nodes;
+use super::summary::Summary;
+use super::waits_of_node::WaitsOfNodes;
+use super::{etcd_metrics, tables, tikv_metrics};
+use crate::account::logs::details::{Detail, Details};
+use crate::account::logs::{HASHICORP, KUBERNETES, LIBRARIES, TIKV};
+use crate::results::evidence::{Evidence, NodeName, resource_text};
+use crate::stats::histogram::Sketch;
+
+/// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
+const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
+/// The words in file names that tell two dumps of one node apart.
+const DUMP_WORDS: [&str; 10] =
+    ["before", "after", "old", "new", "first", "second", "start", "end", "t0", "t1"];
+
+/// The metrics of one node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Dump {
+    pub(super) name: NodeName,
+    pub(super) store: ArcStr,
+    member: ArcStr,
+    /// The name that its file or its `instance` label gives to the node.
+    stem: ArcStr,
+    pub(super) metrics: Metrics,
+}
+
+impl Dump {
+    pub(super) fn cite(&self, text: String) -> Evidence {
+        Evidence::from_metrics(&self.name, text)
+    }
+
+    /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
+    pub(super) fn diagnose(&self, logs: &Logs) -> Option<(Diagnosis, u64)> {
+        let (diagnosis, ns) = match &*self.store {
+            TIKV => tikv_metrics::diagnose(self),
+            _ => etcd_metrics::diagnose(self, logs),
+        }?;
+        Some((diagnosis.on(&self.name.name), ns))
+    }
+
+    fn is_same_node(&self, other: &Dump) -> bool {
+        match self.member.is_empty() || other.member.is_empty() {
+            true => self.store == other.store && self.stem == other.stem,
+            false => self.member == other.member,
+        }
+    }
+}
+
+/// Removes the [`DUMP_WORDS`] from the name of a dump: `n1-after` is `n1`.
+fn dump_stem(name: &str) -> ArcStr {
+    const SEPARATORS: [char; 4] = ['-', '_', '.', '/'];
+    let words = name.split_inclusive(SEPARATORS);
+    let kept: String =
+        words.filter(|word| !DUMP_WORDS.contains(&word.trim_end_matches(SEPARATORS))).collect();
+    kept.trim_end_matches(SEPARATORS).into()
+}
+
+/// The logs and metrics of all nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Logs {
+    nodes: Nodes,
+    dumps: Vec<Dump>,
+    /// The distribution of each node's quorum waits.
+    pub(crate) waits: WaitsOfNodes,
+    /// The details of the requests that are not judged yet.
+    pub(crate) details: Details,
+    /// The requests that were judged.
+    pub(super) summary: Summary,
+    /// The time to report on, if it is restricted. Events outside of it remain evidence.
+    pub(super) period: Option<Window>,
+    /// The user's latency threshold, in nanoseconds.
+    pub(crate) threshold_ns: Option<u64>,
+    /// The durations of all server spans of etcd.
+    pub(crate) traced: Sketch,
+    /// The number of requests that could not be compared with their second record.
+    pub(crate) unjoined: u64,
+    members: Members,
+    pub(super) problems: Memo<Vec<Problem>>,
+}
+
+impl Logs {
+    /// Collects the node events of `traces`.
+    pub fn from_traces(traces: &TraceSet) -> Logs {
+        let mut logs = Logs::default();
+        logs.details.collect(traces);
+        for span in traces.spans.iter().filter(|span| span.has(Key::LogEvent)) {
+            let detail = logs.details.take(span.trace_id);
+            logs.add(span, &traces.resources, detail.as_ref());
+        }
+        logs.settle();
+        logs
+    }
+
+    /// Reports only on a period, in nanoseconds since the Unix epoch.
+    pub(crate) fn explain_only(&mut self, period_ns: &Range<u64>) {
+        self.period =
+            Some(Window { from_ns: period_ns.start, to_ns: period_ns.end.saturating_sub(1) });
+    }
+
+    /// Returns whether a request that starts at this time is in the period.
+    pub(crate) fn is_in_period(&self, start_ns: u64) -> bool {
+        self.is_selected(Window::new(start_ns, 0), None)
+    }
+
+    /// Returns whether an event touches the period, and has no duration below the threshold.
+    pub(super) fn is_selected(&self, event: Window, took_ns: Option<u64>) -> bool {
+        self.period
+            .is_none_or(|period| period.from_ns <= event.to_ns && event.from_ns <= period.to_ns)
+            && took_ns.zip(self.threshold_ns).is_none_or(|(ns, threshold_ns)| ns >= threshold_ns)
+    }
+
+    /// Adds the span of a node event; others are ignored.
+    pub(crate) fn add<'a>(
+        &mut self,
+        span: impl SpanView<'a>,
+        resources: &[Resource],
+        detail: Option<&Detail>,
+    ) {
+        let Some(kind) = span.text(Key::LogEvent).and_then(|name| event_kind(name)) else { return };
+        let resource = resources.get(span.resource() as usize);
+        let (name, store) =
+            (NodeName::from_resource(resource), resource_text(resource, "service.name"));
+        let member = || resource_text(resource, "raft.member_id");
+        if kind == Happening::Measured {
+            let metrics = Metrics::parse(span.text(Key::LogMetrics).map_or("", |text| text));
+            let stem = dump_stem(&name.name);
+            let name =
+                NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
+            return self.add_dump(Dump { name, store, member: member(), stem, metrics });
+        }
+        let event = Event {
+            start_ns: span.start_ns(),
+            end_ns: span.end_ns(),
+            file: ArcStr::clone(&name.file),
+            line: span.number(Key::LogLine).unwrap_or(0),
+            took_ns: span.nanoseconds(Key::LogTook),
+            peer: span.text(Key::LogPeer).cloned(),
+            term: span.text(Key::LogTerm).cloned(),
+            region: span.number(Key::Region),
+            message: detail.and_then(|detail| detail.message.clone()),
+            tag: detail.and_then(|detail| detail.tag.clone()),
+            count: detail.and_then(|detail| detail.count).unwrap_or(1),
+        };
+        let node = self.nodes.entry(name.name.clone(), || {
+            NodeLog::new(name, store.clone(), member(), resource_text(resource, "service.version"))
+        });
+        // Where the API server and its data store share a file, the store decides the rules.
+        if *node.store == *KUBERNETES {
+            node.store = store;
+        }
+        node.add(kind, event);
+    }
+
+    /// Adds a dump; a second one of the same node leaves the increase between them.
+    fn add_dump(&mut self, new: Dump) {
+        match self.dumps.iter_mut().find(|dump| dump.is_same_node(&new)) {
+            Some(earlier) => {
+                earlier.metrics = std::mem::take(&mut earlier.metrics).between(new.metrics)
+            }
+            None => self.dumps.push(new),
+        }
+    }
+
+    /// Returns whether the log of any etcd member covers a part of this time.
+    pub(super) fn covers_etcd(&self, from_ns: u64, to_ns: u64) -> bool {
+        let members = self.all().filter(|node| node.is_etcd());
+        let mut logs = members.flat_map(|node| node.all(Happening::Log));
+        logs.any(|log| log.start_ns <= to_ns && log.end_ns >= from_ns)
+    }
+
+    pub(super) fn dumps(&self) -> &[Dump] {
+        &self.dumps
+    }
+
+    /// Returns the dumps that can be findings by themselves. etcd logs every slow request, so its
+    /// log overrules its metrics; TiKV logs no request that only waited.
+    pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
+        let has_etcd_log = self.all().any(NodeLog::is_etcd);
+        self.dumps.iter().filter(move |dump| *dump.store == *TIKV || !has_etcd_log)
+    }
+
+    /// Returns a node's metrics: the dump has its member id, or its name in the file name.
+    pub(super) fn dump_of(&self, node: &NodeLog) -> Option<&Dump> {
+        let is_member = |dump: &&Dump| !dump.member.is_empty() && *dump.member == *node.member();
+        let is_named = |dump: &&Dump| {
+            let name = &*dump.stem;
+            let mut words = name.split(|c: char| !c.is_alphanumeric() && c != '-');
+            name.strip_prefix("metrics-").unwrap_or(name) == &*node.name.name
+                || words.any(|word| *word == *node.name.name)
+        };
+        // `n1/vault.log` and `n1/metrics.txt`.
+        fn directory(name: &str) -> Option<&str> {
+            Some(name.rsplit_once('/')?.0)
+        }
+        let own = directory(&node.name.name);
+        let is_alone =
+            || self.all().filter(|other| directory(&other.name.name) == own).count() == 1;
+        let is_beside = |dump: &&Dump| {
+            own.is_some()
+                && directory(&dump.stem) == own
+                && dump.member.is_empty()
+                && dump.store == node.store
+                && self.nodes.all().len() > 1
+                && is_alone()
+        };
+        let dumps = || self.dumps.iter();
+        dumps()
+            .find(is_member)
+            .or_else(|| dumps().find(is_named))
+            .or_else(|| dumps().find(is_beside))
+    }
+
+    /// Summarizes each metrics dump in a line.
+    pub fn measured_lines(&self) -> Vec<String> {
+        let line = |dump: &Dump| {
+            let parts = match &*dump.store {
+                TIKV => tikv_metrics::describe(&dump.metrics),
+                HASHICORP => hashicorp::describe(self, dump),
+                _ => etcd_metrics::describe(&dump.metrics),
+            };
+            let text = match (dump.metrics.is_empty(), parts.is_empty()) {
+                (true, _) => "has none of the Raft metrics that raftlens uses".to_owned(),
+                (false, true) => "no disk, network or read path latencies".to_owned(),
+                (false, false) => parts.join("; "),
+            };
+            format!("{}: {text}", dump.name.name)
+        };
+        self.dumps.iter().map(line).collect()
+    }
+
+    /// Returns whether neither a log nor metrics were read.
+    pub fn is_empty(&self) -> bool {
+        self.nodes.all().is_empty() && self.dumps.is_empty()
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &NodeLog> + Clone {
+        self.nodes.all().iter()
+    }
+
+    /// Returns the nodes that have an event of this kind. A rule that runs for each request uses
+    /// this instead of [`Logs::all`], whose length may be the number of files.
+    pub(super) fn with(
+        &self,
+        kind: impl Into<EventKind>,
+    ) -> impl Iterator<Item = &NodeLog> + Clone {
+        self.nodes.with(kind.into())
+    }
+
+    /// Returns the nodes whose logs were read.
+    pub fn nodes(&self) -> impl Iterator<Item = &NodeName> {
+        self.all().map(|node| &node.name)
+    }
+
+    /// Gives each dump the name of its member.
+    fn name_dumps(&mut self) {
+        let mut owners = vec![None; self.dumps.len()];
+        for node in self.all() {
+            let own = self.dump_of(node);
+            let at = own.and_then(|own| self.dumps.iter().position(|dump| std::ptr::eq(own, dump)));
+            if let Some(at) = at {
+                owners[at].get_or_insert_with(|| node.name.name.clone());
+            }
+        }
+        for (dump, node) in self.dumps.iter_mut().zip(owners) {
+            // Vault's dump has the id by which its peers call it.
+            let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
+                .then(|| self.members.name(&dump.member));
+            if let Some(name) = node.or(by_id) {
+                dump.name.name = name;
+            }
+        }
+    }
+
+    /// Returns the one name of the member with this id or address.
+    pub(super) fn member_name(&self, id: &ArcStr) -> ArcStr {
+        let logged = self.member(id).map(|node| &node.name);
+        let name =
+            logged.or_else(|| Some(&self.dumps.iter().find(|dump| dump.member == *id)?.name));
+        name.map(|name| name.name.clone())
+            .filter(|name| !name.is_empty())
+            .unwrap_or_else(|| self.members.name(id))
+    }
+
+    /// Sorts the events, names the members and estimates the clock offsets. Call it before any verdict.
+    pub(crate) fn settle(&mut self) {
+        self.nodes.all_mut().iter_mut().for_each(NodeLog::settle);
+        NodeLog::drop_warnings_of_late_starts(self.nodes.all_mut());
+        hashicorp::drop_startup_events(self.nodes.all_mut());
+        let has_aliases =
+            |node: &&mut NodeLog| *node.store == *HASHICORP || LIBRARIES.contains(&&*node.store);
+        self.members
+            .rename(&mut self.nodes.all_mut().iter_mut().filter(has_aliases).collect::<Vec<_>>());
+        self.nodes.reindex();
+        self.name_dumps();
+        self.problems = Memo::default();
+        let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };
+        for node in others {
+            let ahead_ns = node.ahead_of(first).unwrap_or(0);
+            node.ahead_ns =
+                if ahead_ns.unsigned_abs() >= MIN_CLOCK_OFFSET_NS { ahead_ns } else { 0 };
+        }
+    }
+
+    pub(crate) fn node(&self, name: &NodeName) -> Option<&NodeLog> {
+        self.nodes.named(&name.name)
+    }
+
+    /// Returns the log of the member with this id.
+    pub(super) fn member(&self, id: &str) -> Option<&NodeLog> {
+        self.nodes.member(id)
+    }
+
+    /// Returns the logs of all nodes but one.
+    pub(super) fn others<'a>(&'a self, name: &'a NodeName) -> impl Iterator<Item = &'a NodeLog> {
+        self.all().filter(move |node| node.name.name != name.name)
+    }
+
+    /// Returns the nodes, except one, that have an event of this kind.
+    pub(super) fn others_with<'a>(
+        &'a self,
+        kind: impl Into<EventKind>,
+        name: &'a NodeName,
+    ) -> impl Iterator<Item = &'a NodeLog> {
+        self.nodes.with(kind.into()).filter(move |node| node.name.name != name.name)
+    }
+
+    /// Returns the member id of the leader at a time on the clock of `clock`, by all logs.
+    pub(super) fn leader_at(&self, clock: &NodeLog, at_ns: u64) -> Option<&ArcStr> {
+        let elections = self.with(Happening::NewLeader).filter_map(|node| {
+            let at_ns = clock.on_clock_of(at_ns, node);
+            let event = node.events(Happening::NewLeader).highest_term_by(at_ns)?;
+            Some((node.on_clock_of(event.end_ns, clock), event))
+        });
+        let (_, last) = elections.max_by_key(|(then_ns, event)| (event.term_number(), *then_ns))?;
+        last.peer.as_ref()
+    }
+
+    /// Returns the leader at the start of a logged request, if its log was read.
+    pub(crate) fn leader_of(
+        &self,
+        request: &crate::account::raft::attribution::Attribution,
+    ) -> Option<&NodeName> {
+        let node = self.node(&request.facts.logged.as_ref()?.node)?;
+        Some(&self.member(self.leader_at(node, request.start_ns)?)?.name)
+    }
+
+    /// Returns a warning for each part of the input that exceeds a limit.
+    pub fn warnings(&self) -> Vec<String> {
+        let unjoined = (self.unjoined > 0).then(|| {
+            format!("{} requests may be missing or counted twice; select a shorter period with --since and --until", self.unjoined)
+        });
+        self.all().filter_map(NodeLog::overflow_warning).chain(unjoined).collect()
+    }
+
+    /// Describes each clock offset that was corrected.
+    pub fn clock_lines(&self) -> Vec<String> {
+        let Some(first) = self.all().next() else { return Vec::new() };
+        let line = |node: &NodeLog| {
+            let offset = write_duration(node.ahead_ns.unsigned_abs());
+            let side = if node.ahead_ns < 0 { "behind" } else { "ahead of" };
+            let (node, first) = (&node.name.name, &first.name.name);
+            format!(
+                "clock skew corrected: {node} is {offset} {side} {first}, by the times of elections"
+            )
+        };
+        self.all().filter(|node| node.ahead_ns != 0).map(line).collect()
+    }
+}
+
+/// Looks up an event by the value of `log.event`.
+fn event_kind(name: &str) -> Option<EventKind> {
+    let mut named = tables::events().iter().map(|(kind, _)| *kind).chain(EventKind::ANNOTATIONS);
+    Happening::of(name).map(EventKind::from).or_else(|| named.find(|kind| kind.as_str() == name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_matches_as_a_whole_word() {
+        let has =
+            |file: &str, address| NodeName { name: "".into(), file: file.into() }.has_host(address);
+        assert!(has("tikv-10.7.1.4.log", "10.7.1.4:20160") && has("kv1/tikv.log", "kv1:20160"));
+        assert!(!has("tikv-10.7.1.41.log", "10.7.1.4:20160"));
+        assert!(!has("tikv-110.7.1.4.log", "10.7.1.4:20160") && !has("kv10.log", "kv1:20160"));
+    }
+}

@@ -1,0 +1,214 @@
+//! The structured verdict on a logged request: cause, confidence, cited lines and alternatives.
+
+use std::fmt;
+
+use raftlens_model::{ArcStr, WaitState};
+
+use super::tables;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+use crate::results::verdict::Verdict;
+
+/// Maximum number of alternatives; a longer list would say nothing.
+const ALTERNATIVES_MAX: usize = 2;
+/// The topic of a diagnosis that is no finding.
+const ORDINARY: &str = "ordinary";
+
+/// Another cause that the input does not rule out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Alternative {
+    /// The cause.
+    pub cause: Cause,
+    /// The metric that confirms it or rules it out.
+    pub check: Option<&'static str>,
+}
+
+impl fmt::Display for Alternative {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "also possible: {}", self.cause.as_str())?;
+        self.check.iter().try_for_each(|check| write!(f, "; check {check}"))
+    }
+}
+
+/// Why a logged request was slow or failed, or what was wrong with a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The best supported cause.
+    pub cause: Cause,
+    /// The strength of the evidence.
+    pub confidence: Confidence,
+    /// The cause in one sentence.
+    pub summary: String,
+    /// The supporting lines; that of the request is first.
+    pub evidence: Vec<Evidence>,
+    /// The reasoning, and the limits of the input.
+    pub notes: Vec<String>,
+    /// At most two other causes that fit the input.
+    pub alternatives: Vec<Alternative>,
+    /// The next step, in the terms of the store.
+    pub help: Vec<String>,
+    /// The members at fault, the most suspect first: a link has two ends.
+    pub(super) members: Vec<ArcStr>,
+    /// The key of the advice, if it is more specific than the cause.
+    pub(super) topic: Option<&'static str>,
+    /// The wait state with the most time, and that time in nanoseconds.
+    pub(super) longest_wait: Option<(WaitState, u64)>,
+}
+
+impl Diagnosis {
+    pub(super) fn new(cause: Cause, confidence: Confidence, summary: impl Into<String>) -> Self {
+        Diagnosis {
+            cause,
+            confidence,
+            summary: summary.into(),
+            evidence: Vec::new(),
+            notes: Vec::new(),
+            alternatives: Vec::new(),
+            help: Vec::new(),
+            members: Vec::new(),
+            topic: None,
+            longest_wait: None,
+        }
+    }
+
+    /// A cause that the input measures or names.
+    pub(super) fn confirmed(cause: Cause, summary: impl Into<String>) -> Self {
+        Diagnosis::new(cause, Confidence::Confirmed, summary)
+    }
+
+    /// A cause that indirect evidence favours.
+    pub(super) fn likely(cause: Cause, summary: impl Into<String>) -> Self {
+        Diagnosis::new(cause, Confidence::Likely, summary)
+    }
+
+    /// A cause that the input cannot tell from others.
+    pub(super) fn possible(cause: Cause, summary: impl Into<String>) -> Self {
+        Diagnosis::new(cause, Confidence::Possible, summary)
+    }
+
+    /// No cause: the request is part of the latency tail of a healthy cluster.
+    pub(super) fn ordinary(reason: &str) -> Self {
+        Diagnosis::possible(Cause::Unknown, reason).with_topic(ORDINARY)
+    }
+
+    pub(super) fn is_ordinary(&self) -> bool {
+        self.topic == Some(ORDINARY)
+    }
+
+    /// Adds a member at fault, unless its name is unknown.
+    pub(super) fn on(mut self, member: &str) -> Self {
+        if !member.is_empty() && self.members.iter().all(|known| **known != *member) {
+            self.members.push(member.into());
+        }
+        self
+    }
+
+    /// Adds lines that are not cited yet.
+    pub(super) fn cite(mut self, lines: impl IntoIterator<Item = Evidence>) -> Self {
+        for new in lines {
+            let is_same = |old: &Evidence| {
+                (&old.node, old.line) == (&new.node, new.line)
+                    && (new.line > 0 || old.text == new.text)
+            };
+            if !self.evidence.iter().any(is_same) {
+                self.evidence.push(new);
+            }
+        }
+        self
+    }
+
+    pub(super) fn note(mut self, note: impl Into<String>) -> Self {
+        self.notes.push(note.into());
+        self
+    }
+
+    /// Adds alternatives, most plausible first.
+    pub(super) fn or(mut self, causes: impl IntoIterator<Item = Cause>) -> Self {
+        for cause in causes {
+            let is_new =
+                cause != self.cause && self.alternatives.iter().all(|old| old.cause != cause);
+            if is_new && self.alternatives.len() < ALTERNATIVES_MAX {
+                self.alternatives.push(Alternative { cause, check: None });
+            }
+        }
+        self
+    }
+
+    pub(super) fn with_topic(self, topic: &'static str) -> Self {
+        Diagnosis { topic: Some(topic), ..self }
+    }
+
+    /// Lowers the confidence to at most `limit`.
+    pub(super) fn at_most(self, limit: Confidence) -> Self {
+        Diagnosis { confidence: self.confidence.min(limit), ..self }
+    }
+
+    /// Adds the store's advice, and its checks for the alternatives.
+    pub(super) fn with_advice(mut self, store: &str, version: &str) -> Self {
+        let for_topic = self.topic.and_then(|topic| tables::help(store, version, topic));
+        match for_topic.or_else(|| tables::help(store, version, self.cause.as_str())) {
+            Some(help) => self.help.extend_from_slice(&help.lines),
+            None => self.help.push(self.cause.next_step().to_owned()),
+        }
+        for alternative in &mut self.alternatives {
+            alternative.check = tables::check(store, alternative.cause);
+        }
+        self
+    }
+
+    /// Flattens the diagnosis to text.
+    pub(super) fn verdict(&self) -> Verdict {
+        let lines = self.evidence.iter().map(Evidence::to_string).chain(self.notes.iter().cloned());
+        Verdict {
+            cause: self.cause,
+            state: self.longest_wait.map(|(state, _)| state),
+            state_ns: self.longest_wait.map_or(0, |(_, ns)| ns),
+            sentence: self.summary.clone(),
+            evidence: lines.chain(self.alternatives.iter().map(Alternative::to_string)).collect(),
+        }
+    }
+}
+
+/// Chooses among the causes that independent rules support.
+///
+/// The most direct evidence wins, and of equals the earliest candidate, so callers list causes before
+/// their symptoms. Equally supported causes become alternatives, and then none counts as confirmed.
+/// The winner also cites the metrics of other rules for the same cause on the same member.
+pub(super) fn weigh(mut candidates: Vec<Diagnosis>) -> Option<Diagnosis> {
+    let confidence = candidates.iter().map(|candidate| candidate.confidence).max()?;
+    let mut best = candidates
+        .remove(candidates.iter().position(|candidate| candidate.confidence == confidence)?);
+    let mut rivals = Vec::new();
+    for other in candidates {
+        if other.cause != best.cause {
+            rivals.extend((other.confidence == confidence).then_some(other.cause));
+        } else if other.members == best.members {
+            best = best.cite(other.evidence.into_iter().filter(|cited| cited.line == 0));
+        }
+    }
+    Some(if rivals.is_empty() { best } else { best.at_most(Confidence::Likely).or(rivals) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn direct_evidence_outweighs_an_earlier_guess() {
+        let guess = Diagnosis::possible(Cause::DiskSync, "");
+        let found = weigh(vec![guess, Diagnosis::likely(Cause::RuntimeStall, "")]).unwrap();
+        assert_eq!((found.cause, found.alternatives.len()), (Cause::RuntimeStall, 0));
+    }
+
+    #[test]
+    fn of_two_confirmed_causes_neither_is_confirmed() {
+        let both =
+            [Cause::Defragmentation, Cause::DiskSync].map(|cause| Diagnosis::confirmed(cause, ""));
+        let found = weigh(both.to_vec()).unwrap();
+        assert_eq!((found.cause, found.confidence), (Cause::Defragmentation, Confidence::Likely));
+        assert_eq!(found.alternatives[0].cause, Cause::DiskSync);
+    }
+}

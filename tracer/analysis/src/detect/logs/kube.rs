@@ -1,0 +1,108 @@
+//! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
+//! etcd, by etcd's logs.
+
+use raftlens_model::duration::write_duration;
+use raftlens_model::{Happening, WaitState};
+
+use super::cluster::Logs;
+use super::diagnosis::Diagnosis;
+use super::events::Window;
+use super::{event_findings, verdict};
+use crate::account::logs::Logged;
+use crate::account::raft::attribution::Attribution;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+
+/// A list is large from twice the default page size on, and a response from this many bytes on.
+const LARGE_OBJECTS: i64 = 1_000;
+const LARGE_BYTES: i64 = 10 << 20;
+/// A webhook failure is logged at most this many nanoseconds after its request has ended.
+const LOG_DELAY_NS: u64 = 100_000_000;
+
+pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    if event_findings::has_event_near(request, logs) {
+        // Its data store is not etcd.
+        return event_findings::diagnose(request, logged, logs);
+    }
+    let longest = request.largest().filter(|(_, ns)| *ns > request.duration_ns / 2);
+    let state = longest.map(|(state, _)| state);
+    let (spent, took) =
+        (write_duration(longest.map_or(0, |(_, ns)| ns)), write_duration(request.duration_ns));
+    let text = match state {
+        Some(WaitState::Admission) => format!("{spent} of {took} in admission"),
+        Some(WaitState::Client) => format!("{spent} of {took} writing the response"),
+        Some(WaitState::Agreement) => format!("{spent} of {took} waiting for etcd"),
+        Some(WaitState::Queue) => format!("{spent} of {took} in an APF queue"),
+        _ => format!("took {took}"),
+    };
+    let mut diagnosis = find_cause(request, logged, logs, state);
+    diagnosis.evidence.insert(0, logged.cite(request, text));
+    Diagnosis { longest_wait: longest, ..diagnosis }
+}
+
+fn find_cause(
+    request: &Attribution,
+    logged: &Logged,
+    logs: &Logs,
+    state: Option<WaitState>,
+) -> Diagnosis {
+    let failure = failed_webhook(request, logs);
+    if state == Some(WaitState::Admission) || failure.is_some() {
+        let called =
+            logs.details.get(request.trace_id).and_then(|detail| detail.webhook.as_deref());
+        let diagnosis = match called.or(failure.as_ref().and_then(|(webhook, _)| *webhook)) {
+            Some(name) => {
+                Diagnosis::confirmed(Cause::Admission, format!("slow admission webhook {name}"))
+            }
+            None => Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook"),
+        };
+        let limit = if called.is_some() { Confidence::Confirmed } else { Confidence::Likely };
+        return diagnosis.at_most(limit).cite(failure.map(|(_, line)| line));
+    }
+    let objects =
+        logged.keys.filter(|keys| *keys >= LARGE_OBJECTS).map(|keys| format!("{keys} objects"));
+    if state == Some(WaitState::Client) {
+        let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
+        return match objects.or(bytes.map(|bytes| format!("{:.0} MB", bytes as f64 / 1e6))) {
+            Some(size) => Diagnosis::likely(
+                Cause::LargeRange,
+                format!("large response: {size} to serialize and send"),
+            ),
+            None => Diagnosis::possible(Cause::SlowClient, "the client read the response slowly")
+                .or([Cause::LargeRange]),
+        };
+    }
+    if state == Some(WaitState::Queue) {
+        return Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
+    }
+    let (is_storage, has_steps) = (state == Some(WaitState::Agreement), request.shares.len() > 1);
+    let end_ns = request.start_ns.saturating_add(request.duration_ns);
+    if logs.covers_etcd(request.start_ns, end_ns) && (is_storage || !has_steps) {
+        return verdict::find_cause(request, logged, logs);
+    }
+    if let Some(objects) = objects {
+        Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))
+    } else if is_storage {
+        // A write's storage step may include admission.
+        Diagnosis::likely(Cause::QuorumSlow, "the API server waited for etcd")
+            .or(logged.is_write.then_some(Cause::Admission))
+    } else if has_steps {
+        Diagnosis::possible(Cause::Unknown, "most of the time was spent in the API server itself")
+    } else {
+        Diagnosis::possible(Cause::Unknown, "the API server logged no steps")
+            .or([Cause::QuorumSlow])
+    }
+}
+
+/// Returns the name and line of a webhook that failed during the request.
+fn failed_webhook<'a>(
+    request: &Attribution,
+    logs: &'a Logs,
+) -> Option<(Option<&'a str>, Evidence)> {
+    let window = Window::new(request.start_ns, request.duration_ns).wider(0, LOG_DELAY_NS);
+    logs.with(Happening::WebhookFailed).find_map(|node| {
+        let event = node.during(Happening::WebhookFailed, node, window).next()?;
+        Some((event.peer.as_deref(), node.cite(event, "webhook call failed")))
+    })
+}

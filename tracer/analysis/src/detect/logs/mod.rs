@@ -1,0 +1,102 @@
+//! Explains the requests and node events that [`logs`](raftlens_formats::logs) reads from a store's log.
+//!
+//! A log has little on each request but much on the nodes, so a verdict correlates a request with the
+//! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
+//! the causes in a whole input with their details, and `findings.rs` puts them into the report.
+//!
+//! | input | rules |
+//! |---|---|
+//! | etcd, NATS | `verdict.rs` weighs the evidence for each cause |
+//! | hashicorp/raft | `hashicorp/` starts from the outages and the timers of the cluster |
+//! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
+//! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
+//! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
+//! | metrics | `etcd_metrics.rs` and `tikv_metrics.rs` |
+//!
+//! The advice is in `stores/`, one file per store.
+
+pub(crate) mod cluster;
+pub(crate) mod diagnosis;
+pub(crate) mod etcd_metrics;
+pub(crate) mod event_findings;
+pub(crate) mod events;
+pub(crate) mod findings;
+pub(crate) mod hashicorp;
+pub(crate) mod incidents;
+pub(crate) mod kube;
+pub(crate) mod members;
+pub(crate) mod memo;
+pub(crate) mod metrics;
+pub(crate) mod node_log;
+pub(crate) mod nodes;
+pub(crate) mod occurrences;
+pub(crate) mod report;
+pub(crate) mod steps;
+pub(crate) mod summary;
+pub(crate) mod tables;
+pub(crate) mod tikv_metrics;
+pub(crate) mod verdict;
+pub(crate) mod waits_of_node;
+
+use crate::account::logs::{HASHICORP, KUBERNETES, Logged};
+use crate::account::raft::attribution::Attribution;
+use crate::detect::logs::cluster::Logs;
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::results::verdict::Verdict;
+
+/// Returns the verdict on a logged request.
+pub(super) fn judge(request: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
+    complete(find_cause(request, logged, logs), request, logged).verdict()
+}
+
+/// Applies the rules of the request's store. The result may lack evidence and advice.
+fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    if let Some(waits) = &request.facts.waits {
+        steps::find_cause(request, logged, waits, logs)
+    } else if *logged.store == *HASHICORP
+        && let Some(diagnosis) = hashicorp::diagnose(request, logged, logs)
+    {
+        diagnosis
+    } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
+        diagnosis
+    } else if event_findings::applies(request, logged) {
+        event_findings::diagnose(request, logged, logs)
+    } else if *logged.store == *KUBERNETES {
+        kube::diagnose(request, logged, logs)
+    } else {
+        verdict::diagnose(request, logged, logs)
+    }
+}
+
+/// Adds the remaining evidence and the advice to the result of [`find_cause`].
+fn complete(diagnosis: Diagnosis, request: &Attribution, logged: &Logged) -> Diagnosis {
+    let version = request.facts.version.as_deref().unwrap_or_default();
+    steps::cite_waits(diagnosis, request, logged).with_advice(&logged.store, version)
+}
+
+impl Logs {
+    /// Diagnoses a request; `None` unless it is from a log.
+    pub fn diagnose(&self, request: &Attribution) -> Option<Diagnosis> {
+        let logged = request.facts.logged.as_deref()?;
+        Some(complete(find_cause(request, logged, self), request, logged))
+    }
+
+    /// Judges a slow request and counts it in the summary; `None` unless it is from a log. To save
+    /// time, a verdict that `is_kept` rejects lacks evidence.
+    pub(super) fn judge_and_count(
+        &mut self,
+        request: &Attribution,
+        is_kept: impl FnOnce(&Verdict) -> bool,
+    ) -> Option<Verdict> {
+        let logged = request.facts.logged.as_deref()?;
+        let mut diagnosis = find_cause(request, logged, self);
+        let mut verdict = diagnosis.verdict();
+        if self.summary.is_slowest(request, diagnosis.cause) || is_kept(&verdict) {
+            diagnosis = complete(diagnosis, request, logged);
+            verdict = diagnosis.verdict();
+        }
+        let detail = self.details.take(request.trace_id).unwrap_or_default();
+        self.summary.add(request, logged, detail, diagnosis);
+        Some(verdict)
+    }
+}

@@ -1,0 +1,321 @@
+//! The findings of a whole input of logs and metrics, ranked by the time that they account for.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use raftlens_formats::logs::EventKind;
+use raftlens_formats::logs::details::ERROR_LEVEL;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{ArcStr, WaitState};
+
+use super::cluster::Logs;
+use super::diagnosis::Diagnosis;
+use super::events::Window;
+use super::summary::{CauseTotals, DigestTotals, Example, RecordKind};
+use super::{event_findings, hashicorp, tables};
+use crate::account::logs::HASHICORP;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+use crate::stats::histogram::Sketch;
+
+/// Slow requests that are more than this many seconds apart are in different bursts.
+const BURST_GAP_S: u64 = 5;
+/// A finding cites further lines for its cause up to this total.
+const EVIDENCE_MAX: usize = 8;
+
+/// One cause, with the requests or events that it explains.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LogFinding {
+    /// The diagnosis of the slowest request, or of the events.
+    pub diagnosis: Diagnosis,
+    /// The durations of the slow requests, by kind; empty for events and metrics.
+    pub durations: BTreeMap<RecordKind, Sketch>,
+    /// The number of requests or log lines; 0 for metrics.
+    pub count: u64,
+    /// The total duration of the requests, or the longest of the events, in nanoseconds.
+    pub time_ns: u64,
+    /// The slowest request.
+    pub example: Option<Example>,
+    /// The statements by digest, highest total first.
+    pub digests: Vec<DigestTotals>,
+    /// The wait states and nodes in which its requests spent most of their time.
+    pub(super) waits: Vec<(WaitState, ArcStr)>,
+}
+
+/// Warnings or errors of one template that no message table has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WarningGroup {
+    /// The message, with `<*>` for its variable words.
+    pub template: ArcStr,
+    /// The number of lines.
+    pub count: u64,
+    /// The time of the first and last, in nanoseconds since the Unix epoch.
+    pub period_ns: (u64, u64),
+    /// Whether their level is error or higher.
+    pub is_error: bool,
+    /// The first line.
+    pub first: Evidence,
+}
+
+/// Everything that logs and metrics show.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LogReport {
+    /// The number of nodes with a log, by store.
+    pub nodes: BTreeMap<ArcStr, usize>,
+    /// The number of nodes with metrics.
+    pub dumps: usize,
+    /// The time of the slow requests or, without any, of the logs, in nanoseconds since the Unix epoch.
+    pub period_ns: Option<(u64, u64)>,
+    /// The durations of all slow requests, by kind.
+    pub durations: BTreeMap<RecordKind, Sketch>,
+    /// The number of failed requests.
+    pub failed: u64,
+    /// The number of bursts in which the slow requests came.
+    pub bursts: usize,
+    /// The durations of all requests in etcd's traces, slow or not.
+    pub traced: Sketch,
+    /// The slow requests that are within the latency tail of a healthy cluster, and have no cause.
+    pub ordinary: Sketch,
+    /// The causes that the input cannot show, and the log level or the metrics that would.
+    pub limits: Vec<String>,
+    /// The findings, strongest first.
+    pub findings: Vec<LogFinding>,
+    /// All statements by digest, highest total first.
+    pub digests: Vec<DigestTotals>,
+    /// The unrecognized errors and then the warnings, each most frequent first.
+    pub warnings: Vec<WarningGroup>,
+}
+
+impl LogReport {
+    /// Builds the report from the [`Logs`] of an analysis's reads and of its writes.
+    pub fn new(reads: &Logs, writes: &Logs) -> LogReport {
+        let mut report = LogReport { dumps: reads.dumps().len(), ..LogReport::default() };
+        let summaries = [&reads.summary, &writes.summary];
+        let of_requests = summaries.iter().flat_map(|summary| &summary.nodes);
+        let mut stores: BTreeMap<&ArcStr, &ArcStr> = of_requests.collect();
+        stores.extend(reads.all().map(|node| (&node.name.name, &node.store)));
+        for store in stores.into_values() {
+            *report.nodes.entry(store.clone()).or_default() += 1;
+        }
+        report.add_requests(summaries.iter().flat_map(|summary| summary.causes.values()));
+        for (kind, durations) in summaries.iter().flat_map(|summary| &summary.ordinary) {
+            report.durations.entry(*kind).or_default().merge(durations);
+            report.ordinary.merge(durations);
+        }
+        report.traced = reads.traced.clone();
+        let failures = reads.all().flat_map(|node| node.all(EventKind::FAILED_REQUEST));
+        let failures = failures
+            .filter(|event| reads.is_selected(event.window(), None))
+            .map(|event| event.count);
+        report.failed = summaries
+            .iter()
+            .map(|summary| summary.failed)
+            .chain(failures)
+            .fold(0, u64::saturating_add);
+        report.bursts = count_bursts(reads.summary.seconds.union(&writes.summary.seconds));
+        let selected = reads.period.unwrap_or(Window::ALL);
+        let of_logs = reads.all().filter_map(|node| node.period());
+        let of_logs =
+            of_logs.map(|log| (log.from_ns.max(selected.from_ns), log.to_ns.min(selected.to_ns)));
+        let of_logs = of_logs.filter(|(from_ns, to_ns)| from_ns <= to_ns);
+        let of_requests = summaries.iter().filter_map(|summary| summary.period_ns);
+        report.period_ns = of_requests.reduce(hull).or_else(|| of_logs.reduce(hull));
+        report.add_events_and_metrics(reads);
+        report.warnings = warnings(reads);
+        report.limits = report.limits_of(reads);
+        report
+    }
+
+    fn add_requests<'a>(&mut self, causes: impl Iterator<Item = &'a CauseTotals>) {
+        let mut findings: BTreeMap<Cause, LogFinding> = BTreeMap::new();
+        let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
+        for totals in causes.filter(|totals| !totals.is_stand_in) {
+            let finding = findings
+                .entry(totals.diagnosis.cause)
+                .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
+            if finding
+                .example
+                .as_ref()
+                .is_none_or(|old| old.duration_ns < totals.example.duration_ns)
+            {
+                (finding.diagnosis, finding.example) =
+                    (totals.diagnosis.clone(), Some(totals.example.clone()));
+            }
+            for (kind, durations) in &totals.durations {
+                finding.durations.entry(*kind).or_default().merge(durations);
+                self.durations.entry(*kind).or_default().merge(durations);
+                finding.count += durations.count();
+                let total_ns = u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX);
+                finding.time_ns = finding.time_ns.saturating_add(total_ns);
+            }
+            finding.waits.extend(totals.waits.iter().cloned());
+            finding.digests.extend(totals.digests.values().cloned());
+            finding.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
+            totals
+                .digests
+                .iter()
+                .for_each(|(key, digest)| digests.entry(key).or_default().push(digest));
+        }
+        self.findings.extend(findings.into_values());
+        self.digests.extend(digests.into_values().filter_map(merge_digests));
+        self.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
+    }
+
+    /// Adds the findings that need no request. One whose cause is known already adds only its evidence.
+    fn add_events_and_metrics(&mut self, logs: &Logs) {
+        let has_requests = !self.findings.is_empty();
+        // Metrics cover a long time, and so do not stand beside what the logged requests show.
+        let is_wanted =
+            |cause| !has_requests || self.findings.iter().any(|old| old.diagnosis.cause == cause);
+        let dumps = logs.undisputed_dumps().filter_map(|dump| {
+            let (diagnosis, ns) =
+                dump.diagnose(logs).filter(|(diagnosis, _)| is_wanted(diagnosis.cause))?;
+            Some(LogFinding::new(diagnosis.with_advice(&dump.store, ""), 0, ns))
+        });
+        let mut of_metrics: Vec<LogFinding> = dumps.collect();
+        of_metrics.order_by_key(|finding| Reverse(finding.time_ns));
+        let of_problems = hashicorp::selected_problems(logs).map(|problem| {
+            let count = u64::from(problem.window.is_some());
+            LogFinding::new(
+                problem.diagnosis.clone().with_advice(HASHICORP, ""),
+                count,
+                problem.time_ns,
+            )
+        });
+        let mut of_problems: Vec<LogFinding> = of_problems.collect();
+        of_problems.order_by_key(|finding| Reverse(finding.time_ns));
+        let has_problems = !of_problems.is_empty();
+        let of_events = event_findings::findings(logs, has_requests);
+        for new in of_problems.into_iter().chain(of_events).chain(of_metrics) {
+            let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
+            let cites = |old: &Evidence| {
+                line.is_some_and(|line| line.line > 0 && line.location() == old.location())
+            };
+            let is_cited = self.findings.iter().any(|old| old.diagnosis.evidence.iter().any(cites));
+            match self.findings.iter_mut().find(|old| old.diagnosis.cause == cause) {
+                Some(old) => old.merge(new),
+                None if is_cited => {}
+                None => self.findings.push(new),
+            }
+        }
+        // Otherwise the order is that of the events, in which causes come before their symptoms.
+        if has_requests || has_problems {
+            self.findings.order_by_key(|finding| Reverse(finding.strength()));
+        }
+    }
+
+    /// Says what would show more than the input does.
+    fn limits_of(&self, logs: &Logs) -> Vec<String> {
+        let mut limits = Vec::new();
+        for store in self.nodes.keys().filter(|_| self.findings.is_empty()) {
+            let has_requests = self.durations.keys().any(|kind| *kind != RecordKind::Event);
+            let topics = [("no_requests", !has_requests), ("no_metrics", self.dumps == 0)];
+            let help = topics
+                .into_iter()
+                .filter(|(_, applies)| *applies)
+                .filter_map(|(topic, _)| tables::help(store, "", topic));
+            limits.extend(help.flat_map(|help| help.lines.iter().cloned()));
+        }
+        if logs.period.is_some() && self.dumps > 0 {
+            limits.push(
+                "metrics have no timestamps, so --since and --until do not apply to them"
+                    .to_owned(),
+            );
+        }
+        limits.dedup();
+        limits
+    }
+}
+
+impl LogFinding {
+    pub(super) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
+        let (durations, digests, waits) = Default::default();
+        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits }
+    }
+
+    /// Returns its time in nanoseconds, halved if the cause is only a guess.
+    fn strength(&self) -> u64 {
+        if self.diagnosis.confidence == Confidence::Possible {
+            self.time_ns / 2
+        } else {
+            self.time_ns
+        }
+    }
+
+    /// Adds the evidence of events or metrics for the same cause.
+    fn merge(&mut self, other: LogFinding) {
+        let is_outage = self.example.is_none() && self.count > 0 && other.count > 0;
+        if is_outage {
+            self.count = self.count.saturating_add(other.count);
+        }
+        self.time_ns = self.time_ns.max(other.time_ns);
+        let room = EVIDENCE_MAX.saturating_sub(self.diagnosis.evidence.len());
+        let merged = self.diagnosis.clone().cite(other.diagnosis.evidence.into_iter().take(room));
+        self.diagnosis =
+            other.diagnosis.members.iter().fold(merged, |merged, member| merged.on(member));
+    }
+}
+
+impl Logs {
+    /// Returns the diagnosis of the slowest request with this cause.
+    pub fn diagnosis(&self, cause: Cause) -> Option<&Diagnosis> {
+        self.summary.causes.get(&cause).map(|totals| &totals.diagnosis)
+    }
+}
+
+fn hull(one: (u64, u64), two: (u64, u64)) -> (u64, u64) {
+    (one.0.min(two.0), one.1.max(two.1))
+}
+
+/// Counts the bursts among intervals in seconds, which are sorted by start.
+fn count_bursts<'a>(intervals: impl Iterator<Item = &'a (u64, u64)>) -> usize {
+    let mut until: Option<u64> = None;
+    let starts_burst = |(start, end): &&(u64, u64)| {
+        let is_new = until.is_none_or(|until| *start > until + BURST_GAP_S);
+        until = until.max(Some(*end));
+        is_new
+    };
+    intervals.filter(starts_burst).count()
+}
+
+/// Merges the totals of one digest under several causes.
+fn merge_digests(mut parts: Vec<&DigestTotals>) -> Option<DigestTotals> {
+    parts.order_by_key(|part| part.durations.sum_ns());
+    let mut merged = parts.pop()?.clone();
+    for part in parts {
+        merged.durations.merge(&part.durations);
+        merged.wait_ns = merged.wait_ns.saturating_add(part.wait_ns);
+    }
+    Some(merged)
+}
+
+fn warnings(logs: &Logs) -> Vec<WarningGroup> {
+    let mut groups: BTreeMap<&ArcStr, WarningGroup> = BTreeMap::new();
+    for node in logs.all() {
+        for event in node
+            .all(EventKind::WARNING)
+            .iter()
+            .filter(|event| logs.is_selected(event.window(), None))
+        {
+            let Some(template) = &event.message else { continue };
+            let period_ns = (event.start_ns, event.end_ns);
+            let group = groups.entry(template).or_insert_with(|| WarningGroup {
+                template: template.clone(),
+                count: 0,
+                period_ns,
+                is_error: false,
+                first: node.cite(event, ""),
+            });
+            group.is_error |= event.has_tag(ERROR_LEVEL);
+            group.count = group.count.saturating_add(event.count);
+            group.period_ns = hull(group.period_ns, period_ns);
+        }
+    }
+    let mut groups: Vec<WarningGroup> = groups.into_values().collect();
+    groups.order_by_key(|group| Reverse((group.is_error, group.count)));
+    groups
+}

@@ -1,0 +1,146 @@
+//! Rules for waits on the Raft read path: `async_snapshot` in TiKV, and ReadIndex and apply wait in
+//! TiFlash.
+
+use raftlens_formats::logs::EventKind;
+use raftlens_model::Happening;
+
+use super::Case;
+use super::nearby::NEAR_NS;
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::event_findings::region_name;
+use crate::detect::logs::events::{Event, Window};
+use crate::detect::logs::tikv_metrics;
+use crate::results::cause::Cause;
+
+/// TiKV retries a lost ReadIndex after an election timeout, 10 s by default; a wait of twice that
+/// was not retried.
+const UNRETRIED_NS: u64 = 20_000_000_000;
+
+impl Case<'_> {
+    /// Explains `async_snapshot` by the store's log, or else by its metrics.
+    pub(super) fn snapshot_wait(&self, store: &str) -> Diagnosis {
+        let region = region_name(self.wait.region);
+        let near = |name, text| self.cite_near(EventKind::Named(name), text);
+        if let Some(line) = near("read index dropped", "ReadIndex dropped") {
+            let summary = format!(
+                "the new leader of {region} dropped a ReadIndex before it had committed in its term"
+            );
+            let retry = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried");
+            return Diagnosis::likely(Cause::NewLeader, summary).cite([line]).cite(retry);
+        }
+        let refused = ["read index refused by split", "read index refused by merge"];
+        if let Some(line) = refused.into_iter().find_map(|name| near(name, "ReadIndex refused")) {
+            let summary =
+                format!("the snapshot waited for a split or merge of {region} to be applied");
+            return Diagnosis::likely(Cause::SplitOrMerge, summary).cite([line]);
+        }
+        if let Some(line) = self.leader_change() {
+            let summary = format!("the leader of {region} changed during the snapshot request");
+            return Diagnosis::likely(Cause::LeaderChange, summary).cite([line]);
+        }
+        if let Some(line) = self.cite_near(Happening::SlowRaftThread, "slow raft loop") {
+            let summary = format!("the snapshot waited for a busy raft thread on {store}");
+            return Diagnosis::likely(Cause::PollerBusy, summary).cite([line]);
+        }
+        if let Some(line) = self.cite_near(Happening::ReadIndexRetried, "ReadIndex retried") {
+            let summary = format!("a ReadIndex of {region} was lost and retried");
+            return Diagnosis::likely(Cause::ReadIndexLate, summary)
+                .cite([line])
+                .with_topic("async_snapshot");
+        }
+        let by_metrics = || tikv_metrics::explain_snapshot(self.dump()?, store, self.wait.ns);
+        self.follower_read().or_else(by_metrics).unwrap_or_else(|| {
+            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow snapshot of {region} on {store}"))
+                .note("the log does not say which branch: a ReadIndex after the lease expired, a new leader, or a busy raft thread")
+                .cite(self.dump().into_iter().flat_map(tikv_metrics::cite_read_path))
+        })
+    }
+
+    /// Explains the snapshot wait of a replica that was a follower when the read arrived.
+    fn follower_read(&self) -> Option<Diagnosis> {
+        let (node, region) = (self.logs.node(&self.logged.node)?, self.wait.region?);
+        // The scan is bounded, since a store may log the role changes of 100,000 regions.
+        let changes = node.all(Happening::RoleChange);
+        let before =
+            &changes[..changes.partition_point(|event| event.start_ns <= self.wait.from_ns)];
+        let role = before.iter().rev().take(1_000).find(|event| event.region == Some(region))?;
+        if !role.has_tag("follower") {
+            return None;
+        }
+        let line = node.cite(role, "the replica was a follower");
+        if self.wait.ns < UNRETRIED_NS {
+            let summary =
+                format!("a follower read of region {region} waited for its ReadIndex or for apply");
+            return Some(
+                Diagnosis::possible(Cause::ApplyLagReplica, summary)
+                    .or([Cause::ReadIndexLate])
+                    .cite([line]),
+            );
+        }
+        let summary = format!(
+            "a follower read of region {region} lost its ReadIndex, which was never retried"
+        );
+        let elected = self
+            .find(Happening::RoleChange, self.window(), |_, event| event.region == Some(region));
+        let elected = elected
+            .map(|(node, event)| node.cite(event, "role change, too short to explain the wait"));
+        Some(
+            Diagnosis::likely(Cause::ReadIndexLate, summary)
+                .with_topic("lost_read_index")
+                .cite([line])
+                .cite(elected),
+        )
+    }
+
+    /// Explains a learner's wait for its applied index.
+    pub(super) fn apply_wait(&self) -> Diagnosis {
+        let node = &self.logged.node.name;
+        let window = self.window().wider(NEAR_NS, 0);
+        let waiting =
+            self.find(EventKind::Named("learner wait"), window, |own, _| own.name.name == *node);
+        let region = waiting.and_then(|(_, event)| event.region).or(self.wait.region);
+        let waiting = waiting.map(|(own, event)| own.cite(event, "waiting for the applied index"));
+        let is_same = |_: &_, event: &Event| region.is_some() && event.region == region;
+        match self.find(EventKind::Named("region split"), window, is_same) {
+            Some((own, split)) => {
+                let summary = format!(
+                    "a learner read on {node} waited for {}, just created by a split",
+                    region_name(region)
+                );
+                Diagnosis::likely(Cause::SplitOrMerge, summary)
+                    .cite([own.cite(split, "split")])
+                    .cite(waiting)
+            }
+            None => {
+                let summary =
+                    format!("a learner read on {node} waited for apply to reach the read index");
+                Diagnosis::confirmed(Cause::ApplyLagReplica, summary).cite(waiting)
+            }
+        }
+    }
+
+    /// Explains a learner's wait for the leader's ReadIndex response.
+    pub(super) fn read_index_wait(&self) -> Diagnosis {
+        let (node, window) = (&self.logged.node.name, self.window());
+        let after = Window::new(window.to_ns, 2 * NEAR_NS);
+        let gave_up =
+            self.find(Happening::UnavailableRegion, after, |own, _| own.name.name == *node);
+        let Some(region) = self.wait.region.or(gave_up.and_then(|(_, event)| event.region)) else {
+            return Diagnosis::confirmed(
+                Cause::ReadIndexLate,
+                format!("a learner read on {node} waited for ReadIndex responses"),
+            );
+        };
+        let moved = self
+            .leader_change_in(window.wider(NEAR_NS, 0), |_, event| event.region == Some(region));
+        let lost = format!("{node} got no ReadIndex response for region {region}");
+        let diagnosis = match moved {
+            Some(_) => Diagnosis::likely(Cause::LeaderChange, lost + " during a leader transfer"),
+            None => Diagnosis::confirmed(Cause::ReadIndexLate, lost),
+        };
+        let gave_up = gave_up.map(|(own, event)| {
+            own.cite(event, format!("fell back to a remote read of region {region}"))
+        });
+        diagnosis.cite(gave_up).cite(moved)
+    }
+}

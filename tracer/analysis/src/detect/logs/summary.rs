@@ -1,0 +1,189 @@
+//! Totals of the slow requests of a log by cause and by statement digest, in bounded memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftlens_formats::logs::STORE_REQUEST;
+use raftlens_model::redact::Redaction;
+use raftlens_model::{ArcStr, TraceId, WaitState};
+
+use super::diagnosis::Diagnosis;
+use crate::account::logs::details::Detail;
+use crate::account::logs::{APPLY, ETCD, EVENT, Logged};
+use crate::account::raft::attribution::Attribution;
+use crate::results::cause::Cause;
+use crate::stats::histogram::Sketch;
+
+/// Maximum number of digests per cause; further ones are merged under an empty digest.
+const DIGESTS_MAX: usize = 2_000;
+/// Maximum number of pairs of a wait state and a node per cause.
+const WAITS_MAX: usize = 64;
+/// Maximum number of distinct seconds that are kept to count bursts.
+const SECONDS_MAX: usize = 100_000;
+
+/// The subject of a log record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum RecordKind {
+    /// A read request.
+    Read,
+    /// A write request.
+    Write,
+    /// An SQL statement.
+    Statement,
+    /// One coprocessor request of a statement.
+    StoreRequest,
+    /// The apply phase of a write on one member.
+    Apply,
+    /// A node event, such as a late heartbeat.
+    Event,
+}
+
+/// The slowest request with a cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Example {
+    /// Its trace.
+    pub trace_id: TraceId,
+    /// Its operation, such as `range`.
+    pub operation: ArcStr,
+    /// Its request text or SQL.
+    pub request: Option<ArcStr>,
+    /// Its start, in nanoseconds since the Unix epoch.
+    pub start_ns: u64,
+    /// Its duration in nanoseconds.
+    pub duration_ns: u64,
+}
+
+/// The slow statements with one digest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DigestTotals {
+    /// TiDB's digest; empty if the log has none.
+    pub digest: ArcStr,
+    /// The statement, with `?` for its literals.
+    pub statement: String,
+    /// Their durations.
+    pub durations: Sketch,
+    /// The total time in the longest wait state of each, in nanoseconds.
+    pub wait_ns: u64,
+    /// The cause that accounts for most of their time.
+    pub cause: Cause,
+}
+
+/// The slow requests with one cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct CauseTotals {
+    /// The diagnosis of the slowest.
+    pub(super) diagnosis: Diagnosis,
+    pub(super) example: Example,
+    pub(super) durations: BTreeMap<RecordKind, Sketch>,
+    /// By digest or, without one, by statement.
+    pub(super) digests: BTreeMap<ArcStr, DigestTotals>,
+    /// The longest wait state of each request, with the node that served it.
+    pub(super) waits: Vec<(WaitState, ArcStr)>,
+    /// Whether these are events that `event_findings.rs` reports by itself, or metrics.
+    pub(super) is_stand_in: bool,
+}
+
+/// The slow requests of a log.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Summary {
+    pub(super) causes: BTreeMap<Cause, CauseTotals>,
+    pub(super) failed: u64,
+    /// The durations of the requests that are part of the ordinary latency tail.
+    pub(super) ordinary: BTreeMap<RecordKind, Sketch>,
+    /// The store of each node that served a request, by node name.
+    pub(super) nodes: BTreeMap<ArcStr, ArcStr>,
+    /// The first and last second of each request, since the Unix epoch.
+    pub(super) seconds: BTreeSet<(u64, u64)>,
+    /// The first start and the last end, in nanoseconds since the Unix epoch.
+    pub(super) period_ns: Option<(u64, u64)>,
+}
+
+impl Summary {
+    /// Returns whether a request would become the example of its cause.
+    pub(super) fn is_slowest(&self, request: &Attribution, cause: Cause) -> bool {
+        self.causes
+            .get(&cause)
+            .is_none_or(|totals| totals.example.duration_ns < request.duration_ns)
+    }
+
+    pub(super) fn add(
+        &mut self,
+        request: &Attribution,
+        logged: &Logged,
+        detail: Detail,
+        diagnosis: Diagnosis,
+    ) {
+        let kind = match request.facts.mode.as_deref() {
+            Some(EVENT) => RecordKind::Event,
+            Some(APPLY) => RecordKind::Apply,
+            Some(STORE_REQUEST) => RecordKind::StoreRequest,
+            _ if *logged.store == *"TiDB" => RecordKind::Statement,
+            _ if logged.is_write => RecordKind::Write,
+            _ => RecordKind::Read,
+        };
+        let (start_ns, duration_ns) = (request.start_ns, request.duration_ns);
+        let end_ns = start_ns.saturating_add(duration_ns);
+        if kind != RecordKind::Event {
+            self.nodes.entry(logged.node.name.clone()).or_insert_with(|| logged.store.clone());
+            self.failed += u64::from(request.facts.error.is_some());
+            let (from_ns, to_ns) = self.period_ns.unwrap_or((start_ns, end_ns));
+            self.period_ns = Some((from_ns.min(start_ns), to_ns.max(end_ns)));
+            if self.seconds.len() < SECONDS_MAX {
+                self.seconds.insert((start_ns / 1_000_000_000, end_ns / 1_000_000_000));
+            }
+        }
+        if diagnosis.is_ordinary() {
+            return self.ordinary.entry(kind).or_default().add(duration_ns);
+        }
+        let (cause, wait_ns) = (diagnosis.cause, diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
+        let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
+        let Detail { operation, request: text, digest, .. } = detail;
+        if self.is_slowest(request, cause) {
+            let trace_id = request.trace_id;
+            let example =
+                Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
+            let is_stand_in =
+                kind == RecordKind::Event && (*logged.store != *ETCD || logged.line == 0);
+            let (durations, digests, waits) = match self.causes.remove(&cause) {
+                Some(totals) => (totals.durations, totals.digests, totals.waits),
+                None => Default::default(),
+            };
+            self.causes.insert(
+                cause,
+                CauseTotals { diagnosis, example, durations, digests, waits, is_stand_in },
+            );
+        }
+        let Some(totals) = self.causes.get_mut(&cause) else { return };
+        totals.durations.entry(kind).or_default().add(duration_ns);
+        let wait =
+            wait.filter(|wait| totals.waits.len() < WAITS_MAX && !totals.waits.contains(wait));
+        totals.waits.extend(wait);
+        if kind == RecordKind::Statement {
+            let digest = totals.digest(digest, text.as_deref().unwrap_or_default());
+            digest.durations.add(duration_ns);
+            digest.wait_ns = digest.wait_ns.saturating_add(wait_ns);
+        }
+    }
+}
+
+impl CauseTotals {
+    /// Returns the totals of a statement's digest.
+    fn digest(&mut self, digest: Option<ArcStr>, sql: &str) -> &mut DigestTotals {
+        let normalized = || {
+            let masked = Redaction::default().with_sql_literals().text(sql);
+            masked.trim_end_matches(';').split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        let key = digest.clone().unwrap_or_else(|| normalized().into());
+        let is_counted = self.digests.len() < DIGESTS_MAX || self.digests.contains_key(&key);
+        let key = if is_counted { key } else { ArcStr::from("(other statements)") };
+        self.digests.entry(key).or_insert_with_key(|key| DigestTotals {
+            digest: digest.filter(|_| is_counted).unwrap_or_default(),
+            statement: if is_counted { normalized() } else { key.to_string() },
+            durations: Sketch::default(),
+            wait_ns: 0,
+            cause: self.diagnosis.cause,
+        })
+    }
+}

@@ -1,0 +1,297 @@
+//! Explains a request by the events of the members that it needed: the one that served it, and the
+//! leader.
+//!
+//! Every rule looks for evidence of one cause and rates it, and [`weigh`] picks the best supported
+//! candidate. Only if there is none do the fallbacks argue from what was not logged, and those are
+//! never more than possible.
+
+mod disk;
+mod leaders;
+mod measured;
+mod network;
+mod sparse_logs;
+mod stalled;
+mod work;
+
+pub(super) use crate::detect::logs::verdict::sparse_logs::waited_for_quorum;
+
+use raftlens_model::duration::write_duration;
+use raftlens_model::{Happening, WaitState};
+
+use super::cluster::Logs;
+use super::diagnosis::{Diagnosis, weigh};
+use super::events::{Event, Window};
+use super::incidents;
+use super::node_log::NodeLog;
+use crate::account::logs::{EVENT, Logged};
+use crate::account::raft::attribution::Attribution;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+
+/// A timer that fires this many nanoseconds late shows a stalled process: two heartbeat intervals.
+const LATE_TIMER_NS: u64 = 200_000_000;
+/// Events within this many nanoseconds of a request belong to the same incident.
+const NEAR_NS: u64 = 5_000_000_000;
+/// Events within one heartbeat interval count as simultaneous.
+const MOMENT_NS: u64 = 100_000_000;
+/// A request that failed after this many nanoseconds did not wait for a disk: the leader would have
+/// been replaced by then.
+const NO_DISK_NS: u64 = 5_000_000_000;
+
+/// The causes that lie with the member that served the request.
+const LOCAL_CAUSES: [Cause; 9] = [
+    Cause::ApplyLagLeader,
+    Cause::ApplyLagReplica,
+    Cause::SnapshotInstall,
+    Cause::Compaction,
+    Cause::Defragmentation,
+    Cause::Authentication,
+    Cause::OutOfSpace,
+    Cause::DamagedData,
+    Cause::LargeRange,
+];
+
+const UNLOGGED_FSYNCS: &str = "inferred; etcd logs an fsync only above 1 s";
+
+/// The input of the rules.
+struct Case<'a> {
+    request: &'a Attribution,
+    logged: &'a Logged,
+    logs: &'a Logs,
+    /// The node that served the request.
+    node: &'a NodeLog,
+    /// The leader when the request arrived, if its log was read.
+    leader: Option<&'a NodeLog>,
+    /// The member id of that leader.
+    leader_id: Option<&'a str>,
+    window: Window,
+}
+
+/// Diagnoses a request, citing its own line first.
+pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    let longest_wait = request.largest();
+    let took = write_duration(request.duration_ns);
+    let wait = longest_wait.and_then(|(state, ns)| {
+        let wait = match state {
+            WaitState::Quorum => "waiting for ReadIndex",
+            WaitState::Agreement => "waiting for Raft consensus",
+            WaitState::ApplyLag => "waiting for apply",
+            WaitState::EngineRead if logged.is_write => "in apply",
+            WaitState::EngineRead => "reading keys",
+            _ => return None,
+        };
+        Some(format!("{} of {took} {wait}", write_duration(ns)))
+    });
+    let error = request.facts.error.as_ref().map(|error| format!(", failed with: {error}"));
+    let own = logged
+        .cite(request, wait.unwrap_or_else(|| format!("took {took}")) + &error.unwrap_or_default());
+    let node = logs.node(&logged.node).filter(|_| request.facts.mode.as_deref() == Some(EVENT));
+    let event = node.and_then(|node| incidents::cite_event(request, logged, node));
+    let mut diagnosis = find_cause(request, logged, logs);
+    // etcd logs what is slow inside of it, so a guess about a span that it did not log has no support.
+    let is_unlogged =
+        logged.line == 0 && request.facts.error.is_none() && logs.node(&logged.node).is_some();
+    if is_unlogged && diagnosis.confidence == Confidence::Possible && logs.threshold_ns.is_none() {
+        diagnosis = Diagnosis::ordinary("the member logged nothing about it");
+    }
+    if diagnosis.members.is_empty() && LOCAL_CAUSES.contains(&diagnosis.cause) {
+        diagnosis = diagnosis.on(&logged.node.name);
+    }
+    let others = std::mem::replace(&mut diagnosis.evidence, vec![event.unwrap_or(own)]);
+    Diagnosis { longest_wait, ..diagnosis }.cite(others)
+}
+
+/// Finds the cause, without citing the request's own line.
+pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    let unknown = NodeLog::default();
+    let node = logs.node(&logged.node).unwrap_or(&unknown);
+    let leader_id = logs.leader_at(node, request.start_ns).map(|id| &**id);
+    let leader = leader_id.and_then(|id| logs.member(id)).or_else(|| only_heartbeat_sender(logs));
+    let window = Window::new(request.start_ns, request.duration_ns);
+    Case { request, logged, logs, node, leader, leader_id, window }.diagnose()
+}
+
+/// Returns the only node that logged late heartbeats, which must have been the leader.
+fn only_heartbeat_sender(logs: &Logs) -> Option<&NodeLog> {
+    let mut senders = logs.with(Happening::LateHeartbeat);
+    senders.next().filter(|_| senders.next().is_none())
+}
+
+impl Case<'_> {
+    fn diagnose(&self) -> Diagnosis {
+        if let Some(refusal) = self.refused() {
+            return refusal;
+        }
+        // Time in the storage engine has nothing to do with the other members.
+        let rules: &[fn(&Self) -> Option<Diagnosis>] = match self.own_work() {
+            Some(_) => &[Self::own_work, Self::own_slow_fsync, Self::measured_throttling],
+            None => &[
+                Self::new_voter,
+                Self::own_timer,
+                Self::apply_blocked,
+                Self::apply_lag,
+                Self::slow_fsync,
+                Self::isolated,
+                Self::leader_change,
+                Self::measured_throttling,
+                Self::measured_disk,
+                Self::late_heartbeat,
+                Self::measured_rtt,
+                Self::large_response,
+                Self::lost_peer,
+                Self::slow_apply,
+                Self::reconnected,
+                Self::fsync_nearby,
+                Self::only_member,
+                Self::silent_node,
+                Self::full_buffer,
+            ],
+        };
+        weigh(rules.iter().filter_map(|rule| rule(self)).collect())
+            .or_else(|| self.by_elimination())
+            .or_else(|| self.late_heartbeat_nearby())
+            .unwrap_or_else(|| self.unexplained())
+    }
+
+    /// Returns whether over half of the duration was in these states.
+    fn is_mostly(&self, states: &[WaitState]) -> bool {
+        let ns: u64 = states.iter().map(|state| self.request.in_state_ns(*state)).sum();
+        ns > self.request.duration_ns / 2
+    }
+
+    fn waits_for_quorum(&self) -> bool {
+        self.is_mostly(&[WaitState::Quorum, WaitState::Agreement])
+    }
+
+    fn name<'a>(&self, node: &'a NodeLog) -> &'a str {
+        if node.name.name.is_empty() { "the serving member" } else { &node.name.name }
+    }
+
+    /// Returns `n1`, or `the leader, n1`.
+    fn name_with_role(&self, node: &NodeLog) -> String {
+        format!("{}{}", if self.is_leader(node) { "the leader, " } else { "" }, self.name(node))
+    }
+
+    /// Returns the name of the peer that an event refers to, or else its id.
+    fn peer_name<'a>(&'a self, event: &'a Event) -> &'a str {
+        let name = |id| self.logs.member(id).map_or(id, |node| self.name(node));
+        event.peer.as_deref().map_or("a peer", name)
+    }
+
+    /// Returns the leader and the serving node, each once. The request of a client may have gone to
+    /// any member.
+    fn needed(&self) -> impl Iterator<Item = &NodeLog> {
+        let leader = self.leader.filter(|leader| leader.name != self.node.name);
+        let any = self.node.name.name.is_empty().then(|| self.logs.all());
+        let any = any.into_iter().flatten().filter(move |node| !self.is_leader(node));
+        leader.into_iter().chain([self.node]).chain(any)
+    }
+
+    /// Returns the serving node, and then the others that have an event of this kind.
+    fn candidates(&self, kind: Happening) -> impl Iterator<Item = &NodeLog> {
+        [self.node].into_iter().chain(self.logs.others_with(kind, &self.node.name))
+    }
+
+    fn is_leader(&self, node: &NodeLog) -> bool {
+        self.leader.is_some_and(|leader| leader.name == node.name)
+    }
+
+    fn near(&self) -> Window {
+        self.window.wider(NEAR_NS, NEAR_NS)
+    }
+
+    /// Cites an event with its duration.
+    fn cite(&self, node: &NodeLog, event: &Event, text: &str) -> Evidence {
+        let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns))).unwrap_or_default();
+        node.cite(event, format!("{text}{took}"))
+    }
+
+    /// Cites the longest event of a kind in `window`, with the number of all.
+    fn cite_longest(
+        &self,
+        node: &NodeLog,
+        kind: Happening,
+        window: Window,
+        text: &str,
+    ) -> Option<Evidence> {
+        let mut line = self.cite(node, self.longest(node, kind, window)?, text);
+        if let count @ 2.. = node.during(kind, self.node, window).count() {
+            line.text += &format!(" (longest of {count})");
+        }
+        Some(line)
+    }
+
+    fn first<'a>(&self, node: &'a NodeLog, kind: Happening, window: Window) -> Option<&'a Event> {
+        node.during(kind, self.node, window).min_by_key(|event| event.end_ns)
+    }
+
+    fn longest<'a>(&self, node: &'a NodeLog, kind: Happening, window: Window) -> Option<&'a Event> {
+        node.longest(kind, self.node, window).map(|(event, _)| event)
+    }
+
+    /// Returns the longest event of a kind, if all of them cover a quarter of the request or more.
+    fn dominant<'a>(&self, node: &'a NodeLog, kind: Happening) -> Option<&'a Event> {
+        let (event, total_ns) = node.longest(kind, self.node, self.window)?;
+        (total_ns >= self.request.duration_ns / 4).then_some(event)
+    }
+
+    /// Returns the number of entries between the applied index and the read index.
+    fn entries_behind(&self) -> i64 {
+        let facts = &self.request.facts;
+        facts.read_index.unwrap_or(0).saturating_sub(facts.applied_index.unwrap_or(0))
+    }
+
+    /// The diagnosis where no member logged anything relevant.
+    fn unexplained(&self) -> Diagnosis {
+        if self.has_sparse_log() {
+            return self.unexplained_in_sparse_log();
+        }
+        let late = self.candidates(Happening::LateHeartbeat).find_map(|node| {
+            self.cite_longest(node, Happening::LateHeartbeat, self.near(), "late heartbeat nearby")
+        });
+        let note = match (self.leader, self.leader_id) {
+            (Some(leader), _) if !leader.covers(self.node, self.window) => format!(
+                "the log of the leader, {}, does not cover this time (idle, cut short, or in another time zone), so its silence proves nothing",
+                self.name(leader)
+            ),
+            (Some(_), _) => {
+                "no member logged a slow fsync or an election during the request".to_owned()
+            }
+            (None, Some(id)) => format!(
+                "pass the log of the leader, member {id}: it would show a slow disk or a stall"
+            ),
+            (None, None) => {
+                "pass the log of the leader: it would show a slow disk or a stall".to_owned()
+            }
+        };
+        self.by_prior().cite(late).note(note)
+    }
+
+    /// Returns the usual cause of the request's wait.
+    fn by_prior(&self) -> Diagnosis {
+        let node = self.name(self.node);
+        let has_fast_disk = self.has_fast_disk(self.node);
+        let others = [Cause::QuorumNetwork, Cause::RuntimeStall];
+        if self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS {
+            let summary = format!("{node} got no response from the leader or a quorum");
+            Diagnosis::possible(Cause::QuorumSlow, summary).or(others)
+        } else if self.waits_for_quorum() && has_fast_disk {
+            Diagnosis::possible(
+                Cause::QuorumSlow,
+                format!("{node} waited for the leader and a quorum"),
+            )
+            .note(format!("the metrics of {node} show a fast disk"))
+            .or(others)
+        } else if let Some(diagnosis) = self.uniform_waits(&format!("{node} and its peers")) {
+            diagnosis
+        } else if self.waits_for_quorum()
+            || self.is_mostly(&[WaitState::Unattributed]) && !has_fast_disk
+        {
+            let summary = format!("{node} waited for a quorum, most often because of a slow disk");
+            Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS).or(others)
+        } else {
+            Diagnosis::possible(Cause::Unknown, "the log does not show where the time went")
+        }
+    }
+}

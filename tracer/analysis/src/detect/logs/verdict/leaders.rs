@@ -1,0 +1,296 @@
+//! Rules for leadership and membership: elections, restarts, isolated members and new voters.
+
+use std::collections::BTreeSet;
+
+use raftlens_formats::logs::EventKind;
+use raftlens_model::Happening;
+use raftlens_model::duration::write_duration;
+
+use super::disk::is_back_to_back;
+use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::events::{Event, Window};
+use crate::detect::logs::incidents::shutdown_before;
+use crate::detect::logs::node_log::NodeLog;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+
+/// A cluster without a leader for this many nanoseconds had time for several elections.
+const LEADERLESS_NS: u64 = 10_000_000_000;
+/// A member counts as new for this many nanoseconds after it was added.
+const NEW_MEMBER_NS: u64 = 600_000_000_000;
+
+impl Case<'_> {
+    /// A voter was added and is not running yet, but already counts towards the quorum.
+    pub(super) fn new_voter(&self) -> Option<Diagnosis> {
+        if !self.waits_for_quorum() && self.request.facts.error.is_none() {
+            return None;
+        }
+        let window = self.window.wider(NEW_MEMBER_NS, 0);
+        self.candidates(Happening::MemberAdded).find_map(|node| {
+            let mut added = node.during(Happening::MemberAdded, self.node, window);
+            let added = added.find(|event| self.is_new_voter(node, event))?;
+            let peer = added.peer.as_deref()?;
+            let lost = node
+                .during(Happening::LostPeer, self.node, window)
+                .filter(|event| event.peer == added.peer);
+            let lost =
+                lost.last().map(|event| self.cite(node, event, "that member is unreachable"));
+            let confidence =
+                if lost.is_some() { Confidence::Confirmed } else { Confidence::Likely };
+            let summary = format!(
+                "voter {peer} was just added and is not running, but counts towards the quorum"
+            );
+            Some(
+                Diagnosis::new(Cause::NewVoter, confidence, summary)
+                    .on(peer)
+                    .cite([self.cite(node, added, "member added")])
+                    .cite(lost),
+            )
+        })
+    }
+
+    /// Returns whether a member joined a running cluster and had not connected when the request arrived.
+    fn is_new_voter(&self, node: &NodeLog, added: &Event) -> bool {
+        if added.peer.as_deref().is_none_or(|peer| peer == node.member()) {
+            return false;
+        }
+        // The initial members are added all at once.
+        let around = Window::new(added.end_ns, 0).wider(NEAR_NS, NEAR_NS);
+        let all = node.events(Happening::MemberAdded).overlapping(around);
+        let together =
+            all.filter(|event| event.peer.as_deref() != Some(node.member())).take(2).count();
+        let since = Window {
+            from_ns: added.end_ns,
+            to_ns: self.node.on_clock_of(self.window.from_ns, node),
+        };
+        let mut connected = node.events(Happening::PeerActive).overlapping(since);
+        together == 1 && !connected.any(|event| event.peer == added.peer)
+    }
+
+    /// The serving node lost its peers and its leader, then found the same leader in the same term.
+    pub(super) fn isolated(&self) -> Option<Diagnosis> {
+        let lost =
+            self.first(self.node, Happening::LostLeader, self.window.wider(MOMENT_NS, MOMENT_NS))?;
+        let again = self.node.find_same_event(lost)?;
+        let peer = self.first(
+            self.node,
+            Happening::LostPeer,
+            Window::new(lost.end_ns, 0).wider(2 * NEAR_NS, 0),
+        )?;
+        let took = write_duration(again.end_ns.saturating_sub(lost.end_ns));
+        let summary = format!(
+            "{} was partitioned from the others and had no leader for {took}",
+            self.name(self.node)
+        );
+        Some(Diagnosis::likely(Cause::QuorumNetwork, summary).on(&self.node.name.name).cite([
+            self.cite(self.node, peer, "lost a peer"),
+            self.cite(self.node, lost, "lost the leader"),
+            self.cite(self.node, again, "same leader in the same term"),
+        ]))
+    }
+
+    /// There was an election, or no leader.
+    pub(super) fn leader_change(&self) -> Option<Diagnosis> {
+        let window = self.window.wider(MOMENT_NS, MOMENT_NS);
+        let find = |kind| {
+            self.candidates(kind).find_map(|node| Some((node, self.first(node, kind, window)?)))
+        };
+        let (lost, elected) = (find(Happening::LostLeader), find(Happening::NewLeader));
+        let error = self.request.facts.error.as_deref().unwrap_or_default();
+        if lost.is_none()
+            && elected.is_none()
+            && !error.contains("leader changed")
+            && !error.contains("no leader")
+        {
+            return self.leaderless().map(|diagnosis| self.planned_restart().unwrap_or(diagnosis));
+        }
+        let lines = [(lost, "lost the leader"), (elected, "new leader")];
+        let lines = lines
+            .into_iter()
+            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
+        let found = self.planned_restart().or_else(|| self.returned_member());
+        let found = found.or_else(|| self.why_leader_failed());
+        let is_elected = elected.is_some() || lost.is_none() && error.contains("leader changed");
+        let mut diagnosis =
+            found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), is_elected));
+        let others = std::mem::replace(&mut diagnosis.evidence, lines.collect());
+        Some(diagnosis.cite(others))
+    }
+
+    /// Describes an election whose reason the logs do not show.
+    fn election(&self, lost: Option<&Event>, is_elected: bool) -> Diagnosis {
+        let since_ns = lost.map_or(self.window.to_ns, |event| event.end_ns);
+        let next = |node: &NodeLog| {
+            Some(node.events(Happening::NewLeader).first_ending_from(since_ns)?.end_ns - since_ns)
+        };
+        let leaderless_ns = self.candidates(Happening::NewLeader).filter_map(next).min();
+        let lost_peers = self.lost_all_peers();
+        if !is_elected && leaderless_ns.is_none_or(|ns| ns > LEADERLESS_NS) {
+            let how_long = leaderless_ns.map_or("until the end of the logs".to_owned(), |ns| {
+                format!("for {}", write_duration(ns))
+            });
+            return Diagnosis::likely(Cause::NoLeader, format!("no leader {how_long}"))
+                .cite(lost_peers);
+        }
+        if let Some(line) = lost_peers {
+            let summary =
+                format!("{} lost all its peers at once, and with them the leader", line.node.name);
+            return Diagnosis::likely(Cause::QuorumNetwork, summary)
+                .on(&line.node.name)
+                .cite([line])
+                .or([Cause::RuntimeStall]);
+        }
+        let name = self.leader.map(|leader| self.name(leader)).or(self.leader_id);
+        let old = name.map_or(String::new(), |name| format!(", {name},"));
+        Diagnosis::likely(
+            Cause::LeaderChange,
+            format!("the leader{old} was lost and another was elected"),
+        )
+        .on(name.unwrap_or_default())
+    }
+
+    /// A member was shut down, or the serving node was starting and had no leader yet.
+    fn planned_restart(&self) -> Option<Diagnosis> {
+        let stop = shutdown_before(self.logs, self.node, self.window.to_ns);
+        let (node, event, what) =
+            stop.map(|(node, event)| (node, event, "orderly shutdown")).or_else(|| {
+                let start = self
+                    .node
+                    .during(EventKind::STARTUP, self.node, self.window.wider(LEADERLESS_NS, 0))
+                    .last()?;
+                let led = self.node.events(Happening::NewLeader).first_ending_from(start.end_ns)?;
+                let is_first =
+                    led.end_ns >= self.window.from_ns && led.end_ns - start.end_ns <= LEADERLESS_NS;
+                is_first.then_some((self.node, start, "start-up"))
+            })?;
+        let diagnosis = Diagnosis::likely(
+            Cause::LeaderChange,
+            format!("leader change during the {what} of {}", self.name(node)),
+        );
+        Some(
+            diagnosis
+                .on(&node.name.name)
+                .cite([node.cite(event, what)])
+                .with_topic("planned_restart"),
+        )
+    }
+
+    /// There was no leader when the request arrived, nor when it ended.
+    fn leaderless(&self) -> Option<Diagnosis> {
+        let last = |kind| self.node.events(kind).last_ending_by(self.window.to_ns);
+        let lost = [last(Happening::LostLeader), last(Happening::LostQuorum)].into_iter().flatten();
+        let lost = lost.max_by_key(|event| event.end_ns);
+        let lost = lost
+            .filter(|lost| last(Happening::NewLeader).is_none_or(|new| new.end_ns <= lost.end_ns));
+        let line = match lost {
+            Some(event) => self.cite(self.node, event, "lost the leader"),
+            None => self.cite(
+                self.node,
+                self.longest(self.node, Happening::NoLeader, self.window)?,
+                "no leader",
+            ),
+        };
+        Some(
+            Diagnosis::likely(Cause::NoLeader, "the cluster had no leader")
+                .cite([line])
+                .cite(self.lost_all_peers()),
+        )
+    }
+
+    /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
+    fn returned_member(&self) -> Option<Diagnosis> {
+        let window = self.window.wider(NEAR_NS, MOMENT_NS);
+        let (node, event) = self.candidates(Happening::LostLeader).find_map(|node| {
+            let lost = self.first(node, Happening::LostLeader, window)?;
+            lost.peer.as_deref().filter(|leader| *leader == node.member() && !leader.is_empty())?;
+            let mut higher = node.during(Happening::HigherTerm, self.node, window);
+            Some((
+                node,
+                higher.find(|event| event.end_ns <= lost.end_ns.saturating_add(MOMENT_NS))?,
+            ))
+        })?;
+        // A candidate that won had the votes of others, who had lost the leader too.
+        let after = Window::new(event.end_ns, NEAR_NS).wider(MOMENT_NS, 0);
+        let mut elections = self
+            .candidates(Happening::NewLeader)
+            .flat_map(|node| node.events(Happening::NewLeader).overlapping(after));
+        if event.peer.is_none() || elections.any(|election| election.peer == event.peer) {
+            return None;
+        }
+        let (name, peer) = (self.name(node), self.peer_name(event));
+        let summary = format!(
+            "{peer} rejoined with a higher term and forced the leader, {name}, to step down"
+        );
+        let mut diagnosis = Diagnosis::likely(Cause::LeaderChange, summary).on(peer);
+        diagnosis.help.push("--pre-vote prevents this; it is the default from 3.5 on".to_owned());
+        Some(diagnosis.cite([self.cite(node, event, &format!("higher term from {peer}"))]))
+    }
+
+    /// Cites a needed member that lost several peers at once.
+    fn lost_all_peers(&self) -> Option<Evidence> {
+        let window = self.window.wider(2 * NEAR_NS, 0);
+        self.needed().find_map(|node| {
+            let lost = node.during(Happening::LostPeer, self.node, window);
+            let count =
+                lost.filter_map(|event| event.peer.as_deref()).collect::<BTreeSet<_>>().len();
+            let event = self.first(node, Happening::LostPeer, window)?;
+            (count > 1).then(|| self.cite(node, event, &format!("lost {count} peers at once")))
+        })
+    }
+
+    pub(super) fn stalled_until_election(&self, leader: &NodeLog) -> Diagnosis {
+        let summary =
+            format!("the leader, {}, stalled until another was elected", self.name(leader));
+        Diagnosis::likely(Cause::RuntimeStall, summary).on(&leader.name.name)
+    }
+
+    /// Finds the reason for an election in the former leader's log: its disk, a partition or a stall.
+    fn why_leader_failed(&self) -> Option<Diagnosis> {
+        let leader = self.leader?;
+        let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
+        if let Some(line) = self.cite_longest(leader, Happening::SlowSync, window, "slow fsync") {
+            let summary = format!("slow disk on the leader, {name}, which lost its leadership");
+            return Some(
+                Diagnosis::likely(Cause::DiskSync, summary)
+                    .on(name)
+                    .cite([line])
+                    .or([Cause::RuntimeStall]),
+            );
+        }
+        if is_back_to_back(&self.heartbeat_gaps(leader))
+            && let Some(late) =
+                self.longest(leader, Happening::LateHeartbeat, self.window.wider(NEAR_NS, 0))
+        {
+            return Some(self.disk_or_stall(leader, late));
+        }
+        // A member that is running and connected learns of a new term at once.
+        let elected =
+            self.logs.others_with(Happening::NewLeader, &leader.name).filter_map(|node| {
+                let event = self.first(node, Happening::NewLeader, window)?;
+                Some((node.on_clock_of(event.end_ns, leader), event.term.as_ref()))
+            });
+        let (elected_ns, term) = elected.min_by_key(|(at_ns, _)| *at_ns)?;
+        let noticed = leader.events(Happening::NewLeader).with_term(term).next()?;
+        let late_ns = noticed.end_ns.checked_sub(elected_ns).filter(|ns| *ns >= LATE_TIMER_NS)?;
+        let was_running = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|kind| {
+            let mut events = leader.during(kind, self.node, window);
+            events.any(|event| event.end_ns.saturating_add(MOMENT_NS) < noticed.end_ns)
+        });
+        let diagnosis = match was_running {
+            true => Diagnosis::likely(
+                Cause::QuorumNetwork,
+                format!("the leader, {name}, was partitioned from its followers"),
+            )
+            .on(name),
+            false => self.stalled_until_election(leader).or([Cause::DiskSync]),
+        };
+        Some(diagnosis.cite(
+            [leader.cite(
+                noticed,
+                format!("learned of the election {} late", write_duration(late_ns)),
+            )],
+        ))
+    }
+}

@@ -1,0 +1,33 @@
+//! Rules for hashicorp/raft and NATS, which log neither request steps nor slow disks.
+
+use super::Case;
+use crate::account::logs::{ETCD, KUBERNETES};
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::results::cause::Cause;
+
+impl Case<'_> {
+    pub(super) fn has_sparse_log(&self) -> bool {
+        !["", ETCD, KUBERNETES].contains(&&*self.logged.store)
+    }
+
+    pub(super) fn unexplained_in_sparse_log(&self) -> Diagnosis {
+        let (node, store) = (self.name(self.node), &self.logged.store);
+        // NATS logs only the time of its own thread.
+        if &**store == "NATS" {
+            let summary =
+                format!("{node} was slow to process it locally, most often for lack of CPU");
+            return Diagnosis::possible(Cause::RuntimeStall, summary)
+                .or([Cause::LargeRange, Cause::DiskSync]);
+        }
+        waited_for_quorum(node, store)
+    }
+}
+
+/// The diagnosis of a request near which a store with a sparse log has nothing.
+pub(in crate::detect::logs) fn waited_for_quorum(node: &str, store: &str) -> Diagnosis {
+    Diagnosis::possible(Cause::QuorumSlow, format!("{node} waited for the leader and a quorum"))
+        .note(format!(
+            "no election or lost connection was logged, and {store} does not log slow disks"
+        ))
+        .or([Cause::DiskSync, Cause::QuorumNetwork])
+}

@@ -1,0 +1,212 @@
+//! Rules for work on the data: the request's own, and the node's maintenance that blocked it.
+
+use raftlens_model::{Happening, WaitState};
+
+use super::{Case, MOMENT_NS, UNLOGGED_FSYNCS};
+use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::events::Window;
+use crate::detect::logs::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+
+/// A response is large from this many bytes or keys on.
+const LARGE_BYTES: i64 = 1 << 20;
+const LARGE_KEYS: i64 = 1_000;
+/// A replica that lags by this many entries has a backlog.
+const BACKLOG_ENTRIES: i64 = 20;
+/// Compacting a revision takes microseconds; this many nanoseconds per revision are disk waits.
+const SLOW_REVISION_NS: u64 = 2_000_000;
+/// The releases that do not pause between compaction batches.
+const WITHOUT_PAUSES: [&str; 3] = ["3.5.16", "3.5.17", "3.5.18"];
+/// Errors that name their cause, with the text that follows the node's name.
+const REFUSALS: [(&str, Cause, &str); 5] = [
+    (NO_SPACE, Cause::OutOfSpace, "has exceeded its backend quota and rejects writes"),
+    (
+        FOREIGN,
+        Cause::ForeignMember,
+        "and its peers have different cluster IDs: one was started with other data",
+    ),
+    (REFUSED, Cause::Certificate, "and a peer or client failed TLS certificate verification"),
+    (
+        DAMAGED,
+        Cause::DamagedData,
+        "has corrupt or missing data, as after a power failure or an emptied data directory",
+    ),
+    (
+        TOO_MANY,
+        Cause::ApplyLagLeader,
+        "rejected requests because apply lags thousands of entries behind commit",
+    ),
+];
+
+impl Case<'_> {
+    fn is_large(&self) -> bool {
+        self.logged.bytes.is_some_and(|bytes| bytes >= LARGE_BYTES)
+            || self.logged.keys.is_some_and(|keys| keys >= LARGE_KEYS)
+    }
+
+    /// The request failed with an error that names its cause.
+    pub(super) fn refused(&self) -> Option<Diagnosis> {
+        let error = self.request.facts.error.as_deref()?;
+        let (_, cause, text) = REFUSALS.iter().find(|(part, ..)| error.contains(part))?;
+        Some(Diagnosis::confirmed(*cause, format!("{} {text}", self.name(self.node))))
+    }
+
+    /// Most of the time was spent in the storage engine.
+    pub(super) fn own_work(&self) -> Option<Diagnosis> {
+        if !self.is_mostly(&[WaitState::EngineRead]) {
+            return None;
+        }
+        let large = || self.is_large().then(|| self.large_range(Confidence::Confirmed));
+        let found = self
+            .defragmentation()
+            .or_else(large)
+            .or_else(|| self.compaction())
+            .or_else(|| self.passwords());
+        if found.is_some() || self.entries_behind() >= BACKLOG_ENTRIES {
+            return found;
+        }
+        self.resumed().or_else(|| {
+            let work = if self.logged.is_write { "apply" } else { "a small read" };
+            let summary = format!(
+                "{work} on {} was probably blocked by a backend commit",
+                self.name(self.node)
+            );
+            let diagnosis = match self.cite_longest(
+                self.node,
+                Happening::SlowSync,
+                self.near(),
+                "slow fsync",
+            ) {
+                Some(line) => Diagnosis::likely(Cause::DiskSync, summary).cite([line]),
+                None => Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS),
+            };
+            Some(diagnosis.on(&self.node.name.name).or([Cause::RuntimeStall]))
+        })
+    }
+
+    fn defragmentation(&self) -> Option<Diagnosis> {
+        let ended =
+            self.longest(self.node, Happening::Defragmentation, self.window.wider(0, MOMENT_NS));
+        let event = ended
+            .or_else(|| self.longest(self.node, Happening::DefragmentationBegan, self.window))?;
+        let summary = format!("defragmentation blocked all requests on {}", self.name(self.node));
+        Some(Diagnosis::confirmed(Cause::Defragmentation, summary).cite([self.cite(
+            self.node,
+            event,
+            "defragmentation",
+        )]))
+    }
+
+    /// A compaction ran during much of the request.
+    fn compaction(&self) -> Option<Diagnosis> {
+        let (node, name) = (self.node, self.name(self.node));
+        let event = self.dominant(node, Happening::Compaction)?;
+        let line = [self.cite(node, event, "compaction")];
+        let previous = node.events(Happening::Compaction).term_before(event.term_number());
+        if let Some(revisions) =
+            previous.and_then(|previous| event.term_number().checked_sub(previous))
+            && event.took_ns? / revisions.max(1) > SLOW_REVISION_NS
+        {
+            let diagnosis = Diagnosis::likely(
+                Cause::DiskSync,
+                format!("slow disk on {name}, which also slowed a compaction"),
+            )
+            .on(name);
+            return Some(
+                diagnosis
+                    .cite(line)
+                    .note(format!("the compaction covered only {revisions} revisions"))
+                    .or([Cause::Compaction]),
+            );
+        }
+        let mut diagnosis = Diagnosis::likely(
+            Cause::Compaction,
+            format!("a compaction blocked requests on {name}"),
+        )
+        .cite(line);
+        if let Some(version) = WITHOUT_PAUSES.iter().find(|version| **version == node.version()) {
+            diagnosis = diagnosis.note(format!(
+                "etcd {version} does not pause between compaction batches; 3.5.19 fixes that"
+            ));
+        }
+        Some(diagnosis)
+    }
+
+    /// Maintenance on the serving node blocked the apply that the request waited for.
+    pub(super) fn apply_blocked(&self) -> Option<Diagnosis> {
+        // Up to 3.3 the log has no steps.
+        let waits =
+            [WaitState::ApplyLag, WaitState::Agreement, WaitState::Quorum, WaitState::Unattributed];
+        if !self.is_mostly(&waits) {
+            return None;
+        }
+        self.defragmentation()
+            .or_else(|| self.compaction())
+            .or_else(|| self.passwords())
+            .or_else(|| self.snapshot(self.window.wider(0, MOMENT_NS)))
+    }
+
+    fn snapshot(&self, window: Window) -> Option<Diagnosis> {
+        let line =
+            self.cite_longest(self.node, Happening::SnapshotApplied, window, "snapshot applied")?;
+        let summary =
+            format!("{} was so far behind that it had to install a snapshot", self.name(self.node));
+        Some(Diagnosis::likely(Cause::SnapshotInstall, summary).cite([line]))
+    }
+
+    /// Password checks, which run in the apply loop, covered much of the request.
+    fn passwords(&self) -> Option<Diagnosis> {
+        self.dominant(self.node, Happening::PasswordCheck)?;
+        let line =
+            self.cite_longest(self.node, Happening::PasswordCheck, self.near(), "password check");
+        let summary = format!("{} was busy with bcrypt password checks", self.name(self.node));
+        Some(Diagnosis::likely(Cause::Authentication, summary).cite(line))
+    }
+
+    fn large_range(&self, confidence: Confidence) -> Diagnosis {
+        let keys = self.logged.keys.unwrap_or(0);
+        let size = self
+            .logged
+            .bytes
+            .filter(|bytes| *bytes > 0)
+            .map(|bytes| format!(", {:.1} MB", bytes as f64 / 1e6));
+        let noun = if keys == 1 { "key" } else { "keys" };
+        Diagnosis::new(
+            Cause::LargeRange,
+            confidence,
+            format!("large range read: {keys} {noun}{}", size.unwrap_or_default()),
+        )
+    }
+
+    /// The serving node's applied index was behind the read index.
+    pub(super) fn apply_lag(&self) -> Option<Diagnosis> {
+        let behind = self.entries_behind();
+        if !self.is_mostly(&[WaitState::ApplyLag]) && behind < BACKLOG_ENTRIES {
+            return None;
+        }
+        let nearby = || self.fsync_nearby().filter(|_| behind < BACKLOG_ENTRIES);
+        let cause = self.slow_fsync().or_else(nearby).or_else(|| self.snapshot(self.near()));
+        cause.or_else(|| self.few_entries_behind()).or_else(|| {
+            let cause = if self.is_leader(self.node) {
+                Cause::ApplyLagLeader
+            } else {
+                Cause::ApplyLagReplica
+            };
+            let diagnosis =
+                Diagnosis::likely(cause, format!("apply lag on {}", self.name(self.node)));
+            let note = format!("its applied index was {behind} entries behind the read index");
+            Some(
+                diagnosis
+                    .cite(self.dropped_messages())
+                    .note(note)
+                    .or([Cause::DiskSync, Cause::RuntimeStall]),
+            )
+        })
+    }
+
+    /// The response was large, and no step accounts for the time.
+    pub(super) fn large_response(&self) -> Option<Diagnosis> {
+        (self.is_large() && !self.waits_for_quorum()).then(|| self.large_range(Confidence::Likely))
+    }
+}

@@ -1,0 +1,134 @@
+//! The evidence lines of a verdict, and the phrases that verdicts share.
+
+use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
+
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::engine::EngineUse;
+use crate::account::raft::facts::{Ack, Facts, MailboxWait, RETRIED, ThreadActivity, WRITE};
+
+/// Minimum mailbox wait that is listed as evidence, in nanoseconds: half the minimum latency of a
+/// slow read.
+const MIN_MAILBOX_WAIT_NS: u64 = 500_000;
+
+/// Returns ` on store 2`, or nothing if the store is unknown.
+pub(crate) fn on_store(store: Option<i64>) -> String {
+    store.map(|store| format!(" on store {store}")).unwrap_or_default()
+}
+
+/// Returns `store 2`, or `fallback` if the store is unknown.
+pub(super) fn store_or(store: Option<i64>, fallback: &str) -> String {
+    store.map_or_else(|| fallback.to_owned(), |store| format!("store {store}"))
+}
+
+/// Returns `the leader (store 2)`, or `the leader` if the store is unknown.
+pub(super) fn the_leader(store: Option<i64>) -> String {
+    store.map_or_else(|| "the leader".to_owned(), |store| format!("the leader (store {store})"))
+}
+
+/// Returns the sentence for a slow link.
+pub(super) fn network_delay((from, to): (i64, i64)) -> String {
+    format!("network delay store {from} -> store {to}")
+}
+
+/// Describes the share of a read's latency that one wait state took.
+pub(super) fn time_in_state(read: &Attribution, state: WaitState, ns: u64) -> String {
+    let is_write = read.facts.is_traced_write();
+    let label = match state {
+        WaitState::Mailbox if is_write => "proposal queue",
+        WaitState::RaftLog if is_write => "Raft log fsync",
+        WaitState::Quorum if is_write => "replication",
+        WaitState::Agreement if is_write => "commit and apply",
+        WaitState::Mailbox => "mailbox wait",
+        WaitState::AskLeader => "ReadIndex request in transit",
+        WaitState::HopMailbox => "ReadIndex message queued",
+        WaitState::Quorum => "quorum wait",
+        WaitState::LeaderAnswer => "ReadIndex response in transit",
+        WaitState::ApplyLag => "apply wait",
+        WaitState::HeadOfLine => "head-of-line wait",
+        WaitState::Answer => "serving the read",
+        WaitState::Wake => "waking the caller",
+        WaitState::Queue => "socket wait",
+        WaitState::Backoff => "waiting to retry",
+        WaitState::NoAnswer => "no answer",
+        other => other.as_str(),
+    };
+    let percent = u128::from(ns) * 100 / u128::from(read.duration_ns.max(1));
+    let (part, whole) = (write_duration(ns), write_duration(read.duration_ns));
+    format!("{label}: {part} of {whole} ({percent}%)")
+}
+
+/// Appends the facts of a read that bear on its latency.
+pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
+    if let Some(span) = &facts.waits_in {
+        evidence.push(format!("still running when recorded: `{span}` was open"));
+    }
+    if let Some(reason) = &facts.reject {
+        evidence.push(match facts.mode.as_deref() {
+            Some(RETRIED) => format!("a ReadIndex attempt failed ({reason})"),
+            Some(WRITE) => format!("a proposal failed ({reason})"),
+            _ => format!("local read rejected ({reason}), forwarded to raftstore"),
+        });
+    }
+    if let Some(lease) = &facts.lease {
+        let by = facts.lease_renewed_by.as_deref().map(|by| format!(", last renewed by {by}"));
+        evidence.push(format!("lease {lease}{}", by.unwrap_or_default()));
+    }
+    evidence.extend(mailbox_waits(facts));
+    evidence.extend(facts.engine.map(EngineUse::evidence).unwrap_or_default());
+    if let Some((trace, span)) = facts.in_front {
+        evidence.push(format!("queued behind span {span} of trace {trace}"));
+    }
+    if let Some((trace, span)) = facts.carrier {
+        let reads = facts.batch;
+        evidence.push(format!(
+            "one of {reads} reads in a ReadIndex batch; batch leader: span {span} of trace {trace}"
+        ));
+    }
+    if facts.joined_renewal {
+        evidence.push("batched with an in-flight lease renewal".to_owned());
+    }
+    if let (Some(index), Some(applied)) = (facts.read_index, facts.applied_index)
+        && applied < index
+    {
+        let name = if facts.is_traced_write() { "entry" } else { "read" };
+        evidence.push(format!("{name} index {index}, applied index {applied} on arrival"));
+    }
+}
+
+/// Describes the significant mailbox waits; of similar ones, the longest.
+fn mailbox_waits(facts: &Facts) -> Vec<String> {
+    let mut longest: Vec<(&MailboxWait, String, usize)> = Vec::new();
+    for wait in facts.stays().chain(facts.acks.iter().flat_map(Ack::stays)) {
+        let Some(line) = mailbox_wait(wait) else { continue };
+        let key = |wait: &MailboxWait| (wait.store, wait.region, wait.largest().0);
+        match longest.iter_mut().find(|(known, ..)| key(known) == key(wait)) {
+            Some((known, known_line, count)) => {
+                *count += 1;
+                if wait.wait_ns > known.wait_ns {
+                    (*known, *known_line) = (wait, line);
+                }
+            }
+            None => longest.push((wait, line, 1)),
+        }
+    }
+    let lines = longest.into_iter().map(|(_, line, count)| match count {
+        1 => line,
+        _ => format!("{line} (longest of {count})"),
+    });
+    lines.collect()
+}
+
+fn mailbox_wait(wait: &MailboxWait) -> Option<String> {
+    let store = wait.store.filter(|_| wait.wait_ns >= MIN_MAILBOX_WAIT_NS)?;
+    let (activity, ns) = wait.largest();
+    let activity = match (activity, wait.region) {
+        (ThreadActivity::Disk, _) => "in fsync".to_owned(),
+        (ThreadActivity::Poller, Some(region)) => format!("busy with region {region}"),
+        (ThreadActivity::Poller, None) => "busy with other regions".to_owned(),
+        (ThreadActivity::Nobody, _) if !wait.with_sender => "off-CPU".to_owned(),
+        (ThreadActivity::Nobody | ThreadActivity::Unknown, _) => return None,
+    };
+    let (waited, part) = (write_duration(wait.wait_ns), write_duration(ns));
+    Some(format!("{waited} mailbox wait on store {store}; Raft thread {activity} for {part}"))
+}

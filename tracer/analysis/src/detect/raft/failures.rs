@@ -1,0 +1,119 @@
+//! The verdict on a read or write that failed, or that succeeded only after a failed attempt.
+
+use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
+
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::errors::{is_timeout, known_error};
+use crate::detect::raft::evidence::{store_or, the_leader};
+use crate::detect::raft::quorum::{SLOW_RATIO, mailbox_cause};
+use crate::detect::raft::surroundings::Leaders;
+use crate::detect::raft::verdict::ReadBaseline;
+use crate::results::cause::Cause;
+
+/// The verdict on a request whose client went away before it was slow.
+pub(crate) const CANCELLED: &str = "cancelled by the client";
+
+/// Whether a cancelled request was slow by then, so that its wait is what needs an explanation.
+pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
+    let median_ns = context.answered_ns.get(&read.facts.asked);
+    median_ns.is_none_or(|median_ns| read.duration_ns >= median_ns.saturating_mul(SLOW_RATIO))
+}
+
+/// Explains a read that failed with `message`.
+pub(super) fn failure_cause(
+    read: &Attribution,
+    message: &str,
+    context: &ReadBaseline,
+) -> (Cause, String) {
+    let error_type = read.facts.error_type.as_deref();
+    match known_error(error_type, message) {
+        Some((Cause::LeaderChange, _))
+            if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
+        {
+            (Cause::LeaderChange, "leader election during the write".to_owned())
+        }
+        // Its epoch was current when it was proposed.
+        Some((Cause::EpochChange, _))
+            if read.facts.is_traced_write() && read.facts.role.is_some() =>
+        {
+            (Cause::SplitOrMerge, "region split or merge during the write".to_owned())
+        }
+        Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
+            leaderless_cause(read, cause, context).unwrap_or_else(|| (cause, sentence.to_owned()))
+        }
+        Some((cause, sentence)) => (cause, sentence.to_owned()),
+        None if is_timeout(error_type, message) => timeout_cause(read, context),
+        None => (Cause::Refused, "the request was rejected".to_owned()),
+    }
+}
+
+fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
+    let facts = &read.facts;
+    if let Some(median) = context.answered_ns.get(&facts.asked)
+        && read.duration_ns < *median
+    {
+        let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
+        return (Cause::Deadline, format!("timed out after {waited}, below the p50 of {median}"));
+    }
+    if read.in_state_ns(WaitState::Mailbox) > read.duration_ns / 2 {
+        return mailbox_cause(facts.stay.as_ref());
+    }
+    if facts.asked_leader() && !facts.is_traced_write() {
+        let previous =
+            facts.region.and_then(|region| context.around.leaders(region, read.end_ns()).before);
+        let leader =
+            the_leader(facts.leader.or(previous).filter(|store| Some(*store) != facts.store));
+        let request = format!("ReadIndex from {} timed out", store_or(facts.store, "a follower"));
+        return match facts.questions_ns.is_empty() {
+            _ if context.around.may_lack_steps(read) => (Cause::QuorumSlow, request),
+            true => (Cause::ReadIndexLate, format!("{request}; no sign that it reached {leader}")),
+            false => (Cause::ReadIndexLate, format!("{request}; no response from {leader}")),
+        };
+    }
+    if facts.role.is_some() && facts.acks.is_empty() {
+        return (Cause::QuorumSlow, "timed out waiting for a quorum".to_owned());
+    }
+    (Cause::Deadline, "deadline exceeded".to_owned())
+}
+
+/// Distinguishes an election, a long period without a leader and a replica that was cut off. The
+/// read's own error cannot; the reads around it can.
+fn leaderless_cause(
+    read: &Attribution,
+    cause: Cause,
+    context: &ReadBaseline,
+) -> Option<(Cause, String)> {
+    let (region, store) = (read.facts.region?, read.facts.store?);
+    // A deposed leader fails its writes only once the next leader has overwritten their entries.
+    let (at_ns, requests) = match read.facts.is_traced_write() {
+        true => (read.end_ns() - read.duration_ns / 2, "writes"),
+        false => (read.end_ns(), "reads"),
+    };
+    let Leaders { before, after, gap_ns, was_long } = context.around.leaders(region, at_ns);
+    let gap = write_duration(gap_ns);
+    if was_long {
+        let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
+        return Some((
+            Cause::NoLeader,
+            format!("no leader (region {region} was leaderless {length})"),
+        ));
+    }
+    let after = after?;
+    if before.is_some_and(|before| before != after) {
+        let sentence =
+            format!("leader election: store {after} took over, {gap} without {requests}");
+        return Some((Cause::LeaderChange, sentence));
+    }
+    if after == store {
+        return None;
+    }
+    // The leader did not change, so this replica was out of contact.
+    if cause == Cause::NoLeader
+        && context.around.installs_snapshot_next(region, store, read.end_ns())
+    {
+        let sentence = format!("store {store} had been cut off and needed a snapshot");
+        return Some((Cause::SnapshotInstall, sentence));
+    }
+    Some((Cause::LeaderChange, format!("store {store} did not know the leader (store {after})")))
+}

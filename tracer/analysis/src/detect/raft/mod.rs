@@ -1,0 +1,9 @@
+//! Finds the cause of one slow or failed Raft read or write, from the spans of all stores.
+
+pub(crate) mod engine;
+pub(crate) mod evidence;
+pub(crate) mod failures;
+pub(crate) mod quorum;
+pub(crate) mod surroundings;
+pub(crate) mod verdict;
+pub(crate) mod write;

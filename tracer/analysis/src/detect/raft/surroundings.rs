@@ -1,0 +1,438 @@
+//! The context of a read, from the rest of its input: the leader of each region over time, slow
+//! links, and node activity.
+//!
+//! A read that found no leader cannot show whether there was none, and a read with one late message
+//! cannot show whether the whole link was slow. Concurrent reads can.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{TraceId, WaitState};
+
+use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::errors::known_error;
+use crate::account::raft::facts::{Ack, MailboxWait};
+use crate::account::raft::node_activity::NodeActivity;
+use crate::account::raft::sampling::Selection;
+use crate::account::raft::transits::{MIN_SLOW_TRANSIT_NS, Transits};
+use crate::detect::logs::cluster::Logs;
+use crate::detect::logs::waits_of_node::WaitsOfNodes;
+use crate::detect::raft::quorum::{ack_window, completing_ack};
+use crate::detect::raft::write::split_write;
+use crate::prepare::roles::{Role, neutral_role};
+use crate::results::cause::Cause;
+
+/// A stall that only a fine-grained detector records, in nanoseconds: twice the adapters' threshold.
+const SHORT_STALL_NS: u64 = 10_000_000;
+/// Maximum number of selections retained: more than the requests of one window.
+const MAX_SELECTIONS: usize = 1 << 18;
+/// Maximum number of entries retained per link, region or leader.
+const MAX_RETAINED: usize = 100_000;
+/// Maximum number of heartbeat RPCs compared with one wait.
+const MAX_COMPARED: usize = 1_000;
+/// Part of the error message of a read whose leader stepped down.
+const STEPPED_DOWN: &str = "leader or term changed";
+
+/// The leaders of a region around one moment, inferred from the reads that they served.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Leaders {
+    /// The store that served the last read before it.
+    pub before: Option<i64>,
+    /// The store that served the first read after it.
+    pub after: Option<i64>,
+    /// The time between those reads, in nanoseconds; `u64::MAX` if none followed.
+    pub gap_ns: u64,
+    /// Whether the gap is longer than an election.
+    pub was_long: bool,
+}
+
+/// The context from the other reads and spans of an input.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Surroundings {
+    /// By region: the times at which a store served a read as leader, sorted.
+    leaders: BTreeMap<i64, Vec<(u64, i64)>>,
+    /// By region: the longest wait of a read until its leader stepped down, in nanoseconds.
+    stepped_down: BTreeMap<i64, u64>,
+    /// By sender and receiver: the transit intervals of slow messages.
+    links: BTreeMap<(i64, i64), Vec<Range<u64>>>,
+    /// The acks that completed a slow quorum: leader, time and voter.
+    completing_acks: BTreeSet<(i64, u64, i64)>,
+    /// By region and follower: the end of each read, and whether it hit a snapshot install; sorted.
+    follower_reads: BTreeMap<(i64, i64), Vec<(u64, bool)>>,
+    /// Whether any read has the span of a handled message.
+    has_steps: bool,
+    pub(crate) spans: SpanContext,
+    /// The events in the nodes' logs.
+    pub(crate) logs: Logs,
+    /// The waits of reads from logs.
+    waits: WaitsOfNodes,
+}
+
+/// The context from spans outside the reads.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct SpanContext {
+    pub(super) activity: NodeActivity,
+    /// Slow `raft.heartbeat` RPCs: end, start, leader and voter.
+    heartbeat_rpcs: BTreeSet<(u64, u64, i64, i64)>,
+    /// The selection of each tail-sampled read and write, by end time and trace.
+    selections: BTreeMap<(u64, TraceId), Selection>,
+    /// Collected only around writes; without them, the reads have all messages.
+    pub(super) transits: Transits,
+}
+
+impl SpanContext {
+    /// Adds the spans in `parts`, which must share their resources and cover one time range.
+    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+        let (mut has_raft_spans, mut has_writes) = (false, false);
+        for assembly in parts {
+            for (at, span) in assembly.traces().views().enumerate() {
+                let role = Role::from_span(span);
+                has_raft_spans |= role.is_some();
+                match role {
+                    Some(Role::Read | Role::Write) => {
+                        has_writes |= role == Some(Role::Write);
+                        let selection = Selection::new(assembly, at);
+                        let key = (span.end_ns().max(span.start_ns()), span.trace_id());
+                        self.selections.extend(selection.map(|selection| (key, selection)));
+                    }
+                    Some(Role::Heartbeat) => self.add_heartbeat_rpc(span),
+                    _ => {}
+                }
+            }
+        }
+        if has_raft_spans {
+            self.activity.observe(parts);
+        }
+        for assembly in parts.iter().filter(|_| has_writes) {
+            let spans = assembly.traces().views().enumerate();
+            for (at, _) in spans.filter(|(_, span)| neutral_role(span.name()) == Some(Role::Step)) {
+                self.transits.add_step(assembly, at);
+            }
+        }
+        while self.selections.len() > MAX_SELECTIONS {
+            self.selections.pop_first();
+        }
+    }
+
+    /// Splits the waits of a traced write by the spans of its store; see `write.rs`.
+    pub(crate) fn split_write(&self, mut request: Attribution) -> Attribution {
+        if request.facts.is_traced_write() {
+            split_write(&mut request, self);
+        }
+        request
+    }
+
+    /// Whether a stall that explains a wait of `wait_ns` would have been recorded: the input has one
+    /// that short or shorter than any fault, or the store accounts for the time of its Raft threads.
+    pub(super) fn detects_stalls(&self, read: &Attribution, wait_ns: u64) -> bool {
+        read.facts.stay.is_some_and(|wait| wait.poller_ns.is_some())
+            || self
+                .activity
+                .shortest_stall_ns
+                .is_some_and(|stall_ns| stall_ns <= wait_ns.max(SHORT_STALL_NS))
+    }
+
+    fn add_heartbeat_rpc<'a>(&mut self, span: impl SpanView<'a>) {
+        if let Some((leader, voter)) = span.number(Key::Store).zip(span.number(Key::MessageFrom))
+            && span.duration_ns() >= MIN_SLOW_TRANSIT_NS
+            && !span.has(Key::ErrorType)
+        {
+            self.heartbeat_rpcs.insert((span.end_ns(), span.start_ns(), leader, voter));
+            if self.heartbeat_rpcs.len() > MAX_RETAINED {
+                self.heartbeat_rpcs.pop_first();
+            }
+        }
+    }
+
+    /// Returns the voter whose heartbeat RPC covers most of `wait` and ended closest to its end, within
+    /// 20%. The RPC may predate the read: a leader sends the next heartbeat only after it.
+    pub(super) fn slow_heartbeat_voter(&self, leader: i64, wait: &Range<u64>) -> Option<i64> {
+        let length = wait.end.saturating_sub(wait.start);
+        let ends = (wait.end - length / 5, 0, 0, 0)..(wait.end.saturating_add(1), 0, 0, 0);
+        let mut rpcs = self.heartbeat_rpcs.range(ends).rev().take(MAX_COMPARED);
+        let (.., voter) = rpcs.find(|(end, start, from, _)| {
+            *from == leader && end - start.max(&wait.start) > length / 2
+        })?;
+        Some(*voter)
+    }
+
+    /// Returns how a read was selected, if the input is tail-sampled.
+    pub(crate) fn selection(&self, read: &Attribution) -> Option<Selection> {
+        self.selections.get(&(read.end_ns(), read.trace_id)).copied()
+    }
+
+    /// Forgets the selection of a read that has been judged.
+    pub(crate) fn forget(&mut self, read: &Attribution) {
+        self.selections.remove(&(read.end_ns(), read.trace_id));
+    }
+
+    /// Extends a read back to the client's call, if its request waited in the socket of a blocked
+    /// node. The node's own spans start only after that wait.
+    pub(crate) fn with_socket_wait(&self, read: &Attribution) -> Option<Attribution> {
+        let sent_ns = self.activity.sent_ns(read.trace_id, read.start_ns)?;
+        let waited_ns = read.start_ns.checked_sub(sent_ns)?;
+        self.activity
+            .explain(&(sent_ns..read.start_ns), |store| Some(store) == read.facts.store)?;
+        let mut extended = read.clone();
+        let share = Share { state: WaitState::Queue, from_ns: sent_ns, to_ns: read.start_ns };
+        extended.shares.insert(0, share);
+        extended.start_ns = sent_ns;
+        extended.duration_ns = read.duration_ns.saturating_add(waited_ns);
+        Some(extended)
+    }
+}
+
+impl Surroundings {
+    /// Collects the context from `reads`.
+    pub fn from_reads<'a>(reads: impl IntoIterator<Item = &'a Attribution>) -> Surroundings {
+        let mut found = Surroundings::default();
+        reads.into_iter().for_each(|read| found.add(read));
+        found.sorted()
+    }
+
+    /// Finishes the collection.
+    pub(crate) fn sorted(mut self) -> Surroundings {
+        self.leaders.values_mut().for_each(|served| served.sort_by_key(|(at_ns, _)| *at_ns));
+        self.follower_reads.values_mut().for_each(|reads| reads.sort_unstable());
+        self
+    }
+
+    /// Takes the events of the nodes' logs.
+    pub(crate) fn take_logs(&mut self, logs: Logs) {
+        self.logs = logs;
+        self.logs.waits = std::mem::take(&mut self.waits);
+    }
+
+    pub(crate) fn add(&mut self, read: &Attribution) {
+        self.waits.add(read);
+        let facts = &read.facts;
+        self.has_steps |= !facts.acks.is_empty() || !facts.questions_ns.is_empty();
+        if let Some(region) = facts.region {
+            self.add_to_region(region, read);
+        }
+        let Some(leader) = facts.leader.or(facts.store) else { return };
+        let round_ns = read.quorum_from_ns().unwrap_or(read.start_ns);
+        facts.acks.iter().for_each(|ack| self.add_ack(leader, ack, round_ns));
+        if read.in_state_ns(WaitState::Quorum) >= MIN_SLOW_TRANSIT_NS {
+            let ack = completing_ack(read);
+            self.completing_acks.extend(ack.map(|ack| (leader, ack.at_ns, ack.store)));
+        }
+    }
+
+    fn add_to_region(&mut self, region: i64, read: &Attribution) {
+        let facts = &read.facts;
+        let error = facts.error.as_deref();
+        if error.is_some_and(|error| error.contains(STEPPED_DOWN)) {
+            let longest = self.stepped_down.entry(region).or_default();
+            *longest = (*longest).max(read.duration_ns);
+        }
+        let Some(store) = facts.store else { return };
+        let cause = error.and_then(|error| known_error(facts.error_type.as_deref(), error));
+        let installs = matches!(cause, Some((Cause::SnapshotInstall, _)))
+            || read.in_state_ns(WaitState::Install) > 0;
+        if installs || error.is_none() && facts.asked_leader() {
+            let reads = self.follower_reads.entry((region, store)).or_default();
+            if reads.len() < MAX_RETAINED {
+                reads.push((read.end_ns(), installs));
+            }
+        }
+        if error.is_some() {
+            return;
+        }
+        if !facts.asked_leader() && facts.mode.is_some() {
+            self.add_leader(region, store, read.end_ns());
+        }
+        // Responding to a follower's ReadIndex also proves leadership.
+        if let (Some(leader), Some(at_ns)) = (facts.leader, facts.questions_ns.last()) {
+            self.add_leader(region, leader, *at_ns);
+        }
+    }
+
+    fn add_leader(&mut self, region: i64, store: i64, at_ns: u64) {
+        let served = self.leaders.entry(region).or_default();
+        if served.len() < MAX_RETAINED {
+            served.push((at_ns, store));
+        }
+    }
+
+    fn add_ack(&mut self, leader: i64, ack: &Ack, round_ns: u64) {
+        let Some(asked_ns) = ack.asked_ns else { return };
+        let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
+        let sent = round_ns.saturating_add(ns(ack.kept_by_leader));
+        self.add_transit((leader, ack.store), sent..asked_ns.saturating_sub(ns(ack.at_voter)));
+        let sent = asked_ns.saturating_add(ns(ack.kept_by_voter));
+        self.add_transit((ack.store, leader), sent..ack.at_ns.saturating_sub(ns(ack.at_leader)));
+    }
+
+    fn add_transit(&mut self, link: (i64, i64), transit: Range<u64>) {
+        let transits = self.links.entry(link).or_default();
+        if transit.end.saturating_sub(transit.start) >= MIN_SLOW_TRANSIT_NS
+            && transits.len() < MAX_RETAINED
+        {
+            transits.push(transit);
+        }
+    }
+
+    /// Returns the leaders of `region` around `at_ns`.
+    pub fn leaders(&self, region: i64, at_ns: u64) -> Leaders {
+        let served = self.leaders.get(&region).map_or(&[][..], |served| served);
+        let until = served.partition_point(|(served_ns, _)| *served_ns <= at_ns);
+        let before = served.get(..until).and_then(<[_]>::last);
+        let after = served.get(served.partition_point(|(served_ns, _)| *served_ns < at_ns));
+        let from = before.map_or(0, |(at_ns, _)| *at_ns);
+        let gap_ns = after.map_or(u64::MAX, |(at_ns, _)| at_ns.saturating_sub(from));
+        // An isolated leader steps down after one election timeout, and electing the next takes up
+        // to two.
+        let election_ns =
+            self.stepped_down.get(&region).map_or(u64::MAX, |ns| ns.saturating_mul(2));
+        Leaders {
+            before: before.map(|(_, store)| *store),
+            after: after.map(|(_, store)| *store),
+            gap_ns,
+            was_long: gap_ns > election_ns,
+        }
+    }
+
+    /// Whether a concurrent message on the link from `link.0` to `link.1` was in transit for at least
+    /// half as long as `span_ns`.
+    pub fn is_slow_link(&self, link: (i64, i64), span_ns: Range<u64>) -> bool {
+        let half = span_ns.end.saturating_sub(span_ns.start) / 2;
+        let is_similar = |other: &Range<u64>| {
+            other.start < span_ns.end
+                && span_ns.start < other.end
+                && other.end - other.start >= half
+        };
+        self.links.get(&link).is_some_and(|transits| transits.iter().any(is_similar))
+    }
+
+    /// Returns a link from or to `store` that was slow during `span_ns`.
+    pub fn slow_link_at(&self, store: i64, span_ns: &Range<u64>) -> Option<(i64, i64)> {
+        let links = self.links.keys().filter(|(from, to)| *from == store || *to == store);
+        links.copied().find(|link| self.is_slow_link(*link, span_ns.clone()))
+    }
+
+    /// Returns the direction in which the link between two stores was slow during `wait`.
+    pub(super) fn slow_link_between(
+        &self,
+        leader: i64,
+        voter: i64,
+        wait: &Range<u64>,
+    ) -> Option<(i64, i64)> {
+        [(leader, voter), (voter, leader)]
+            .into_iter()
+            .find(|link| self.is_slow_link(*link, wait.clone()))
+    }
+
+    /// Returns the voter whose ack, in another trace, ended a quorum wait on `leader`.
+    pub(super) fn voter_that_ended(&self, leader: i64, wait: &Range<u64>) -> Option<i64> {
+        let Range { start, end } = ack_window(wait);
+        let mut acks =
+            self.completing_acks.range((leader, start, i64::MIN)..(leader, end, i64::MIN));
+        let voter = acks.next_back().map(|(.., voter)| *voter);
+        voter.or_else(|| self.spans.slow_heartbeat_voter(leader, wait))
+    }
+
+    /// Whether the next read on a follower after `at_ns` waited for a snapshot.
+    pub(super) fn installs_snapshot_next(&self, region: i64, store: i64, at_ns: u64) -> bool {
+        let reads = self.follower_reads.get(&(region, store)).map_or(&[][..], |reads| reads);
+        let next = reads.get(reads.partition_point(|(end_ns, _)| *end_ns < at_ns));
+        next.is_some_and(|(_, installs)| *installs)
+    }
+
+    /// Whether the absence of a `step` span proves nothing: the read was tail-sampled, or the store
+    /// records no steps.
+    pub(super) fn may_lack_steps(&self, read: &Attribution) -> bool {
+        !self.has_steps || self.spans.selection(read).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::account::raft::attribution::Share;
+    use crate::account::raft::facts::Facts;
+    use crate::account::raft::facts::ReadKind;
+    use raftlens_model::TraceId;
+    use raftlens_model::WaitState;
+
+    fn read(store: i64, at_ns: u64) -> Attribution {
+        let facts = Facts {
+            region: Some(1),
+            store: Some(store),
+            mode: Some("read_quorum".into()),
+            asked: ReadKind::Quorum,
+            role: Some("leader".into()),
+            ..Facts::default()
+        };
+        let share = Share { state: WaitState::Quorum, from_ns: at_ns - 10, to_ns: at_ns };
+        let (root, trace_id, start_ns, duration_ns) = (0, TraceId(1), at_ns - 10, 10);
+        Attribution { root, trace_id, start_ns, duration_ns, shares: vec![share], facts }
+    }
+
+    #[test]
+    fn a_store_that_serves_a_read_is_the_leader() {
+        let reads = [read(1, 100), read(1, 200), read(2, 500), read(2, 900), read(1, 1500)];
+        let around = Surroundings::from_reads(&reads);
+        let seen = |at_ns| {
+            let leaders = around.leaders(1, at_ns);
+            (leaders.before, leaders.after, leaders.gap_ns, leaders.was_long)
+        };
+        assert_eq!(seen(150), (Some(1), Some(1), 100, false));
+        assert_eq!(seen(300), (Some(1), Some(2), 300, false));
+        assert_eq!(seen(2000), (Some(1), None, u64::MAX, false));
+        assert_eq!(around.leaders(2, 700).before, None);
+    }
+
+    #[test]
+    fn a_gap_is_long_if_it_is_longer_than_an_election() {
+        let mut late = read(1, 250);
+        late.duration_ns = 200;
+        late.facts.error = Some("the region's leader or term changed before it was".into());
+        let around =
+            Surroundings::from_reads(&[read(1, 100), late, read(2, 400), read(1, 100_000)]);
+        assert!(!around.leaders(1, 390).was_long);
+        assert!(around.leaders(1, 500).was_long);
+    }
+
+    #[test]
+    fn a_link_is_slow_if_a_concurrent_message_was_delayed_on_it() {
+        let mut slow = read(1, 90_000_000);
+        slow.shares[0].from_ns = 10_000_000;
+        let ack = Ack {
+            store: 2,
+            asked_ns: Some(50_000_000),
+            kept_by_leader: None,
+            at_voter: None,
+            kept_by_voter: None,
+            at_ns: 50_500_000,
+            at_leader: None,
+        };
+        slow.facts.acks.push(ack);
+        let around = Surroundings::from_reads(&[slow]);
+        assert!(around.is_slow_link((1, 2), 20_000_000..70_000_000));
+        assert!(!around.is_slow_link((1, 2), 60_000_000..70_000_000), "at another time");
+        assert!(!around.is_slow_link((1, 2), 20_000_000..220_000_000), "much shorter");
+        assert!(!around.is_slow_link((2, 1), 20_000_000..70_000_000), "the reverse link was fast");
+    }
+
+    #[test]
+    fn only_the_link_of_the_completing_voter_is_blamed() {
+        let ack = |store| Ack {
+            store,
+            asked_ns: Some(50_000_000),
+            kept_by_leader: None,
+            at_voter: None,
+            kept_by_voter: None,
+            at_ns: 50_500_000,
+            at_leader: None,
+        };
+        let mut slow = read(1, 90_000_000);
+        slow.shares[0].from_ns = 10_000_000;
+        slow.facts.acks.extend([ack(2), ack(3)]);
+        let around = Surroundings::from_reads(&[slow]);
+        let link = |voter| around.slow_link_between(1, voter, &(20_000_000..70_000_000));
+        assert_eq!((link(2), link(3), link(4)), (Some((1, 2)), Some((1, 3)), None));
+    }
+}

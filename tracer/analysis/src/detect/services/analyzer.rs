@@ -1,0 +1,252 @@
+//! Runs the five stages: [`Collector`] the first two while spans stream in, and [`Analyzer`] the
+//! others on the result.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use raftlens_model::TraceId;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::threads::Threads;
+use raftlens_model::view::{SpanSet, SpanView};
+
+use super::compare::candidate::{Candidate, Context};
+use super::detect::first_calls::FirstCalls;
+use super::detect::limits::Limits;
+use super::detect::locks::Locks;
+use super::detect::stalls::Timeline;
+use super::extract::dataset::{Dataset, OperationName};
+use super::extract::features::Features;
+use super::extract::row::{ResourceIds, Row, late_start_ns};
+use super::extract::sample::{Sample, Ticket};
+use super::extract::series::AllSeries;
+use super::extract::tree::Request;
+use super::reason::{CallsBetween, Reasons};
+use super::select::attributes::Splitter;
+use super::select::slow::{Affected, Slow, Thresholds};
+use super::{budget, compare, detect, keys, render};
+use crate::account::critical_path::CriticalPath;
+use crate::prepare::attributes::AttributeIds;
+use crate::prepare::defects::Defect;
+use crate::tuning::TUNING;
+
+/// The interned attributes of a stream's spans and of its current resources.
+#[derive(Clone, Copy)]
+pub(crate) struct Attributes<'a> {
+    pub(crate) ids: &'a AttributeIds,
+    pub(crate) resources: &'a ResourceIds,
+}
+
+/// A request that is ready for the sample.
+pub(crate) struct Extracted {
+    /// 0 for the input, 1 for its baseline.
+    side: usize,
+    ticket: Ticket,
+    row: Option<Box<Row>>,
+}
+
+/// Collects the requests of a stream in bounded memory.
+#[derive(Debug, Default)]
+pub(crate) struct Collector {
+    /// The input's requests, and those before `period_ns`.
+    samples: [Sample; 2],
+    timeline: Timeline,
+    locks: Locks,
+    limits: Limits,
+    /// The first and the last start of the input's requests.
+    starts_ns: Option<Range<u64>>,
+    /// The start times of the requests to explain, in nanoseconds since the Unix epoch.
+    pub(crate) period_ns: Option<Range<u64>>,
+}
+
+impl Collector {
+    /// Keeps every request instead of a sample.
+    pub(crate) fn keep_all(&mut self) {
+        self.samples[0] = Sample::with_budget(usize::MAX / 2);
+    }
+
+    /// Extracts a request that stands for `weight` requests. It reads only, so threads can share it.
+    pub(crate) fn extract<S: SpanSet>(
+        &self,
+        assembly: &Assembly<'_, S>,
+        (request, path): (&Request, &CriticalPath),
+        (resources, weight): (&ResourceIds, f64),
+    ) -> Option<Extracted> {
+        let (root, node) = (assembly.traces().view(path.root)?, request.spans.first()?);
+        let side = usize::from(
+            self.period_ns.as_ref().is_some_and(|period| root.start_ns() < period.start),
+        );
+        let duration_ns = request.duration_ns.saturating_add(late_start_ns(assembly, request));
+        let ticket = Ticket::new(
+            (root.trace_id(), root.span_id()),
+            (node.operation, root.has_failed()),
+            (duration_ns, request.spans.len()),
+            weight,
+        );
+        let row = self.samples[side].admits(&ticket).then(|| {
+            let mut row = Row::new(assembly, (request, path), resources);
+            detect::label(&mut row, &detect::PER_REQUEST);
+            row.truncate();
+            Box::new(row)
+        });
+        Some(Extracted { side, ticket, row })
+    }
+
+    /// Adds an extracted request. Pauses shorter than `median_ns`, the median request duration so
+    /// far, are no stalls.
+    pub(crate) fn add<S: SpanSet>(
+        &mut self,
+        spans: &S,
+        (request, path, extracted): (&Request, &CriticalPath, Extracted),
+        (attributes, median_ns): (Attributes<'_>, u64),
+    ) {
+        if self.timeline.is_full() {
+            self.timeline.end_period(median_ns);
+        }
+        self.timeline.add(spans, (request, path), (attributes.resources, attributes.ids));
+        self.locks.add(spans, request, attributes.ids);
+        let sampled = (request, extracted.row.is_some());
+        self.limits.add(spans, sampled, (attributes.resources, attributes.ids));
+        if let Some(ns) =
+            spans.view(path.root).filter(|_| extracted.side == 0).map(SpanView::start_ns)
+        {
+            let known = self.starts_ns.get_or_insert(ns..ns);
+            *known = known.start.min(ns)..known.end.max(ns);
+        }
+        self.samples[extracted.side].add(&extracted.ticket, extracted.row);
+    }
+
+    /// Runs the detectors that need other requests, and returns the analyzer of the result.
+    pub(crate) fn finish(
+        mut self,
+        operations: &[OperationName],
+        attributes: AttributeIds,
+        median_ns: u64,
+    ) -> Analyzer {
+        self.timeline.end_period(median_ns);
+        self.locks.end_period();
+        self.limits.end_period();
+        let traces = self.samples[0].offered;
+        let mut rows = self.samples.map(Sample::into_rows);
+        let stalls = self.timeline.into_detector(&attributes);
+        for rows in &mut rows {
+            let first_calls = FirstCalls::new(rows);
+            for row in rows {
+                detect::label(row, &[&stalls, &self.locks, &self.limits, &first_calls]);
+            }
+        }
+        let data = Dataset::new(operations, attributes, rows);
+        let (starts_ns, is_restricted) = (self.starts_ns, self.period_ns.is_some());
+        Analyzer { data, traces, starts_ns, is_restricted, ..Analyzer::default() }
+    }
+}
+
+/// Computes the findings of an input.
+#[derive(Debug, Default)]
+pub(crate) struct Analyzer {
+    data: Dataset,
+    /// The number of requests in the input, without weights.
+    traces: u64,
+    starts_ns: Option<Range<u64>>,
+    pub(crate) thresholds: Thresholds,
+    /// Whether to skip the search for a change point.
+    pub(crate) is_stationary: bool,
+    /// Whether a period or a filter has left out requests.
+    pub(crate) is_restricted: bool,
+    /// Whether findings list their requests.
+    pub(crate) keeps_requests: bool,
+    /// The traces with a slow Raft read that has a specific verdict.
+    pub(crate) judged_reads: BTreeSet<TraceId>,
+    pub(crate) defects: Vec<Defect>,
+    pub(crate) threads: Threads,
+}
+
+impl Analyzer {
+    /// Makes another input the baseline.
+    pub(crate) fn set_baseline(&mut self, baseline: &Analyzer) {
+        self.data = std::mem::take(&mut self.data).with_baseline(&baseline.data);
+    }
+
+    pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
+        self.data.calls_between()
+    }
+
+    /// Selects, compares and renders.
+    pub(crate) fn analyze(&self) -> Reasons {
+        let (data, rows) = (&self.data, self.data.current());
+        if rows.is_empty() {
+            return Reasons::default();
+        }
+        let (series, features) = self.threads.both(|| AllSeries::new(data), || Features::new(data));
+        let total =
+            |value: fn(&Row) -> f64| rows.iter().map(|row| row.weight * value(row)).sum::<f64>();
+        let cx = Context {
+            data,
+            series: &series,
+            splitter: Splitter { data, features: &features },
+            threshold_ns: self.thresholds.all_ns.or_else(|| recorder_threshold_ns(rows)),
+            requests: total(|_| 1.0),
+            total_ns: total(|row| row.duration_ns as f64),
+        };
+        let candidates = compare::candidates(&cx, !self.is_stationary, &self.threads);
+        let mut affected = vec![Affected::No; rows.len()];
+        let slowdowns =
+            candidates.iter().filter(|candidate| !candidate.is_outcome() && !candidate.is_chronic);
+        for (rank, candidate) in slowdowns.enumerate() {
+            for (row, _) in render::affected_rows(&cx, candidate) {
+                let state = &mut affected[row as usize];
+                if *state == Affected::No {
+                    *state = if rank == 0 { Affected::ByFirst } else { Affected::ByOther };
+                }
+            }
+        }
+        let slow = Slow::new(data, &self.thresholds, &affected);
+        let (restated, candidates): (Vec<_>, Vec<_>) =
+            candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
+        let findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
+        let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
+        let requests = cx.requests.round() as u64;
+        let mut report = Reasons {
+            requests,
+            slow: slow_rows().map(|row| row.weight).sum::<f64>().round() as u64,
+            failed: total(|row| f64::from(u8::from(row.has_failed))).round() as u64,
+            period_ns: self.starts_ns.clone(),
+            sampled: (requests != self.traces).then_some(self.traces),
+            compared: Some(rows.len() as u64).filter(|count| *count < self.traces),
+            slow_requests: slow_rows()
+                .filter(|_| self.keeps_requests)
+                .map(|row| row.trace_id)
+                .collect(),
+            explained_by_reads: restated.len() as u64,
+            budget: budget::budget(data, &slow.is_slow),
+            limits: slow.limits,
+            defects: self.defects.clone(),
+            ..Reasons::default()
+        };
+        report.new_errors = compare::new_errors::find(data);
+        report.set_findings(findings);
+        report
+    }
+
+    /// Whether a candidate is about requests whose Raft reads have a verdict, and adds no
+    /// attribute to it. The verdict sees all nodes, so it is the more exact of the two.
+    fn restates_reads(&self, cx: &Context<'_>, candidate: &Candidate) -> bool {
+        let predicate =
+            candidate.split.as_ref().map(|split| cx.splitter.predicate(split.condition));
+        if self.judged_reads.is_empty()
+            || predicate.is_some_and(|predicate| !keys::is_instance(&predicate.key))
+        {
+            return false;
+        }
+        let rows = render::affected_rows(cx, candidate);
+        let is_judged = |row: u32| self.judged_reads.contains(&self.data.row(row).trace_id);
+        let judged_ns: f64 = rows.iter().filter(|(row, _)| is_judged(*row)).map(|(_, ns)| ns).sum();
+        judged_ns > rows.iter().map(|(_, ns)| ns).sum::<f64>() * TUNING.agreement
+    }
+}
+
+/// Returns the threshold that a flight recorder applied, in nanoseconds: the shortest request that it
+/// kept as slow. A dump has too few normal requests to show a second mode.
+fn recorder_threshold_ns(rows: &[Row]) -> Option<u64> {
+    let kept_ns = rows.iter().filter(|row| row.is_kept_as_slow).map(|row| row.duration_ns);
+    kept_ns.clone().min().filter(|_| kept_ns.count() >= TUNING.min_requests)
+}

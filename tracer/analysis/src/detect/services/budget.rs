@@ -1,0 +1,110 @@
+//! Adds up the critical paths of the sampled requests to their time budget.
+//!
+//! Excess time is computed per root operation, so a change in the request mix is no excess. It is
+//! the time of the target requests in a component, less what as many reference requests spend there
+//! on average. The target is the slow requests and the reference the others; where the baseline has
+//! the root operation, the target is the whole input and the reference the baseline.
+
+use std::collections::{BTreeMap, HashMap};
+
+use foldhash::fast::RandomState;
+
+use super::extract::dataset::Dataset;
+use super::extract::row::{Detail, Row};
+use super::extract::series::ComponentKey;
+use crate::prepare::attributes::NONE;
+use crate::results::budget::{Budget, BudgetRow};
+use crate::results::finding::{Component, Part};
+
+/// Indices of the groups of requests.
+const NORMAL: usize = 0;
+const SLOW: usize = 1;
+const BASELINE: usize = 2;
+
+/// The weighted sums of a component, by group.
+#[derive(Clone, Copy, Default)]
+struct Sums {
+    ns: [f64; 3],
+    calls: f64,
+}
+
+/// Returns the budget of the input's rows, of which `is_slow` marks the slow ones.
+pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
+    let mut requests: HashMap<u32, [f64; 3], RandomState> = HashMap::default();
+    let mut sums: HashMap<(ComponentKey, u32), Sums, RandomState> = HashMap::default();
+    let mut total_ns = 0.0;
+    for (at, row) in data.rows.iter().enumerate() {
+        let group =
+            is_slow.get(at).map_or(BASELINE, |is_slow| if *is_slow { SLOW } else { NORMAL });
+        let weight = if group == BASELINE { 0.0 } else { row.weight };
+        requests.entry(row.root).or_default()[group] += row.weight;
+        total_ns += weight * row.duration_ns as f64;
+        for (key, ns) in times(row).into_iter().filter(|(_, ns)| *ns > 0) {
+            let sums = sums.entry((key, row.root)).or_default();
+            sums.ns[group] += row.weight * ns as f64;
+            sums.calls += weight;
+        }
+    }
+    // Sorted, so that the rounding of the sums does not depend on the hash seed.
+    let sums: BTreeMap<_, _> = sums.into_iter().collect();
+    let mut rows: BTreeMap<String, (Component, [f64; 3])> = BTreeMap::new();
+    for ((key, root), Sums { ns, calls }) in sums {
+        let count = requests.get(&root).copied().unwrap_or_default();
+        let mean_ns =
+            |group: usize| if count[group] > 0.0 { ns[group] / count[group] } else { 0.0 };
+        let excess_ns = match count[BASELINE] > 0.0 {
+            true => ns[NORMAL] + ns[SLOW] - (count[NORMAL] + count[SLOW]) * mean_ns(BASELINE),
+            false => ns[SLOW] - count[SLOW] * mean_ns(NORMAL),
+        };
+        let component = data.component(key.operation, key.part, key.callee);
+        let (_, totals) = rows
+            .entry(name(data.label(key.operation), &component))
+            .or_insert((component, [0.0; 3]));
+        for (total, value) in totals.iter_mut().zip([ns[NORMAL] + ns[SLOW], excess_ns, calls]) {
+            *total += value;
+        }
+    }
+    let rows = rows.into_iter().map(|(name, (component, totals))| {
+        // A negative excess becomes zero.
+        let [time_ns, excess_ns, calls] = totals.map(|total| total.round() as u64);
+        BudgetRow { name, component, time_ns, excess_ns, calls, ..BudgetRow::default() }
+    });
+    let mut budget = Budget::from_rows(rows.collect(), total_ns.round() as u64);
+    budget.has_baseline = data.has_baseline();
+    budget.is_tail_sampled =
+        data.current().iter().any(|row| row.is_kept_as_slow || row.is_random_sample);
+    budget
+}
+
+/// Returns the critical-path time of each call in nanoseconds. A wait for a concurrency limit is
+/// taken out of the span that it is in, and becomes the queue wait of the limited operation.
+fn times(row: &Row) -> Vec<(ComponentKey, u64)> {
+    let mut times: Vec<_> =
+        row.calls.iter().map(|call| (ComponentKey::new(row, call), call.path_ns)).collect();
+    for label in &row.labels {
+        if let Detail::Limit(limit, ..) = &label.detail
+            && let Some(call) = row.call(label.call)
+            && let Some((_, path_ns)) =
+                times.get_mut(limit.handoffs.map_or(label.call, |_| call.parent) as usize)
+        {
+            let ns = label.ns.min(*path_ns);
+            *path_ns -= ns;
+            times.push((
+                ComponentKey { operation: call.operation, part: Part::Queue, callee: NONE },
+                ns,
+            ));
+        }
+    }
+    times
+}
+
+fn name(label: String, component: &Component) -> String {
+    match (component.part, &component.callee, &component.backend) {
+        (Part::Transit, Some(callee), _) => format!("{label}, in transit to {callee}"),
+        (Part::Queue, ..) => format!("{label}, queue wait"),
+        (.., Some(backend)) if !label.contains(backend.as_str()) => {
+            format!("{label}, in {backend}")
+        }
+        _ => label,
+    }
+}

@@ -1,0 +1,466 @@
+//! A request as a self-contained row: its calls, each with one component time, and their labels.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Gap, SpanSet, SpanView};
+use raftlens_model::{SpanKind, TraceId};
+
+use super::busy_time::SelfTime;
+use super::delayed_ack::{DELAY_NS, is_delayed};
+use super::tree::{Request, running_ns};
+use crate::account::critical_path::CriticalPath;
+use crate::prepare::attributes::NONE;
+use crate::prepare::names::service_of;
+use crate::results::finding::{Part, Pattern};
+use crate::tuning::TUNING;
+
+/// Most calls that a sampled row keeps: those with the most critical-path time. Detectors see all.
+pub(super) const CALLS_MAX: usize = 4_096;
+
+/// The attribute ids and the fingerprint of each resource of a span set.
+pub(crate) type ResourceIds = [(Vec<u32>, u64)];
+
+/// A span, or the queue wait before a consumer span.
+#[derive(Clone, Debug)]
+pub(crate) struct Call {
+    pub(crate) operation: u32,
+    pub(crate) part: Part,
+    pub(crate) kind: SpanKind,
+    pub(crate) has_failed: bool,
+    /// Whether a descendant failed.
+    has_failed_below: bool,
+    /// Whether its self time was busy or idle, if it is recorded and a notable part of the request.
+    pub(crate) self_time: Option<SelfTime>,
+    /// Indices into [`Row::calls`]; [`NONE`] where there is none.
+    pub(crate) parent: u32,
+    pub(crate) children: Range<u32>,
+    /// The server span of a transit time, or the consumer span of a queue wait.
+    pub(crate) callee: u32,
+    /// An index into [`Row::processes`].
+    pub(crate) process: u32,
+    /// A range of [`Row::ids`].
+    attributes: Range<u32>,
+    pub(crate) start_ns: u64,
+    pub(crate) duration_ns: u64,
+    /// The component's time: the duration without that of the children.
+    pub(crate) self_ns: u64,
+    /// The part of it on the critical path.
+    pub(crate) path_ns: u64,
+    /// Critical-path time including all descendants.
+    pub(crate) subtree_ns: u64,
+}
+
+impl Call {
+    /// Whether it failed although none of its descendants did.
+    pub(crate) fn is_failure_origin(&self) -> bool {
+        self.has_failed && !self.has_failed_below
+    }
+
+    pub(crate) fn end_ns(&self) -> u64 {
+        self.start_ns.saturating_add(self.duration_ns)
+    }
+}
+
+/// Critical-path time that a detector has recognised as a pattern.
+#[derive(Clone, Debug)]
+pub(crate) struct Label {
+    pub(crate) pattern: Pattern,
+    /// The labelled call: the last of repeated calls, or the parent of sequential ones.
+    pub(crate) call: u32,
+    pub(crate) ns: u64,
+    /// The number of calls or retries.
+    pub(crate) count: u64,
+    /// The median duration of the peers, or the server's duration for a transit time.
+    pub(crate) peers_ns: u64,
+    pub(crate) detail: Detail,
+}
+
+impl Label {
+    pub(crate) fn new(pattern: Pattern, call: usize, ns: u64) -> Label {
+        Label { pattern, call: call as u32, ns, count: 1, peers_ns: 0, detail: Detail::None }
+    }
+}
+
+/// A detector's additional data on a call.
+#[derive(Clone, Debug)]
+pub(crate) enum Detail {
+    None,
+    /// The log events around a gap.
+    Gap(Box<Gap>),
+    /// The stalled process, and the index of the pause.
+    Stall(Arc<Stall>, usize),
+    /// The trace and the operation that held a lock.
+    Lock(TraceId, u32),
+    /// A concurrency limit, a trace that held a slot, and the root operation that held most.
+    Limit(Arc<Limit>, TraceId, u32),
+}
+
+/// A limit on the number of calls that are served at once.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Limit {
+    pub(crate) slots: usize,
+    /// The median time for which a call holds a slot, in nanoseconds.
+    pub(crate) work_ns: u64,
+    /// If the wait comes before the span: the fraction of the calls that were due at the limit and
+    /// started with the end of another, and the tolerance for that in nanoseconds.
+    pub(crate) handoffs: Option<(f64, u64)>,
+    /// Whether the calls of one parent would be parallel without it.
+    pub(crate) is_fan_out: bool,
+    /// Whether calls mostly wait for those of their own request, whatever the load.
+    pub(crate) is_self_inflicted: bool,
+    /// The calls that it limits, such as `requests to cart`; empty if they are of one operation.
+    pub(crate) shared_by: String,
+}
+
+/// The pauses of one process.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Stall {
+    /// The service, or the name of a backend.
+    pub(crate) name: String,
+    /// Whether it is a backend without spans of its own.
+    pub(crate) is_backend: bool,
+    /// The number of pauses and their total length in nanoseconds.
+    pub(crate) count: usize,
+    pub(crate) total_ns: u64,
+    /// The pauses in order, up to a bound on memory.
+    pub(crate) pauses: Vec<Range<u64>>,
+}
+
+/// One request.
+#[derive(Clone, Debug)]
+pub(crate) struct Row {
+    pub(crate) trace_id: TraceId,
+    /// The root operation, by which requests are stratified.
+    pub(crate) root: u32,
+    pub(crate) start_ns: u64,
+    /// The critical path's length, plus queue waits of consumers that start after it.
+    pub(crate) duration_ns: u64,
+    /// The part of the duration that is delayed ACKs, which no component has.
+    pub(crate) delayed_ack_ns: u64,
+    pub(crate) has_failed: bool,
+    /// Whether the flight recorder kept it regardless of its latency.
+    pub(crate) is_random_sample: bool,
+    /// Whether the flight recorder kept it for exceeding a latency threshold.
+    pub(crate) is_kept_as_slow: bool,
+    /// The number of requests that this row stands for.
+    pub(crate) weight: f64,
+    /// In the order of [`Request::spans`], followed by queue waits.
+    pub(crate) calls: Vec<Call>,
+    pub(crate) labels: Vec<Label>,
+    /// The fingerprint and the range of `ids` of each process.
+    pub(crate) processes: Vec<(u64, Range<u32>)>,
+    /// Attribute ids.
+    pub(super) ids: Vec<u32>,
+}
+
+impl Row {
+    /// Extracts a request whose operations have ids.
+    pub(crate) fn new<S: SpanSet>(
+        assembly: &Assembly<'_, S>,
+        (request, path): (&Request, &CriticalPath),
+        resources: &ResourceIds,
+    ) -> Row {
+        let spans = assembly.traces();
+        let root = spans.view(path.root);
+        let sampling = root.and_then(SpanView::sampling);
+        let mut row = Row {
+            trace_id: root.map(SpanView::trace_id).unwrap_or_default(),
+            root: request.spans.first().map_or(NONE, |node| node.operation),
+            start_ns: root.map_or(0, SpanView::start_ns),
+            duration_ns: request.duration_ns.saturating_add(late_start_ns(assembly, request)),
+            delayed_ack_ns: 0,
+            has_failed: root.is_some_and(SpanView::has_failed),
+            is_random_sample: sampling.is_some_and(|sampling| sampling.is_baseline),
+            is_kept_as_slow: sampling.is_some_and(|sampling| sampling.is_slow),
+            weight: 1.0,
+            calls: Vec::with_capacity(request.spans.len()),
+            labels: Vec::new(),
+            processes: Vec::new(),
+            ids: Vec::new(),
+        };
+        for (at, node) in request.spans.iter().enumerate() {
+            let Some(span) = spans.view(node.span) else { return row };
+            let callee = callee_of(spans, request, at);
+            let call = Call {
+                operation: node.operation,
+                part: if callee.is_some() { Part::Transit } else { Part::SelfTime },
+                kind: span.kind(),
+                has_failed: span.has_failed(),
+                has_failed_below: false,
+                self_time: (callee.is_none() && node.own_ns >= row.least_label_ns())
+                    .then(|| SelfTime::new(assembly, node.span, node.own_ns))
+                    .flatten(),
+                parent: node.parent,
+                children: node.first_child..node.first_child + node.child_count,
+                callee: callee.map_or(NONE, |callee| callee as u32),
+                process: row.process(span.resource(), resources),
+                attributes: row.push_ids(span.attribute_ids()),
+                start_ns: span.start_ns(),
+                duration_ns: span.duration_ns(),
+                self_ns: 0,
+                path_ns: node.own_ns,
+                subtree_ns: node.path_ns,
+            };
+            row.calls.push(call);
+            if node.own_ns >= row.least_label_ns()
+                && let Some(gap) = span.longest_gap()
+                // Events at the very ends of a span say less than the child spans between them.
+                && (node.child_count == 0
+                    || (gap.duration_ns() as f64)
+                        < span.duration_ns() as f64 * (1.0 - TUNING.min_share)
+                    || gap.holder().is_some())
+            {
+                let ns = running_ns(path, node.span, gap.from_ns..gap.to_ns);
+                let label = Label::new(Pattern::BetweenMessages, at, ns);
+                row.labels.push(Label { detail: Detail::Gap(Box::new(gap)), ..label });
+            }
+        }
+        for at in (0..row.calls.len()).rev() {
+            row.set_self_time(at);
+            let Call { parent, has_failed, has_failed_below, .. } = row.calls[at];
+            if let Some(parent) = row.calls.get_mut(parent as usize) {
+                parent.has_failed_below |= has_failed || has_failed_below;
+            }
+        }
+        for (at, wait) in queue_waits(assembly, request) {
+            row.add_queue_wait(at, wait);
+        }
+        row
+    }
+
+    /// Returns the duration without delayed ACKs, in nanoseconds.
+    pub(crate) fn net_ns(&self) -> u64 {
+        self.duration_ns.saturating_sub(self.delayed_ack_ns)
+    }
+
+    /// Returns the least time that a wait must take to be labelled, in nanoseconds.
+    pub(crate) fn least_label_ns(&self) -> u64 {
+        ((self.duration_ns as f64 * TUNING.label_share) as u64).max(1)
+    }
+
+    pub(crate) fn call(&self, at: u32) -> Option<&Call> {
+        self.calls.get(at as usize)
+    }
+
+    pub(crate) fn children(&self, call: &Call) -> &[Call] {
+        self.calls.get(call.children.start as usize..call.children.end as usize).unwrap_or_default()
+    }
+
+    /// Returns the attribute ids of a call's span.
+    pub(crate) fn span_ids(&self, call: &Call) -> &[u32] {
+        self.ids_in(&call.attributes)
+    }
+
+    /// Returns the attribute ids of a call's resource.
+    pub(crate) fn process_ids(&self, call: &Call) -> &[u32] {
+        self.processes.get(call.process as usize).map_or(&[], |(_, ids)| self.ids_in(ids))
+    }
+
+    /// Returns the fingerprint of a call's resource.
+    pub(crate) fn process_of(&self, call: &Call) -> u64 {
+        self.processes.get(call.process as usize).map_or(0, |(fingerprint, _)| *fingerprint)
+    }
+
+    /// Whether the failure of a call failed the request. It was handled if the request succeeded, or
+    /// if a later attempt of the same call did.
+    pub(crate) fn is_fatal(&self, at: u32) -> bool {
+        let Some(call) = self.call(at).filter(|call| call.has_failed && self.has_failed) else {
+            return false;
+        };
+        let siblings = self.call(call.parent).map_or(&[][..], |parent| self.children(parent));
+        let is_recovered = || {
+            let mut later = siblings.iter().rev().take_while(|next| next.start_ns >= call.end_ns());
+            later.any(|next| next.operation == call.operation && !next.has_failed)
+        };
+        !is_recovered()
+    }
+
+    /// Returns the indices of a call and its descendants.
+    pub(crate) fn subtree(&self, top: u32) -> Vec<u32> {
+        let mut all = vec![top];
+        let mut next = 0;
+        while let Some(call) = all.get(next).and_then(|at| self.call(*at)) {
+            all.extend(call.children.clone());
+            next += 1;
+        }
+        all
+    }
+
+    fn ids_in(&self, range: &Range<u32>) -> &[u32] {
+        self.ids.get(range.start as usize..range.end as usize).unwrap_or_default()
+    }
+
+    fn push_ids(&mut self, ids: &[u32]) -> Range<u32> {
+        let first = self.ids.len() as u32;
+        self.ids.extend_from_slice(ids);
+        first..self.ids.len() as u32
+    }
+
+    fn process(&mut self, resource: u32, resources: &ResourceIds) -> u32 {
+        /// Processes are only looked up among the latest, which bounds the work for huge requests.
+        const RECENT: usize = 64;
+        let known = resources.get(resource as usize);
+        let fingerprint = known.map_or(u64::from(resource), |(_, fingerprint)| *fingerprint);
+        let mut recent = self.processes.iter().enumerate().rev().take(RECENT);
+        if let Some((at, _)) = recent.find(|(_, process)| process.0 == fingerprint) {
+            return at as u32;
+        }
+        let ids = self.push_ids(known.map_or(&[], |(ids, _)| ids));
+        self.processes.push((fingerprint, ids));
+        self.processes.len() as u32 - 1
+    }
+
+    fn set_self_time(&mut self, at: usize) {
+        let call = &self.calls[at];
+        let covered_ns = match (self.call(call.callee), self.children(call)) {
+            // A difference of durations is immune to clock skew.
+            (Some(server), [_]) => server.duration_ns,
+            (_, children) => {
+                let mut reached_ns = call.start_ns;
+                let covered = children.iter().map(|child| {
+                    let from_ns = reached_ns.max(child.start_ns);
+                    reached_ns = reached_ns.max(child.end_ns().min(call.end_ns()));
+                    reached_ns.saturating_sub(from_ns)
+                });
+                covered.sum()
+            }
+        };
+        let has_delayed_ack = call.kind == SpanKind::Client
+            && call.path_ns >= DELAY_NS
+            && (self.call(call.callee))
+                .is_some_and(|server| is_delayed(call.end_ns().saturating_sub(server.end_ns())));
+        let ack_ns = if has_delayed_ack { DELAY_NS } else { 0 };
+        let call = &mut self.calls[at];
+        call.self_ns = call.duration_ns.saturating_sub(covered_ns).saturating_sub(ack_ns);
+        call.path_ns = (call.path_ns - ack_ns).min(call.self_ns);
+        if has_delayed_ack {
+            self.delayed_ack_ns += ack_ns;
+            self.labels.push(Label::new(Pattern::DelayedAcknowledgement, at, ack_ns));
+        }
+    }
+
+    /// Adds a call for the wait before a consumer, and takes it from the span that waited meanwhile.
+    fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>) {
+        let ns = wait.end - wait.start;
+        let call = self.calls[consumer].clone();
+        let caller = self.call(call.parent).map_or(NONE, |producer| producer.parent);
+        if let Some(caller) = self.calls.get_mut(caller as usize) {
+            let overlap_ns = caller.end_ns().min(wait.end).saturating_sub(wait.start);
+            let overlap_ns = if caller.end_ns() >= call.end_ns() { overlap_ns } else { 0 };
+            caller.self_ns = caller.self_ns.saturating_sub(overlap_ns);
+            caller.path_ns = caller.path_ns.saturating_sub(overlap_ns);
+        }
+        self.calls.push(Call {
+            part: Part::Queue,
+            has_failed: false,
+            children: 0..0,
+            callee: consumer as u32,
+            start_ns: wait.start,
+            duration_ns: ns,
+            self_ns: ns,
+            path_ns: ns,
+            subtree_ns: ns,
+            ..call
+        });
+    }
+
+    /// Keeps at most [`CALLS_MAX`] calls, and their ancestors and labelled calls.
+    pub(crate) fn truncate(&mut self) {
+        if self.calls.len() <= CALLS_MAX {
+            return;
+        }
+        let mut ranked: Vec<usize> = (0..self.calls.len()).collect();
+        ranked.sort_by_key(|at| std::cmp::Reverse(self.calls[*at].subtree_ns));
+        self.labels.sort_by_key(|label| std::cmp::Reverse(label.ns));
+        self.labels.truncate(CALLS_MAX);
+        let mut is_kept = vec![false; self.calls.len()];
+        let labelled = self.labels.iter().map(|label| label.call as usize);
+        for mut at in ranked.into_iter().take(CALLS_MAX).chain(labelled) {
+            while is_kept.get_mut(at).is_some_and(|kept| !std::mem::replace(kept, true)) {
+                at = self.calls[at].parent as usize;
+            }
+        }
+        // The number of kept calls before each index is its new index.
+        let mut before = vec![0_u32];
+        before.extend(is_kept.iter().scan(0, |count, kept| {
+            *count += u32::from(*kept);
+            Some(*count)
+        }));
+        let moved = |at: u32| match is_kept.get(at as usize) {
+            Some(true) => before[at as usize],
+            _ => NONE,
+        };
+        self.labels.iter_mut().for_each(|label| label.call = moved(label.call));
+        let (calls, ids) = (std::mem::take(&mut self.calls), std::mem::take(&mut self.ids));
+        let slice = |range: &Range<u32>| &ids[range.start as usize..range.end as usize];
+        let mut processes = std::mem::take(&mut self.processes);
+        processes.iter_mut().for_each(|(_, range)| *range = self.push_ids(slice(range)));
+        self.processes = processes;
+        for (call, _) in calls.into_iter().zip(&is_kept).filter(|(_, kept)| **kept) {
+            let call = Call {
+                parent: moved(call.parent),
+                callee: moved(call.callee),
+                children: before[call.children.start as usize]..before[call.children.end as usize],
+                attributes: self.push_ids(slice(&call.attributes)),
+                ..call
+            };
+            self.calls.push(call);
+        }
+    }
+}
+
+/// Returns the index of the server span that a span calls, if it is the client side of one call.
+fn callee_of<S: SpanSet>(spans: &S, request: &Request, at: usize) -> Option<usize> {
+    let node = request.spans.get(at)?;
+    let client = spans.view(node.span)?;
+    let is_remote = |resource: u32| {
+        resource != client.resource()
+            && service_of(spans, resource) != service_of(spans, client.resource())
+    };
+    let children = request.children(at).iter().filter_map(|child| spans.view(child.span));
+    let mut servers = children.enumerate().filter(|(_, child)| {
+        is_remote(child.resource())
+            || (client.kind(), child.kind()) == (SpanKind::Client, SpanKind::Server)
+    });
+    let is_client = match client.kind() {
+        SpanKind::Client => true,
+        // Without span kinds, a service's entry span does work itself; only its children are calls.
+        SpanKind::Unspecified | SpanKind::Internal if node.child_count == 1 => {
+            !is_remote(spans.view(request.spans[request.parent(at)?].span)?.resource())
+        }
+        _ => false,
+    };
+    let (server, _) = is_client.then(|| servers.next()).flatten()?;
+    servers.next().is_none().then_some(node.first_child as usize + server)
+}
+
+/// Returns each consumer of a request with the interval in which its message was queued.
+fn queue_waits<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    request: &Request,
+) -> impl Iterator<Item = (usize, Range<u64>)> {
+    let spans = assembly.traces();
+    request.spans.iter().enumerate().filter_map(move |(at, node)| {
+        let consumer = spans.view(node.span).filter(|span| span.kind() == SpanKind::Consumer)?;
+        let linked = assembly.follows(node.span).iter().map(|link| link.from);
+        let mut senders =
+            linked.chain(assembly.parent(node.span)).filter_map(|index| spans.view(index));
+        let producer = senders.find(|span| span.kind() == SpanKind::Producer)?;
+        // The consumer may start while the producer still waits for the broker's response.
+        Some((at, producer.end_ns().min(consumer.start_ns())..consumer.start_ns()))
+    })
+}
+
+/// Returns the longest queue wait outside the request's critical path, in nanoseconds.
+pub(crate) fn late_start_ns<S: SpanSet>(assembly: &Assembly<'_, S>, request: &Request) -> u64 {
+    let root = request.spans.first().and_then(|node| assembly.traces().view(node.span));
+    let start_ns = root.map_or(0, SpanView::start_ns);
+    let end_ns = start_ns.saturating_add(request.duration_ns);
+    let outside = queue_waits(assembly, request).map(|(_, wait)| {
+        let inside_ns = wait.end.min(end_ns).saturating_sub(wait.start.max(start_ns));
+        wait.end - wait.start - inside_ns
+    });
+    outside.max().unwrap_or(0)
+}

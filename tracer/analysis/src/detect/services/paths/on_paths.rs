@@ -1,0 +1,115 @@
+//! Aggregates critical paths: request latencies, and each operation's critical-path time and slack.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{SpanSet, SpanView};
+
+use crate::account::slack::{Times, add_up, headroom_ns};
+use crate::account::what_if::{Outcome, WhatIf};
+use crate::detect::services::paths::path_totals::Operation;
+use crate::detect::services::paths::walked::WalkedRequest;
+use crate::stats::histogram::Sketch;
+use crate::stats::regression_gate::Outcomes;
+
+/// The aggregates over critical paths, other than the per-operation totals.
+#[derive(Debug, Default)]
+pub(super) struct OnPaths {
+    /// The latency in nanoseconds below which a request enters only `begun` and `all`.
+    threshold_ns: Option<u64>,
+    /// The latencies and failures per root operation.
+    pub(super) begun: HashMap<u32, Outcomes, RandomState>,
+    /// The latencies of all requests; `durations` has those that reach the threshold.
+    pub(super) all: Sketch,
+    pub(super) durations: Sketch,
+    pub(super) outcomes: Vec<Outcome>,
+    /// The number of requests whose root span has a missing parent.
+    pub(super) without_root: usize,
+    /// The number of requests with async work after their path, and its total in nanoseconds.
+    pub(super) outlasted: (u64, u64),
+}
+
+/// The critical-path time and span count of one operation in one request.
+#[derive(Clone, Copy, Default)]
+struct Part {
+    ns: u64,
+    spans: usize,
+}
+
+impl OnPaths {
+    pub(super) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
+        let outcomes = what_if.iter().map(Outcome::new).collect();
+        OnPaths { threshold_ns, outcomes, ..OnPaths::default() }
+    }
+
+    /// Whether a request reaches the latency threshold.
+    pub(super) fn counts(&self, walked: &WalkedRequest) -> bool {
+        walked.path.duration_ns() >= self.threshold_ns.unwrap_or(0)
+    }
+
+    /// Adds a request whose operation ids are indices into `operations`.
+    pub(super) fn add<S: SpanSet>(
+        &mut self,
+        assembly: &Assembly<'_, S>,
+        walked: &WalkedRequest,
+        operations: &mut [Operation],
+    ) {
+        let WalkedRequest { path, outlasted_ns, times, slacks, request, count, .. } = walked;
+        let Some(span) = assembly.traces().view(path.root) else { return };
+        let duration_ns = path.duration_ns();
+        if let Some(first) = request.spans.first() {
+            let went = self.begun.entry(first.operation).or_default();
+            went.durations.add_many(duration_ns, *count);
+            went.failed += u64::from(span.has_failed()) * count;
+        }
+        self.all.add_many(duration_ns, *count);
+        if !self.counts(walked) {
+            return;
+        }
+        self.durations.add_many(duration_ns, *count);
+        self.without_root += usize::from(span.parent_span_id().is_some());
+        if *outlasted_ns > 0 {
+            let (requests, ns) = self.outlasted;
+            self.outlasted = (requests + 1, ns.saturating_add(*outlasted_ns));
+        }
+        let id = |span: usize| Some(request.spans.get(request.place(span)?)?.operation as usize);
+        let parts =
+            times.iter().filter_map(|(at, ns)| Some((id(*at)?, Part { ns: *ns, spans: 1 })));
+        let mut parts: Vec<(usize, Part)> = parts.collect();
+        add_up(&mut parts, |sum, part| {
+            *sum = Part { ns: sum.ns + part.ns, spans: sum.spans + part.spans }
+        });
+        for (id, part) in &parts {
+            if let Some(operation) = operations.get_mut(*id) {
+                operation.on_path.add_many(part.ns, *count);
+                operation.spans += part.spans;
+            }
+        }
+        for (at, slack_ns) in slacks {
+            if let Some(operation) = id(*at).and_then(|id| operations.get_mut(id)) {
+                operation.slack.add(*slack_ns);
+            }
+        }
+        if !self.outcomes.is_empty() {
+            self.ask(assembly, duration_ns, times);
+        }
+    }
+
+    /// Evaluates the what-if scenarios for a request.
+    fn ask<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, duration_ns: u64, times: &Times) {
+        let spans = assembly.traces();
+        for outcome in &mut self.outcomes {
+            let of_it = times.iter().filter(|(at, _)| {
+                spans.view(*at).is_some_and(|span| outcome.what_if.is_of(span.name()))
+            });
+            let (mut change, mut is_with) = (0, false);
+            for (at, ns) in of_it {
+                let room = i128::from(headroom_ns(assembly, *at));
+                change += outcome.what_if.change_ns(*ns).max(-room);
+                is_with = true;
+            }
+            outcome.add(duration_ns, change, is_with);
+        }
+    }
+}

@@ -1,0 +1,374 @@
+//! Aggregates the critical paths of many requests, and holds their findings.
+//!
+//! An operation is a span name within a service.
+
+use std::collections::{BTreeSet, HashMap};
+use std::mem;
+use std::ops::Range;
+use std::sync::OnceLock;
+
+use foldhash::fast::RandomState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::redact::Redaction;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::threads::Threads;
+use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::{ArcStr, TraceId, TraceSet};
+
+use crate::account::critical_path::CriticalPath;
+use crate::account::stacks::Stacks;
+use crate::account::what_if::{Outcome, WhatIf};
+use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
+use crate::detect::services::extract::dataset::OperationName;
+use crate::detect::services::paths::on_paths::OnPaths;
+use crate::detect::services::paths::operation_ids::OperationIds;
+use crate::detect::services::paths::walked::WalkedRequest;
+use crate::detect::services::reason::{CallsBetween, Reasons};
+use crate::detect::services::select::slow::Thresholds;
+use crate::detect::services::single::findings_of_slowest;
+use crate::prepare::attributes::AttributeIds;
+use crate::prepare::defects::Defects;
+use crate::results::budget::Budget;
+use crate::results::report::Report;
+use crate::stats::histogram::Sketch;
+use crate::stats::regression_gate::WorseThan;
+
+/// The aggregates of one operation over all critical paths.
+#[derive(Clone, Debug, Default)]
+pub struct Operation {
+    /// The service name; empty if unknown.
+    pub service: ArcStr,
+    /// The name of its spans.
+    pub name: ArcStr,
+    /// Its self time on each critical path that it is on.
+    pub on_path: Sketch,
+    /// The number of its spans on critical paths.
+    pub spans: usize,
+    /// The slack of its spans off the critical path.
+    pub slack: Sketch,
+}
+
+impl Operation {
+    fn to_name(&self) -> OperationName {
+        OperationName { service: self.service.clone(), name: self.name.clone() }
+    }
+}
+
+/// The critical paths of many requests.
+#[derive(Debug, Default)]
+pub struct PathTotals {
+    operations: Vec<Operation>,
+    ids: OperationIds,
+    on_paths: OnPaths,
+    stacks: Option<Stacks>,
+    collector: Collector,
+    pub(crate) defects: Defects,
+    thresholds: Thresholds,
+    is_baseline: bool,
+    keeps_requests: bool,
+    analyzer: Analyzer,
+    /// Computed on first use, since a baseline may be set after the stream has ended.
+    reasons: OnceLock<Reasons>,
+    /// Whether the input is an export of slow requests, and the report of its source if that applies.
+    pub(crate) is_export: bool,
+    pub(crate) source_report: Option<Report>,
+}
+
+/// The requests of one part of a window.
+pub(crate) type PartRequests<'a, 'b, S> = (&'a Assembly<'b, S>, Vec<WalkedRequest>);
+
+impl PathTotals {
+    pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
+        PathTotals {
+            on_paths: OnPaths::new(threshold_ns, what_if),
+            thresholds: Thresholds { all_ns: threshold_ns, ..Thresholds::default() },
+            ..PathTotals::default()
+        }
+    }
+
+    /// Assigns ids to the operations of a request; false if it is after the period to explain.
+    pub(crate) fn number<S: SpanSet>(
+        &mut self,
+        assembly: &Assembly<'_, S>,
+        walked: &mut WalkedRequest,
+    ) -> bool {
+        let Some(root) = assembly.traces().view(walked.path.root) else { return false };
+        let period_ns = self.collector.period_ns.clone().unwrap_or(0..u64::MAX);
+        if root.start_ns() >= period_ns.end && self.collector.period_ns.is_some() {
+            return false;
+        }
+        for node in &mut walked.request.spans {
+            node.operation = self.id(assembly, node.span);
+        }
+        if root.start_ns() >= period_ns.start && self.on_paths.counts(walked) {
+            self.add_stacks(assembly, &walked.path);
+        }
+        true
+    }
+
+    /// Adds requests whose operations have ids. Rows are extracted in parallel, and then aggregated
+    /// in input order.
+    pub(crate) fn add<S: SpanSet + Sync>(
+        &mut self,
+        parts: &[PartRequests<'_, '_, S>],
+        attributes: Attributes<'_>,
+        threads: &Threads,
+    ) {
+        let PathTotals { collector, on_paths, operations, .. } = self;
+        let each = || {
+            parts.iter().flat_map(|(assembly, all)| all.iter().map(|request| (*assembly, request)))
+        };
+        let extract = |(assembly, all): &PartRequests<'_, '_, S>| -> Vec<Option<Extracted>> {
+            let extract = |request: &WalkedRequest| {
+                collector.extract(
+                    assembly,
+                    (&request.request, &request.path),
+                    (attributes.resources, request.weight),
+                )
+            };
+            all.iter().map(extract).collect()
+        };
+        let mut rows = threads.map(parts, extract).into_iter().flatten();
+        let median_ns = on_paths.all.quantile_ns(0.5).unwrap_or(0);
+        let since_ns = collector.period_ns.as_ref().map_or(0, |period| period.start);
+        threads.side_by_side(&mut [
+            &mut || {
+                for ((assembly, request), row) in each().zip(&mut rows) {
+                    let Some(row) = row else { continue };
+                    collector.add(
+                        assembly.traces(),
+                        (&request.request, &request.path, row),
+                        (attributes, median_ns),
+                    );
+                }
+            },
+            &mut || {
+                for (assembly, request) in each() {
+                    if assembly
+                        .traces()
+                        .view(request.path.root)
+                        .is_some_and(|root| root.start_ns() >= since_ns)
+                    {
+                        on_paths.add(assembly, request, operations);
+                    }
+                }
+            },
+        ]);
+    }
+
+    /// Sets latency thresholds in nanoseconds, by the service and name of the root span.
+    pub(crate) fn slow_from(&mut self, limits_ns: impl Iterator<Item = ([String; 2], u64)>) {
+        self.thresholds.counted_ns = limits_ns.collect();
+    }
+
+    /// Returns the report, for a backend to update with its counts.
+    #[doc(hidden)]
+    pub fn reasons_mut(&mut self) -> &mut Reasons {
+        self.reasons();
+        self.reasons.get_mut().expect("the report has just been computed")
+    }
+
+    /// Skips the search for a change point.
+    pub(crate) fn be_baseline(&mut self) {
+        self.is_baseline = true;
+    }
+
+    /// Explains only requests that start in a period; earlier ones are the baseline.
+    pub(crate) fn explain_only(&mut self, period_ns: Range<u64>) {
+        self.collector.period_ns = Some(period_ns);
+    }
+
+    fn id<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, at: usize) -> u32 {
+        self.ids.id(&mut self.operations, assembly, at) as u32
+    }
+
+    /// Also keeps the critical paths as stacks.
+    pub(crate) fn keep_stacks(&mut self) {
+        self.stacks = Some(Stacks::default());
+    }
+
+    /// Disables request sampling, and lists the requests of each finding.
+    pub(crate) fn keep_requests(&mut self) {
+        self.keeps_requests = true;
+        self.collector.keep_all();
+    }
+
+    pub(crate) fn has_stacks(&self) -> bool {
+        self.stacks.is_some()
+    }
+
+    /// Adds only the stacks of a request.
+    pub(crate) fn add_stacks<S: SpanSet>(
+        &mut self,
+        assembly: &Assembly<'_, S>,
+        path: &CriticalPath,
+    ) {
+        if let Some(mut stacks) = self.stacks.take() {
+            stacks.add(assembly, path, |at| self.id(assembly, at));
+            self.stacks = Some(stacks);
+        }
+    }
+
+    /// Returns the critical paths as folded stacks, if they were kept. Each line has the operations
+    /// from the root down, separated by `;`, followed by the self time in microseconds.
+    pub fn stacks(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        self.each_stack(&mut |line| lines.push(line.to_owned()));
+        lines.sort_unstable();
+        lines
+    }
+
+    /// Calls `emit` with each line of [`stacks`](Self::stacks), without holding them all.
+    #[doc(hidden)]
+    pub fn each_stack(&self, emit: &mut dyn FnMut(&str)) {
+        if let Some(stacks) = &self.stacks {
+            stacks.each_line(&|id| self.label(id as usize), emit);
+        }
+    }
+
+    /// Ends the stream and builds the request analyzer.
+    pub(crate) fn finish(&mut self, attributes: AttributeIds, threads: &Threads) {
+        let names: Vec<OperationName> = self.operations.iter().map(Operation::to_name).collect();
+        let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
+        self.analyzer = mem::take(&mut self.collector).finish(&names, attributes, median_ns);
+        self.analyzer.thresholds = mem::take(&mut self.thresholds);
+        self.analyzer.defects = mem::take(&mut self.defects).into_list();
+        self.analyzer.is_stationary = self.is_baseline;
+        self.analyzer.keeps_requests = self.keeps_requests;
+        self.analyzer.threads = threads.clone();
+    }
+
+    /// Sets the traces whose Raft read has a specific verdict, which findings must not restate.
+    pub(crate) fn set_judged_reads(&mut self, traces: BTreeSet<TraceId>) {
+        self.analyzer.judged_reads = traces;
+    }
+
+    /// Explains the slowest request, if there are too few to compare.
+    pub(crate) fn explain_few(&mut self, whole: Option<&TraceSet>) {
+        let is_alone =
+            !self.is_baseline && !self.analyzer.is_restricted && self.source_report.is_none();
+        if let Some(whole) = whole.filter(|_| is_alone && self.reasons().findings.is_empty()) {
+            let report = self.reasons_mut();
+            report.set_findings(findings_of_slowest(
+                whole,
+                report.sampled.unwrap_or(report.requests),
+            ));
+        }
+    }
+
+    /// Records that a filter restricts the requests of the input.
+    pub(crate) fn set_restricted(&mut self) {
+        self.analyzer.is_restricted = true;
+    }
+
+    /// Makes `before` the baseline.
+    pub(crate) fn compare_with(&mut self, before: &PathTotals) {
+        self.analyzer.set_baseline(&before.analyzer);
+        self.reasons = OnceLock::new();
+        self.source_report = None;
+    }
+
+    /// Compares the latency and error rate of each root operation with those in `before`.
+    pub(crate) fn compare(&self, before: &PathTotals, tolerance: f64, into: &mut WorseThan) {
+        let identities = before.operations.iter().map(|operation| operation.to_name().identity());
+        let known: HashMap<_, u32, RandomState> = identities.zip(0..).collect();
+        for (id, operation) in (0..).zip(&self.operations) {
+            let earlier = known.get(&operation.to_name().identity());
+            let earlier = earlier.and_then(|id| before.on_paths.begun.get(id));
+            if let Some((before, now)) = earlier.zip(self.on_paths.begun.get(&id)) {
+                into.compare(&self.label(id as usize), [before, now], tolerance);
+            }
+        }
+    }
+
+    /// Redacts the findings and the names of operations.
+    pub(crate) fn redact(&mut self, redaction: Redaction) {
+        self.reasons_mut().redact(redaction);
+        for operation in &mut self.operations {
+            operation.name = (&*redaction.text(&operation.name)).into();
+        }
+    }
+
+    /// Returns the service graph, the most frequent edge first.
+    pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
+        self.analyzer.calls_between()
+    }
+
+    /// Returns the service and the operation, such as `payment POST bank`.
+    fn label(&self, id: usize) -> String {
+        let Some(Operation { service, name, .. }) = self.operations.get(id) else {
+            return String::new();
+        };
+        if service.is_empty() { name.to_string() } else { format!("{service} {name}") }
+    }
+
+    /// Returns the findings, with the counts of slow and failed requests.
+    pub fn reasons(&self) -> &Reasons {
+        self.reasons.get_or_init(|| self.analyzer.analyze())
+    }
+
+    /// Returns the time budget, without its findings.
+    pub(crate) fn budget(&self) -> Budget {
+        let found = self.reasons();
+        // A backend counts all requests but returns a sample that favours slow ones.
+        let durations = Some(self.all_durations())
+            .filter(|times| times.count() >= found.requests || found.sampled.is_some());
+        let percentile = |quantile| durations.and_then(|times| times.quantile_ns(quantile));
+        Budget {
+            requests: found.requests,
+            slow: found.slow,
+            failed: found.failed,
+            period_ns: found.period_ns.clone(),
+            p50_ns: percentile(0.5),
+            p99_ns: percentile(0.99),
+            ..found.budget.clone()
+        }
+    }
+
+    /// Returns the operations whose names contain ids, with their number of distinct names, in
+    /// descending order.
+    pub fn renamed(&self) -> Vec<(&str, usize)> {
+        let mut renamed: Vec<(&str, usize)> =
+            self.ids.names.values().map(|name| (&**name.as_str(), name.names())).collect();
+        renamed.retain(|(_, names)| *names > 1);
+        renamed.order_by_key(|(name, names)| (std::cmp::Reverse(*names), *name));
+        renamed
+    }
+
+    /// Returns the durations of the requests; with a threshold, of those that reach it.
+    pub fn durations(&self) -> &Sketch {
+        &self.on_paths.durations
+    }
+
+    /// Returns the durations of all requests, regardless of any threshold.
+    pub fn all_durations(&self) -> &Sketch {
+        &self.on_paths.all
+    }
+
+    /// Returns the number of requests whose root span has a missing parent.
+    pub fn without_root(&self) -> usize {
+        self.on_paths.without_root
+    }
+
+    /// Returns the number of requests with async work after their end, and the total duration of
+    /// that work in nanoseconds.
+    pub fn outlasted(&self) -> (u64, u64) {
+        self.on_paths.outlasted
+    }
+
+    /// Returns the operations by descending critical-path time, which sums to the request
+    /// durations.
+    pub fn operations(&self) -> Vec<&Operation> {
+        let mut found: Vec<&Operation> = self.operations.iter().collect();
+        found.order_by(|a, b| {
+            let by_time = b.on_path.sum_ns().cmp(&a.on_path.sum_ns());
+            by_time.then_with(|| (&a.name, &a.service).cmp(&(&b.name, &b.service)))
+        });
+        found
+    }
+
+    /// Returns the what-if results in the order of the settings.
+    pub fn outcomes(&self) -> &[Outcome] {
+        &self.on_paths.outcomes
+    }
+}

@@ -1,0 +1,235 @@
+//! Stage 5: turns candidates into findings, with counts, examples and text.
+
+mod details;
+pub(super) mod patterns;
+pub(super) mod text;
+
+use raftlens_model::sorting::Order as _;
+
+use super::compare::candidate::{Basis, Candidate, Context};
+use super::compare::effect::latency;
+use super::compare::novelty::is_in_baseline;
+use super::extract::row::Detail;
+use super::extract::series::ComponentKey;
+use super::select::attributes::Scope;
+use super::select::slow::Slow;
+use crate::detect::services::render::details::Details;
+use crate::prepare::attributes::NONE;
+use crate::results::finding::{
+    ChangedPart, Component, Finding, FindingTable, Novelty, Part, ShareOf,
+};
+use crate::stats::significance::Counts;
+use crate::tuning::TUNING;
+
+/// Most example traces of a finding.
+const EXAMPLES_MAX: usize = 3;
+/// Most components that are listed for a regression.
+const PARTS_MAX: usize = 32;
+
+/// Returns the rows that a candidate fails or slows noticeably, with their excess time in nanoseconds.
+pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32, f64)> {
+    let mut rows = candidate.per_request(cx.data);
+    let is_noticeable =
+        |(row, ns): &(u32, f64)| *ns >= cx.data.row(*row).net_ns() as f64 * TUNING.noticeable_share;
+    if !candidate.is_outcome() && rows.iter().any(is_noticeable) {
+        rows.retain(is_noticeable);
+    }
+    rows
+}
+
+/// Builds the findings of candidates; with `keeps_requests`, including their lists of requests.
+pub(super) fn findings(
+    cx: &Context<'_>,
+    candidates: &[Candidate],
+    slow: &Slow,
+    keeps_requests: bool,
+) -> Vec<Finding> {
+    let mut findings: Vec<Finding> =
+        candidates.iter().map(|candidate| finding(cx, candidate, slow, keeps_requests)).collect();
+    // Each excess time is an estimate against its own reference, so their sum can exceed the total.
+    for total in [ShareOf::ExcessTime, ShareOf::AllTime] {
+        let own = findings.iter().filter(|finding| finding.share_of == total);
+        let sum = own.map(|finding| finding.share).sum::<f64>().max(1.0);
+        let own = findings.iter_mut().filter(|finding| finding.share_of == total);
+        own.for_each(|finding| finding.share /= sum);
+    }
+    findings
+}
+
+/// Returns the total that a candidate's share is of. Time is excess only if typical requests, or
+/// those of the baseline, do not lose it.
+fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
+    let is_typical = match cx.data.has_baseline() {
+        true => !candidate.is_new,
+        false => {
+            !slow.is_slow.contains(&true)
+                || candidate.is_chronic
+                || candidate.window.is_none()
+                    && candidate.excess_ns > slow.excess_ns * TUNING.volume_ratio
+        }
+    };
+    match candidate.is_outcome() {
+        true => ShareOf::Requests,
+        false if is_typical => ShareOf::AllTime,
+        false => ShareOf::ExcessTime,
+    }
+}
+
+fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests: bool) -> Finding {
+    let data = cx.data;
+    let mut affected = affected_rows(cx, candidate);
+    let mut is_affected = vec![false; data.current().len()];
+    affected.iter().for_each(|(row, _)| is_affected[*row as usize] = true);
+    let has = members(cx, candidate).unwrap_or_else(|| is_affected.clone());
+    let is_slow = |row: usize| match candidate.is_outcome() {
+        true => data.rows[row].has_failed,
+        false => slow.is_slow[row],
+    };
+    let mut sums = [[0.0; 2]; 2];
+    for (at, row) in data.current().iter().enumerate() {
+        let group = &mut sums[usize::from(!is_slow(at))];
+        *group = [group[0] + if has[at] { row.weight } else { 0.0 }, group[1] + row.weight];
+    }
+    let counts = Counts::rounded(sums[0], sums[1]);
+    let is_listed = |row: usize| has[row] && (counts.slow_with == 0 || is_slow(row));
+    let weight: f64 = affected.iter().map(|(row, _)| data.row(*row).weight).sum();
+    // The clearest example is the one in which the finding takes the largest share.
+    let clarity = |(row, ns): &(u32, f64)| ns / data.row(*row).duration_ns.max(1) as f64;
+    affected.order_by(|a, b| clarity(b).total_cmp(&clarity(a)));
+    let examples = affected.iter().map(|entry| entry.0).filter(|row| is_listed(*row as usize));
+    let examples: Vec<u32> = examples.take(EXAMPLES_MAX).collect();
+    let details = Details::new(cx, candidate);
+    let key = details.key;
+    let predicates =
+        candidate.split.iter().flat_map(|split| [&split.condition].into_iter().chain(&split.also));
+    let mut predicates = predicates.map(|condition| cx.splitter.predicate(*condition));
+    let share_of = share_of(cx, candidate, slow);
+    let novelty = match candidate.is_new {
+        _ if !data.has_baseline() => None,
+        true => Some(Novelty::New),
+        false => is_in_baseline(cx, candidate).then_some(Novelty::Preexisting),
+    };
+    let mut finding = Finding {
+        cause: None,
+        wait_state: None,
+        place: None,
+        waits: Vec::new(),
+        kind: details.kind(candidate),
+        label: "",
+        headline: String::new(),
+        confidence: candidate.confidence,
+        novelty,
+        is_inconclusive: data.has_baseline() && novelty.is_none(),
+        component: data.component(key.operation, key.part, key.callee),
+        suspects: candidate.blame.as_ref().map(|blame| blame.services.clone()).unwrap_or_default(),
+        pattern: details.pattern,
+        predicate: predicates.next(),
+        also: predicates.collect(),
+        window: candidate.window,
+        excess_ns: candidate.excess_ns as u64,
+        share: match share_of {
+            ShareOf::Requests => weight / cx.requests,
+            ShareOf::AllTime => (candidate.excess_ns / cx.total_ns.max(1.0)).min(1.0),
+            ShareOf::ExcessTime => (candidate.excess_ns / slow.excess_ns.max(1.0)).min(1.0),
+        },
+        share_of,
+        affected: weight.round() as u64,
+        counts,
+        error_rates: candidate.rates,
+        table: table(cx, candidate, &is_affected),
+        parts: parts(cx, candidate),
+        evidence: Vec::new(),
+        help: Vec::new(),
+        examples: examples.iter().map(|row| data.row(*row).trace_id).collect(),
+        culprits: examples.iter().map_while(|row| details.culprit(cx, *row)).collect(),
+        requests: (0..has.len())
+            .filter(|row| keeps_requests && is_listed(*row))
+            .map(|row| data.rows[row].trace_id)
+            .collect(),
+    };
+    text::describe(cx, (candidate, &details), &mut finding);
+    if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
+        let service = stall.name.clone();
+        finding.component = Component { service, part: Part::Request, ..Component::default() };
+    }
+    finding
+}
+
+/// Marks the rows that have a candidate's predicate.
+fn members(cx: &Context<'_>, candidate: &Candidate) -> Option<Vec<bool>> {
+    let condition = candidate.split.as_ref()?.condition;
+    let mut scratch = Vec::new();
+    let has = (0..).zip(cx.data.current()).map(|(at, row)| {
+        let calls = (0..).zip(&row.calls).filter(|(call, member)| match condition.scope {
+            Scope::Request => *call == 0,
+            Scope::Call => {
+                *call == 0
+                    || member.operation == candidate.key.operation
+                    || candidate
+                        .effects
+                        .iter()
+                        .any(|effect| effect.key.operation == member.operation)
+            }
+        });
+        calls
+            .into_iter()
+            .any(|(call, _)| cx.splitter.test(condition, (at, call), &mut scratch) == Some(true))
+    });
+    Some(has.collect())
+}
+
+/// Tabulates the main component, and the root operation with the most affected requests.
+fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Option<FindingTable> {
+    let data = cx.data;
+    if candidate.is_outcome() || matches!(candidate.basis, Basis::Mix(_) | Basis::DominantWait) {
+        return None;
+    }
+    let mut roots = vec![0_usize; data.operations().len()];
+    for (row, _) in data.current().iter().zip(is_affected).filter(|pair| *pair.1) {
+        roots.get_mut(row.root as usize).into_iter().for_each(|count| *count += 1);
+    }
+    let root = (0..).zip(roots).max_by_key(|entry| entry.1).map_or(NONE, |entry| entry.0);
+    let is_over_time = matches!(
+        candidate.basis,
+        Basis::Regression | Basis::Global | Basis::MoreCalls(_) | Basis::LostParallelism(_)
+    );
+    let side = |at: usize| match (is_over_time, candidate.window, is_affected.get(at)) {
+        (true, Some(window), Some(_)) if !data.has_baseline() => {
+            Some(window.contains(data.rows[at].start_ns))
+        }
+        (true, _, current) => Some(current.is_some()),
+        (false, _, current) => current.copied(),
+    };
+    let of_root = [false, true].map(|is_target| {
+        let rows = data
+            .rows
+            .iter()
+            .enumerate()
+            .filter(|(at, row)| row.root == root && side(*at) == Some(is_target));
+        latency(rows.map(|(_, row)| (row.duration_ns as f64, row.weight)))
+    });
+    let effect = candidate.effects.first().filter(|effect| effect.key != ComponentKey::REQUEST);
+    let mut rows: Vec<_> =
+        effect.map(|effect| (text::place(cx, effect.key), effect.latency)).into_iter().collect();
+    rows.extend(of_root.iter().all(|group| group.count > 0).then(|| (data.label(root), of_root)));
+    let columns = if is_over_time { ["before", "after"] } else { ["others", "affected"] };
+    (!rows.is_empty()).then(|| FindingTable { columns: columns.map(str::to_owned), rows })
+}
+
+fn parts(cx: &Context<'_>, candidate: &Candidate) -> Vec<ChangedPart> {
+    let effects = candidate
+        .effects
+        .iter()
+        .filter(|effect| candidate.blame.is_some() && effect.key != ComponentKey::REQUEST);
+    let parts = effects.take(PARTS_MAX).map(|effect| {
+        let component = cx.data.component(effect.key.operation, effect.key.part, effect.key.callee);
+        ChangedPart {
+            service: component.service,
+            operation: component.operation,
+            to: component.callee,
+            more_ns: effect.shift_ns as u64,
+            calls: effect.latency[1].count,
+        }
+    });
+    parts.collect()
+}

@@ -1,0 +1,482 @@
+//! The wording of findings: label, headline, evidence and help.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::duration::write_duration;
+
+use super::details::Details;
+use super::patterns::{Callee, label_help, pattern_help, pattern_sentence, timeout_help};
+use crate::detect::services::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
+use crate::detect::services::compare::effect::Effect;
+use crate::detect::services::compare::regression::added_legs;
+use crate::detect::services::extract::row::{Detail, Label};
+use crate::detect::services::extract::series::{ComponentKey, Observation};
+use crate::detect::services::keys;
+use crate::results::finding::{Finding, Part, Pattern, ReasonKind, Test};
+use crate::tuning::TUNING;
+
+/// Most attributes, components or operations in one list.
+const LISTED_MAX: usize = 4;
+
+fn time(ns: f64) -> String {
+    write_duration(ns.max(0.0) as u64)
+}
+
+fn percent(fraction: f64) -> String {
+    let decimals = usize::from(fraction > 0.0 && fraction < 0.095);
+    format!("{:.decimals$}%", fraction * 100.0)
+}
+
+fn list(items: impl ExactSizeIterator<Item = String>) -> String {
+    let more = items.len().saturating_sub(LISTED_MAX);
+    let listed = items.take(LISTED_MAX).collect::<Vec<_>>().join(", ");
+    if more > 0 { format!("{listed} and {more} more") } else { listed }
+}
+
+/// Names a component, such as `pricing GET /price (self time)`.
+pub(super) fn place(cx: &Context<'_>, key: ComponentKey) -> String {
+    let label = cx.data.label(key.operation);
+    match key.part {
+        _ if key == ComponentKey::REQUEST => "requests".to_owned(),
+        Part::SelfTime => match cx.data.backend(key.operation) {
+            Some(backend) => format!("{label} (in {backend})"),
+            None => format!("{label} (self time)"),
+        },
+        Part::Transit => format!("{label} (transit to {})", cx.data.service(key.callee)),
+        Part::Queue => format!("{label} (queue wait)"),
+        Part::Request => label,
+    }
+}
+
+/// Writes the label, headline, evidence and help of a finding.
+pub(super) fn describe(
+    cx: &Context<'_>,
+    (candidate, details): (&Candidate, &Details),
+    finding: &mut Finding,
+) {
+    let text = Text { cx, candidate, details };
+    let (label, headline) = text.headline(finding);
+    let window = finding.window.map(|window| format!(", {window}")).unwrap_or_default();
+    (finding.label, finding.headline) = (label, format!("{headline}{window}"));
+    let versions = text.versions(finding);
+    if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
+        table
+            .columns
+            .iter_mut()
+            .zip(versions)
+            .for_each(|(name, version)| *name += &format!(" ({version})"));
+    }
+    finding.evidence = text.evidence(finding);
+    let pattern = finding.pattern.filter(|_| !candidate.is_outcome());
+    let timeout = details.timeout_ns.and_then(timeout_help).filter(|_| !candidate.is_outcome());
+    let other = match &candidate.basis {
+        Basis::Global => {
+            Some("look for a shared cause: the host, the network, a proxy, or the load")
+        }
+        Basis::Mix(_) => Some("no operation got slower; compare latency per operation"),
+        Basis::MissingCalls(_) => {
+            Some("look for an unreported exception or an early return, or for lost spans")
+        }
+        Basis::ExtraCall if pattern.is_none() => Some(
+            "if this is a cache miss, check the hit rate and the TTL; otherwise make the call cheaper",
+        ),
+        Basis::LostParallelism(_) if pattern.is_none() => {
+            Some("look for a smaller pool, a new lock, or calls that are now awaited one by one")
+        }
+        Basis::Excess if pattern.is_none() => {
+            Some("no pattern, attribute or period explains it; add spans or attributes there")
+        }
+        Basis::Threshold => {
+            Some("this may be the ordinary tail; --baseline FILE shows whether it changed")
+        }
+        _ => None,
+    };
+    let callee = Callee::new(&finding.component);
+    let of_pattern = pattern.map(|pattern| match &details.label {
+        Some(label) => label_help(label, callee),
+        None => pattern_help(pattern, callee),
+    });
+    let of_query = (finding.component.statement.is_some() && !candidate.is_outcome())
+        .then_some("run EXPLAIN ANALYZE on the statement; look for a missing index, a changed plan or lock waits");
+    finding.help.extend(other.or(timeout).or(of_pattern).or(of_query).map(str::to_owned));
+}
+
+struct Text<'a> {
+    cx: &'a Context<'a>,
+    candidate: &'a Candidate,
+    details: &'a Details,
+}
+
+impl Text<'_> {
+    fn headline(&self, finding: &Finding) -> (&'static str, String) {
+        let Text { cx, candidate, details } = self;
+        let subject = cx.data.label(details.key.operation);
+        let predicate = finding.predicate.as_ref();
+        let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
+        let effect = candidate.effects.first();
+        let change = if candidate.is_burst() { "burst" } else { "regression" };
+        match (&candidate.basis, candidate.rates, &details.label, effect) {
+            (Basis::Mix(counts), ..) if counts[1] <= 1.0 => {
+                let [before, after] = counts.map(percent);
+                ("traffic mix", format!("{subject} {before} -> {after} of requests"))
+            }
+            (Basis::Mix([before, after]), ..) => {
+                ("traffic mix", format!("{subject} {before:.1} -> {after:.1} calls per request"))
+            }
+            (Basis::MissingCalls(_), Some(rates), ..) => {
+                let [before, after] = rates.map(percent);
+                let service = finding.suspects.join(", ");
+                (
+                    "early return",
+                    format!(
+                        "{service}: {before} -> {after} of {} spans lack child spans",
+                        cx.data.name(details.key.operation)
+                    ),
+                )
+            }
+            (_, Some(rates), ..) => ("errors", self.errors(finding, rates)),
+            (Basis::Global, .., Some(effect)) => self.global(change, effect),
+            (Basis::Regression, .., Some(effect)) if candidate.pattern.is_none() => {
+                (change, self.regression(finding, effect))
+            }
+            (_, _, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
+                let other = match label.detail {
+                    Detail::Lock(_, holder) => cx.data.label(holder),
+                    _ => cx.data.service(details.key.callee).to_owned(),
+                };
+                let running = details
+                    .running
+                    .map(|operation| format!(", while {} ran", cx.data.label(operation)));
+                let sentence = pattern_sentence(&subject, label, &other);
+                (
+                    label.pattern.label(),
+                    format!("{sentence}{}{condition}", running.unwrap_or_default()),
+                )
+            }
+            (Basis::LostParallelism(ns), ..) => (
+                "lost parallelism",
+                format!(
+                    "the calls of {subject} overlap less, which adds {}; none is slower",
+                    time(*ns)
+                ),
+            ),
+            (Basis::ExtraCall, .., Some(effect)) => {
+                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+                let [others, count] = effect.latency.map(|group| group.count);
+                let all = count + others;
+                (
+                    "extra call",
+                    format!(
+                        "{subject} is called by {count} of {all} requests{condition}, which take {after} instead of {before}"
+                    ),
+                )
+            }
+            (Basis::MoreCalls([before, after]), ..) if *before == 0.0 => {
+                ("new call", format!("{subject}, {after:.2} calls per request{condition}"))
+            }
+            (Basis::Excess, ..) => {
+                let each = time(candidate.excess_ns / finding.affected.max(1) as f64);
+                let (count, place) = (finding.affected, place(cx, candidate.key));
+                (
+                    "slow requests",
+                    format!("{place} adds {each} on average to {count} slow requests"),
+                )
+            }
+            (Basis::MoreCalls([before, after]), ..) => (
+                "more calls",
+                format!(
+                    "{subject} {before:.digits$} -> {after:.digits$} calls per request{condition}",
+                    digits = if *after < 1.0 { 2 } else { 1 }
+                ),
+            ),
+            (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
+                (change, self.regression(finding, effect))
+            }
+            (.., Some(effect)) => {
+                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+                let [others, count] = effect.latency.map(|group| group.count);
+                let place = place(cx, candidate.key);
+                match predicate {
+                    Some(predicate) => {
+                        let label = if keys::is_instance(&predicate.key) {
+                            "slow instance"
+                        } else {
+                            "slow subset"
+                        };
+                        let place = self::place(cx, effect.key);
+                        (
+                            label,
+                            format!(
+                                "{predicate} adds {} to {place}, p50 {before} -> {after}",
+                                time(effect.shift_ns)
+                            ),
+                        )
+                    }
+                    None if effect.key == ComponentKey::REQUEST => {
+                        let verb =
+                            if details.is_extra_call { "call" } else { "lose the most time in" };
+                        let place = if details.is_extra_call { subject } else { place };
+                        (
+                            "slow requests",
+                            format!(
+                                "{count} of {} requests take {after} instead of {before}; they {verb} {place}",
+                                count + others
+                            ),
+                        )
+                    }
+                    None => {
+                        let label = finding.pattern.map_or("outliers", Pattern::label);
+                        (
+                            label,
+                            format!(
+                                "{place} takes {after} in {count} of {} calls, {before} in the others",
+                                count + others
+                            ),
+                        )
+                    }
+                }
+            }
+            _ => ("slow requests", format!("{subject}{condition}")),
+        }
+    }
+
+    fn errors(&self, finding: &Finding, rates: [f64; 2]) -> String {
+        let subject = self.cx.data.label(self.details.key.operation);
+        let [before, after] = rates.map(percent);
+        let callee =
+            finding.suspects.first().filter(|suspect| **suspect != finding.component.service);
+        let callee = callee.map(|callee| format!(" -> {callee}")).unwrap_or_default();
+        let rate = match (&finding.predicate, &self.candidate.basis) {
+            (Some(predicate), _) => format!("{after} for {predicate} ({before} otherwise)"),
+            (None, Basis::Regression) => format!("{before} -> {after}"),
+            (None, _) => after,
+        };
+        let timeout =
+            self.details.timeout_ns.map(|ns| format!(", timeout after {}", write_duration(ns)));
+        let error = self.details.error.as_ref().map(|message| format!(": {message}"));
+        format!(
+            "{subject}{callee}: error rate {rate}{}{}",
+            timeout.unwrap_or_default(),
+            error.unwrap_or_default()
+        )
+    }
+
+    fn global(&self, label: &'static str, effect: &Effect) -> (&'static str, String) {
+        let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+        match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
+            Some([from, to]) => (
+                "higher load",
+                format!(
+                    "{from:.1} -> {to:.1} requests/s, and everything is slower: p50 {before} -> {after}"
+                ),
+            ),
+            None => (
+                label,
+                format!("everything is slower, and no service stands out: p50 {before} -> {after}"),
+            ),
+        }
+    }
+
+    fn regression(&self, finding: &Finding, effect: &Effect) -> String {
+        let Text { cx, candidate, .. } = self;
+        let Blame { services, inbound_ns, outbound_ns, .. } =
+            candidate.blame.clone().unwrap_or_default();
+        let (mut service, added) = (services.join(" -> "), time(effect.shift_ns));
+        let mut condition = finding
+            .predicate
+            .as_ref()
+            .map(|predicate| format!(" for {predicate}"))
+            .unwrap_or_default();
+        if let Some([_, version]) = self.versions(finding) {
+            service = format!("{service} {version}");
+            condition = if finding
+                .predicate
+                .as_ref()
+                .is_some_and(|predicate| keys::is_service_version(&predicate.key))
+            {
+                String::new()
+            } else {
+                condition
+            };
+        }
+        let operation = cx.data.distinct_name(effect.key.operation);
+        let sentence = match effect.key.part {
+            Part::Transit if services.len() > 1 => {
+                format!("{service}: +{added} of network or queue time per call")
+            }
+            Part::Transit if outbound_ns > inbound_ns => {
+                format!("calls from {service}: +{added} of network or queue time")
+            }
+            Part::Transit => format!("calls to {service}: +{added} of network or queue time"),
+            Part::Queue => format!("messages wait {added} longer for {service} {operation}"),
+            Part::SelfTime | Part::Request => match cx.data.backend(effect.key.operation) {
+                Some(backend) => format!("{service} {operation} takes {added} longer in {backend}"),
+                None => format!("{service} adds {added} of self time to {operation}"),
+            },
+        };
+        format!("{}{condition}", sentence.trim_start())
+    }
+
+    /// Returns the reference's and the target's calls of the main component.
+    fn groups(&self) -> Option<[Vec<Observation>; 2]> {
+        let Text { cx, candidate, .. } = self;
+        let series = cx.series.get(candidate.effects.first()?.key)?;
+        if candidate.blame.is_none() {
+            let claimed: BTreeSet<(u32, u32)> =
+                candidate.claims.iter().map(|claim| (claim.row, claim.call)).collect();
+            return Some(
+                series
+                    .current()
+                    .iter()
+                    .partition::<Vec<_>, _>(|observation| {
+                        !claimed.contains(&(observation.row, observation.call))
+                    })
+                    .into(),
+            );
+        }
+        let periods = match candidate.window {
+            Some(window) if !cx.data.has_baseline() => Periods::Window(window),
+            _ => Periods::Baseline,
+        };
+        let [target, reference] = periods.split(cx.data, series);
+        Some([reference.into_owned(), target.into_owned()])
+    }
+
+    /// Returns the blamed service's version before and after, if it changed.
+    fn versions(&self, finding: &Finding) -> Option<[String; 2]> {
+        let data = self.cx.data;
+        let [service] = &finding.suspects[..] else { return None };
+        let version = |observation: &Observation| {
+            let row = data.row(observation.row);
+            let call = row.call(observation.call)?;
+            let mut ends = std::iter::once(call).chain(row.call(call.callee));
+            let own = ends.find(|end| data.service(end.operation) == service)?;
+            data.attributes
+                .find(row.process_ids(own), keys::is_service_version)
+                .map(|id| data.attributes.text(id))
+        };
+        let [before, after] = self.groups()?.map(|group| {
+            let mut all: Vec<String> = group.iter().filter_map(version).collect();
+            all.sort_unstable();
+            all
+        });
+        let deployed =
+            finding.predicate.as_ref().filter(|predicate| keys::is_service_version(&predicate.key));
+        let new = match deployed.map(|predicate| &predicate.test) {
+            Some(Test::Equals(version)) => version,
+            _ => after.get(after.len() / 2)?,
+        };
+        let known = before.iter().filter(|version| *version == new).count();
+        let old = before
+            .get(before.len() / 2)
+            .filter(|_| (known as f64) < before.len() as f64 * TUNING.max_early_version_share)?;
+        Some([old.clone(), new.clone()])
+    }
+
+    fn evidence(&self, finding: &Finding) -> Vec<String> {
+        let Text { cx, candidate, details } = self;
+        let mut lines = Vec::new();
+        let is_stall = finding.pattern == Some(Pattern::Standstill);
+        let statement = finding.component.statement.as_ref();
+        let statement = statement.filter(|text| !is_stall && !finding.headline.contains(*text));
+        lines.extend(statement.map(|text| format!("statement: {text}")));
+        if !candidate.more_values.is_empty() {
+            let values = candidate
+                .more_values
+                .iter()
+                .map(|condition| cx.splitter.predicate(*condition).to_string());
+            lines.push(format!("the same holds for {}", values.collect::<Vec<_>>().join(", ")));
+        }
+        if !finding.also.is_empty() {
+            lines.push(format!(
+                "the same calls have {}",
+                list(finding.also.iter().map(ToString::to_string))
+            ));
+        }
+        if let Basis::MissingCalls(missing) = &candidate.basis {
+            lines.push(format!(
+                "missing: {}",
+                list(missing.iter().map(|operation| cx.data.label(*operation)))
+            ));
+        }
+        match &details.label {
+            Some(Label { detail: Detail::Stall(..), .. }) => {
+                lines.push(format!(
+                    "no span started or ended in the pauses; most time was lost in {}",
+                    place(cx, candidate.key)
+                ));
+            }
+            Some(Label { detail: Detail::Lock(..), .. }) => {
+                lines.push("the waits end just as that transaction does, which had written to the same database".to_owned());
+            }
+            Some(Label { detail: Detail::Limit(limit, _, holder), .. }) => {
+                lines.push(match limit.handoffs {
+                    Some((fraction, ns)) => format!(
+                        "{} of the calls that find no free slot start within {} of another one's end",
+                        percent(fraction),
+                        write_duration(ns)
+                    ),
+                    None => format!(
+                        "the wait is inside the span: one call completes every {}, however many are open",
+                        write_duration(limit.work_ns / limit.slots as u64)
+                    ),
+                });
+                let subject = cx.data.label(details.key.operation);
+                lines
+                    .extend(details.position.iter().map(|gap| pattern_sentence(&subject, gap, "")));
+                lines.push(match limit.is_self_inflicted {
+                    true => "held by other calls of the same request".to_owned(),
+                    false => format!("held mostly by other requests to {}", cx.data.label(*holder)),
+                });
+            }
+            Some(label) if !matches!(finding.kind, ReasonKind::Pattern(_)) => {
+                let (what, other) =
+                    (cx.data.label(details.key.operation), cx.data.service(details.key.callee));
+                lines.push(format!(
+                    "{}: {}",
+                    label.pattern.label(),
+                    pattern_sentence(&what, label, other)
+                ));
+            }
+            _ => {}
+        }
+        if let Some(Detail::Gap(gap)) = details.label.as_ref().map(|label| &label.detail) {
+            lines.extend(gap.holder().map(|holder| format!("held by {holder}")));
+        }
+        if !candidate.is_outcome() {
+            // A stall or a lock explains the time of the span that happened to be waiting.
+            let self_time = details.self_time.filter(|_| details.label.is_none());
+            lines.extend(self_time.map(|kind| kind.evidence().to_owned()));
+            lines.extend(details.error.as_ref().map(|message| format!("error: {message}")));
+            let timeout = details.timeout_ns.map(write_duration);
+            lines.extend(timeout.map(|time| {
+                format!("the wait is always {time}: a timeout or a retry delay, not work")
+            }));
+        }
+        let legs = self.groups().filter(|_| candidate.key.part == Part::Transit);
+        if let Some([request, response]) =
+            legs.and_then(|[before, after]| added_legs(cx, [&after, &before]))
+        {
+            lines.push(format!(
+                "+{} before the server span starts, +{} after it ends",
+                time(request),
+                time(response)
+            ));
+        }
+        if let Some(others) = candidate.effects.get(1..).filter(|others| !others.is_empty()) {
+            let others = others
+                .iter()
+                .map(|effect| format!("{} +{}", place(cx, effect.key), time(effect.shift_ns)));
+            lines.push(format!("also slower: {}", list(others)));
+        }
+        let load = candidate
+            .blame
+            .as_ref()
+            .and_then(|blame| blame.load)
+            .filter(|_| candidate.basis != Basis::Global);
+        lines.extend(
+            load.map(|[from, to]| format!("the load rose too: {from:.1} -> {to:.1} requests/s")),
+        );
+        lines
+    }
+}

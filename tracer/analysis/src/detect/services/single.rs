@@ -1,0 +1,339 @@
+//! Explains one request from its own spans: its patterns, and the span with the most self time.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::operation_names::shape;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{ArcStr, SpanKind, TraceSet};
+use serde::Serialize;
+
+use super::detect;
+use super::detect::timers::timeout_of;
+use super::extract::busy_time::SelfTime;
+use super::extract::row::{Detail, Label, Row};
+use super::extract::tree::Request;
+use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
+use crate::account::critical_path::{CriticalPath, StepKind, request_path, whole_path};
+use crate::account::raft::attribution::{is_store_work, reads_and_writes};
+use crate::prepare::clocks::correct;
+use crate::prepare::names::{component_of, label_of, operation_of, service_of};
+use crate::results::confidence::Confidence;
+use crate::results::finding::{Finding, Part, Pattern, ReasonKind, ShareOf};
+use crate::stats::significance::Counts;
+use crate::tuning::TUNING;
+
+/// Most reasons for one request.
+const REASONS_MAX: usize = 6;
+
+/// Where time of one request went, and why.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct TimeReason {
+    /// The category.
+    pub kind: ReasonKind,
+    /// The operation, such as `payment POST bank`.
+    pub what: String,
+    /// The index of the span in the span set.
+    pub span: usize,
+    /// The critical-path time that it accounts for, in nanoseconds.
+    pub ns: u64,
+    /// The same as a fraction of the request's duration.
+    pub share: f64,
+    /// The reason in one line.
+    pub sentence: String,
+    /// Supporting facts, one line each.
+    pub evidence: Vec<String>,
+    #[serde(skip)]
+    help: Option<&'static str>,
+}
+
+impl TimeReason {
+    /// Returns a short term for reports, as [`Finding::label`] is.
+    pub fn label(&self) -> &'static str {
+        match self.kind {
+            ReasonKind::Pattern(pattern) => pattern.label(),
+            _ => "self time",
+        }
+    }
+
+    /// Returns what to check next.
+    pub fn help(&self) -> Option<&'static str> {
+        self.help
+    }
+}
+
+/// Returns why the request that starts at span `root` took its time, the largest share first.
+pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<TimeReason> {
+    let spans = assembly.traces();
+    let (path, _) = request_path(assembly, root);
+    let mut request = Request::new(assembly, &path);
+    let mut ids: HashMap<(&str, ArcStr), u32, RandomState> = HashMap::default();
+    for node in &mut request.spans {
+        let service = spans.view(node.span).map_or("", |view| service_of(spans, view.resource()));
+        let (name, next) = (operation_of(assembly, node.span), ids.len() as u32);
+        node.operation =
+            *ids.entry((service, shape(&name).map_or(name, Into::into))).or_insert(next);
+    }
+    let mut row = Row::new(assembly, (&request, &path), &[]);
+    detect::label(&mut row, &detect::PER_REQUEST);
+    let least_ns = (2 * row.least_label_ns()).max(1);
+    // One request cannot show whether the time before a query was work or a wait, and work after
+    // the response is not its time.
+    let (gaps, labels): (Vec<&Label>, Vec<&Label>) = (row.labels.iter())
+        .filter(|label| label.ns >= least_ns && label.ns <= request.duration_ns)
+        .partition(|label| label.pattern == Pattern::BeforeFirstCall);
+    let mut found: Vec<TimeReason> = labels
+        .into_iter()
+        .filter_map(|label| explain_label(assembly, (&request, &row), label))
+        .collect();
+    let most = request.spans.iter().enumerate().max_by_key(|(_, node)| node.own_ns);
+    if let Some((at, node)) = most.filter(|entry| {
+        entry.1.own_ns as f64 >= request.duration_ns as f64 * TUNING.self_time_share
+    }) && !found.iter().any(|reason| reason.span == node.span && reason.ns > node.own_ns / 2)
+    {
+        let is_before_query =
+            gaps.iter().any(|gap| gap.call as usize == at && gap.ns > node.own_ns / 2);
+        found.push(self_time(assembly, &path, (node.span, node.own_ns), is_before_query));
+    }
+    found.order_by_key(|reason| std::cmp::Reverse(reason.ns));
+    found.truncate(REASONS_MAX);
+    found
+}
+
+fn explain_label<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    (request, row): (&Request, &Row),
+    label: &Label,
+) -> Option<TimeReason> {
+    let call = row.call(label.call)?;
+    let span_of = |at: u32| request.spans.get(at as usize).map(|node| node.span);
+    let span = span_of(if call.part == Part::Queue { call.callee } else { label.call })?;
+    let callee = span_of(call.callee).map(|span| component_of(assembly, span).service);
+    let what = label_of(assembly, span);
+    let evidence = match &label.detail {
+        Detail::Gap(gap) => gap.holder().map(|holder| format!("held by {holder}")),
+        _ if label.pattern == Pattern::OnTheWay => timeout_hint(label.ns),
+        _ => None,
+    };
+    Some(TimeReason {
+        kind: ReasonKind::Pattern(label.pattern),
+        span,
+        ns: label.ns,
+        share: label.ns as f64 / request.duration_ns.max(1) as f64,
+        sentence: pattern_sentence(&what, label, &callee.unwrap_or_default()),
+        evidence: evidence.into_iter().collect(),
+        help: Some(pattern_help(label.pattern, Callee::new(&component_of(assembly, span)))),
+        what,
+    })
+}
+
+/// Describes `ns` nanoseconds in which a span waited for nothing that was recorded.
+fn self_time<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    path: &CriticalPath,
+    (span, ns): (usize, u64),
+    is_before_query: bool,
+) -> TimeReason {
+    let what = label_of(assembly, span);
+    let share = ns as f64 / path.duration_ns().max(1) as f64;
+    let view = assembly.traces().view(span);
+    let has_failed = view.is_some_and(SpanView::has_failed);
+    let failure = match view.and_then(SpanView::failure) {
+        Some(message) => format!(", and failed: {message}"),
+        None if has_failed => ", and failed".to_owned(),
+        None => String::new(),
+    };
+    let mut ends = [span, path.root].into_iter().filter_map(|index| assembly.traces().view(index));
+    let busy = SelfTime::new(assembly, span, ns);
+    let cause = match ends.any(SpanView::is_cold_start) {
+        true => ", in a cold start",
+        false if is_before_query => {
+            ", mostly before its first query (possibly a connection-pool wait)"
+        }
+        false => busy.map_or("", SelfTime::clause),
+    };
+    let waits =
+        path.steps.iter().filter(|step| step.span == span && step.doing != StepKind::Running);
+    let waited_ns: u64 = waits.map(|step| step.duration_ns()).sum();
+    let started_late = waited_ns > ns / 2;
+    let sentence = match orphan_within(assembly, span, ns) {
+        Some((orphan, ns)) => format!(
+            "{what} waited for {}, which took {}; the span between them is missing",
+            label_of(assembly, orphan),
+            write_duration(ns)
+        ),
+        None if started_late => {
+            format!("{what} started {} after its predecessor ended", write_duration(waited_ns))
+        }
+        None => format!(
+            "{what} has {} of self time ({:.0}%){cause}{failure}",
+            write_duration(ns),
+            share * 100.0
+        ),
+    };
+    let is_client = matches!(view.map(SpanView::kind), Some(SpanKind::Client | SpanKind::Producer));
+    let mut evidence: Vec<String> = match assembly.children(span) {
+        _ if started_late => vec!["it may have waited in a queue or for a timer".to_owned()],
+        [] if is_client => vec!["no server span".to_owned()],
+        [] => vec!["no child spans".to_owned()],
+        _ => longest_gap(assembly, path, span).into_iter().collect(),
+    };
+    if let Some(busy) = busy.filter(|_| !started_late) {
+        evidence.insert(0, busy.evidence().to_owned());
+    }
+    let may_be_timeout = !has_failed && !started_late && busy != Some(SelfTime::Busy);
+    evidence.extend(timeout_hint(ns).filter(|_| may_be_timeout));
+    TimeReason {
+        kind: ReasonKind::SlowOperation,
+        what,
+        span,
+        ns,
+        share,
+        sentence,
+        evidence,
+        help: None,
+    }
+}
+
+fn timeout_hint(ns: u64) -> Option<String> {
+    timeout_help(timeout_of(ns)?).map(|help| format!("possibly a timeout: {help}"))
+}
+
+/// Returns an orphan span of the same trace that covers most of a span's self time, and its duration.
+fn orphan_within<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    span: usize,
+    self_ns: u64,
+) -> Option<(usize, u64)> {
+    let spans = assembly.traces();
+    let caller = spans.view(span)?;
+    // Another orphan may be a sibling.
+    if caller.parent_span_id().is_some() && assembly.roots().any(|root| root == span) {
+        return None;
+    }
+    let orphans = assembly.roots().filter_map(|root| {
+        let view = spans.view(root)?;
+        let is_inside = view.start_ns() >= caller.start_ns() && view.end_ns() <= caller.end_ns();
+        let is_orphan = view.parent_span_id().is_some() && view.trace_id() == caller.trace_id();
+        (is_inside && is_orphan).then(|| (root, view.duration_ns()))
+    });
+    orphans.max_by_key(|(_, ns)| *ns).filter(|(_, ns)| *ns > self_ns / 2)
+}
+
+/// Describes the longest uninstrumented gap of a span by the child spans around it.
+fn longest_gap<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    path: &CriticalPath,
+    span: usize,
+) -> Option<String> {
+    let own = path
+        .steps
+        .iter()
+        .enumerate()
+        .filter(|(_, step)| step.span == span && step.doing == StepKind::Running);
+    let (at, step) = own.max_by_key(|(_, step)| step.duration_ns())?;
+    let child = |at: Option<usize>| {
+        let mut inner = path.steps.get(at?)?.span;
+        while let Some(parent) = assembly.parent(inner) {
+            if parent == span {
+                return Some(operation_of(assembly, inner));
+            }
+            inner = parent;
+        }
+        None
+    };
+    let position = match (child(at.checked_sub(1)), child(Some(at + 1))) {
+        (Some(before), Some(after)) => format!("between {before} and {after}"),
+        (Some(before), None) => format!("after {before}"),
+        (None, Some(after)) => format!("before {after}"),
+        (None, None) => return None,
+    };
+    Some(format!("{} uninstrumented gap {position}", write_duration(step.duration_ns())))
+}
+
+/// Returns the reasons of the slowest request as findings, if there are too few requests to compare.
+pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Finding> {
+    if !(1..TUNING.min_median_requests as u64).contains(&requests) {
+        return Vec::new();
+    }
+    let mut traces = traces.clone();
+    correct(&mut traces);
+    let assembly = Assembly::new(&traces);
+    // The report on Raft requests covers the work of stores, which `requests` does not count.
+    let has_stores = !reads_and_writes(&assembly).is_empty()
+        || traces.spans.iter().any(|span| span.has(Key::LogEvent));
+    let roots = assembly.roots().filter(|root| !(has_stores && is_store_work(&assembly, *root)));
+    let paths = roots.map(|root| request_path(&assembly, root));
+    let slowest = paths.max_by_key(|(path, async_ns)| path.duration_ns().max(*async_ns));
+    let Some((path, async_ns)) = slowest else { return Vec::new() };
+    let Some(root) = traces.spans.get(path.root) else { return Vec::new() };
+    let context = (requests > 1).then(|| {
+        let (name, time) = (label_of(&assembly, path.root), write_duration(path.duration_ns()));
+        format!("in the slowest of {requests} requests: {name}, {time}")
+    });
+    let finding = |reason: TimeReason| Finding {
+        cause: None,
+        wait_state: None,
+        place: None,
+        waits: Vec::new(),
+        kind: reason.kind,
+        label: reason.label(),
+        help: reason.help().map(str::to_owned).into_iter().collect(),
+        headline: reason.sentence,
+        // Without a comparison, nothing shows that the request was slow.
+        confidence: Confidence::Possible,
+        novelty: None,
+        is_inconclusive: false,
+        component: component_of(&assembly, reason.span),
+        suspects: Vec::new(),
+        pattern: if let ReasonKind::Pattern(pattern) = reason.kind { Some(pattern) } else { None },
+        predicate: None,
+        also: Vec::new(),
+        window: None,
+        excess_ns: reason.ns,
+        share: reason.share,
+        share_of: ShareOf::AllTime,
+        affected: 1,
+        counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
+        error_rates: None,
+        table: None,
+        parts: Vec::new(),
+        evidence: context.iter().cloned().chain(reason.evidence).collect(),
+        examples: vec![root.trace_id],
+        culprits: Vec::new(),
+        requests: vec![root.trace_id],
+    };
+    let late = (async_ns > path.duration_ns()).then(|| async_work(&assembly, &path)).flatten();
+    late.into_iter().chain(time_reasons(&assembly, path.root)).map(finding).collect()
+}
+
+/// Describes the longest step of a request including the work after its response.
+fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeReason> {
+    let whole = whole_path(assembly, request.root);
+    let longest = whole.steps.iter().max_by_key(|step| step.duration_ns())?;
+    let (what, took) = (label_of(assembly, longest.span), write_duration(longest.duration_ns()));
+    let (kind, sentence) = match longest.doing {
+        StepKind::HandedOver { from } => (
+            ReasonKind::Pattern(Pattern::Queue),
+            format!("a message from {} waited {took} for {what}", label_of(assembly, from)),
+        ),
+        StepKind::Running => (ReasonKind::SlowOperation, format!("{what} has {took} of self time")),
+    };
+    let (root, duration) =
+        (label_of(assembly, request.root), write_duration(request.duration_ns()));
+    Some(TimeReason {
+        kind,
+        what,
+        span: longest.span,
+        ns: longest.duration_ns(),
+        share: longest.duration_ns() as f64 / whole.duration_ns().max(1) as f64,
+        sentence,
+        evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],
+        help: (kind != ReasonKind::SlowOperation)
+            .then(|| pattern_help(Pattern::Queue, Callee::Other)),
+    })
+}

@@ -1,0 +1,187 @@
+//! Turns the causes of slow Raft reads and writes into findings. A cause that slows both is one
+//! finding.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
+
+use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
+use crate::detect::store::read_totals::ReadTotals;
+use crate::results::budget::Population;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
+use crate::results::wait_labels::wait_label;
+use crate::stats::regression_gate::WorseThan;
+use crate::stats::significance::Counts;
+use crate::tuning::TUNING;
+
+/// Maximum number of further verdicts in the evidence, and of examples.
+const MAX_LISTED: usize = 2;
+
+/// Returns the findings by descending excess time.
+pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
+    let populations = [("read", reads), ("write", writes)];
+    let mut by_cause: BTreeMap<CauseKey, Vec<Affected<'_>>> = BTreeMap::new();
+    for (noun, all) in populations {
+        for (cause, totals) in &all.causes {
+            by_cause.entry(*cause).or_default().push(Affected { noun, all, totals });
+        }
+    }
+    let excess_ns: f64 = by_cause.values().flatten().map(|part| part.totals.excess_ns as f64).sum();
+    by_cause.retain(|_, parts| parts.iter().any(|part| part.totals.stands_out()));
+    let mut findings: Vec<Finding> = by_cause
+        .into_iter()
+        .filter_map(|(cause, parts)| finding(cause, parts, excess_ns))
+        .collect();
+    // A verdict that only says that spans are missing explains less than any other. Many stores
+    // trace their reads in full and their writes as one span.
+    findings.order_by_key(|finding| {
+        let coarse = finding.cause.filter(|cause| cause.is_coarse());
+        let of_writes = coarse.and_then(|cause| writes.causes.get(&(cause, finding.label)));
+        let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
+        (finding.cause == Some(Cause::Unknown), Reverse((excess_ns, finding.affected)))
+    });
+    if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
+        findings.extend(regression(reads, Population::Reads));
+        findings.extend(regression(writes, Population::Writes));
+    }
+    findings
+}
+
+/// The reads or the writes that have one cause.
+struct Affected<'a> {
+    noun: &'static str,
+    all: &'a ReadTotals,
+    totals: &'a CauseTotals,
+}
+
+fn finding(
+    key @ (cause, label): CauseKey,
+    mut parts: Vec<Affected<'_>>,
+    all_excess_ns: f64,
+) -> Option<Finding> {
+    let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
+    let counted = counted.collect::<Vec<_>>().join(" and ");
+    parts.order_by_key(|part| Reverse(part.totals.excess_ns));
+    let mut totals = CauseTotals::default();
+    parts.iter().for_each(|part| totals.merge(part.totals));
+    let verdicts = totals.verdicts();
+    let ((sentence, main), others) = verdicts.split_first()?;
+    // A place is named only with the number of requests that had it.
+    let headline = match others {
+        [] => (*sentence).to_owned(),
+        _ => format!("{sentence} ({} of {})", main.count, totals.count),
+    };
+    let others = others.iter().take(MAX_LISTED);
+    let others = others.map(|(sentence, verdict)| {
+        format!("also {sentence} ({} of {})", verdict.count, totals.count)
+    });
+    let mut finding = Finding::from_cause(cause, headline, confidence(cause));
+    finding.label = label;
+    finding.waits = totals.main_waits();
+    // A wait that is small beside those of the writes may be a main row of the reads' budget.
+    for wait in parts.iter().flat_map(|part| part.totals.main_waits()) {
+        if !finding.waits.contains(&wait) {
+            finding.waits.push(wait);
+        }
+    }
+    if let Some((state, place)) = finding.waits.first() {
+        finding.wait_state = Some(*state);
+        finding.place = (!place.is_empty()).then(|| place.clone());
+        finding.component = Component {
+            service: place.clone(),
+            operation: wait_label(*state).to_owned(),
+            ..Component::default()
+        };
+    }
+    finding.novelty = novelty(key, &parts);
+    finding.excess_ns = totals.excess_ns;
+    finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
+    finding.affected = totals.count;
+    let total = |value: fn(&ReadTotals) -> usize| {
+        parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
+    };
+    let (slow, all) = (total(ReadTotals::judged), total(ReadTotals::count));
+    finding.counts =
+        Counts { slow_with: totals.count, slow, others_with: 0, others: all.saturating_sub(slow) };
+    let failed =
+        if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
+    finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
+    finding.evidence.extend(totals.evidence.iter().cloned());
+    finding.evidence.extend(others);
+    finding.evidence.extend(main.evidence.iter().cloned());
+    finding.help = vec![main.help.to_owned()];
+    finding.examples =
+        verdicts.iter().take(MAX_LISTED).map(|(_, verdict)| verdict.example).collect();
+    finding.requests = totals.traces;
+    Some(finding)
+}
+
+fn count(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// A span or an error shows most causes directly. The others are inferred from a gap between spans.
+fn confidence(cause: Cause) -> Confidence {
+    match cause {
+        _ if cause.is_coarse() => Confidence::Possible,
+        Cause::QuorumNetwork
+        | Cause::QuorumVoter
+        | Cause::ReadIndexLate
+        | Cause::RuntimeStall
+        | Cause::StillWaits => Confidence::Likely,
+        _ => Confidence::Confirmed,
+    }
+}
+
+/// A cause is already present if it is a finding of the baseline too, and costs a request less than
+/// `novelty_ratio` times as much as there.
+fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
+    let (mut now_ns, mut before_ns, mut stood_out) = (0.0, 0.0, None);
+    for part in parts {
+        let Some(baseline) = &part.all.baseline else { continue };
+        let (excess_ns, is_finding) = baseline.causes.get(&cause).copied().unwrap_or_default();
+        now_ns += part.totals.excess_ns as f64 / part.all.count().max(1) as f64;
+        before_ns += excess_ns;
+        stood_out = Some(stood_out == Some(true) || is_finding);
+    }
+    let is_known = stood_out? && now_ns <= before_ns * TUNING.novelty_ratio;
+    Some(if is_known { Novelty::Preexisting } else { Novelty::New })
+}
+
+/// Reports a significant rise over the baseline that no new cause accounts for, as when all reads
+/// take half as long again. It names the wait state with the most excess time.
+fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
+    let mut gate = WorseThan::default();
+    totals.compare_kinds(&totals.baseline.as_ref()?.kinds, TUNING.min_slowdown, &mut gate);
+    let worse = gate.sorted().worse.into_iter().find(|worse| worse.is_latency())?;
+    let budget = totals.budget(population);
+    let row = budget.rows.iter().max_by_key(|row| row.excess_ns).filter(|row| row.excess_ns > 0)?;
+    let added = write_duration(row.excess_ns / row.calls.max(1));
+    Some(Finding {
+        kind: ReasonKind::Changed,
+        label: "regression",
+        headline: format!("{} takes {added} longer than in the baseline", row.name),
+        confidence: Confidence::Confirmed,
+        novelty: Some(Novelty::New),
+        component: row.component.clone(),
+        wait_state: row.wait_state,
+        place: Some(row.component.service.clone()).filter(|place| !place.is_empty()),
+        waits: row
+            .wait_state
+            .map(|state| (state, row.component.service.clone()))
+            .into_iter()
+            .collect(),
+        excess_ns: row.excess_ns,
+        share: row.excess_ns as f64 / budget.excess_ns.max(1) as f64,
+        affected: row.calls,
+        evidence: vec![worse.to_string()],
+        help: vec![
+            "set --threshold to the baseline's p99 for a verdict on each request".to_owned(),
+        ],
+        ..Finding::empty()
+    })
+}

@@ -1,0 +1,15 @@
+//! Classifies the reads and writes of a store, traced or logged, and adds them up by cause.
+
+pub(crate) mod cause_totals;
+pub(crate) mod component_test;
+pub mod contrast;
+pub(crate) mod findings;
+pub(crate) mod judge;
+pub mod read_totals;
+pub(crate) mod tail;
+pub(crate) mod wait_totals;
+
+/// Extends an inclusive time range to contain `ns`.
+fn extend_range(range_ns: &mut Option<(u64, u64)>, ns: u64) {
+    *range_ns = Some(range_ns.map_or((ns, ns), |(from, to)| (from.min(ns), to.max(ns))));
+}

@@ -1,0 +1,498 @@
+//! Aggregates reads: slow ones by cause, their correlated attributes, and the total time per wait
+//! state. `stream/judge_reads.rs` decides which are slow.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{SpanId, TraceId, WaitState};
+
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::facts::{Facts, ReadKind};
+use crate::account::what_if::{Outcome, WhatIf};
+use crate::detect::logs::cluster::Logs;
+use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
+use crate::detect::store::component_test::{StoreSpans, waits_stand_out};
+use crate::detect::store::contrast::{Difference, Sums, contrast_sums};
+use crate::detect::store::extend_range;
+use crate::detect::store::tail::{Runs, Slowdown};
+use crate::detect::store::wait_totals::WaitTotals;
+use crate::results::budget::{Budget, Population};
+use crate::results::cause::Cause;
+use crate::results::verdict::Verdict;
+use crate::stats::histogram::Sketch;
+use crate::stats::regression_gate::{Outcomes, WorseThan};
+
+/// Maximum number of distinct sentences and locations counted per group.
+const MAX_KINDS: usize = 256;
+/// Maximum number of groups.
+const MAX_GROUPS: usize = 1_000;
+/// Maximum number of trace ids retained per group, for its slowest reads.
+const MAX_IDS: usize = 2_000;
+
+/// The grouping key for slow reads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum GroupBy {
+    /// The cause.
+    #[default]
+    Cause,
+    /// The region that was read.
+    Region,
+    /// The store that served the read.
+    Store,
+    /// The read mode.
+    Mode,
+}
+
+/// A read with its verdict.
+#[derive(Clone, Debug)]
+pub struct JudgedRead {
+    /// The latency breakdown. Its `root` index is no longer valid.
+    pub read: Attribution,
+    /// The verdict.
+    pub verdict: Verdict,
+}
+
+impl JudgedRead {
+    /// Returns the advice, specific to the store for a read from a log.
+    pub fn next_step(&self) -> &'static str {
+        self.read.facts.next_step(self.verdict.cause)
+    }
+}
+
+/// Slow or failed reads that share a grouping key.
+#[derive(Clone, Debug, Default)]
+pub struct Group {
+    /// The number of reads.
+    pub count: usize,
+    /// Their total latency, in nanoseconds.
+    pub total_ns: u64,
+    /// The slowest reads, in descending order.
+    pub slowest: Vec<JudgedRead>,
+    /// The number of reads per verdict sentence.
+    sentences: BTreeMap<String, usize>,
+    /// The number of reads per region and store.
+    places: BTreeMap<String, usize>,
+    ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
+    is_tail: bool,
+}
+
+/// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
+/// read that fell back to ReadIndex is compared with other lease reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limit {
+    /// The kind.
+    pub asked: ReadKind,
+    /// The number of reads.
+    pub reads: u64,
+    /// The threshold for the first reads, in nanoseconds.
+    pub first_ns: u64,
+    /// The threshold for the last reads, in nanoseconds.
+    pub last_ns: u64,
+}
+
+/// The time of all reads in one wait state.
+#[derive(Clone, Debug)]
+pub struct StateTotal {
+    /// The state.
+    pub state: WaitState,
+    /// The time that each read spent in the state, for the reads that entered it.
+    pub times: Sketch,
+}
+
+/// The aggregates over all reads.
+#[derive(Debug, Default)]
+pub struct ReadTotals {
+    group_by: GroupBy,
+    keep: usize,
+    /// The events of the nodes' logs, if the reads are from logs.
+    pub(crate) logs: Logs,
+    /// The latencies and failures per kind.
+    kinds: BTreeMap<ReadKind, Outcomes>,
+    pub(crate) limits: BTreeMap<ReadKind, Limit>,
+    slow: Sums,
+    normal: Sums,
+    count: usize,
+    failed: usize,
+    groups: BTreeMap<String, Group>,
+    /// The number of reads beyond the group limit.
+    ungrouped: usize,
+    states: Vec<Sketch>,
+    durations: Sketch,
+    outcomes: Vec<Outcome>,
+    time_range_ns: Option<(u64, u64)>,
+    pub(crate) are_writes: bool,
+    waits: WaitTotals,
+    pub(crate) store_spans: StoreSpans,
+    pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
+    pub(crate) baseline: Option<BaselineTotals>,
+    /// Whether some reads are from logs, and whether some were tail-sampled.
+    pub(crate) has_logged: bool,
+    pub(crate) is_tail_sampled: bool,
+    /// Whether to retain `verdicts`.
+    pub(crate) keeps_requests: bool,
+    /// The span of each slow or failed read, its verdict, and whether it was slow.
+    pub(crate) verdicts: Vec<((TraceId, SpanId), Verdict, bool)>,
+}
+
+/// The aggregates of a baseline that reads are compared with.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BaselineTotals {
+    pub(crate) kinds: BTreeMap<ReadKind, Outcomes>,
+    /// The threshold of each kind, in nanoseconds.
+    pub(crate) limits_ns: BTreeMap<ReadKind, u64>,
+    /// The durations of each wait state, in the order of [`WaitState::ALL`].
+    states: Vec<Sketch>,
+    waits: WaitTotals,
+    store_spans: StoreSpans,
+    /// By cause: its excess time per read in nanoseconds, and whether it is a finding.
+    pub(crate) causes: BTreeMap<CauseKey, (f64, bool)>,
+}
+
+impl ReadTotals {
+    pub(crate) fn new(group_by: GroupBy, keep: usize, what_if: &[WhatIf]) -> Self {
+        ReadTotals {
+            group_by,
+            keep: keep.max(1),
+            states: vec![Sketch::default(); WaitState::ALL.len()],
+            outcomes: what_if.iter().map(Outcome::new).collect(),
+            ..ReadTotals::default()
+        }
+    }
+
+    /// Counts a read before it is judged.
+    pub(crate) fn add(&mut self, read: &Attribution) {
+        extend_range(&mut self.time_range_ns, read.start_ns);
+        self.count += 1;
+        self.has_logged |= read.facts.logged.is_some();
+        self.failed += usize::from(read.facts.error.is_some());
+        self.durations.add(read.duration_ns);
+        let kind = self.kinds.entry(read.facts.asked).or_default();
+        kind.durations.add(read.duration_ns);
+        kind.failed += u64::from(read.facts.error.is_some());
+        for ((_, ns), times) in read.by_state().zip(&mut self.states).filter(|((_, ns), _)| *ns > 0)
+        {
+            times.add(ns);
+        }
+        for outcome in &mut self.outcomes {
+            let ns = outcome.what_if.wait_state().map_or(0, |state| read.in_state_ns(state));
+            outcome.add(read.duration_ns, outcome.what_if.change_ns(ns), ns > 0);
+        }
+    }
+
+    /// Adds a read to the baseline that slow ones are compared with.
+    pub(crate) fn add_normal(&mut self, read: &Attribution) {
+        self.normal.add(read);
+        self.waits.add(read, false);
+    }
+
+    /// Adds a slow or failed read to its cause and its group. `number` is its position in the input,
+    /// and `median_ns` the typical latency of its kind in nanoseconds.
+    pub(crate) fn add_slow(
+        &mut self,
+        number: usize,
+        judged: JudgedRead,
+        (median_ns, slowdown): (u64, Slowdown),
+    ) {
+        self.slow.add(&judged.read);
+        self.waits.add(&judged.read, true);
+        let cause = self.causes.entry((judged.verdict.cause, judged.verdict.label())).or_default();
+        cause.add(&judged, judged.read.duration_ns.saturating_sub(median_ns), self.keeps_requests);
+        cause.test(&judged, slowdown);
+        let keep = self.keep;
+        if let Some(group) = self.group(&judged) {
+            group.count_kinds(&judged);
+            group.add(number, judged, keep);
+        }
+    }
+
+    /// Marks the causes that persist in `runs` as findings.
+    pub(crate) fn add_runs(&mut self, runs: Runs) {
+        for cause in runs.persistent_causes() {
+            self.causes.entry((cause, cause.as_str())).or_default().tail.decide();
+        }
+    }
+
+    /// Tests the component of each cause, and marks the groups that are only the ordinary latency
+    /// tail. Call it once all reads are added.
+    pub(crate) fn finish(&mut self) {
+        let mut causes = std::mem::take(&mut self.causes);
+        for ((cause, _), totals) in &mut causes {
+            if *cause == Cause::DiskSync {
+                let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
+                totals.evidence = self.store_spans.slow_fsyncs(before);
+            }
+            let is_slow = |(state, waits): (WaitState, _)| {
+                let all = self.states.get(state as usize);
+                all.is_some_and(|all| {
+                    waits_stand_out(
+                        waits,
+                        all,
+                        (self.normal_wait_ns(state), self.store_spans.noise_ns(*cause)),
+                    )
+                })
+            };
+            let intervals = std::mem::take(&mut totals.intervals);
+            let is_tested = !intervals.is_empty();
+            if is_tested && !totals.evidence.is_empty() || intervals.into_iter().any(is_slow) {
+                totals.tail.decide();
+            }
+        }
+        self.causes = causes;
+        for ((_, label), totals) in self.causes.iter().filter(|_| self.group_by == GroupBy::Cause) {
+            if let Some(group) = self.groups.get_mut(*label) {
+                group.is_tail = !totals.stands_out();
+            }
+        }
+    }
+
+    /// Returns the normal time in a wait state, in nanoseconds: its median, or zero if most reads
+    /// never enter it. The baseline's counts if it is lower.
+    fn normal_wait_ns(&self, state: WaitState) -> u64 {
+        let before = self.baseline.iter().map(|baseline| (&baseline.states, &baseline.waits));
+        let normal = before.chain([(&self.states, &self.waits)]).map(|(states, waits)| {
+            let times = states.get(state as usize).filter(|_| waits.is_usual(state));
+            times.and_then(|times| times.quantile_ns(0.5)).unwrap_or(0)
+        });
+        normal.min().unwrap_or(0)
+    }
+
+    /// Returns what a later input needs to be compared with this one; `None` without reads.
+    pub(crate) fn to_baseline(&self) -> Option<BaselineTotals> {
+        let per_read = |(cause, totals): (&CauseKey, &CauseTotals)| {
+            (*cause, (totals.excess_ns as f64 / self.count as f64, totals.stands_out()))
+        };
+        (self.count > 0).then(|| BaselineTotals {
+            kinds: self.kinds.clone(),
+            limits_ns: self.limits.iter().map(|(kind, limit)| (*kind, limit.last_ns)).collect(),
+            states: self.states.clone(),
+            waits: self.waits.clone(),
+            store_spans: self.store_spans.clone(),
+            causes: self.causes.iter().map(per_read).collect(),
+        })
+    }
+
+    /// Returns the time budget, without its findings.
+    pub(crate) fn budget(&self, population: Population) -> Budget {
+        let rows = self.waits.rows(self.baseline.as_ref().map(|baseline| &baseline.waits));
+        Budget {
+            population,
+            requests: self.count as u64,
+            slow: (self.judged() - self.failed) as u64,
+            failed: self.failed as u64,
+            period_ns: self.time_range_ns.map(|(from_ns, to_ns)| from_ns..to_ns),
+            p50_ns: self.durations.quantile_ns(0.5),
+            p99_ns: self.durations.quantile_ns(0.99),
+            has_baseline: self.baseline.is_some(),
+            is_tail_sampled: self.is_tail_sampled,
+            ..Budget::from_rows(rows, u64::try_from(self.durations.sum_ns()).unwrap_or(u64::MAX))
+        }
+    }
+
+    /// Whether a slow read would be reported as one of the slowest of its group.
+    pub(crate) fn is_among_slowest(&self, read: &Attribution, verdict: &Verdict) -> bool {
+        let group = match self.group_by {
+            GroupBy::Cause => self.groups.get(verdict.label()),
+            GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
+        };
+        group.is_none_or(|group| {
+            let last = group.slowest.last().map_or(0, |slowest| slowest.read.duration_ns);
+            group.slowest.len() < self.keep || last < read.duration_ns
+        })
+    }
+
+    /// The events of the nodes' logs, if the reads are from logs.
+    pub fn logs(&self) -> &Logs {
+        &self.logs
+    }
+
+    /// Returns the group of a read, or counts the read as ungrouped.
+    fn group(&mut self, judged: &JudgedRead) -> Option<&mut Group> {
+        let facts = &judged.read.facts;
+        let numbered = |name: &str, value: Option<i64>| {
+            value.map_or_else(|| format!("no {name}"), |id| format!("{name} {id}"))
+        };
+        let name = match self.group_by {
+            GroupBy::Cause => judged.verdict.label().to_owned(),
+            GroupBy::Region => numbered("region", facts.region),
+            GroupBy::Store => numbered("store", facts.store),
+            GroupBy::Mode => facts.mode.as_deref().unwrap_or("failed").to_owned(),
+        };
+        if self.groups.len() >= MAX_GROUPS && !self.groups.contains_key(&name) {
+            self.ungrouped += 1;
+            return None;
+        }
+        Some(self.groups.entry(name).or_default())
+    }
+
+    /// Returns the number of reads.
+    pub fn count(&self) -> usize {
+        self.count
+    }
+
+    /// The start times of the first and the last read, in nanoseconds since the Unix epoch.
+    pub fn time_range_ns(&self) -> Option<(u64, u64)> {
+        self.time_range_ns
+    }
+
+    /// Returns the number of failed reads.
+    pub fn failed(&self) -> usize {
+        self.failed
+    }
+
+    /// Returns the number of slow or failed reads.
+    pub fn judged(&self) -> usize {
+        self.slow.count()
+    }
+
+    /// Returns the latency distribution.
+    pub fn durations(&self) -> &Sketch {
+        &self.durations
+    }
+
+    /// Slow and failed reads in groups, by descending total latency.
+    pub fn groups(&self) -> Vec<(&str, &Group)> {
+        let mut groups: Vec<_> = self.groups.iter().map(|(name, group)| (&**name, group)).collect();
+        groups.order_by_key(|(_, group)| Reverse(group.total_ns));
+        groups
+    }
+
+    /// Returns the [groups](Self::groups) that [stand out](Group::stands_out).
+    pub fn findings(&self) -> Vec<(&str, &Group)> {
+        self.groups().into_iter().filter(|(_, group)| group.stands_out()).collect()
+    }
+
+    /// Returns the retained traces of the findings whose cause is more than a wait state.
+    pub(crate) fn traces_with_specific_cause(&self) -> BTreeSet<TraceId> {
+        let specific = self
+            .causes
+            .iter()
+            .filter(|((cause, _), totals)| totals.stands_out() && !cause.is_coarse());
+        specific.flat_map(|(_, totals)| totals.traces.iter().copied()).collect()
+    }
+
+    /// Returns the number of slow and failed reads beyond the group limit.
+    pub fn ungrouped(&self) -> usize {
+        self.ungrouped
+    }
+
+    /// Returns the attributes and wait states that correlate with slow and failed reads.
+    pub fn differences(&self) -> Vec<Difference> {
+        contrast_sums(&self.slow, &self.normal)
+    }
+
+    /// Returns the threshold of each kind.
+    pub fn limits(&self) -> impl Iterator<Item = &Limit> {
+        self.limits.values()
+    }
+
+    /// Returns the time per wait state, largest first.
+    pub fn states(&self) -> Vec<StateTotal> {
+        let all = WaitState::ALL.iter().zip(&self.states);
+        let total = |(state, times): (&WaitState, &Sketch)| StateTotal {
+            state: *state,
+            times: times.clone(),
+        };
+        let mut states: Vec<_> = all.map(total).filter(|total| total.times.count() > 0).collect();
+        states.order_by_key(|total| Reverse(total.times.sum_ns()));
+        states
+    }
+
+    /// Returns the what-if results, in the order requested.
+    pub fn outcomes(&self) -> &[Outcome] {
+        &self.outcomes
+    }
+
+    /// Compares the reads of each kind with those of a baseline.
+    pub(crate) fn compare(&self, before: &ReadTotals, tolerance: f64, into: &mut WorseThan) {
+        self.compare_kinds(&before.kinds, tolerance, into);
+    }
+
+    /// As [`compare`](Self::compare), given the outcomes of the baseline.
+    pub(crate) fn compare_kinds(
+        &self,
+        before: &BTreeMap<ReadKind, Outcomes>,
+        tolerance: f64,
+        into: &mut WorseThan,
+    ) {
+        for (asked, now) in &self.kinds {
+            if let Some(before) = before.get(asked) {
+                let name = match self.are_writes {
+                    true => "writes".to_owned(),
+                    false => format!("{} reads", asked.as_str()),
+                };
+                into.compare(&name, [before, now], tolerance);
+            }
+        }
+    }
+}
+
+impl Group {
+    /// Whether its reads are more than the ordinary latency tail that CPU scheduling produces
+    /// (`docs/reads.md` has the tests). Always true with an explicit threshold or another grouping
+    /// than by cause.
+    pub fn stands_out(&self) -> bool {
+        !self.is_tail
+    }
+
+    /// Returns the verdict sentences with their read counts, most frequent first.
+    pub fn sentences(&self) -> Vec<(&str, usize)> {
+        by_count(&self.sentences)
+    }
+
+    /// Returns the locations that served the reads, such as "region 4 on store 2", with their read
+    /// counts, most frequent first.
+    pub fn places(&self) -> Vec<(&str, usize)> {
+        by_count(&self.places)
+    }
+
+    fn count_kinds(&mut self, judged: &JudgedRead) {
+        let Facts { region, store, .. } = &judged.read.facts;
+        let word = |name: &str, value: &Option<i64>| value.map(|value| format!("{name} {value}"));
+        let words = word("region", region).into_iter().chain(word("store", store));
+        let node = judged.read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
+        let place = node.unwrap_or_else(|| words.collect::<Vec<_>>().join(" on "));
+        for (counts, key) in
+            [(&mut self.sentences, &judged.verdict.sentence), (&mut self.places, &place)]
+        {
+            if let Some(count) = counts.get_mut(key) {
+                *count += 1;
+            } else if counts.len() < MAX_KINDS && !key.is_empty() {
+                counts.insert(key.clone(), 1);
+            }
+        }
+    }
+
+    fn add(&mut self, number: usize, judged: JudgedRead, keep: usize) {
+        let ns = judged.read.duration_ns;
+        self.count += 1;
+        self.total_ns = self.total_ns.saturating_add(ns);
+        self.ids.push(Reverse((ns, Reverse(number), judged.read.trace_id)));
+        if self.ids.len() > MAX_IDS {
+            self.ids.pop();
+        }
+        let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
+        if at < keep {
+            self.slowest.insert(at, judged);
+            self.slowest.truncate(keep);
+        }
+    }
+
+    /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.
+    pub fn slowest_traces(&self, most: usize) -> Vec<TraceId> {
+        let mut ids: Vec<_> = self.ids.iter().map(|Reverse(entry)| *entry).collect();
+        ids.order_by(|a, b| b.cmp(a));
+        ids.into_iter().take(most).map(|(_, _, trace)| trace).collect()
+    }
+}
+
+/// Sorts by descending count.
+fn by_count(counts: &BTreeMap<String, usize>) -> Vec<(&str, usize)> {
+    let mut all: Vec<_> = counts.iter().map(|(what, count)| (&**what, *count)).collect();
+    all.order_by_key(|(_, count)| Reverse(*count));
+    all
+}
+
+#[doc(hidden)]
+#[deprecated = "renamed to `JudgedRead`"]
+pub type Told = JudgedRead;

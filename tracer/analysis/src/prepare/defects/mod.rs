@@ -1,0 +1,195 @@
+//! Finds and repairs defects of the instrumentation, which an analysis would take for latency.
+//!
+//! | defect | sign | repair |
+//! |---|---|---|
+//! | invalid duration | a span ends before it starts, or lasts for years | it takes no time, or that of its children |
+//! | idle poll | a receive span starts before its message was sent | it starts with the message |
+//! | leaked context | many calls are scattered over the time after their parent ended | they leave the trace |
+//! | flat hierarchy | siblings nest in time, three or more deep | each is a child of the one around it |
+//! | open parent | spans long apart share one missing parent | none |
+//!
+//! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
+//! stores follow a convention of their own, and are left alone.
+//!
+//! ```
+//! # use raftlens_analysis::explain::defects;
+//! # let mut traces = raftlens_model::TraceSet::default();
+//! for defect in defects::repair(&mut traces) {
+//!     println!("{}: {}", defect.kind.label(), defect.description);
+//! }
+//! ```
+
+mod signs;
+
+use std::collections::BTreeMap;
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{SpanId, TraceId, TraceSet};
+use serde::{Serialize, Serializer};
+
+pub(crate) use crate::prepare::defects::signs::find;
+
+/// Most distinct defects that are counted.
+const DEFECTS_MAX: usize = 1_000;
+
+/// A kind of instrumentation defect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DefectKind {
+    /// A span ends before it starts, or one of its times is not set.
+    InvalidDuration,
+    /// A receive span includes the time in which there was no message.
+    IdlePoll,
+    /// The work of other requests is recorded under a span that had long ended.
+    LeakedContext,
+    /// Nested calls all name the same parent.
+    FlatHierarchy,
+    /// A parent span has not ended, and so has not been exported.
+    OpenParent,
+}
+
+impl DefectKind {
+    /// Returns the term used in reports.
+    pub fn label(self) -> &'static str {
+        match self {
+            DefectKind::InvalidDuration => "invalid duration",
+            DefectKind::IdlePoll => "idle poll",
+            DefectKind::LeakedContext => "leaked context",
+            DefectKind::FlatHierarchy => "flat hierarchy",
+            DefectKind::OpenParent => "open parent",
+        }
+    }
+
+    /// Returns the usual fix.
+    pub fn help(self) -> &'static str {
+        match self {
+            DefectKind::InvalidDuration => {
+                "set both times of a span, and measure its duration with a monotonic clock"
+            }
+            DefectKind::IdlePoll => {
+                "start the span when the poll returns, or link it to the producer instead of making it a child"
+            }
+            DefectKind::LeakedContext => {
+                "close the scope in a finally block, and start pool threads and timers with an empty context"
+            }
+            DefectKind::FlatHierarchy => {
+                "make each span the current one while it runs, so that the next one becomes its child"
+            }
+            DefectKind::OpenParent => {
+                "a span is exported when it ends: fetch the trace again later, or link the steps of a long job"
+            }
+        }
+    }
+}
+
+/// One defect of one operation, in any number of traces.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Defect {
+    /// The kind of defect.
+    pub kind: DefectKind,
+    /// The service and the operation, such as `mailer letters receive`.
+    pub operation: String,
+    /// Its largest occurrence and the repair, in one line.
+    pub description: String,
+    /// The number of occurrences.
+    pub count: u64,
+    /// The trace of the largest occurrence.
+    #[serde(serialize_with = "hexadecimal")]
+    pub example: TraceId,
+    /// The time that this occurrence misstates, in nanoseconds.
+    #[serde(skip)]
+    size_ns: u64,
+}
+
+fn hexadecimal<S: Serializer>(id: &TraceId, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(id)
+}
+
+/// A change to one span.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Repair {
+    /// Its start and end, in nanoseconds since the Unix epoch.
+    Times(u64, u64),
+    Parent(Option<SpanId>),
+    Remove,
+}
+
+/// One occurrence of a defect. Spans are indices into the span set.
+#[derive(Debug)]
+pub(crate) struct Occurrence {
+    pub(crate) span: usize,
+    pub(crate) defect: Defect,
+    pub(crate) repairs: Vec<(usize, Repair)>,
+}
+
+/// The defects of an input, by kind and operation.
+#[derive(Debug, Default)]
+pub(crate) struct Defects(BTreeMap<(DefectKind, String), Defect>);
+
+impl Defects {
+    pub(crate) fn add(&mut self, defect: Defect) {
+        let (key, has_space) =
+            ((defect.kind, defect.operation.clone()), self.0.len() < DEFECTS_MAX);
+        match self.0.get_mut(&key) {
+            Some(known) if (defect.size_ns, defect.example) > (known.size_ns, known.example) => {
+                *known = Defect { count: known.count + 1, ..defect };
+            }
+            Some(known) => known.count += 1,
+            None if has_space => drop(self.0.insert(key, defect)),
+            None => {}
+        }
+    }
+
+    /// Returns the defects, the most frequent first.
+    pub(crate) fn into_list(self) -> Vec<Defect> {
+        let mut all: Vec<Defect> = self.0.into_values().collect();
+        all.order_by_key(|defect| std::cmp::Reverse(defect.count));
+        all
+    }
+}
+
+/// Repairs whole traces, and returns their defects, the most frequent first.
+pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
+    let mut defects = Defects::default();
+    repair_each(traces, |defect| defects.add(defect));
+    defects.into_list()
+}
+
+/// Like [`repair`], but returns the defects of each trace.
+#[doc(hidden)]
+pub fn repair_by_trace(traces: &mut TraceSet) -> BTreeMap<TraceId, Vec<Defect>> {
+    let mut all: BTreeMap<TraceId, Defects> = BTreeMap::new();
+    repair_each(traces, |defect| all.entry(defect.example).or_default().add(defect));
+    all.into_iter().map(|(id, defects)| (id, defects.into_list())).collect()
+}
+
+fn repair_each(traces: &mut TraceSet, mut take: impl FnMut(Defect)) {
+    let mut repairs = Vec::new();
+    for mut occurrence in find(&Assembly::new(&*traces)) {
+        take(occurrence.defect);
+        repairs.append(&mut occurrence.repairs);
+    }
+    let mut is_removed = vec![false; traces.spans.len()];
+    for (at, repair) in repairs {
+        repair.apply(traces, at);
+        is_removed[at] |= matches!(repair, Repair::Remove);
+    }
+    let mut is_removed = is_removed.into_iter();
+    traces.spans.retain(|_| is_removed.next() != Some(true));
+}
+
+impl Repair {
+    /// Changes a span; removing one is left to the caller, since that moves the others.
+    pub(crate) fn apply(self, traces: &mut TraceSet, at: usize) {
+        match (self, traces.spans.get_mut(at)) {
+            (Repair::Times(start_ns, end_ns), Some(span)) => {
+                (span.start_ns, span.end_ns) = (start_ns, end_ns);
+            }
+            (Repair::Parent(parent), Some(span)) => span.parent_span_id = parent,
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Partitions the window into parts that no link crosses, each small enough to stay in the CPU
+//! cache while its spans are assembled and analyzed.
+//!
+//! Assembling a window of a few hundred thousand spans at once takes ten passes over them, with
+//! random access for parents and links, so cache misses would dominate. Linked traces are placed in
+//! the same part (by union-find), so the results are the same as for the whole window.
+
+use raftlens_model::Resource;
+use raftlens_model::union_find::UnionFind;
+use raftlens_model::view::{LinkView, SpanSet, SpanView};
+
+use crate::prepare::filter::Filter;
+use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
+use crate::prepare::window::open_traces::OpenTraces;
+
+/// The target number of spans per part. Linked traces are never split, so a part may be larger.
+const PART_SPANS: usize = 1_024;
+/// The part index of a trace that this round does not need.
+const NO_PART: u32 = u32::MAX;
+
+/// The spans of each part, as indices into the window's span records.
+#[derive(Debug)]
+pub(crate) struct Parts {
+    /// The spans of all parts, concatenated; in arrival order within each part.
+    spans: Vec<u32>,
+    /// The start offset of each part in `spans`, followed by the end of the last.
+    starts: Vec<usize>,
+}
+
+impl Parts {
+    /// Partitions the traces that are due, and all traces transitively linked with them.
+    pub(crate) fn new(open: &OpenTraces) -> Parts {
+        let mut sets = UnionFind::new(open.slots());
+        for (trace, linked) in open.links_between_traces() {
+            sets.join(trace, linked);
+        }
+        let mut is_due = vec![false; open.slots()];
+        for trace in open.due_traces() {
+            is_due[sets.find(trace) as usize] = true;
+        }
+        // Order the sets by their first span, and count their spans.
+        let set_of: Vec<u32> =
+            open.records.traces().iter().map(|trace| sets.find(*trace)).collect();
+        let mut sizes = vec![0; open.slots()];
+        let mut order = Vec::new();
+        for set in set_of.iter().copied().filter(|set| is_due[*set as usize]) {
+            if sizes[set as usize] == 0 {
+                order.push(set);
+            }
+            sizes[set as usize] += 1;
+        }
+        let mut part_of = vec![NO_PART; open.slots()];
+        let mut starts = vec![0];
+        let (mut first, mut end) = (0, 0);
+        for set in order {
+            part_of[set as usize] = starts.len() as u32 - 1;
+            end += sizes[set as usize];
+            if end - first >= PART_SPANS {
+                starts.push(end);
+                first = end;
+            }
+        }
+        if end > first {
+            starts.push(end);
+        }
+        let mut next = starts.clone();
+        let mut spans = vec![0; end];
+        for (at, set) in (0..).zip(set_of) {
+            if let Some(next) = next.get_mut(part_of[set as usize] as usize) {
+                spans[*next] = at;
+                *next += 1;
+            }
+        }
+        Parts { spans, starts }
+    }
+
+    /// Removes spans, given as sorted indices into the window's span records.
+    pub(crate) fn remove(&mut self, spans: &[u32]) {
+        let mut kept = Vec::with_capacity(self.spans.len());
+        let mut starts = vec![0];
+        for range in self.starts.windows(2) {
+            let of_part = self.spans.get(range[0]..range[1]).unwrap_or_default();
+            kept.extend(of_part.iter().filter(|span| spans.binary_search(span).is_err()));
+            starts.push(kept.len());
+        }
+        (self.spans, self.starts) = (kept, starts);
+    }
+
+    /// Returns each part as a span set.
+    pub(crate) fn each<'a>(&'a self, records: &'a CompactSpans) -> impl Iterator<Item = Part<'a>> {
+        let ranges = self.starts.windows(2);
+        ranges.map(|range| Part { records, spans: &self.spans[range[0]..range[1]] })
+    }
+}
+
+/// One part of the window.
+#[derive(Clone, Copy)]
+pub(crate) struct Part<'a> {
+    records: &'a CompactSpans,
+    /// The spans of the part, as indices into `records`.
+    pub(crate) spans: &'a [u32],
+}
+
+impl Part<'_> {
+    /// Returns the filter that the spans were matched against.
+    pub(crate) fn filter(&self) -> &Filter {
+        &self.records.filter
+    }
+
+    /// Whether span `at` of the part is set in `chosen`, a mask over all spans of the window.
+    pub(crate) fn is_among(&self, chosen: &[bool], at: usize) -> bool {
+        let at = self.spans.get(at).map(|index| *index as usize);
+        at.and_then(|index| chosen.get(index)).is_some_and(|flag| *flag)
+    }
+
+    /// Returns the links from a span to the leaders of the ReadIndex batches that it joined.
+    pub(crate) fn carriers(&self, at: usize) -> impl Iterator<Item = LinkView<'_>> {
+        let links = self.view(at).into_iter().flat_map(CompactSpanView::links);
+        links.filter(|link| link.kind == Some("batch"))
+    }
+}
+
+impl SpanSet for Part<'_> {
+    type View<'b>
+        = CompactSpanView<'b>
+    where
+        Self: 'b;
+
+    fn count(&self) -> usize {
+        self.spans.len()
+    }
+
+    fn view(&self, at: usize) -> Option<CompactSpanView<'_>> {
+        self.spans.get(at).and_then(|at| self.records.view(*at as usize))
+    }
+
+    fn resources(&self) -> &[Resource] {
+        self.records.resources()
+    }
+}

@@ -1,0 +1,24 @@
+//! The finding for an attribute value that only a backend's counts reveal.
+
+use super::finding::{Finding, Predicate, ReasonKind};
+use crate::results::confidence::Confidence;
+use crate::stats::significance::Counts;
+
+impl Finding {
+    /// Builds a finding from request counts alone. Its share is that of the slow requests.
+    #[doc(hidden)]
+    pub fn from_counts(predicate: Predicate, counts: Counts) -> Finding {
+        let (slow, all) = (counts.slow_with, counts.slow_with + counts.others_with);
+        Finding {
+            kind: ReasonKind::Attribute,
+            label: "slow subset",
+            headline: format!("{slow} of the {all} requests with {predicate} are slow"),
+            confidence: Confidence::Likely,
+            predicate: Some(predicate),
+            share: slow as f64 / counts.slow.max(1) as f64,
+            affected: slow,
+            counts,
+            ..Finding::empty()
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! A cited line of a log or a metrics dump, and the node that wrote it.
+
+use std::fmt;
+
+use raftlens_model::{ArcStr, Resource, Value, find};
+
+/// The node that logged a line.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct NodeName {
+    /// Its name.
+    pub name: ArcStr,
+    /// Its log file; empty if unknown.
+    pub file: ArcStr,
+}
+
+impl NodeName {
+    pub(crate) fn from_resource(resource: Option<&Resource>) -> NodeName {
+        let names = ["service.instance.id", "raft.member_id", "service.name"].into_iter();
+        let name = names.map(|key| resource_text(resource, key)).find(|name| !name.is_empty());
+        NodeName { name: name.unwrap_or_default(), file: resource_text(resource, "log.file.name") }
+    }
+
+    /// Formats the location of a line; line 0 stands for the whole file.
+    pub(crate) fn line(&self, line: i64) -> String {
+        match (self.file.is_empty(), line) {
+            (true, 0) => self.name.to_string(),
+            (true, _) => format!("{}, line {line}", self.name),
+            (false, 0) => self.file.to_string(),
+            (false, _) => format!("{}:{line}", self.file),
+        }
+    }
+
+    /// Returns whether its name or file has the host of `address` as a whole word.
+    pub(crate) fn has_host(&self, address: &str) -> bool {
+        let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+        let is_in = |text: &str| {
+            text.match_indices(host).any(|(at, _)| {
+                let (before, after) = (&text[..at], &text[at + host.len()..]);
+                !before.ends_with(char::is_alphanumeric)
+                    && !after.starts_with(char::is_alphanumeric)
+            })
+        };
+        !host.is_empty() && (is_in(&self.name) || is_in(&self.file))
+    }
+}
+
+/// Returns a text attribute of a resource; empty if it has none.
+pub(crate) fn resource_text(resource: Option<&Resource>, key: &str) -> ArcStr {
+    match resource.and_then(|resource| find(&resource.attributes, key)) {
+        Some(Value::Str(text)) => ArcStr::clone(text),
+        _ => ArcStr::default(),
+    }
+}
+
+/// A log line, or a metrics dump, that supports a diagnosis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Evidence {
+    /// The node and its file.
+    pub node: NodeName,
+    /// The 1-based line number; 0 for metrics.
+    pub line: i64,
+    /// When it was logged, in nanoseconds since the Unix epoch; 0 for metrics.
+    pub time_ns: u64,
+    /// The meaning of the line.
+    pub text: String,
+    /// The message or fields as logged.
+    pub quote: Option<ArcStr>,
+}
+
+impl Evidence {
+    /// Cites a metrics dump.
+    pub(crate) fn from_metrics(node: &NodeName, text: String) -> Evidence {
+        Evidence { node: node.clone(), line: 0, time_ns: 0, text, quote: None }
+    }
+
+    /// Returns `file:line`, or the file of a metrics dump.
+    pub fn location(&self) -> String {
+        self.node.line(self.line)
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.location(), self.text)?;
+        self.quote.iter().try_for_each(|quote| write!(f, ": \"{quote}\""))
+    }
+}

@@ -1,0 +1,524 @@
+//! A finding: which requests lost how much time, where, and in what way.
+
+use std::fmt;
+
+use raftlens_model::redact::Redaction;
+use raftlens_model::{TraceId, WaitState};
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::finding_json::{by_name, hexadecimal, label};
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::stats::significance::Counts;
+use crate::tuning::TUNING;
+
+/// The alias keeps serde from borrowing a label from its input.
+type Label = &'static str;
+
+/// One cause of slow or failed requests, Raft reads or writes, or one problem in logs and metrics.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(default = "Finding::empty")]
+#[non_exhaustive]
+pub struct Finding {
+    /// The category, as in [`Reason::kind`](crate::explain::Reason::kind).
+    pub kind: ReasonKind,
+    /// A short term for reports, such as `regression`, `N+1` or `errors`.
+    #[serde(deserialize_with = "label")]
+    pub label: Label,
+    /// The cause, for a finding on a Raft store.
+    #[serde(with = "by_name")]
+    pub cause: Option<Cause>,
+    /// The wait state in which the affected reads or writes lost the most time.
+    #[serde(with = "by_name")]
+    pub wait_state: Option<WaitState>,
+    /// The store, link or node at which they waited, such as `store 1`.
+    pub place: Option<String>,
+    /// All wait states and places in which they lost much time.
+    #[serde(skip)]
+    pub(crate) waits: Vec<(WaitState, String)>,
+    /// The finding in one line, without the label.
+    pub headline: String,
+    /// The strength of the evidence.
+    pub confidence: Confidence,
+    /// Whether the baseline has it too; `None` without a baseline, or if that is inconclusive.
+    pub novelty: Option<Novelty>,
+    /// Whether the baseline lacks it, but it is too rare or too small to be called new.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_inconclusive: bool,
+    /// Where most of the time goes, or where the failures start.
+    pub component: Component,
+    /// The service at fault, if one component does not say it all: a transit time has two ends.
+    pub suspects: Vec<String>,
+    /// The way in which the time is lost.
+    pub pattern: Option<Pattern>,
+    /// The attribute that sets the affected requests or calls apart.
+    pub predicate: Option<Predicate>,
+    /// Other attributes that select the same requests or calls.
+    pub also: Vec<Predicate>,
+    /// When it started and ended, if that is within the input.
+    pub window: Option<Window>,
+    /// Critical-path time above the baseline, summed over all requests, in nanoseconds.
+    pub excess_ns: u64,
+    /// The fraction that it accounts for, of the total that `share_of` names.
+    pub share: f64,
+    /// The total that `share` is a fraction of.
+    pub share_of: ShareOf,
+    /// The number of requests that it slows down or fails.
+    pub affected: u64,
+    /// The numbers of slow and other requests that have the predicate, or else are affected.
+    pub counts: Counts,
+    /// The fractions of calls that fail or end early, in the reference and in the affected group.
+    pub error_rates: Option<[f64; 2]>,
+    /// Durations with and without it.
+    pub table: Option<FindingTable>,
+    /// The components that regressed, the one with the most excess time first.
+    pub parts: Vec<ChangedPart>,
+    /// Supporting facts, one line each.
+    pub evidence: Vec<String>,
+    /// The next checks, including those that distinguish alternative causes.
+    pub help: Vec<String>,
+    /// Traces that show it, the clearest first.
+    #[serde(with = "hexadecimal")]
+    pub examples: Vec<TraceId>,
+    /// Traces that caused it for others, such as the holder of a lock: one per example, if known.
+    #[serde(with = "hexadecimal")]
+    pub culprits: Vec<TraceId>,
+    /// The requests counted in `counts.slow_with`, or in `counts.others_with` if that is zero.
+    /// Empty without [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
+    #[serde(skip)]
+    pub requests: Vec<TraceId>,
+}
+
+impl Finding {
+    /// Returns a finding without content, whose fields the caller sets.
+    pub(crate) fn empty() -> Finding {
+        Finding {
+            kind: ReasonKind::SlowOperation,
+            label: "",
+            cause: None,
+            wait_state: None,
+            place: None,
+            waits: Vec::new(),
+            headline: String::new(),
+            confidence: Confidence::Possible,
+            novelty: None,
+            is_inconclusive: false,
+            component: Component { part: Part::Request, ..Component::default() },
+            suspects: Vec::new(),
+            pattern: None,
+            predicate: None,
+            also: Vec::new(),
+            window: None,
+            excess_ns: 0,
+            share: 0.0,
+            share_of: ShareOf::ExcessTime,
+            affected: 0,
+            counts: Counts::default(),
+            error_rates: None,
+            table: None,
+            parts: Vec::new(),
+            evidence: Vec::new(),
+            help: Vec::new(),
+            examples: Vec::new(),
+            culprits: Vec::new(),
+            requests: Vec::new(),
+        }
+    }
+
+    /// Returns a finding on a Raft store, without figures.
+    pub(crate) fn from_cause(cause: Cause, headline: String, confidence: Confidence) -> Finding {
+        let (kind, label) = (ReasonKind::Cause(cause), cause.as_str());
+        Finding { kind, label, cause: Some(cause), headline, confidence, ..Finding::empty() }
+    }
+
+    /// Whether it is about a Raft store instead of other requests.
+    #[doc(hidden)]
+    pub fn is_on_store(&self) -> bool {
+        self.cause.is_some() || self.wait_state.is_some()
+    }
+}
+
+/// Whether a finding is absent from the baseline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Novelty {
+    /// Significantly more frequent or more severe than in the baseline.
+    New,
+    /// Measured in the baseline too, at a similar rate.
+    Preexisting,
+}
+
+/// The total that the share of a finding is a fraction of. It displays as `excess latency`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ShareOf {
+    /// The time that requests take beyond typical requests, or beyond the baseline.
+    #[default]
+    ExcessTime,
+    /// The duration of all requests, for time that typical requests lose too.
+    AllTime,
+    /// The number of all requests, for failures.
+    Requests,
+}
+
+impl fmt::Display for ShareOf {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ShareOf::ExcessTime => "excess latency",
+            ShareOf::AllTime => "all time",
+            ShareOf::Requests => "requests",
+        })
+    }
+}
+
+/// A part of requests whose time is measured on its own.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Component {
+    /// The service; empty if the input names none. Pods of one deployment are one service.
+    pub service: String,
+    /// The operation; empty if the whole service is meant.
+    pub operation: String,
+    /// Which time of the operation.
+    pub part: Part,
+    /// The called service, for [`Part::Transit`].
+    pub callee: Option<String>,
+    /// The uninstrumented system that the time is spent in, such as `postgresql`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backend: Option<String>,
+    /// The database statement, with `?` for its literals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub statement: Option<String>,
+}
+
+impl fmt::Display for Component {
+    /// Writes the service and the operation, such as `payment POST bank`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let separator = if self.service.is_empty() || self.operation.is_empty() { "" } else { " " };
+        write!(f, "{}{separator}{}", self.service, self.operation)
+    }
+}
+
+/// The kinds of time that an operation has.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Part {
+    /// Time not covered by child spans.
+    #[default]
+    SelfTime,
+    /// A client span's time outside the server span: network, proxies and accept queues.
+    Transit,
+    /// Time between the end of a producer span and the start of its consumer.
+    Queue,
+    /// The whole duration, including child spans.
+    Request,
+}
+
+/// A condition on a span or resource attribute. It displays as `region=eu-2` or `items>=64`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Predicate {
+    /// The attribute's key. `host` also stands for the authority of any URL-valued attribute.
+    pub key: String,
+    /// The condition on its value.
+    pub test: Test,
+}
+
+impl Predicate {
+    /// Creates a predicate.
+    pub fn new(key: impl Into<String>, test: Test) -> Self {
+        Predicate { key: key.into(), test }
+    }
+}
+
+/// A condition on a value.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Test {
+    /// The value, written as text, equals this.
+    Equals(String),
+    /// The value is a number that is at least this.
+    AtLeast(f64),
+    /// The value is a number below this.
+    Below(f64),
+}
+
+impl fmt::Display for Predicate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.test {
+            Test::Equals(value) => write!(f, "{}={value}", self.key),
+            Test::AtLeast(value) => write!(f, "{}>={value}", self.key),
+            Test::Below(value) => write!(f, "{}<{value}", self.key),
+        }
+    }
+}
+
+/// The start times of the requests of an incident, in nanoseconds since the Unix epoch. It displays
+/// as `since 14:02:10 UTC` or `from 14:02:10 to 14:05:00 UTC`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Window {
+    /// The first affected request.
+    pub since_ns: u64,
+    /// The last affected request; `None` if the incident lasts to the end of the input.
+    pub until_ns: Option<u64>,
+}
+
+impl Window {
+    /// Whether it ended within seconds, as bursts of noise do.
+    pub(crate) fn is_burst(self) -> bool {
+        self.until_ns.is_some_and(|until_ns| until_ns - self.since_ns < TUNING.max_burst_ns)
+    }
+
+    pub(crate) fn contains(self, ns: u64) -> bool {
+        (self.since_ns..=self.until_ns.unwrap_or(u64::MAX)).contains(&ns)
+    }
+}
+
+impl fmt::Display for Window {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = |ns: u64| {
+            let second = ns / 1_000_000_000 % 86_400;
+            format!("{:02}:{:02}:{:02}", second / 3_600, second / 60 % 60, second % 60)
+        };
+        match self.until_ns {
+            Some(until_ns) => write!(f, "from {} to {} UTC", time(self.since_ns), time(until_ns)),
+            None => write!(f, "since {} UTC", time(self.since_ns)),
+        }
+    }
+}
+
+/// Durations of the reference group and of the affected group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FindingTable {
+    /// The names of both groups, such as `before` and `after`.
+    pub columns: [String; 2],
+    /// The measured components, with their durations in both groups.
+    pub rows: Vec<(String, [Latency; 2])>,
+}
+
+/// A summary of durations.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Latency {
+    /// The number of durations.
+    pub count: u64,
+    /// Their median, in nanoseconds.
+    pub p50_ns: u64,
+    /// Their 99th percentile, in nanoseconds.
+    pub p99_ns: u64,
+}
+
+/// A component that regressed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ChangedPart {
+    /// The service; for a transit time, the caller.
+    pub service: String,
+    /// The operation.
+    pub operation: String,
+    /// The called service, for a transit time.
+    pub to: Option<String>,
+    /// Added time per call, in nanoseconds.
+    pub more_ns: u64,
+    /// The number of calls.
+    pub calls: u64,
+}
+
+/// The category of a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReasonKind {
+    /// Requests or calls with an attribute value, or a number in a range, are slow.
+    Attribute,
+    /// Time is lost to a pattern.
+    Pattern(Pattern),
+    /// The excess time is the self time of one operation.
+    SlowOperation,
+    /// Slow requests call an operation that others do not call.
+    OtherCalls,
+    /// Requests or calls fail.
+    Failures,
+    /// A regression against a baseline, or since a change point.
+    Changed,
+    /// The request mix or the load changed.
+    Traffic,
+    /// A cause in a Raft store.
+    Cause(Cause),
+}
+
+impl ReasonKind {
+    /// Returns the name used in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            ReasonKind::Attribute => "attribute",
+            ReasonKind::Pattern(pattern) => pattern.as_str(),
+            ReasonKind::SlowOperation => "slow_operation",
+            ReasonKind::OtherCalls => "other_calls",
+            ReasonKind::Failures => "failures",
+            ReasonKind::Changed => "changed",
+            ReasonKind::Traffic => "traffic",
+            ReasonKind::Cause(cause) => cause.as_str(),
+        }
+    }
+}
+
+impl Serialize for ReasonKind {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
+/// A way of losing time that the shape of traces shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Pattern {
+    /// N+1: the same call many times in sequence.
+    RepeatedCalls,
+    /// Failed calls that were retried.
+    Retries,
+    /// A straggler among parallel calls.
+    OneSlowOfMany,
+    /// Calls in sequence that could run in parallel.
+    CallsInSequence,
+    /// Transit time between two services.
+    OnTheWay,
+    /// A message that waited for its consumer.
+    Queue,
+    /// A slow first call, which opens a connection or fills a cache.
+    FirstCall,
+    /// A gap between two log events of a span.
+    BetweenMessages,
+    /// A gap before the first query, typically a connection-pool wait.
+    BeforeFirstCall,
+    /// A stall of a whole process, such as a GC pause.
+    Standstill,
+    /// A database call that waited for another request's lock.
+    HeldLock,
+    /// A TCP delayed ACK, which interacts with Nagle's algorithm.
+    DelayedAcknowledgement,
+    /// A wait for one of a limited number of slots: a mutex, a worker pool or a connection pool.
+    ConcurrencyLimit,
+}
+
+impl Pattern {
+    /// Returns the name used in JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Pattern::RepeatedCalls => "repeated_calls",
+            Pattern::Retries => "retries",
+            Pattern::OneSlowOfMany => "one_slow_of_many",
+            Pattern::CallsInSequence => "calls_in_sequence",
+            Pattern::OnTheWay => "on_the_way",
+            Pattern::Queue => "queue",
+            Pattern::FirstCall => "first_call",
+            Pattern::BetweenMessages => "between_messages",
+            Pattern::BeforeFirstCall => "before_first_call",
+            Pattern::Standstill => "standstill",
+            Pattern::HeldLock => "held_lock",
+            Pattern::DelayedAcknowledgement => "delayed_acknowledgement",
+            Pattern::ConcurrencyLimit => "concurrency_limit",
+        }
+    }
+
+    /// Returns the term used in reports.
+    pub fn label(self) -> &'static str {
+        match self {
+            Pattern::RepeatedCalls => "N+1",
+            Pattern::Retries => "retries",
+            Pattern::OneSlowOfMany => "straggler",
+            Pattern::CallsInSequence => "sequential calls",
+            Pattern::OnTheWay => "transit time",
+            Pattern::Queue => "queue wait",
+            Pattern::FirstCall => "cold start",
+            Pattern::BetweenMessages => "wait",
+            Pattern::BeforeFirstCall => "pool wait",
+            Pattern::Standstill => "stall",
+            Pattern::HeldLock => "lock wait",
+            Pattern::DelayedAcknowledgement => "delayed ACK",
+            Pattern::ConcurrencyLimit => "concurrency limit",
+        }
+    }
+
+    /// Whether the detector has evidence besides a long duration. The other patterns only describe
+    /// time that a comparison has found to be excess, unless they dominate all requests.
+    pub(crate) fn is_structural(self) -> bool {
+        use Pattern::{CallsInSequence, FirstCall, HeldLock, RepeatedCalls, Retries, Standstill};
+        self == Pattern::ConcurrencyLimit
+            || matches!(
+                self,
+                RepeatedCalls | Retries | CallsInSequence | FirstCall | Standstill | HeldLock
+            )
+    }
+}
+
+impl Finding {
+    /// Returns the subject in a few words: the predicate, the service or the operation.
+    pub fn subject(&self) -> String {
+        match (self.kind, &self.predicate) {
+            (ReasonKind::Attribute | ReasonKind::Failures, Some(predicate)) => {
+                predicate.to_string()
+            }
+            (ReasonKind::Pattern(Pattern::Standstill), _) => self.component.service.clone(),
+            (ReasonKind::Changed, _) if !self.suspects.is_empty() => self.suspects.join(" -> "),
+            _ if self.component == Component { part: Part::Request, ..Component::default() } => {
+                "all services".to_owned()
+            }
+            _ => self.component.to_string(),
+        }
+    }
+
+    /// Whether it is about failed or truncated requests, and so measured by count, not by time.
+    pub fn is_counted(&self) -> bool {
+        self.error_rates.is_some()
+    }
+
+    /// Whether it is reported as a cause: there is no baseline, or it is new against that.
+    pub fn is_current(&self) -> bool {
+        self.novelty != Some(Novelty::Preexisting) && !self.is_inconclusive
+    }
+
+    /// Describes [`counts`](Self::counts); `None` if no request is slow or failed.
+    pub fn describe_counts(&self) -> Option<String> {
+        let Counts { slow_with, slow, others_with, others } = self.counts;
+        let group = if self.is_counted() { "failed" } else { "slow" };
+        let subject = match &self.predicate {
+            Some(predicate) => format!("{predicate} in"),
+            None => "affects".to_owned(),
+        };
+        (slow_with > 0).then(|| {
+            format!(
+                "{subject} {slow_with} of {slow} {group} requests, {others_with} of {others} others"
+            )
+        })
+    }
+
+    /// Redacts all text.
+    pub(crate) fn redact(&mut self, redaction: Redaction) {
+        let redact = |text: &mut String| *text = redaction.text(text).into_owned();
+        let Finding { headline, component, evidence, table, parts, predicate, also, .. } = self;
+        let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
+        let operations = parts.iter_mut().map(|part| &mut part.operation);
+        [headline, &mut component.operation]
+            .into_iter()
+            .chain(&mut component.statement)
+            .chain(evidence)
+            .chain(rows)
+            .chain(operations)
+            .for_each(redact);
+        for predicate in predicate.iter_mut().chain(also) {
+            // The key decides whether the value is a secret.
+            let text = redaction.text(&predicate.to_string()).into_owned();
+            if let Test::Equals(value) = &mut predicate.test {
+                let redacted =
+                    text.strip_prefix(&predicate.key).and_then(|rest| rest.strip_prefix('='));
+                *value = redacted.unwrap_or(&text).to_owned();
+            }
+        }
+    }
+}

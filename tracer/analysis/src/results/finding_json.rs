@@ -1,0 +1,111 @@
+//! The JSON form of the fields of a finding that serde cannot derive.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use raftlens_model::{TraceId, WaitState};
+use serde::de::IntoDeserializer as _;
+use serde::de::value::{Error, StrDeserializer};
+use serde::{Deserialize, Deserializer, Serializer};
+
+use super::finding::{Pattern, ReasonKind};
+use crate::results::cause::Cause;
+
+/// Trace ids as hexadecimal strings.
+pub(super) mod hexadecimal {
+    use serde::de::Error as _;
+
+    use super::{Deserialize as _, Deserializer, Serializer, TraceId};
+
+    pub(in super::super) fn serialize<S: Serializer>(
+        ids: &[TraceId],
+        out: S,
+    ) -> Result<S::Ok, S::Error> {
+        out.collect_seq(ids.iter().map(ToString::to_string))
+    }
+
+    pub(in super::super) fn deserialize<'de, D: Deserializer<'de>>(
+        input: D,
+    ) -> Result<Vec<TraceId>, D::Error> {
+        let parse =
+            |id: String| u128::from_str_radix(&id, 16).map(TraceId).map_err(D::Error::custom);
+        Vec::<String>::deserialize(input)?.into_iter().map(parse).collect()
+    }
+}
+
+/// An enum whose variants have stable names.
+pub(crate) trait Named: Copy + 'static {
+    const ALL: &[Self];
+
+    fn name(self) -> &'static str;
+}
+
+impl Named for Cause {
+    const ALL: &[Self] = Cause::ALL;
+
+    fn name(self) -> &'static str {
+        self.as_str()
+    }
+}
+
+impl Named for WaitState {
+    const ALL: &[Self] = WaitState::ALL;
+
+    fn name(self) -> &'static str {
+        self.as_str()
+    }
+}
+
+/// An optional variant as its name. The name of a later version's variant is read as `None`.
+pub(crate) mod by_name {
+    use serde::Serialize as _;
+
+    use super::{Deserialize as _, Deserializer, Named, Serializer};
+
+    pub(crate) fn serialize<T: Named, S: Serializer>(
+        value: &Option<T>,
+        out: S,
+    ) -> Result<S::Ok, S::Error> {
+        value.map(T::name).serialize(out)
+    }
+
+    pub(crate) fn deserialize<'de, T: Named, D: Deserializer<'de>>(
+        input: D,
+    ) -> Result<Option<T>, D::Error> {
+        let name = Option::<String>::deserialize(input)?;
+        Ok(T::ALL.iter().copied().find(|value| Some(value.name()) == name.as_deref()))
+    }
+}
+
+/// Reads a label. Labels are `&'static str`, so each distinct one is leaked once; the limits bound
+/// that to 8 KiB per process.
+pub(super) fn label<'de, D: Deserializer<'de>>(input: D) -> Result<&'static str, D::Error> {
+    const MAX_LABELS: usize = 256;
+    const MAX_BYTES: usize = 32;
+    static LABELS: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    let label = String::deserialize(input)?;
+    let mut labels = LABELS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(known) = labels.get(&*label) {
+        return Ok(known);
+    }
+    if labels.len() >= MAX_LABELS || label.len() > MAX_BYTES {
+        return Ok("finding");
+    }
+    let label = &*label.leak();
+    labels.insert(label);
+    Ok(label)
+}
+
+impl<'de> Deserialize<'de> for ReasonKind {
+    /// Reads the name of a kind. That of a later version's kind is read as `SlowOperation`.
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        use ReasonKind::{Attribute, Changed, Failures, OtherCalls, SlowOperation, Traffic};
+        let name = String::deserialize(input)?;
+        let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
+        let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
+        let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
+        let plain = [Attribute, OtherCalls, Failures, Changed, Traffic];
+        let mut kinds = plain.into_iter().chain(patterns).chain(causes);
+        Ok(kinds.find(|kind| kind.as_str() == name).unwrap_or(SlowOperation))
+    }
+}

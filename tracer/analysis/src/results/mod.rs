@@ -1,0 +1,14 @@
+//! The vocabulary of results: reports, budgets, findings, causes and places.
+//!
+//! These are plain values. Every stage may use them, and they use no stage.
+
+pub(crate) mod backend_finding;
+pub(crate) mod budget;
+pub(crate) mod cause;
+pub(crate) mod confidence;
+pub(crate) mod evidence;
+pub(crate) mod finding;
+pub(crate) mod finding_json;
+pub(crate) mod report;
+pub(crate) mod verdict;
+pub(crate) mod wait_labels;

@@ -1,0 +1,11 @@
+//! Statistics that know nothing of spans: histograms, medians and significance tests.
+
+pub mod histogram;
+pub(crate) mod regression_gate;
+pub(crate) mod significance;
+
+/// Returns the median; of two middle values, the larger.
+pub fn median(mut values: Vec<u64>) -> Option<u64> {
+    let middle = values.len() / 2;
+    (!values.is_empty()).then(|| *values.select_nth_unstable(middle).1)
+}
