@@ -27,6 +27,7 @@ pub mod redact;
 pub mod repair;
 #[doc(hidden)]
 pub mod shared_ids;
+pub mod sketch;
 #[doc(hidden)]
 pub mod sorting;
 mod spans;

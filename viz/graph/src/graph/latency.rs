@@ -1,24 +1,10 @@
 //! Latency of a node or edge: a mergeable quantile sketch that provides p50 and p99.
-//!
-//! The sketch is a log-linear histogram. Durations below 128 ns are exact. Above that, each power
-//! of two has 64 buckets and a quantile is reported as its bucket's midpoint, so the relative error
-//! is at most 1/128 (0.8%). Minimum, maximum and sum are exact. All arithmetic is on integers, so
-//! the result does not depend on insertion or merge order.
 
-use raftlens_model::histogram::{Histogram, nearest_rank};
-
-/// Log2 of the number of buckets per power of two.
-const PRECISION_BITS: u32 = 6;
+use raftlens_model::sketch::Sketch;
 
 /// A histogram of durations in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Latency {
-    histogram: Histogram<PRECISION_BITS>,
-    count: u64,
-    sum_ns: u128,
-    min_ns: u64,
-    max_ns: u64,
-}
+pub struct Latency(Sketch);
 
 impl Latency {
     /// Creates an empty sketch.
@@ -28,40 +14,28 @@ impl Latency {
 
     /// Records one duration.
     pub fn record(&mut self, duration_ns: u64) {
-        self.histogram.add(duration_ns, 1);
-        self.min_ns = if self.count == 0 { duration_ns } else { self.min_ns.min(duration_ns) };
-        self.max_ns = self.max_ns.max(duration_ns);
-        self.count += 1;
-        self.sum_ns += u128::from(duration_ns);
+        self.0.add(duration_ns);
     }
 
     /// Adds all durations of `other`, as if each had been recorded here.
     pub fn merge(&mut self, other: &Latency) {
-        if other.count == 0 {
-            return;
-        }
-        self.histogram.merge(&other.histogram);
-        let no_minimum = self.count == 0;
-        self.min_ns = if no_minimum { other.min_ns } else { self.min_ns.min(other.min_ns) };
-        self.max_ns = self.max_ns.max(other.max_ns);
-        self.count += other.count;
-        self.sum_ns += other.sum_ns;
+        self.0.merge(&other.0);
     }
 
     /// Returns the number of recorded durations.
     pub fn count(&self) -> u64 {
-        self.count
+        self.0.count()
     }
 
     /// Sum of all durations, exact.
     pub fn sum_ns(&self) -> u128 {
-        self.sum_ns
+        self.0.sum_ns()
     }
 
     /// Buckets with their counts, shortest durations first.
     pub(crate) fn counts(&self) -> impl Iterator<Item = (u16, u64)> {
         // There are fewer than 4,096 buckets.
-        self.histogram.buckets().map(|(bucket, count)| (bucket as u16, count))
+        self.0.buckets().map(|(bucket, count)| (bucket as u16, count))
     }
 
     /// Returns the `quantile` (0 to 1) in nanoseconds, or `None` if the sketch is empty.
@@ -69,16 +43,8 @@ impl Latency {
     /// Uses the nearest-rank method, with at most 0.8% error; 0 and 1 give the exact minimum and
     /// maximum.
     pub fn quantile_ns(&self, quantile: f64) -> Option<u64> {
-        if self.count == 0 {
-            return None;
-        }
         let share = if quantile.is_finite() { quantile.clamp(0.0, 1.0) } else { 1.0 };
-        let rank = nearest_rank(share, self.count);
-        if rank == self.count {
-            return Some(self.max_ns);
-        }
-        let (low, high) = self.histogram.at_rank(rank)?.into_inner();
-        Some(low.midpoint(high).clamp(self.min_ns, self.max_ns))
+        self.0.quantile_ns(share)
     }
 
     /// The median, in nanoseconds.

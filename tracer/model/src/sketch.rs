@@ -1,37 +1,45 @@
-//! A compact latency histogram. It stores up to 64 values exactly, and then switches to log-linear
-//! buckets with a relative width of at most 1/32. Sketches are mergeable, so parts of an input can
-//! be counted separately.
+//! The one quantile sketch of reports and charts, so that a population has the same p50 in all of them.
+//!
+//! It stores up to 64 values exactly. Beyond that it is a log-linear histogram with 64 buckets per power
+//! of two, and a quantile is the midpoint of its bucket: the relative error is at most 1/128 (0.8%).
+//! The result does not depend on the order of insertions and merges.
 
-use raftlens_model::histogram::{Histogram, nearest_rank};
+use crate::histogram::{Histogram, nearest_rank};
 
 /// Maximum number of values stored exactly.
 const FEW: usize = 64;
-const PRECISION_BITS: u32 = 5;
+const PRECISION_BITS: u32 = 6;
 
 /// A distribution of durations in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sketch {
-    /// The values, while there are no more than [`FEW`]; empty afterwards.
+    /// The sorted values, while there are no more than [`FEW`]; empty afterwards.
     few: Vec<u64>,
     histogram: Histogram<PRECISION_BITS>,
     count: u64,
     sum_ns: u128,
+    least_ns: u64,
     most_ns: u64,
 }
 
 impl Sketch {
     /// Records a duration in nanoseconds.
+    #[inline]
     pub fn add(&mut self, ns: u64) {
         self.add_many(ns, 1);
     }
 
     /// Records a duration in nanoseconds `count` times.
-    pub(crate) fn add_many(&mut self, ns: u64, count: u64) {
+    #[doc(hidden)]
+    #[inline]
+    pub fn add_many(&mut self, ns: u64, count: u64) {
+        self.least_ns = if self.count == 0 { ns } else { self.least_ns.min(ns) };
         self.count += count;
         self.sum_ns += u128::from(ns) * u128::from(count);
         self.most_ns = self.most_ns.max(ns);
         if self.count <= FEW as u64 {
-            return self.few.extend(std::iter::repeat_n(ns, count as usize));
+            let at = self.few.partition_point(|known| *known <= ns);
+            return (0..count).for_each(|_| self.few.insert(at, ns));
         }
         self.spill();
         self.histogram.add(ns, count);
@@ -39,13 +47,18 @@ impl Sketch {
 
     /// Adds all durations recorded in `other`.
     pub fn merge(&mut self, other: &Sketch) {
+        if other.count == 0 {
+            return;
+        }
+        self.least_ns =
+            if self.count == 0 { other.least_ns } else { self.least_ns.min(other.least_ns) };
         self.count += other.count;
         self.sum_ns += other.sum_ns;
         self.most_ns = self.most_ns.max(other.most_ns);
-        if self.count <= FEW as u64 {
-            return self.few.extend(&other.few);
-        }
         self.few.extend(&other.few);
+        if self.count <= FEW as u64 {
+            return self.few.sort_unstable();
+        }
         self.spill();
         self.histogram.merge(&other.histogram);
     }
@@ -73,8 +86,9 @@ impl Sketch {
     }
 
     /// Returns the number of durations above `ns` nanoseconds. Exact for up to 64 values; beyond
-    /// that, it may omit durations that exceed `ns` by at most 1/32.
-    pub(crate) fn count_above(&self, ns: u64) -> u64 {
+    /// that, it may omit durations that exceed `ns` by at most 1/64.
+    #[doc(hidden)]
+    pub fn count_above(&self, ns: u64) -> u64 {
         let few = self.few.iter().filter(|value| **value > ns).count() as u64;
         let limit = Histogram::<PRECISION_BITS>::bucket(ns);
         let above = self.histogram.buckets().filter(|(bucket, _)| *bucket > limit);
@@ -82,15 +96,27 @@ impl Sketch {
     }
 
     /// Returns the nearest-rank quantile `share` (0 to 1) in nanoseconds, or `None` if the sketch
-    /// is empty. Exact for up to 64 values; beyond that, it overestimates by at most 1/32.
+    /// is empty. Exact for up to 64 values; beyond that, within 1/128.
     pub fn quantile_ns(&self, share: f64) -> Option<u64> {
         let rank = nearest_rank(share, self.count);
         if self.count <= FEW as u64 {
-            let mut few = self.few.clone();
-            few.sort_unstable();
-            return few.get(rank as usize - 1).or(few.last()).copied();
+            return self.few.get(rank as usize - 1).or(self.few.last()).copied();
         }
-        self.histogram.at_rank(rank).map(|bounds| self.most_ns.min(*bounds.end()))
+        if rank >= self.count {
+            return Some(self.most_ns);
+        }
+
+        let (low, high) = self.histogram.at_rank(rank)?.into_inner();
+        Some(low.midpoint(high).clamp(self.least_ns, self.most_ns))
+    }
+
+    /// Iterates over the non-empty buckets with their counts, in ascending order.
+    #[doc(hidden)]
+    pub fn buckets(&self) -> impl Iterator<Item = (usize, u64)> {
+        let bucket = Histogram::<PRECISION_BITS>::bucket;
+        let few = self.few.chunk_by(move |one, other| bucket(*one) == bucket(*other));
+        few.map(move |values| (bucket(values[0]), values.len() as u64))
+            .chain(self.histogram.buckets())
     }
 }
 
@@ -111,10 +137,7 @@ mod tests {
         (1..=10_000).for_each(|ns| sketch.add(ns));
         for (share, exact) in [(0.5, 5_000), (0.99, 9_900), (1.0, 10_000)] {
             let found = sketch.quantile_ns(share).unwrap();
-            assert!(
-                found >= exact && found <= exact + (exact >> PRECISION_BITS),
-                "{share}: {found}"
-            );
+            assert!(found.abs_diff(exact) <= exact / 128, "{share}: {found}");
         }
         assert_eq!((sketch.count(), sketch.sum_ns()), (10_000, 50_005_000));
     }
