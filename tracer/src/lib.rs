@@ -1,48 +1,29 @@
 //! Finds out why requests were slow: reads traces and logs, attributes their latency, and names the
 //! cause. It also records the spans of a Rust program.
 //!
-//! # Explain a file
+//! # Analyze, print, draw
 //!
-//! [`format::stream`] detects the format and reads spans in batches. An
-//! [`Explainer`](explain::Explainer) analyzes them in bounded memory. Its [`Report`](explain::Report)
-//! says where the time went, and lists the causes that are statistically significant.
+//! [`analyze`] reads files and directories in any supported format, in bounded memory. The
+//! [`Analysis`](analysis::Analysis) says where the time went and why, and displays as the report of
+//! `raftlens slow`. The module [`analysis`] has all types that this takes.
 //!
 //! ```
-//! use std::{fs::File, io::BufReader};
-//!
-//! use raftlens_tracer::explain::{Explainer, Settings};
-//! use raftlens_tracer::{format, redact::Redaction};
+//! use raftlens_tracer::analysis::{Options, analyze};
 //! # let directory = tempfile::tempdir()?;
 //! # let path = directory.path().join("shop.log");
 //! # std::fs::write(&path, "checkout:pay: close time.busy=9ms time.idle=0ns\n\
 //! #     checkout: close time.busy=10ms time.idle=0ns\n")?;
 //!
-//! let mut explainer = Explainer::new(Settings::default());
-//! for batch in format::stream(BufReader::new(File::open(path)?))? {
-//!     let mut batch = batch?;
-//!     Redaction::SECRETS.apply(&mut batch);
-//!     explainer.add(batch);
-//! }
-//! let report = explainer.finish().report();
-//! for row in report.budgets.iter().flat_map(|budget| &budget.rows) {
-//!     println!("{:>6} ms  {}", row.time_ns / 1_000_000, row.name);
-//! }
-//! for finding in &report.findings {
-//!     println!("{}", finding.headline);
-//! }
-//! # assert_eq!(report.budgets[0].time_ns, 10_000_000);
+//! let analysis = analyze([path], &Options::default())?;
+//! println!("{analysis}");
+//! # assert_eq!(analysis.report().budgets[0].time_ns, 10_000_000);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! # Draw it
-//!
-//! The crate `raftlens-viz` turns the same spans into a call-flow chart. It depends on this one, so
-//! these lines are tested as part of `examples/explain_file.rs` in the repository.
+//! The crate `raftlens-viz` draws it. It depends on this one, so this line is tested there.
 //!
 //! ```ignore
-//! let traces = raftlens_tracer::format::read(BufReader::new(File::open(path)?))?.traces;
-//! let graph = raftlens_viz::FlowGraph::from_trace(&traces, &Default::default())?;
-//! std::fs::write("flow.svg", raftlens_viz::draw(&graph, &Default::default())?)?;
+//! std::fs::write("flow.svg", raftlens_viz::call_flow(&analysis)?)?;
 //! ```
 //!
 //! # Record your program
@@ -82,7 +63,7 @@
 //! - The **[file formats](mod@format)** are OTLP, Jaeger JSON, Chrome trace events and Zipkin (read
 //!   only). A format is detected from the content, a truncated file is read as far as it is intact,
 //!   and writes are atomic. A table lists what each format cannot represent.
-//! - **[Explanations](explain)** attribute the latency of a read to wait states and name the cause.
+//! - **[`explain`]** has the single steps of the analysis, for the programs that call them.
 //! - **[The reader's view](reader_view)** redraws a trace for a [viewer] such as the Jaeger UI.
 //! - **[Views](view)** give the analysis uniform access to any span representation.
 //! - **[Redaction](redact)** removes credentials and SQL literals before a report is shared.
@@ -127,7 +108,10 @@
 //! Recording never blocks the program on a file or a receiver and never makes it fail. Data that
 //! does not fit the buffers is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
+pub use raftlens_analysis::analysis::{self, analyze};
 pub use raftlens_analysis::explain;
+#[doc(hidden)]
+pub use raftlens_analysis::show::{document, text};
 pub use raftlens_analysis::show::{reader_view, selection, sequence, viewer};
 pub use raftlens_formats::{format, logs};
 pub use raftlens_model as model;

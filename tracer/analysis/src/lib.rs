@@ -1,5 +1,4 @@
-//! Finds out why requests and Raft reads were slow ([`explain`]), and prepares traces for viewers
-//! such as Jaeger ([`show`]).
+//! Finds out why requests and Raft reads were slow ([`analysis`]), and renders that ([`show`]).
 //!
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.

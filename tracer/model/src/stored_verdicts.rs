@@ -17,6 +17,8 @@ use crate::sorting::Order as _;
 /// Attribute of a displayed read: the label of its cause. [`DETAIL`] holds the description.
 pub const CAUSE: &str = "cause";
 pub const DETAIL: &str = "cause.detail";
+/// Attribute: the places at fault, as a JSON array.
+pub const AT_FAULT: &str = "cause.at_fault";
 /// Prefix of the numbered attributes that hold the evidence.
 pub const EVIDENCE: &str = "cause.evidence.";
 /// Attribute: whether the read was slow compared with reads of its kind.
@@ -30,7 +32,10 @@ const SPAN: &str = "span";
 /// The stored verdict of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredVerdict {
+    /// The label of its cause; empty for a normal read.
     pub cause: String,
+    /// The places at fault as a JSON array; `None` in the files of earlier releases.
+    pub at_fault: Option<String>,
     pub sentence: String,
     pub evidence: Vec<String>,
     pub is_slow: bool,
@@ -49,7 +54,8 @@ pub fn extract(displayed: &Span) -> Option<Value> {
         value: Value::Str(value.into()),
     };
     let stored = displayed.attributes.iter().filter(|attribute| {
-        [CAUSE, DETAIL, IS_SLOW].contains(&&*attribute.key) || attribute.key.starts_with(EVIDENCE)
+        [CAUSE, DETAIL, AT_FAULT, IS_SLOW].contains(&&*attribute.key)
+            || attribute.key.starts_with(EVIDENCE)
     });
     let ids =
         [text(TRACE, displayed.trace_id.to_string()), text(SPAN, displayed.span_id.to_string())];
@@ -98,8 +104,9 @@ fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), StoredVerdict)> {
         .collect();
     evidence.order();
     let verdict = StoredVerdict {
-        cause: text(CAUSE)?.to_owned(),
-        sentence: text(DETAIL)?.to_owned(),
+        cause: text(CAUSE).unwrap_or_default().to_owned(),
+        at_fault: text(AT_FAULT).map(str::to_owned),
+        sentence: text(DETAIL).unwrap_or_default().to_owned(),
         evidence: evidence.into_iter().map(|(_, line)| line.to_owned()).collect(),
         is_slow,
         is_tail: None,

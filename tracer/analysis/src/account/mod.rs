@@ -14,3 +14,8 @@ pub(crate) mod raft;
 pub(crate) mod slack;
 pub(crate) mod stacks;
 pub mod what_if;
+
+use raftlens_model::{SpanId, TraceId};
+
+/// The ID of a span within all traces.
+pub(crate) type SpanKey = (TraceId, SpanId);

@@ -12,9 +12,9 @@ use std::str::FromStr;
 
 use raftlens_model::WaitState;
 use raftlens_model::duration::{parse_duration, write_duration};
+use raftlens_model::sketch::Sketch;
 
 use crate::results::wait_labels::wait_label;
-use crate::stats::histogram::Sketch;
 
 /// A hypothetical change to the duration of a wait state or operation.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,14 +4,14 @@ use std::collections::VecDeque;
 use std::mem;
 
 use raftlens_model::TraceSet;
-use raftlens_model::stored_verdicts::{self, Verdicts};
+use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::{Background, Threads};
 
 use crate::account::logs::details::Details;
-use crate::analysis::rounds::{Findings, Round};
+use crate::analysis::rounds::{Round, Rounds};
+use crate::prepare::stored::Stored;
 use crate::prepare::window::linked_traces::Parts;
 use crate::prepare::window::open_traces::OpenTraces;
-use crate::report::stored::Stored;
 
 /// The window and the batches queued for it.
 pub(super) struct Intake {
@@ -44,8 +44,9 @@ impl Intake {
         while !self.is_due
             && let Some(mut batch) = self.batches.pop_front()
         {
-            stored_verdicts::take(&mut batch, &mut self.stored_verdicts);
-            self.stored.take(&mut batch, &mut self.stored_verdicts);
+            self.stored.take(&mut batch, &mut self.stored_verdicts, &|trace| {
+                self.open.evicted.contains(trace)
+            });
             self.log_details.collect(&batch);
             self.open.add(batch);
             self.is_due = self.open.is_full();
@@ -57,7 +58,7 @@ impl Intake {
     pub(super) fn next_round(
         &mut self,
         is_end: bool,
-        findings: &mut Background<Findings>,
+        rounds: &mut Background<Rounds>,
         threads: &Threads,
     ) -> Round {
         self.is_due = false;
@@ -67,7 +68,7 @@ impl Intake {
         let (parts, due, staying) = (Parts::new(open), open.due(), open.staying());
         let records = match is_end {
             true => mem::take(&mut open.records),
-            false => open.evict(mem::take(&mut findings.get().spare)),
+            false => open.evict(mem::take(&mut rounds.get().spare)),
         };
         Round {
             records,
@@ -77,6 +78,8 @@ impl Intake {
             attributes: open.attributes.take_new(),
             resources,
             stored_verdicts: mem::take(&mut self.stored_verdicts),
+            has_recording: self.stored.has_recording,
+            has_export: !self.stored.exports.is_empty(),
             log_details: mem::take(&mut self.log_details),
             whole: open.whole.take(),
             threads: threads.clone(),

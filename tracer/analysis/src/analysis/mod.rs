@@ -1,5 +1,213 @@
-//! Runs the stages.
+//! Finds out why requests were slow: [`analyze`] reads inputs, and returns one [`Analysis`].
+//!
+//! ```text
+//! inputs -> prepare -> account -> detect -> report = Analysis -> text, JSON, pictures, page, exports
+//! ```
+//!
+//! The analysis is computed once, from one [`Options`]. It has the [`Report`], with a time [`Budget`]
+//! for each population of requests and the ranked [`Finding`]s, and each retained [`Request`]. Every
+//! output renders this value and decides nothing, so all of them agree.
 
-pub(crate) mod intake;
+#[doc(hidden)]
+pub mod details;
+mod intake;
+pub(crate) mod one_trace;
+pub(crate) mod options;
 pub(crate) mod pipeline;
-pub(crate) mod rounds;
+mod rounds;
+mod warnings;
+
+use std::mem;
+
+use raftlens_model::repair::Repairs;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{Span, TraceId, TraceSet};
+
+use crate::analysis::pipeline::Pipeline;
+use crate::detect::logs::report::LogReport;
+use crate::detect::totals::Totals;
+use crate::prepare::inputs::InputNote;
+use crate::report;
+
+pub use crate::detect::explanation::Explanation;
+pub use crate::detect::request::{Class, Request};
+pub use crate::prepare::filter::Filter;
+pub use crate::prepare::inputs::{Input, InputError};
+pub use crate::prepare::period::Moment;
+pub use crate::results::budget::{Budget, Population};
+pub use crate::results::cause::Cause;
+pub use crate::results::confidence::Confidence;
+pub use crate::results::finding::{Basis, Finding};
+pub use crate::results::place::Place;
+pub use crate::results::report::Report;
+pub use one_trace::Segment;
+pub use options::{Options, Retain};
+
+/// Reads traces, logs and metrics in one pass, and analyzes them together.
+///
+/// # Errors
+/// Fails if an input cannot be opened or is corrupt, or if no input has anything to analyze. An
+/// empty or unrelated file beside others is only a [warning](Analysis::warnings).
+pub fn analyze(
+    inputs: impl IntoIterator<Item = impl Into<Input>>,
+    options: &Options,
+) -> Result<Analysis, InputError> {
+    Analysis::read(inputs.into_iter().map(Into::into).collect(), options)
+}
+
+/// The result of an analysis. It displays as the text report of `raftlens slow`.
+#[derive(Debug)]
+pub struct Analysis {
+    report: Report,
+    /// The retained requests, sorted by trace and span.
+    requests: Vec<Request>,
+    /// The aggregates behind the report, and the retained spans.
+    totals: Totals,
+    logs: Option<LogReport>,
+    options: Options,
+    input_notes: Vec<InputNote>,
+    repairs: Repairs,
+}
+
+impl Analysis {
+    fn read(inputs: Vec<Input>, options: &Options) -> Result<Analysis, InputError> {
+        let mut inputs = options.open(inputs)?;
+        let mut pipeline = Pipeline::new(options);
+        pipeline.read(&mut inputs)?;
+
+        let totals = pipeline.finish();
+        inputs.finish(totals.whole.as_ref());
+        Ok(Analysis {
+            input_notes: inputs.notes,
+            repairs: inputs.repairs,
+            ..Analysis::from_totals(totals, options)
+        })
+    }
+
+    /// Analyzes spans that are in memory, and retains all of them. Unlike [`analyze`], it neither
+    /// redacts nor renames them.
+    pub fn from_traces(traces: TraceSet, options: &Options) -> Analysis {
+        Analysis::from_totals(details::detect(vec![traces], options), options)
+    }
+
+    /// Runs the last stage. A backend corrects the totals of its sample before that.
+    #[doc(hidden)]
+    pub fn from_totals(mut totals: Totals, options: &Options) -> Analysis {
+        let logs = totals.log_report();
+        let (mut report, mut requests) = (Report::default(), Vec::new());
+
+        if !options.is_baseline {
+            match &options.baseline {
+                Some(baseline) => totals.compare_with(&baseline.totals),
+                None => totals.paths.explain_few(totals.whole.as_ref()),
+            }
+            report = report::build(&totals, logs.as_ref());
+
+            requests = totals.paths.take_requests();
+            requests.extend(mem::take(&mut totals.reads.requests));
+            requests.extend(mem::take(&mut totals.writes.requests));
+            requests.order_by_key(Request::key);
+            report::link_requests(&mut report, &mut requests);
+
+            // The median of an export is that of its slow requests.
+            if totals.paths.is_export {
+                requests.iter_mut().for_each(|request| request.p50_ns = None);
+            }
+        }
+
+        Analysis {
+            report,
+            requests,
+            totals,
+            logs,
+            options: options.clone(),
+            input_notes: Vec::new(),
+            repairs: Repairs::default(),
+        }
+    }
+
+    /// Returns the time budgets and the ranked findings.
+    pub fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// Returns the requests that [`Options::retain`] asked for, ordered by trace ID.
+    pub fn requests(&self) -> &[Request] {
+        &self.requests
+    }
+
+    /// Returns the retained requests of one trace: a client's request, and each Raft read within it.
+    pub fn requests_in(&self, trace: TraceId) -> &[Request] {
+        let start = self.requests.partition_point(|request| request.trace_id < trace);
+        let end = self.requests.partition_point(|request| request.trace_id <= trace);
+        &self.requests[start..end]
+    }
+
+    /// Returns the spans, repaired and with corrected clocks, if the input fit the window.
+    pub fn traces(&self) -> Option<&TraceSet> {
+        self.totals.whole.as_ref()
+    }
+
+    /// Returns the retained request that `span` is the outermost span of.
+    #[doc(hidden)]
+    pub fn request(&self, span: &Span) -> Option<&Request> {
+        let at = self
+            .requests
+            .binary_search_by_key(&(span.trace_id, span.span_id), Request::key)
+            .ok()?;
+        self.requests.get(at)
+    }
+
+    /// Returns the same if it is a read or write with wait states.
+    #[doc(hidden)]
+    pub fn store_request(&self, span: &Span) -> Option<&Request> {
+        self.request(span).filter(|request| request.waits().is_some())
+    }
+
+    /// Moves the spans out, for an output that keeps or changes them.
+    #[doc(hidden)]
+    pub fn take_traces(&mut self) -> TraceSet {
+        self.totals.whole.take().unwrap_or_default()
+    }
+
+    /// Frees the totals, and the requests that an output will not show.
+    #[doc(hidden)]
+    pub fn shrink(&mut self, is_shown: &dyn Fn(&Request) -> bool) {
+        self.requests.retain(is_shown);
+        self.requests.shrink_to_fit();
+        self.totals.paths = Default::default();
+        // Diagrams of logged requests list the nodes.
+        if self.logs.is_none() {
+            (self.totals.reads, self.totals.writes) = Default::default();
+        }
+    }
+
+    /// Returns the aggregates behind the report, for `--verbose` and `--json`.
+    #[doc(hidden)]
+    pub fn totals(&self) -> &Totals {
+        &self.totals
+    }
+
+    /// Returns the details of logs and metrics, if the input has any.
+    #[doc(hidden)]
+    pub fn logs(&self) -> Option<&LogReport> {
+        self.logs.as_ref()
+    }
+
+    /// Returns the number of counted requests that were judged by the logs.
+    #[doc(hidden)]
+    pub fn logged_requests(&self) -> usize {
+        self.totals.reads.logged + self.totals.writes.logged
+    }
+
+    #[doc(hidden)]
+    pub fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// Returns the repairs that were made while reading.
+    #[doc(hidden)]
+    pub fn repairs(&self) -> &Repairs {
+        &self.repairs
+    }
+}

@@ -3,7 +3,7 @@
 //!
 //! Traces are assembled and walked in parallel, and then aggregated in input order.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::mem;
 
 use foldhash::fast::RandomState;
@@ -12,22 +12,27 @@ use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{SpanId, TraceSet};
+use raftlens_model::{SpanId, TraceId, TraceSet};
 
 use crate::account::logs::details::Details;
-use crate::account::logs::is_part;
 use crate::account::logs::joined::{self, Joined, Record};
+use crate::account::logs::{ETCD, is_part};
 use crate::account::raft::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
+use crate::analysis::options::{Options, Retain};
 use crate::detect::logs::incidents::incidents;
+use crate::detect::logs::tables::is_server_error;
+use crate::detect::request::Request;
 use crate::detect::services::analyzer::Attributes;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::paths::walked::{WalkedRequest, walk};
 use crate::detect::store::judge::ReadJudge;
+use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::attributes::{AttributeIds, NewAttributes};
 use crate::prepare::clocks::{Clocks, Messages, Shifts};
 use crate::prepare::defects::{self, Repair};
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
+use crate::results::budget::Population;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
@@ -47,6 +52,9 @@ pub(super) struct Round {
     /// The attribute ids and the fingerprint of each resource.
     pub(super) resources: Vec<(Vec<u32>, u64)>,
     pub(super) stored_verdicts: Verdicts,
+    /// Whether the input so far has spans as they were recorded, and spans of an export.
+    pub(super) has_recording: bool,
+    pub(super) has_export: bool,
     pub(super) log_details: Details,
     /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
@@ -68,7 +76,10 @@ impl Round {
 }
 
 /// The results of the rounds so far.
-pub(super) struct Findings {
+pub(crate) struct Rounds {
+    retain: Retain,
+    /// The traces that an input with an export has twice.
+    pub(super) recorded_too: BTreeSet<TraceId>,
     pub(super) clocks: Clocks,
     pub(super) reads: ReadJudge,
     pub(super) writes: ReadJudge,
@@ -77,10 +88,12 @@ pub(super) struct Findings {
     partial_requests: Vec<(Attribution, SpanId)>,
     /// Logged requests that may have a second record, in etcd's traces or in another log.
     pub(super) joined: Joined,
-    pub(super) paths: PathTotals,
+    pub(crate) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
     pub(super) missing_carriers: u64,
+    /// Whether the input has a Raft read or write, even one outside the period.
+    has_store_requests: bool,
     /// Verdicts stored with reads, held until those reads are analyzed.
     stored_verdicts: Verdicts,
     log_details: Details,
@@ -90,9 +103,26 @@ pub(super) struct Findings {
     pub(super) spare: CompactSpans,
 }
 
-impl Findings {
-    pub(super) fn new(reads: ReadJudge, writes: ReadJudge, paths: PathTotals) -> Self {
-        Findings {
+impl Rounds {
+    pub(super) fn new(options: &Options) -> Self {
+        let [reads, writes] = [false, true].map(|are_writes| {
+            let mut totals = ReadTotals::new(options.group_by, options.top, &options.what_if);
+            totals.are_writes = are_writes;
+            ReadJudge::new(options.threshold_ns, totals)
+        });
+
+        let mut paths = PathTotals::new(options.threshold_ns, &options.what_if);
+        paths.slow_from(options.counted_thresholds_ns.iter().cloned());
+        if options.keeps_stacks {
+            paths.keep_stacks();
+        }
+        if options.is_baseline {
+            paths.be_baseline();
+        }
+
+        let mut rounds = Rounds {
+            retain: Retain::Report,
+            recorded_too: BTreeSet::new(),
             clocks: Clocks::default(),
             reads,
             writes,
@@ -104,13 +134,29 @@ impl Findings {
             missing_carriers: 0,
             stored_verdicts: Verdicts::default(),
             log_details: Details::default(),
+            has_store_requests: false,
             is_done: Vec::new(),
             spare: CompactSpans::default(),
+        };
+        rounds.retain(options.retain);
+        rounds
+    }
+
+    pub(crate) fn retain(&mut self, retain: Retain) {
+        self.retain = retain;
+        if retain == Retain::Requests {
+            self.paths.keep_requests();
         }
     }
 
     /// Analyzes the traces that are due.
     pub(super) fn explain_round(&mut self, round: &mut Round) {
+        if self.retain == Retain::Requests || self.retain == Retain::Chart && round.whole.is_some()
+        {
+            self.reads.keep_requests();
+            self.writes.keep_requests();
+        }
+
         self.stored_verdicts.extend(round.stored_verdicts.drain());
         self.log_details.append(&mut round.log_details);
         self.attributes.learn(mem::take(&mut round.attributes));
@@ -133,24 +179,34 @@ impl Findings {
         self.spare = mem::take(&mut round.records);
     }
 
-    /// If the logs contain no whole request, judges their partial requests, or else their
-    /// incidents.
+    /// Judges the logged requests that had to wait for the end of the input.
     pub(super) fn judge_rest_of_logs(&mut self) {
-        let records = mem::take(&mut self.joined).finish(self.reads.logs());
-        records.into_iter().for_each(|record| self.add_logged(record));
-        let (writes, reads) = mem::take(&mut self.partial_requests)
-            .into_iter()
-            .partition::<Vec<_>, _>(|(request, _)| is_write(request));
-        if self.writes.count() == 0 {
-            writes.into_iter().for_each(|(write, span)| self.writes.add(write, span, None));
+        let mut joined = mem::take(&mut self.joined);
+        let logs = self.reads.logs();
+        let records = joined.finish(&|name| logs.node(name).is_some());
+        logs.traced = joined.durations;
+        logs.unjoined = joined.overflow;
+        logs.aliases = joined.aliases;
+        self.reads.totals.joined = joined.pairs;
+        for record in records {
+            self.add_logged(record);
         }
-        if self.reads.count() == 0 {
-            reads.into_iter().for_each(|(read, span)| self.reads.add(read, span, None));
+
+        // Parts of requests count only where the logs have no whole one.
+        let (has_reads, has_writes) = (self.reads.totals.logged > 0, self.writes.totals.logged > 0);
+        for (part, span) in mem::take(&mut self.partial_requests) {
+            match is_write(&part) {
+                true if !has_writes => self.writes.add(part, span, None),
+                false if !has_reads => self.reads.add(part, span, None),
+                _ => {}
+            }
         }
-        if self.reads.count() + self.writes.count() == 0 {
-            incidents(self.writes.logs())
-                .into_iter()
-                .for_each(|incident| self.writes.add(incident, SpanId::default(), None));
+
+        // Logs without any request are judged by their events.
+        if self.reads.totals.logged + self.writes.totals.logged == 0 {
+            for incident in incidents(self.writes.logs()) {
+                self.writes.add_stand_in(incident);
+            }
         }
     }
 
@@ -168,6 +224,9 @@ impl Findings {
         if !duplicates.is_empty() {
             duplicates.sort_unstable();
             self.count_duplicates(&duplicates);
+            if round.has_recording {
+                self.prefer_recording(&assemblies, round.has_export);
+            }
             return Err(duplicates);
         }
         let repairs = match mem::replace(is_repaired, true) {
@@ -207,11 +266,23 @@ impl Findings {
                     occurrence.repairs.iter().map(|(at, repair)| (set.spans[*at], *repair)),
                 );
                 if set.is_among(&round.due, occurrence.span) {
-                    self.paths.defects.add(occurrence.defect);
+                    self.paths.add_defect(occurrence.defect);
                 }
             }
         }
         repairs
+    }
+
+    /// Drops what exports have stored about spans whose recording is at hand.
+    fn prefer_recording(&mut self, assemblies: &[Assembly<'_, Part<'_>>], has_export: bool) {
+        for assembly in assemblies {
+            for span in assembly.sent_again().filter_map(|at| assembly.traces().view(at)) {
+                self.stored_verdicts.remove(&(span.trace_id(), span.span_id()));
+                if has_export {
+                    self.recorded_too.insert(span.trace_id());
+                }
+            }
+        }
     }
 
     fn count_duplicates(&mut self, duplicates: &[u32]) {
@@ -254,11 +325,12 @@ impl Findings {
         }
         let has_logs = round.records.resources.iter().any(is_of_log);
         let has_etcd_log = joined::has_etcd_log(&round.records.resources);
-        for set in assemblies.iter().filter(|_| has_etcd_log).map(Assembly::traces) {
-            for at in (0..set.count()).filter(|at| set.is_among(due, *at)) {
-                self.joined.add_span(set, at, self.reads.logs(), &mut self.log_details);
+        if has_etcd_log {
+            for assembly in assemblies {
+                self.add_etcd_spans(assembly, due);
             }
         }
+
         for (assembly, reads) in
             threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
         {
@@ -279,8 +351,9 @@ impl Findings {
             }
             self.missing_carriers += missing_carriers(assembly, due);
         }
+
         // The report on reads covers the work of stores, so that work is walked only for stacks.
-        let has_reads = self.reads.count() + self.writes.count() > 0 || has_logs;
+        let has_reads = self.has_store_requests || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
         for parts in assemblies.chunks(PARTS_PER_CHUNK) {
             let mut parts: Vec<_> = parts
@@ -306,7 +379,41 @@ impl Findings {
         }
     }
 
+    /// Adds etcd's server spans, which are second records of the requests in its log.
+    fn add_etcd_spans(&mut self, assembly: &Assembly<'_, Part<'_>>, due: &[bool]) {
+        let set = assembly.traces();
+        for (at, span) in set.views().enumerate() {
+            let is_wanted = set.is_among(due, at)
+                && joined::is_server_span(span)
+                && self.reads.is_in_period(span.start_ns())
+                && is_selected(assembly, || top(assembly, at));
+            if !is_wanted {
+                continue;
+            }
+
+            let key = (span.trace_id(), span.span_id());
+            let error =
+                self.log_details.take_error(key).filter(|error| is_server_error(ETCD, error));
+            let is_held =
+                self.joined.add_span(span, set.resources(), error, self.reads.logs().threshold_ns);
+            if !is_held && self.retain == Retain::Requests {
+                let population = if joined::is_server_write(span) {
+                    Population::Writes
+                } else {
+                    Population::Reads
+                };
+                self.reads.totals.requests.push(Request::new(
+                    key,
+                    population,
+                    span.start_ns(),
+                    span.duration_ns(),
+                ));
+            }
+        }
+    }
+
     fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
+        self.has_store_requests = true;
         let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
         if read.facts.logged.is_none() {
             let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
@@ -318,14 +425,15 @@ impl Findings {
             return judge.add(read, span, stored_verdict);
         }
         let detail = self.log_details.take(read.trace_id);
-        if self.reads.logs().is_in_period(read.start_ns)
-            && let Some(record) = self.joined.hold((read, span, detail))
+        if self.reads.is_in_period(read.start_ns)
+            && let Some(record) = self.joined.hold(Record { request: read, span, detail })
         {
             self.add_logged(record);
         }
     }
 
-    fn add_logged(&mut self, (request, span, detail): Record) {
+    fn add_logged(&mut self, record: Record) {
+        let Record { request, span, detail } = record;
         let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
         if is_partial && self.partial_requests.len() >= PARTS_MAX {
             return;
@@ -354,8 +462,8 @@ fn attribute_due(
     let roots = reads_and_writes(assembly)
         .into_iter()
         .filter(|read| assembly.traces().is_among(due, *read));
-    let top = |read: usize| std::iter::successors(Some(read), |at| assembly.parent(*at)).last();
-    let roots = roots.filter(|read| is_selected(assembly, || top(*read).unwrap_or(*read)));
+
+    let roots = roots.filter(|read| is_selected(assembly, || top(assembly, *read)));
     roots.map(|root| (root, attribute(assembly, root))).collect()
 }
 
@@ -422,4 +530,9 @@ fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
     };
     let spans = (0..set.count()).filter(|at| set.is_among(due, *at));
     spans.filter(is_missing).count() as u64
+}
+
+/// Returns the outermost caller of a span.
+fn top(assembly: &Assembly<'_, Part<'_>>, span: usize) -> usize {
+    std::iter::successors(Some(span), |at| assembly.parent(*at)).last().unwrap_or(span)
 }

@@ -5,6 +5,8 @@
 pub use raftlens_model::wait_state as wait_states;
 pub use raftlens_model::{Happening, WaitState};
 
+pub use super::explainer::{Explained, Explainer, Settings};
+pub use super::verdict::judge;
 pub use crate::account::critical_path::{
     self, CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path, whole_path,
 };
@@ -16,9 +18,7 @@ pub use crate::account::raft::coverage::{Capability, Coverage};
 pub use crate::account::raft::engine::EngineUse;
 pub use crate::account::raft::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use crate::account::what_if::{self, Outcome, WhatIf, WhatIfError};
-pub use crate::analysis::pipeline::{Explainer, Settings};
 pub use crate::detect::raft::surroundings::{Leaders, Surroundings};
-pub use crate::detect::raft::verdict::judge;
 pub use crate::detect::services::diff::{ComparedPart, Comparison, PartChange, compare_requests};
 pub use crate::detect::services::paths::path_totals::{self, Operation, PathTotals};
 pub use crate::detect::services::reason::{
@@ -29,7 +29,7 @@ pub use crate::detect::store::contrast::{self, Difference, contrast};
 pub use crate::detect::store::read_totals::{
     self, Group, GroupBy, JudgedRead, Limit, ReadTotals, StateTotal,
 };
-pub use crate::detect::totals::Explained;
+
 pub use crate::prepare::clocks::{self, ClockPair, Clocks, Interval};
 pub use crate::prepare::defects;
 pub use crate::prepare::filter::{Filter, TooManyConditions};
@@ -44,10 +44,10 @@ pub use crate::results::finding::{
 };
 pub use crate::results::report::{Report, Scope};
 pub use crate::results::verdict::Verdict;
-pub use crate::stats::histogram as sketch;
-pub use crate::stats::histogram::Sketch;
 pub use crate::stats::regression_gate::{Worse, WorseIn, WorseThan};
 pub use crate::stats::significance::Counts;
+pub use raftlens_model::sketch;
+pub use raftlens_model::sketch::Sketch;
 
 #[doc(hidden)]
 pub use crate::account::raft::attribution::is_read;
@@ -65,10 +65,6 @@ pub use crate::detect::services::select::counted::STEP_LIMITS;
 pub use crate::detect::services::select::counted::limits_of_counted;
 #[doc(hidden)]
 pub use crate::prepare::window::trace_state::adjusted_count;
-#[doc(hidden)]
-pub use crate::report::verdicts::ReadVerdict;
-#[doc(hidden)]
-pub use crate::report::verdicts::ReadVerdicts;
 
 /// Analyzes a stream of spans that the caller reads.
 pub mod explainer {

@@ -12,8 +12,10 @@
 //! `store/` classifies and adds up the reads and writes for the first two. No detector replaces the
 //! result of another: all findings go to the ranking of the next stage.
 
+pub(crate) mod explanation;
 pub(crate) mod logs;
 pub(crate) mod raft;
+pub(crate) mod request;
 pub(crate) mod services;
 pub(crate) mod store;
 pub(crate) mod totals;

@@ -3,17 +3,16 @@
 use raftlens_model::TraceSet;
 use raftlens_model::redact::Redaction;
 
-use crate::analysis::pipeline::{Explainer, Settings};
+use crate::detect::logs::report::LogReport;
 use crate::detect::services::paths::path_totals::PathTotals;
-use crate::detect::services::reason::CallsBetween;
 use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::window::open_traces::Overflow;
 use crate::stats::regression_gate::WorseThan;
 
-/// The results of the analysis.
+/// The totals and findings of the detectors, before they are ranked.
 #[derive(Debug)]
-pub struct Explained {
+pub struct Totals {
     /// The number of spans received.
     pub spans: u64,
     /// The number of duplicate spans among them, which exporters send when they retry an
@@ -35,26 +34,16 @@ pub struct Explained {
     pub whole: Option<TraceSet>,
 }
 
-impl Explained {
-    /// Analyzes traces that are in memory, with the default settings. [`Explained::whole`] returns
-    /// them with clock skew corrected, and findings list their requests.
-    pub fn from_traces(traces: TraceSet) -> Explained {
-        let mut explainer = Explainer::in_memory(Settings::default());
-        explainer.add(traces);
-        explainer.finish()
-    }
-
-    /// If there are no findings and too few requests to compare, reports the latency breakdown of
-    /// the slowest request as the [reasons](PathTotals::reasons). This does not imply that the
-    /// request was slow.
-    pub fn explain_few(&mut self) {
-        self.paths.explain_few(self.whole.as_ref());
+impl Totals {
+    /// Collects the findings in logs and metrics; `None` if the input has neither.
+    pub(crate) fn log_report(&self) -> Option<LogReport> {
+        let has_logs = !self.reads.logs().is_empty() || self.reads.logged + self.writes.logged > 0;
+        has_logs.then(|| LogReport::new(self.reads.logs(), self.writes.logs()))
     }
 
     /// Compares the requests with the baseline `baseline`, and includes what changed in the
-    /// [report](Self::report). To judge Raft reads by the baseline's thresholds, also call
-    /// [`Explainer::set_baseline`].
-    pub fn compare_with(&mut self, baseline: &Explained) {
+    /// [report](Self::report). Raft reads keep the thresholds that they were judged by.
+    pub fn compare_with(&mut self, baseline: &Totals) {
         self.reads.baseline = baseline.reads.to_baseline();
         self.writes.baseline = baseline.writes.to_baseline();
         self.paths.compare_with(&baseline.paths);
@@ -62,7 +51,7 @@ impl Explained {
 
     /// Tests whether latency or error rate regressed from the baseline `baseline`. `tolerance` is
     /// the fraction by which latency may rise, such as 0.1.
-    pub fn worse_than(&self, baseline: &Explained, tolerance: f64) -> WorseThan {
+    pub fn worse_than(&self, baseline: &Totals, tolerance: f64) -> WorseThan {
         let mut found = WorseThan::default();
         self.reads.compare(&baseline.reads, tolerance, &mut found);
         self.writes.compare(&baseline.writes, tolerance, &mut found);
@@ -75,11 +64,5 @@ impl Explained {
     pub fn redact(&mut self, redaction: Redaction) {
         self.paths.redact(redaction);
         self.whole.iter_mut().for_each(|traces| redaction.apply(traces));
-    }
-
-    /// Returns the edges of the service graph, most frequent first. For an input with one service,
-    /// returns the calls between its operations.
-    pub fn calls_between(&self) -> Vec<CallsBetween> {
-        self.paths.calls_between()
     }
 }

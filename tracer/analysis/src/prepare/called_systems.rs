@@ -63,6 +63,11 @@ impl CalledSystem {
         found.kind.is_some().then_some(found)
     }
 
+    /// Returns its kind, such as `postgresql`.
+    pub(crate) fn kind(self, all: &AttributeIds) -> Option<String> {
+        self.kind.map(|id| all.text(id))
+    }
+
     /// Returns a name such as `postgresql at 10.0.0.7:5432`.
     pub(crate) fn name(self, all: &AttributeIds) -> String {
         let text = |id: Option<u32>| id.map(|id| all.text(id)).unwrap_or_default();

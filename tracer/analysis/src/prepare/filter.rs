@@ -8,10 +8,9 @@ use raftlens_model::{Attribute, Resource, Span, Value};
 /// and each attribute condition must hold on some span or resource of the request.
 ///
 /// ```
-/// # use raftlens_analysis::explain::{Explainer, Filter, Settings};
-/// let filter = Filter::default().service("checkout").attribute("region", "eu-2")?;
-/// let mut explainer = Explainer::new(Settings::default());
-/// explainer.restrict(filter);
+/// # use raftlens_analysis::analysis::{Filter, Options};
+/// let mut options = Options::default();
+/// options.filter = Filter::default().service("checkout").attribute("region", "eu-2")?;
 /// # Ok::<(), raftlens_analysis::explain::TooManyConditions>(())
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

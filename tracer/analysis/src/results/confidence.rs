@@ -17,6 +17,11 @@ pub enum Confidence {
 }
 
 impl Confidence {
+    /// Returns the time that a finding is ranked by, in nanoseconds: half of it for a guess.
+    pub(crate) fn discount(self, time_ns: u64) -> u64 {
+        if self == Confidence::Possible { time_ns / 2 } else { time_ns }
+    }
+
     /// Returns the name used in reports and JSON.
     pub fn as_str(self) -> &'static str {
         match self {

@@ -86,3 +86,17 @@ impl fmt::Display for Evidence {
         self.quote.iter().try_for_each(|quote| write!(f, ": \"{quote}\""))
     }
 }
+
+impl serde::Serialize for Evidence {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let object = serde_json::json!({
+            "node": &*self.node.name,
+            "file": &*self.node.file,
+            "line": (self.line > 0).then_some(self.line),
+            "time_ns": (self.time_ns > 0).then_some(self.time_ns),
+            "text": self.text,
+            "quote": self.quote.as_deref(),
+        });
+        object.serialize(serializer)
+    }
+}

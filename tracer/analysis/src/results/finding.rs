@@ -1,6 +1,7 @@
 //! A finding: which requests lost how much time, where, and in what way.
 
 use std::fmt;
+use std::ops::Range;
 
 use raftlens_model::redact::Redaction;
 use raftlens_model::{TraceId, WaitState};
@@ -9,6 +10,8 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::finding_json::{by_name, hexadecimal, label};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+use crate::results::place::Place;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
@@ -31,8 +34,17 @@ pub struct Finding {
     /// The wait state in which the affected reads or writes lost the most time.
     #[serde(with = "by_name")]
     pub wait_state: Option<WaitState>,
-    /// The store, link or node at which they waited, such as `store 1`.
+    /// The places at fault, the most suspect first; empty if the input does not show any.
+    pub at_fault: Vec<Place>,
+    /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
     pub place: Option<String>,
+    /// The bursts of its requests or events, in nanoseconds since the Unix epoch.
+    pub windows_ns: Vec<Range<u64>>,
+    /// The lines of logs and metrics that support it. Exports do not store them.
+    #[serde(skip_deserializing)]
+    pub cited: Vec<Evidence>,
+    /// The kind of evidence that it rests on.
+    pub basis: Basis,
     /// All wait states and places in which they lost much time.
     #[serde(skip)]
     pub(crate) waits: Vec<(WaitState, String)>,
@@ -84,7 +96,7 @@ pub struct Finding {
     #[serde(with = "hexadecimal")]
     pub culprits: Vec<TraceId>,
     /// The requests counted in `counts.slow_with`, or in `counts.others_with` if that is zero.
-    /// Empty without [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
+    /// Complete only with [`Retain::Requests`](crate::analysis::Retain::Requests).
     #[serde(skip)]
     pub requests: Vec<TraceId>,
 }
@@ -97,7 +109,11 @@ impl Finding {
             label: "",
             cause: None,
             wait_state: None,
+            at_fault: Vec::new(),
             place: None,
+            windows_ns: Vec::new(),
+            cited: Vec::new(),
+            basis: Basis::Traces,
             waits: Vec::new(),
             headline: String::new(),
             confidence: Confidence::Possible,
@@ -135,6 +151,32 @@ impl Finding {
     #[doc(hidden)]
     pub fn is_on_store(&self) -> bool {
         self.cause.is_some() || self.wait_state.is_some()
+    }
+}
+
+/// The kind of evidence that a finding rests on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Basis {
+    /// The slowest of too few traces to compare.
+    OneTrace,
+    /// Slow requests in logs, with the events and metrics around them.
+    LoggedRequests,
+    /// Events in logs, such as an election, without a slow request.
+    Events,
+    /// A metric that exceeds its guideline, without a slow request.
+    Metrics,
+    /// Traced requests.
+    #[serde(other)]
+    Traces,
+}
+
+impl Basis {
+    /// Whether the evidence is from logs or metrics.
+    #[doc(hidden)]
+    pub fn is_logged(self) -> bool {
+        matches!(self, Basis::LoggedRequests | Basis::Events | Basis::Metrics)
     }
 }
 
@@ -190,6 +232,26 @@ pub struct Component {
     /// The database statement, with `?` for its literals.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub statement: Option<String>,
+}
+
+impl Component {
+    /// Returns the place in which its time is spent; `None` if the input names no service.
+    pub(crate) fn place(&self) -> Option<Place> {
+        if let (Part::SelfTime, Some(system)) = (self.part, &self.backend) {
+            return Some(Place::Backend { name: system.clone(), system: system.clone() });
+        }
+        if self.service.is_empty() {
+            return None;
+        }
+
+        let service = Place::Service(self.service.clone());
+        match (self.part, &self.callee) {
+            (Part::Transit, Some(callee)) => {
+                Some(Place::link(service, Place::Service(callee.clone())))
+            }
+            _ => Some(service),
+        }
+    }
 }
 
 impl fmt::Display for Component {
@@ -501,6 +563,7 @@ impl Finding {
     /// Redacts all text.
     pub(crate) fn redact(&mut self, redaction: Redaction) {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
+        self.at_fault.iter_mut().for_each(|place| place.redact(redaction));
         let Finding { headline, component, evidence, table, parts, predicate, also, .. } = self;
         let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
         let operations = parts.iter_mut().map(|part| &mut part.operation);

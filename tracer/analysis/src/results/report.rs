@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 use crate::results::budget::{Budget, Population};
 use crate::results::finding::Finding;
 
-/// The time budgets and the findings of an input; see [`Explained::report`].
+/// The time budgets and the findings of an input.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Report {
     /// One budget for each population that has requests: reads, writes, then other requests.
     pub budgets: Vec<Budget>,
-    /// The findings on Raft stores, then those on other requests, each by descending excess time.
+    /// The findings of all detectors, ranked by the request time that they explain.
     /// Those that the baseline has too come last.
     pub findings: Vec<Finding>,
     /// Which part of the traffic the report describes.

@@ -1,9 +1,7 @@
 //! The verdict on one Raft read or write.
 
 use raftlens_model::WaitState;
-use raftlens_model::stored_verdicts::StoredVerdict;
 
-use crate::detect::raft::failures::CANCELLED;
 use crate::results::cause::Cause;
 
 /// The verdict on one read or write.
@@ -19,21 +17,4 @@ pub struct Verdict {
     pub sentence: String,
     /// The recorded evidence; empty only for [`Cause::Unknown`].
     pub evidence: Vec<String>,
-}
-
-impl Verdict {
-    /// Returns the label for reports: that of the cause, or `cancelled` if the client went away.
-    pub fn label(&self) -> &'static str {
-        if self.sentence == CANCELLED { "cancelled" } else { self.cause.as_str() }
-    }
-
-    /// Replaces the verdict with one that was stored when more context was available.
-    pub(crate) fn replaced_by(self, stored: StoredVerdict) -> Verdict {
-        let StoredVerdict { cause, sentence, evidence, .. } = stored;
-        match Cause::ALL.iter().find(|known| known.as_str() == cause) {
-            Some(cause) => Verdict { cause: *cause, sentence, evidence, ..self },
-            // A later version wrote it.
-            None => self,
-        }
-    }
 }

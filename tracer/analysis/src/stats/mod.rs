@@ -1,6 +1,6 @@
-//! Statistics that know nothing of spans: histograms, medians and significance tests.
+//! Statistics that know nothing of spans: bursts, medians and significance tests.
 
-pub mod histogram;
+pub(crate) mod bursts;
 pub(crate) mod regression_gate;
 pub(crate) mod significance;
 

@@ -6,9 +6,8 @@
 use std::fmt;
 
 use raftlens_model::duration::write_duration;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
-
-use crate::stats::histogram::Sketch;
 
 /// Minimum number of requests of a kind in each input.
 const REQUESTS_MIN: u64 = 20;

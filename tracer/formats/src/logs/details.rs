@@ -10,6 +10,8 @@ pub const PREFIX: &str = "log.detail.";
 pub const MESSAGE: &str = "log.detail.message";
 /// A label that refines an event or a request, such as `peer inactive` or [`UNDIVIDED_WAIT`].
 pub const TAG: &str = "log.detail.tag";
+/// The ID that the Kubernetes API server gives a request in all of its logs.
+pub const AUDIT_ID: &str = "log.detail.audit_id";
 /// The admission webhook that a request called.
 pub const WEBHOOK: &str = "log.detail.webhook";
 /// The table whose row count the optimizer underestimated by orders of magnitude.

@@ -50,6 +50,7 @@ pub(super) fn slow_request(line: &str, number: u64) -> Option<OpenTrace> {
         start_ns,
         took_ns,
         line: number,
+        audit_id: event["auditID"].as_str().map(str::to_owned),
         steps: LAYERS.iter().filter_map(step).collect(),
         ..OpenTrace::default()
     })

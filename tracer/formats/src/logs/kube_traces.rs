@@ -50,6 +50,7 @@ const STEPS: [(&str, WaitState); 17] = [
 pub(super) struct OpenTrace {
     pub(super) name: String,
     pub(super) detail: String,
+    pub(super) audit_id: Option<String>,
     pub(super) source: Option<String>,
     pub(super) start_ns: u64,
     pub(super) took_ns: u64,
@@ -85,7 +86,8 @@ impl OpenTrace {
         if text.starts_with("[\"") {
             self.leave();
             let (took_ns, start_ns) = (took(text), parse_step_start(text));
-            self.webhook = self.webhook.take().max(webhook_in(text).map(|name| (took_ns, name)));
+            self.webhook =
+                self.webhook.take().max(field_in(text, "webhook:").map(|name| (took_ns, name)));
             // The enclosing step was logged earlier, and keeps only the remainder.
             if let Some((at, end_ns)) = self.ended
                 && start_ns < end_ns
@@ -167,9 +169,9 @@ fn parse_step_start(step: &str) -> u64 {
         * 1_000_000
 }
 
-/// Returns the name in `webhook:NAME`.
-fn webhook_in(step: &str) -> Option<String> {
-    step.split_once("webhook:")?.1.split([',', ' ']).next().map(str::to_owned)
+/// Returns the value after a key such as `webhook:`.
+fn field_in(step: &str, key: &str) -> Option<String> {
+    step.split_once(key)?.1.split([',', ' ']).next().map(str::to_owned)
 }
 
 /// Returns the number after `name`.
@@ -228,11 +230,12 @@ impl Traces {
             let open = OpenTrace {
                 name: quoted.to_owned(),
                 detail: detail.chars().take(400).collect(),
+                audit_id: field_in(rest, "audit-id:"),
                 source: line.source.as_deref().map(str::to_owned),
                 start_ns,
                 took_ns,
                 line: number_of,
-                webhook: webhook_in(rest).map(|name| (took_ns, name)),
+                webhook: field_in(rest, "webhook:").map(|name| (took_ns, name)),
                 ..OpenTrace::default()
             };
             self.open.insert(id.to_owned(), open);
@@ -313,6 +316,7 @@ impl Traces {
             number("log.line", open.line),
             text("request", open.detail),
         ];
+        root.attributes.extend(open.audit_id.map(|id| text(details::AUDIT_ID, id)));
         root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
         root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-
-use super::joined::{HELD_MAX, is_server_span};
-use raftlens_formats::logs::details::{MESSAGE, MISESTIMATED_TABLE, TAG, WEBHOOK};
+use raftlens_formats::logs::details::{AUDIT_ID, MESSAGE, MISESTIMATED_TABLE, TAG, WEBHOOK};
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::view::SpanView;
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, Value};
+
+use super::joined::{HELD_MAX, is_server_span};
 
 /// The details of one request or node event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,6 +22,7 @@ pub(crate) struct Detail {
     pub(crate) tag: Option<ArcStr>,
     pub(crate) webhook: Option<ArcStr>,
     pub(crate) misestimated_table: Option<ArcStr>,
+    pub(crate) audit_id: Option<ArcStr>,
     /// The number of lines that an event stands for, if it is more than one.
     pub(crate) count: Option<u64>,
 }
@@ -34,6 +35,7 @@ impl Detail {
                 ("request", Value::Str(text)) => (&mut detail.request, text),
                 ("tidb.digest", Value::Str(text)) => (&mut detail.digest, text),
                 (MESSAGE, Value::Str(text)) => (&mut detail.message, text),
+                (AUDIT_ID, Value::Str(text)) => (&mut detail.audit_id, text),
                 (TAG, Value::Str(text)) => (&mut detail.tag, text),
                 (WEBHOOK, Value::Str(text)) => (&mut detail.webhook, text),
                 (MISESTIMATED_TABLE, Value::Str(text)) => (&mut detail.misestimated_table, text),
@@ -85,7 +87,7 @@ impl Details {
         self.errors.extend(errors.take(HELD_MAX.saturating_sub(self.errors.len())));
     }
 
-    pub(super) fn take_error(&mut self, span: (TraceId, SpanId)) -> Option<ArcStr> {
+    pub(crate) fn take_error(&mut self, span: (TraceId, SpanId)) -> Option<ArcStr> {
         self.errors.remove(&span)
     }
 

@@ -1,9 +1,11 @@
 //! The logs and metrics of all nodes: their events, the leader at any time, and clock offsets.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanView};
 use raftlens_model::{ArcStr, Happening, Resource, TraceSet};
 
@@ -21,7 +23,6 @@ use super::{etcd_metrics, tables, tikv_metrics};
 use crate::account::logs::details::{Detail, Details};
 use crate::account::logs::{HASHICORP, KUBERNETES, LIBRARIES, TIKV};
 use crate::results::evidence::{Evidence, NodeName, resource_text};
-use crate::stats::histogram::Sketch;
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
 const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
@@ -90,6 +91,8 @@ pub struct Logs {
     pub(crate) traced: Sketch,
     /// The number of requests that could not be compared with their second record.
     pub(crate) unjoined: u64,
+    /// The names of logs that describe the same process as another log.
+    pub(crate) aliases: BTreeSet<ArcStr>,
     members: Members,
     pub(super) problems: Memo<Vec<Problem>>,
 }
@@ -111,11 +114,6 @@ impl Logs {
     pub(crate) fn explain_only(&mut self, period_ns: &Range<u64>) {
         self.period =
             Some(Window { from_ns: period_ns.start, to_ns: period_ns.end.saturating_sub(1) });
-    }
-
-    /// Returns whether a request that starts at this time is in the period.
-    pub(crate) fn is_in_period(&self, start_ns: u64) -> bool {
-        self.is_selected(Window::new(start_ns, 0), None)
     }
 
     /// Returns whether an event touches the period, and has no duration below the threshold.

@@ -5,15 +5,20 @@ use std::fmt;
 use raftlens_model::{ArcStr, WaitState};
 
 use super::tables;
+use crate::account::raft::facts::Facts;
+use crate::detect::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
-use crate::results::verdict::Verdict;
+use crate::results::place::Place;
 
 /// Maximum number of alternatives; a longer list would say nothing.
 const ALTERNATIVES_MAX: usize = 2;
 /// The topic of a diagnosis that is no finding.
 const ORDINARY: &str = "ordinary";
+/// The words for members whose names the logs do not give. They are no places.
+pub(super) const UNNAMED_MEMBER: &str = "the serving member";
+pub(super) const UNNAMED_PEER: &str = "a peer";
 
 /// Another cause that the input does not rule out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,7 +105,8 @@ impl Diagnosis {
 
     /// Adds a member at fault, unless its name is unknown.
     pub(super) fn on(mut self, member: &str) -> Self {
-        if !member.is_empty() && self.members.iter().all(|known| **known != *member) {
+        let is_named = !["", UNNAMED_MEMBER, UNNAMED_PEER].contains(&member);
+        if is_named && self.members.iter().all(|known| **known != *member) {
             self.members.push(member.into());
         }
         self
@@ -159,15 +165,38 @@ impl Diagnosis {
         self
     }
 
-    /// Flattens the diagnosis to text.
-    pub(super) fn verdict(&self) -> Verdict {
+    /// Returns the places at fault. Of a network fault, the first two members are the ends of a link.
+    pub(super) fn places(&self) -> Vec<Place> {
+        let mut nodes = self.members.iter().map(|name| Place::Node(name.to_string()));
+        let is_link =
+            matches!(self.cause, Cause::QuorumNetwork | Cause::Network) && nodes.len() > 1;
+        if is_link && let Some((from, to)) = nodes.next().zip(nodes.next()) {
+            return [Place::link(from, to)].into_iter().chain(nodes).collect();
+        }
+        nodes.collect()
+    }
+
+    /// Returns the cited lines, the notes and the alternatives as text.
+    pub(super) fn lines(&self) -> Vec<String> {
         let lines = self.evidence.iter().map(Evidence::to_string).chain(self.notes.iter().cloned());
-        Verdict {
+        lines.chain(self.alternatives.iter().map(Alternative::to_string)).collect()
+    }
+
+    /// Returns it as the explanation of the request with these facts.
+    pub(crate) fn to_explanation(&self, facts: &Facts) -> Explanation {
+        Explanation {
             cause: self.cause,
-            state: self.longest_wait.map(|(state, _)| state),
-            state_ns: self.longest_wait.map_or(0, |(_, ns)| ns),
-            sentence: self.summary.clone(),
-            evidence: lines.chain(self.alternatives.iter().map(Alternative::to_string)).collect(),
+            label: self.cause.as_str(),
+            confidence: self.confidence,
+            at_fault: self.places(),
+            wait_state: self.longest_wait.map(|(state, _)| state),
+            wait_ns: self.longest_wait.map_or(0, |(_, ns)| ns),
+            headline: self.summary.clone(),
+            evidence: self.lines(),
+            cited: self.evidence.clone(),
+            help: facts.next_step(self.cause),
+            subject: None,
+            blocker: None,
         }
     }
 }

@@ -110,6 +110,7 @@ pub(super) fn leading_event(logs: &Logs) -> Option<(EventKind, Vec<OnNode<'_>>)>
 struct Occurred<'a> {
     meaning: &'static Meaning,
     node: &'a NodeLog,
+    events: Vec<&'a Event>,
     longest: &'a Event,
     count: u64,
     /// The time from the first to the last, in nanoseconds.
@@ -124,7 +125,7 @@ impl<'a> Occurred<'a> {
         events: impl Iterator<Item = &'a Event>,
     ) -> Option<Self> {
         let events: Vec<&Event> = events.collect();
-        let longest = events.iter().max_by_key(|event| (event.took_ns, event.count))?;
+        let longest = *events.iter().max_by_key(|event| (event.took_ns, event.count))?;
         let mut peers: Vec<&str> =
             events.iter().filter_map(|event| event.peer.as_deref()).collect();
         peers.order();
@@ -132,7 +133,7 @@ impl<'a> Occurred<'a> {
         peers.truncate(CITED_MAX);
         let count = events.iter().map(|event| event.count).fold(0, u64::saturating_add);
         let period_ns = events.last()?.end_ns.saturating_sub(events.first()?.start_ns);
-        Some(Occurred { meaning, node, longest, count, period_ns, peers })
+        Some(Occurred { meaning, node, events, longest, count, period_ns, peers })
     }
 
     /// Replaces the placeholders of a text from the table.
@@ -246,7 +247,8 @@ pub(super) fn findings(logs: &Logs, has_requests: bool) -> Vec<LogFinding> {
             let diagnosis = found
                 .diagnosis(&occurred[index + 1..], logs)
                 .with_advice(store, found.node.version());
-            findings.push(LogFinding::new(diagnosis, count, found.longest.took_ns.unwrap_or(0)));
+            let finding = LogFinding::new(diagnosis, count, found.longest.took_ns.unwrap_or(0));
+            findings.push(finding.during(found.events.iter().map(|event| event.window())));
         }
     }
     findings

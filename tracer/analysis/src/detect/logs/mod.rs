@@ -40,14 +40,10 @@ pub(crate) mod waits_of_node;
 
 use crate::account::logs::{HASHICORP, KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
+use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::diagnosis::Diagnosis;
-use crate::results::verdict::Verdict;
-
-/// Returns the verdict on a logged request.
-pub(super) fn judge(request: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
-    complete(find_cause(request, logged, logs), request, logged).verdict()
-}
+use crate::results::cause::Cause;
 
 /// Applies the rules of the request's store. The result may lack evidence and advice.
 fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
@@ -82,21 +78,22 @@ impl Logs {
     }
 
     /// Judges a slow request and counts it in the summary; `None` unless it is from a log. To save
-    /// time, a verdict that `is_kept` rejects lacks evidence.
+    /// time, one whose cause `is_kept` rejects lacks evidence.
     pub(super) fn judge_and_count(
         &mut self,
         request: &Attribution,
-        is_kept: impl FnOnce(&Verdict) -> bool,
-    ) -> Option<Verdict> {
+        is_kept: impl FnOnce(Cause) -> bool,
+    ) -> Option<Explanation> {
         let logged = request.facts.logged.as_deref()?;
         let mut diagnosis = find_cause(request, logged, self);
-        let mut verdict = diagnosis.verdict();
-        if self.summary.is_slowest(request, diagnosis.cause) || is_kept(&verdict) {
+
+        if self.summary.is_slowest(request, diagnosis.cause) || is_kept(diagnosis.cause) {
             diagnosis = complete(diagnosis, request, logged);
-            verdict = diagnosis.verdict();
         }
+        let explanation = diagnosis.to_explanation(&request.facts);
+
         let detail = self.details.take(request.trace_id).unwrap_or_default();
         self.summary.add(request, logged, detail, diagnosis);
-        Some(verdict)
+        Some(explanation)
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::ERROR_LEVEL;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, WaitState};
 
@@ -15,12 +16,11 @@ use super::summary::{CauseTotals, DigestTotals, Example, RecordKind};
 use super::{event_findings, hashicorp, tables};
 use crate::account::logs::HASHICORP;
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
-use crate::stats::histogram::Sketch;
+use crate::stats::bursts::{BURST_GAP_NS, Bursts};
 
 /// Slow requests that are more than this many seconds apart are in different bursts.
-const BURST_GAP_S: u64 = 5;
+const BURST_GAP_S: u64 = BURST_GAP_NS / 1_000_000_000;
 /// A finding cites further lines for its cause up to this total.
 const EVIDENCE_MAX: usize = 8;
 
@@ -42,6 +42,8 @@ pub struct LogFinding {
     pub digests: Vec<DigestTotals>,
     /// The wait states and nodes in which its requests spent most of their time.
     pub(super) waits: Vec<(WaitState, ArcStr)>,
+    /// The times of its requests or, without any, of its events.
+    pub(super) bursts: Bursts,
 }
 
 /// Warnings or errors of one template that no message table has.
@@ -98,6 +100,7 @@ impl LogReport {
         let of_requests = summaries.iter().flat_map(|summary| &summary.nodes);
         let mut stores: BTreeMap<&ArcStr, &ArcStr> = of_requests.collect();
         stores.extend(reads.all().map(|node| (&node.name.name, &node.store)));
+        stores.retain(|name, _| !reads.aliases.contains(*name));
         for store in stores.into_values() {
             *report.nodes.entry(store.clone()).or_default() += 1;
         }
@@ -126,7 +129,7 @@ impl LogReport {
         report.period_ns = of_requests.reduce(hull).or_else(|| of_logs.reduce(hull));
         report.add_events_and_metrics(reads);
         report.warnings = warnings(reads);
-        report.limits = report.limits_of(reads);
+        report.limits = report.input_limits();
         report
     }
 
@@ -152,6 +155,7 @@ impl LogReport {
                 let total_ns = u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX);
                 finding.time_ns = finding.time_ns.saturating_add(total_ns);
             }
+            finding.bursts.merge(&totals.bursts);
             finding.waits.extend(totals.waits.iter().cloned());
             finding.digests.extend(totals.digests.values().cloned());
             finding.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
@@ -185,6 +189,7 @@ impl LogReport {
                 count,
                 problem.time_ns,
             )
+            .during(problem.window)
         });
         let mut of_problems: Vec<LogFinding> = of_problems.collect();
         of_problems.order_by_key(|finding| Reverse(finding.time_ns));
@@ -204,12 +209,14 @@ impl LogReport {
         }
         // Otherwise the order is that of the events, in which causes come before their symptoms.
         if has_requests || has_problems {
-            self.findings.order_by_key(|finding| Reverse(finding.strength()));
+            self.findings.order_by_key(|finding| {
+                Reverse(finding.diagnosis.confidence.discount(finding.time_ns))
+            });
         }
     }
 
     /// Says what would show more than the input does.
-    fn limits_of(&self, logs: &Logs) -> Vec<String> {
+    fn input_limits(&self) -> Vec<String> {
         let mut limits = Vec::new();
         for store in self.nodes.keys().filter(|_| self.findings.is_empty()) {
             let has_requests = self.durations.keys().any(|kind| *kind != RecordKind::Event);
@@ -220,12 +227,7 @@ impl LogReport {
                 .filter_map(|(topic, _)| tables::help(store, "", topic));
             limits.extend(help.flat_map(|help| help.lines.iter().cloned()));
         }
-        if logs.period.is_some() && self.dumps > 0 {
-            limits.push(
-                "metrics have no timestamps, so --since and --until do not apply to them"
-                    .to_owned(),
-            );
-        }
+
         limits.dedup();
         limits
     }
@@ -233,17 +235,16 @@ impl LogReport {
 
 impl LogFinding {
     pub(super) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
-        let (durations, digests, waits) = Default::default();
-        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits }
+        let (durations, digests, waits, bursts) = Default::default();
+        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits, bursts }
     }
 
-    /// Returns its time in nanoseconds, halved if the cause is only a guess.
-    fn strength(&self) -> u64 {
-        if self.diagnosis.confidence == Confidence::Possible {
-            self.time_ns / 2
-        } else {
-            self.time_ns
+    /// Adds the times of its events.
+    pub(super) fn during(mut self, events: impl IntoIterator<Item = Window>) -> LogFinding {
+        for event in events {
+            self.bursts.add(event.from_ns..event.to_ns);
         }
+        self
     }
 
     /// Adds the evidence of events or metrics for the same cause.
@@ -251,6 +252,7 @@ impl LogFinding {
         let is_outage = self.example.is_none() && self.count > 0 && other.count > 0;
         if is_outage {
             self.count = self.count.saturating_add(other.count);
+            self.bursts.merge(&other.bursts);
         }
         self.time_ns = self.time_ns.max(other.time_ns);
         let room = EVIDENCE_MAX.saturating_sub(self.diagnosis.evidence.len());

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::redact::Redaction;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use super::diagnosis::Diagnosis;
@@ -11,7 +12,7 @@ use crate::account::logs::details::Detail;
 use crate::account::logs::{APPLY, ETCD, EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
-use crate::stats::histogram::Sketch;
+use crate::stats::bursts::Bursts;
 
 /// Maximum number of digests per cause; further ones are merged under an empty digest.
 const DIGESTS_MAX: usize = 2_000;
@@ -81,6 +82,7 @@ pub(super) struct CauseTotals {
     pub(super) digests: BTreeMap<ArcStr, DigestTotals>,
     /// The longest wait state of each request, with the node that served it.
     pub(super) waits: Vec<(WaitState, ArcStr)>,
+    pub(super) bursts: Bursts,
     /// Whether these are events that `event_findings.rs` reports by itself, or metrics.
     pub(super) is_stand_in: bool,
 }
@@ -146,17 +148,18 @@ impl Summary {
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
             let is_stand_in =
                 kind == RecordKind::Event && (*logged.store != *ETCD || logged.line == 0);
-            let (durations, digests, waits) = match self.causes.remove(&cause) {
-                Some(totals) => (totals.durations, totals.digests, totals.waits),
+            let (durations, digests, waits, bursts) = match self.causes.remove(&cause) {
+                Some(totals) => (totals.durations, totals.digests, totals.waits, totals.bursts),
                 None => Default::default(),
             };
             self.causes.insert(
                 cause,
-                CauseTotals { diagnosis, example, durations, digests, waits, is_stand_in },
+                CauseTotals { diagnosis, example, durations, digests, waits, bursts, is_stand_in },
             );
         }
         let Some(totals) = self.causes.get_mut(&cause) else { return };
         totals.durations.entry(kind).or_default().add(duration_ns);
+        totals.bursts.add(start_ns..end_ns);
         let wait =
             wait.filter(|wait| totals.waits.len() < WAITS_MAX && !totals.waits.contains(wait));
         totals.waits.extend(wait);

@@ -19,7 +19,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::{Diagnosis, weigh};
+use super::diagnosis::{Diagnosis, UNNAMED_MEMBER, UNNAMED_PEER, weigh};
 use super::events::{Event, Window};
 use super::incidents;
 use super::node_log::NodeLog;
@@ -165,7 +165,7 @@ impl Case<'_> {
     }
 
     fn name<'a>(&self, node: &'a NodeLog) -> &'a str {
-        if node.name.name.is_empty() { "the serving member" } else { &node.name.name }
+        if node.name.name.is_empty() { UNNAMED_MEMBER } else { &node.name.name }
     }
 
     /// Returns `n1`, or `the leader, n1`.
@@ -176,7 +176,7 @@ impl Case<'_> {
     /// Returns the name of the peer that an event refers to, or else its id.
     fn peer_name<'a>(&'a self, event: &'a Event) -> &'a str {
         let name = |id| self.logs.member(id).map_or(id, |node| self.name(node));
-        event.peer.as_deref().map_or("a peer", name)
+        event.peer.as_deref().map_or(UNNAMED_PEER, name)
     }
 
     /// Returns the leader and the serving node, each once. The request of a client may have gone to

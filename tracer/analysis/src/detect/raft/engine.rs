@@ -2,6 +2,7 @@
 
 use raftlens_model::WaitState;
 
+use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::engine::counted;
 use crate::detect::raft::evidence::on_store;
@@ -13,10 +14,10 @@ const KEYS_PER_BLOCK: u64 = 24;
 
 /// Explains a slow engine read. Cache misses are the cause if they took most of the time, or cost more
 /// than the scanned keys can have.
-pub(crate) fn engine_cause(read: &Attribution) -> (Cause, String) {
+pub(crate) fn engine_cause(read: &Attribution) -> Blame {
     let on = on_store(read.facts.store);
     let Some(used) = read.facts.engine else {
-        return (Cause::Engine, format!("slow engine read{on}"));
+        return Blame::new(Cause::Engine, format!("slow engine read{on}")).on(read.facts.store);
     };
     let half = read.in_state_ns(WaitState::EngineRead) / 2;
     let scanned = used.keys.unwrap_or(0).saturating_add(used.tombstones);
@@ -25,17 +26,17 @@ pub(crate) fn engine_cause(read: &Attribution) -> (Cause, String) {
     if used.block_reads > 0 && by_blocks {
         let blocks = counted(used.block_reads, "block");
         let sentence = format!("block cache misses{on}: {blocks} read");
-        return (Cause::EngineBlocks, sentence);
+        return Blame::new(Cause::EngineBlocks, sentence).on(read.facts.store);
     }
     let found = used.keys.unwrap_or(0);
     if used.tombstones > found {
         let (passed, found) = (counted(used.tombstones, "tombstone"), counted(found, "key"));
         let sentence = format!("scan{on} skipped {passed} to return {found}");
-        return (Cause::EngineTombstones, sentence);
+        return Blame::new(Cause::EngineTombstones, sentence).on(read.facts.store);
     }
     let sentence = match used.keys {
         Some(keys) if keys > 0 => format!("large scan{on}: {}", counted(keys, "key")),
         _ => format!("slow engine read{on}, without cache misses or tombstones"),
     };
-    (Cause::Engine, sentence)
+    Blame::new(Cause::Engine, sentence).on(read.facts.store)
 }

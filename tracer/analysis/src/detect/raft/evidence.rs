@@ -26,11 +26,6 @@ pub(super) fn the_leader(store: Option<i64>) -> String {
     store.map_or_else(|| "the leader".to_owned(), |store| format!("the leader (store {store})"))
 }
 
-/// Returns the sentence for a slow link.
-pub(super) fn network_delay((from, to): (i64, i64)) -> String {
-    format!("network delay store {from} -> store {to}")
-}
-
 /// Describes the share of a read's latency that one wait state took.
 pub(super) fn time_in_state(read: &Attribution, state: WaitState, ns: u64) -> String {
     let is_write = read.facts.is_traced_write();

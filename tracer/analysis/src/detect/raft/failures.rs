@@ -3,9 +3,11 @@
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 
+use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::{is_timeout, known_error};
-use crate::detect::raft::evidence::{store_or, the_leader};
+use crate::detect::explanation::Subject;
+use crate::detect::raft::evidence::{on_store, store_or, the_leader};
 use crate::detect::raft::quorum::{SLOW_RATIO, mailbox_cause};
 use crate::detect::raft::surroundings::Leaders;
 use crate::detect::raft::verdict::ReadBaseline;
@@ -21,40 +23,46 @@ pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
 }
 
 /// Explains a read that failed with `message`.
-pub(super) fn failure_cause(
-    read: &Attribution,
-    message: &str,
-    context: &ReadBaseline,
-) -> (Cause, String) {
+pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBaseline) -> Blame {
     let error_type = read.facts.error_type.as_deref();
     match known_error(error_type, message) {
         Some((Cause::LeaderChange, _))
             if read.facts.is_traced_write() && error_type == Some("leader_changed") =>
         {
-            (Cause::LeaderChange, "leader election during the write".to_owned())
+            Blame::new(Cause::LeaderChange, "leader election during the write")
         }
         // Its epoch was current when it was proposed.
         Some((Cause::EpochChange, _))
             if read.facts.is_traced_write() && read.facts.role.is_some() =>
         {
-            (Cause::SplitOrMerge, "region split or merge during the write".to_owned())
+            Blame::new(Cause::SplitOrMerge, "region split or merge during the write")
         }
         Some((cause @ (Cause::NoLeader | Cause::LeaderChange), sentence)) => {
-            leaderless_cause(read, cause, context).unwrap_or_else(|| (cause, sentence.to_owned()))
+            leaderless_cause(read, cause, context).unwrap_or_else(|| Blame::new(cause, sentence))
         }
-        Some((cause, sentence)) => (cause, sentence.to_owned()),
+        Some((
+            cause @ (Cause::MailboxFull | Cause::SnapshotInstall | Cause::ApplyLagReplica),
+            sentence,
+        )) => {
+            let store = read.facts.store;
+            Blame::new(cause, format!("{sentence}{}", on_store(store))).on(store)
+        }
+        Some((cause, sentence)) => Blame::new(cause, sentence),
         None if is_timeout(error_type, message) => timeout_cause(read, context),
-        None => (Cause::Refused, "the request was rejected".to_owned()),
+        None => Blame::new(Cause::Refused, "the request was rejected"),
     }
 }
 
-fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
+fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     if let Some(median) = context.answered_ns.get(&facts.asked)
         && read.duration_ns < *median
     {
         let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
-        return (Cause::Deadline, format!("timed out after {waited}, below the p50 of {median}"));
+        return Blame::new(
+            Cause::Deadline,
+            format!("timed out after {waited}, below the p50 of {median}"),
+        );
     }
     if read.in_state_ns(WaitState::Mailbox) > read.duration_ns / 2 {
         return mailbox_cause(facts.stay.as_ref());
@@ -62,28 +70,33 @@ fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) 
     if facts.asked_leader() && !facts.is_traced_write() {
         let previous =
             facts.region.and_then(|region| context.around.leaders(region, read.end_ns()).before);
-        let leader =
-            the_leader(facts.leader.or(previous).filter(|store| Some(*store) != facts.store));
+        let leader = facts.leader.or(previous).filter(|store| Some(*store) != facts.store);
         let request = format!("ReadIndex from {} timed out", store_or(facts.store, "a follower"));
-        return match facts.questions_ns.is_empty() {
-            _ if context.around.may_lack_steps(read) => (Cause::QuorumSlow, request),
-            true => (Cause::ReadIndexLate, format!("{request}; no sign that it reached {leader}")),
-            false => (Cause::ReadIndexLate, format!("{request}; no response from {leader}")),
+        if context.around.may_lack_steps(read) {
+            return Blame::new(Cause::QuorumSlow, request).naming(facts.store);
+        }
+
+        let sign = if facts.questions_ns.is_empty() {
+            "no sign that it reached"
+        } else {
+            "no response from"
+        };
+        let blame =
+            Blame::new(Cause::ReadIndexLate, format!("{request}; {sign} {}", the_leader(leader)));
+        return match facts.store.zip(leader) {
+            Some(link) => blame.on_link(link),
+            None => blame.naming(facts.store),
         };
     }
     if facts.role.is_some() && facts.acks.is_empty() {
-        return (Cause::QuorumSlow, "timed out waiting for a quorum".to_owned());
+        return Blame::new(Cause::QuorumSlow, "timed out waiting for a quorum");
     }
-    (Cause::Deadline, "deadline exceeded".to_owned())
+    Blame::new(Cause::Deadline, "deadline exceeded")
 }
 
 /// Distinguishes an election, a long period without a leader and a replica that was cut off. The
 /// read's own error cannot; the reads around it can.
-fn leaderless_cause(
-    read: &Attribution,
-    cause: Cause,
-    context: &ReadBaseline,
-) -> Option<(Cause, String)> {
+fn leaderless_cause(read: &Attribution, cause: Cause, context: &ReadBaseline) -> Option<Blame> {
     let (region, store) = (read.facts.region?, read.facts.store?);
     // A deposed leader fails its writes only once the next leader has overwritten their entries.
     let (at_ns, requests) = match read.facts.is_traced_write() {
@@ -94,16 +107,19 @@ fn leaderless_cause(
     let gap = write_duration(gap_ns);
     if was_long {
         let length = if after.is_some() { format!("for {gap}") } else { "from then on".to_owned() };
-        return Some((
-            Cause::NoLeader,
-            format!("no leader (region {region} was leaderless {length})"),
-        ));
+        return Some(
+            Blame::new(
+                Cause::NoLeader,
+                format!("no leader (region {region} was leaderless {length})"),
+            )
+            .about(Subject::Region(region)),
+        );
     }
     let after = after?;
     if before.is_some_and(|before| before != after) {
         let sentence =
             format!("leader election: store {after} took over, {gap} without {requests}");
-        return Some((Cause::LeaderChange, sentence));
+        return Some(Blame::new(Cause::LeaderChange, sentence).on(before).naming(after));
     }
     if after == store {
         return None;
@@ -113,7 +129,14 @@ fn leaderless_cause(
         && context.around.installs_snapshot_next(region, store, read.end_ns())
     {
         let sentence = format!("store {store} had been cut off and needed a snapshot");
-        return Some((Cause::SnapshotInstall, sentence));
+        return Some(Blame::new(Cause::SnapshotInstall, sentence).on(store));
     }
-    Some((Cause::LeaderChange, format!("store {store} did not know the leader (store {after})")))
+    Some(
+        Blame::new(
+            Cause::LeaderChange,
+            format!("store {store} did not know the leader (store {after})"),
+        )
+        .on(store)
+        .naming(after),
+    )
 }

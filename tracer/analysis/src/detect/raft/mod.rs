@@ -1,5 +1,6 @@
 //! Finds the cause of one slow or failed Raft read or write, from the spans of all stores.
 
+pub(crate) mod blame;
 pub(crate) mod engine;
 pub(crate) mod evidence;
 pub(crate) mod failures;

@@ -4,9 +4,11 @@ use std::ops::Range;
 
 use raftlens_model::WaitState;
 
+use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
-use crate::detect::raft::evidence::{network_delay, on_store, store_or};
+use crate::detect::explanation::Subject;
+use crate::detect::raft::evidence::{on_store, store_or};
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::detect::raft::write::replication_cause;
 use crate::results::cause::Cause;
@@ -15,27 +17,34 @@ use crate::results::cause::Cause;
 pub(super) const SLOW_RATIO: u64 = 3;
 
 /// Explains a mailbox wait by what the Raft thread did during it.
-pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> (Cause, String) {
+pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
     let Some(wait) = wait else {
-        return (Cause::PollerBusy, "not taken from the Raft mailbox in time".to_owned());
+        return Blame::new(Cause::PollerBusy, "not taken from the Raft mailbox in time");
     };
     let on = on_store(wait.store);
-    match (wait.largest().0, wait.region) {
-        (ThreadActivity::Disk, _) => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
+    let blame = match (wait.largest().0, wait.region) {
+        (ThreadActivity::Disk, _) => {
+            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}"))
+        }
         (ThreadActivity::Poller, Some(region)) => {
-            (Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
+                .about(Subject::Region(region))
         }
         (ThreadActivity::Poller, None) => {
-            (Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
         }
-        (ThreadActivity::Nobody, _) if wait.with_sender => {
-            (Cause::ReadIndexLate, format!("ReadIndex sent late{on} (no known leader, or a retry)"))
+        (ThreadActivity::Nobody, _) if wait.with_sender => Blame::new(
+            Cause::ReadIndexLate,
+            format!("ReadIndex sent late{on} (no known leader, or a retry)"),
+        ),
+        (ThreadActivity::Nobody, _) => {
+            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
         }
-        (ThreadActivity::Nobody, _) => (Cause::RuntimeStall, format!("Raft thread{on} off-CPU")),
         (ThreadActivity::Unknown, _) => {
-            (Cause::PollerBusy, format!("queued for the Raft thread{on}"))
+            Blame::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
         }
-    }
+    };
+    blame.on(wait.store)
 }
 
 /// Whether an ack at `at_ns` can have ended `wait`: it came in the second half, and not after the
@@ -68,22 +77,22 @@ pub(super) fn completing_voter(read: &Attribution, context: &ReadBaseline) -> Op
 }
 
 /// Explains a quorum wait: either the quorum was slow, or the read should have needed none.
-pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> (Cause, String) {
+pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     let wait_ns = read.in_state_ns(WaitState::Quorum);
     let is_slow = context.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_RATIO));
     let reject = facts.reject.as_deref();
     if !is_slow {
         if reject == Some("suspect") || facts.lease.as_deref() == Some("suspect") {
-            return (Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex".to_owned());
+            return Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex");
         }
         if matches!(reject, Some("lease_expire" | "no_lease")) {
-            return (Cause::LeaseExpired, "lease expired, fell back to ReadIndex".to_owned());
+            return Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex");
         }
     }
     if reject == Some("applied_term") {
         let sentence = "the new leader had not yet applied an entry of its term";
-        return (Cause::NewLeader, sentence.to_owned());
+        return Blame::new(Cause::NewLeader, sentence);
     }
     let ack = completing_ack(read);
     match ack.and_then(|ack| Some((ack, ack.asked_ns?))) {
@@ -94,11 +103,7 @@ pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> (Cause
 
 /// Explains a round whose heartbeats are not in the read's trace, such as a lease renewal that it
 /// joined, from concurrent traces.
-fn untraced_round_cause(
-    read: &Attribution,
-    ack: Option<&Ack>,
-    context: &ReadBaseline,
-) -> (Cause, String) {
+fn untraced_round_cause(read: &Attribution, ack: Option<&Ack>, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     let wait = read.longest_interval(WaitState::Quorum).unwrap_or_default();
     let is_long = |queued: &MailboxWait| queued.wait_ns > (wait.end - wait.start) / 2;
@@ -108,16 +113,16 @@ fn untraced_round_cause(
     let (leader, voter) = (facts.leader.or(facts.store), completing_voter(read, context));
     if let Some((leader, voter)) = leader.zip(voter) {
         if let Some(link) = context.around.slow_link_between(leader, voter, &wait) {
-            return (Cause::QuorumNetwork, network_delay(link));
+            return Blame::network_delay(link);
         }
         let typical_ns = context.typical_ns(read, WaitState::Quorum);
         let transits = &context.around.spans.transits;
         if let Some((link, _)) = transits.slow_link(leader, voter, &wait, typical_ns) {
-            return (Cause::QuorumNetwork, network_delay(link));
+            return Blame::network_delay(link);
         }
         if context.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
             let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
-            return (Cause::QuorumNetwork, sentence);
+            return Blame::new(Cause::QuorumNetwork, sentence).on_link((leader, voter));
         }
     }
     let sentence = match voter {
@@ -130,11 +135,11 @@ fn untraced_round_cause(
         }
         None => format!("slow quorum{} (voter not recorded)", on_store(leader)),
     };
-    (Cause::QuorumSlow, sentence)
+    Blame::new(Cause::QuorumSlow, sentence).naming(voter.or(facts.store))
 }
 
 /// Finds the longest leg of a heartbeat or append round trip. The voter handled the message at `asked_ns`.
-fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, String) {
+fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> Blame {
     let started_ns =
         read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |wait| wait.start);
     let voter = ack.store;
@@ -153,8 +158,8 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     if longest == on_leader && on_leader > 0 {
         return match mailbox_cause(longer(ack.kept_by_leader, ack.at_leader).as_ref()) {
             // That cause applies only to a follower's request.
-            (Cause::ReadIndexLate, _) => {
-                (Cause::QuorumSlow, format!("the leader sent its {message} late"))
+            Blame { cause: Cause::ReadIndexLate, .. } => {
+                Blame::new(Cause::QuorumSlow, format!("the leader sent its {message} late"))
             }
             other => other,
         };
@@ -162,20 +167,28 @@ fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> (Cause, Str
     if longest == on_voter && on_voter > 0 {
         return match longer(ack.at_voter, ack.kept_by_voter).map(|wait| wait.largest().0) {
             Some(ThreadActivity::Disk) => {
-                (Cause::DiskSync, format!("slow Raft log fsync on store {voter}"))
+                Blame::new(Cause::DiskSync, format!("slow Raft log fsync on store {voter}"))
+                    .on(voter)
             }
-            _ => (Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack")),
+            _ => {
+                Blame::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack"))
+                    .on(voter)
+            }
         };
     }
     if longest == inbound && ack.at_leader.is_none() && ack.kept_by_voter.is_none() {
         // Without queueing times, the voter's thread and the return link are indistinguishable.
-        return (Cause::QuorumVoter, format!("late {message} ack from store {voter}"));
+        return Blame::new(Cause::QuorumVoter, format!("late {message} ack from store {voter}"))
+            .on(voter);
     }
-    let sentence = match (read.facts.leader.or(read.facts.store), longest == outbound) {
-        (Some(leader), true) => network_delay((leader, voter)),
-        (Some(leader), false) => network_delay((voter, leader)),
-        (None, true) => format!("network delay to store {voter}"),
-        (None, false) => format!("network delay from store {voter}"),
-    };
-    (Cause::QuorumNetwork, sentence)
+
+    match read.facts.leader.or(read.facts.store) {
+        Some(leader) if longest == outbound => Blame::network_delay((leader, voter)),
+        Some(leader) => Blame::network_delay((voter, leader)),
+        None => {
+            let direction = if longest == outbound { "to" } else { "from" };
+            Blame::new(Cause::QuorumNetwork, format!("network delay {direction} store {voter}"))
+                .on(voter)
+        }
+    }
 }

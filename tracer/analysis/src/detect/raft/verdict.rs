@@ -11,16 +11,15 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::view::SpanSet;
 
+use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::{is_timeout, known_error};
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::raft::node_activity::{Activity, ActivityKind};
-use crate::detect::logs;
+use crate::detect::explanation::{Explanation, Subject, confidence, label};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::engine::engine_cause;
-use crate::detect::raft::evidence::{
-    add_facts, network_delay, on_store, store_or, the_leader, time_in_state,
-};
+use crate::detect::raft::evidence::{add_facts, on_store, store_or, the_leader, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, was_slow};
 use crate::detect::raft::quorum::{completing_voter, mailbox_cause, quorum_cause};
 use crate::detect::raft::surroundings::Surroundings;
@@ -28,7 +27,6 @@ use crate::detect::raft::write::{
     FollowerDelay, dominant_state, follower_delay, replication_cause,
 };
 use crate::results::cause::Cause;
-use crate::results::verdict::Verdict;
 use crate::stats::median;
 
 /// The baseline and context that the reads of one input are judged against.
@@ -79,9 +77,16 @@ impl ReadBaseline {
     }
 
     /// Splits the waits of a write by the fsyncs and applies of its store, which are outside its
-    /// trace, as [`judge`] does. A read is returned unchanged.
+    /// trace, as the analysis does. A read is returned unchanged.
     pub fn split_write(&self, request: Attribution) -> Attribution {
         self.around.spans.split_write(request)
+    }
+
+    /// Adds the waits that only the spans outside a request's trace show: the fsyncs and applies of a
+    /// write, and the time in the socket of a stalled store. Doing so again changes nothing.
+    pub(crate) fn complete(&self, request: Attribution) -> Attribution {
+        let request = self.split_write(request);
+        self.around.spans.with_socket_wait(&request).unwrap_or(request)
     }
 }
 
@@ -127,29 +132,27 @@ impl BaselineBuilder {
     }
 }
 
-/// Explains the latency or the failure of a read or write.
-pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
-    if let Some(logged) = &read.facts.logged {
-        return logs::judge(read, logged, &context.around.logs);
-    }
-    let write = read.facts.is_traced_write().then(|| context.split_write(read.clone()));
-    let read = write.as_ref().unwrap_or(read);
-    let extended = context.around.spans.with_socket_wait(read);
-    let read = extended.as_ref().unwrap_or(read);
+/// Explains the latency or the failure of a traced read or write, whose waits are
+/// [complete](ReadBaseline::complete).
+pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
-    let largest = if write.is_some() { dominant_state(read, context) } else { read.largest() };
-    let (state, state_ns) = largest.map_or((None, 0), |(state, ns)| (Some(state), ns));
-    let mut evidence: Vec<_> =
-        largest.map(|(state, ns)| time_in_state(read, state, ns)).into_iter().collect();
-    let error = facts.error.as_ref().filter(|_| !facts.is_cancelled());
+    let dominant =
+        if facts.is_traced_write() { dominant_state(read, context) } else { read.largest() };
+    let (state, wait_ns) = dominant.map_or((None, 0), |(state, ns)| (Some(state), ns));
+
+    // The first evidence is where the time went, and how the request ended.
+    let mut evidence = Vec::from_iter(state.map(|state| time_in_state(read, state, wait_ns)));
+    let error = if facts.is_cancelled() { None } else { facts.error.as_ref() };
     evidence.extend(error.map(|error| format!("failed with: {error}")));
     if facts.is_cancelled() {
         evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
     }
+
+    // Measured work on a node says more than an error, and an error more than a wait.
     let activity = state.and_then(|state| blocking_activity(read, state, context));
-    let (cause, mut sentence) = match (activity, error, state, &facts.waits_in) {
+    let mut blame = match (activity, error, state, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
-            (Cause::Refused, CANCELLED.to_owned())
+            Blame::new(Cause::Refused, CANCELLED)
         }
         (Some(activity), ..) => activity_cause(read, activity, &mut evidence),
         (_, Some(error), ..) => failure_cause(read, error, context),
@@ -157,28 +160,31 @@ pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
         (.., Some(state), _) => state_cause(read, state, context),
         (.., None, None) => unknown(),
     };
-    if cause == Cause::QuorumNetwork && !context.around.spans.detects_stalls(read, state_ns) {
-        sentence.push_str(", or CPU starvation");
+
+    let cause = blame.cause;
+    if cause == Cause::QuorumNetwork && !context.around.spans.detects_stalls(read, wait_ns) {
+        blame.sentence.push_str(", or CPU starvation");
         evidence.push("no raft.stall spans: a starved process looks like a slow link".to_owned());
     }
     add_facts(facts, &mut evidence);
     if cause == Cause::Unknown {
         evidence.clear();
     }
-    Verdict { cause, state, state_ns, sentence, evidence }
-}
 
-/// Returns the read as [`judge`] sees it, with any wait in the socket, and the activity that
-/// blocked it in `state`.
-pub(crate) fn blocker<'a>(
-    read: &Attribution,
-    state: Option<WaitState>,
-    context: &'a ReadBaseline,
-) -> (Attribution, Option<&'a Activity>) {
-    let read = context.split_write(read.clone());
-    let read = context.around.spans.with_socket_wait(&read).unwrap_or(read);
-    let activity = state.and_then(|state| blocking_activity(&read, state, context));
-    (read, activity)
+    Explanation {
+        cause,
+        label: label(cause, facts),
+        confidence: confidence(cause),
+        at_fault: Vec::from_iter(blame.at_fault),
+        wait_state: state,
+        wait_ns,
+        headline: blame.sentence,
+        evidence,
+        cited: Vec::new(),
+        help: facts.next_step(cause),
+        subject: blame.subject,
+        blocker: activity.cloned(),
+    }
 }
 
 /// Finds an activity, on a node that the read depended on, that explains its time in `state`.
@@ -229,11 +235,7 @@ fn blocking_activity<'a>(
     }
 }
 
-fn activity_cause(
-    read: &Attribution,
-    activity: &Activity,
-    evidence: &mut Vec<String>,
-) -> (Cause, String) {
+fn activity_cause(read: &Attribution, activity: &Activity, evidence: &mut Vec<String>) -> Blame {
     let (store, length) = (activity.store, write_duration(activity.length_ns()));
     let (cause, sentence, line) = match &activity.kind {
         ActivityKind::Persist => (
@@ -243,7 +245,7 @@ fn activity_cause(
         ),
         ActivityKind::Apply => (
             match read.facts.store == Some(store) {
-                true => apply_lag(&read.facts).0,
+                true => apply_lag(&read.facts).cause,
                 false => Cause::QuorumVoter,
             },
             format!("slow apply blocked the Raft thread on store {store}"),
@@ -261,25 +263,35 @@ fn activity_cause(
         ),
     };
     evidence.push(line);
-    (cause, sentence)
+
+    let blame = Blame::new(cause, sentence).on(store);
+    match &activity.kind {
+        ActivityKind::Blocked(span) => blame.about(Subject::Span(span.clone())),
+        _ => blame,
+    }
 }
 
 /// Names the last recorded stage of an unfinished read.
-fn still_waiting(facts: &Facts, open_span: &str) -> (Cause, String) {
+fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
     let (stage, store) = match &facts.last {
         Some((stage, store)) => (&**stage, store.or(facts.store)),
         None => (open_span, facts.store),
     };
-    (Cause::StillWaits, format!("still waiting; last seen in `{stage}`{}", on_store(store)))
+    Blame::new(
+        Cause::StillWaits,
+        format!("still waiting; last seen in `{stage}`{}", on_store(store)),
+    )
+    .on(store)
+    .about(Subject::Span(stage.into()))
 }
 
-fn unknown() -> (Cause, String) {
-    (Cause::Unknown, "no recorded span accounts for the time".to_owned())
+fn unknown() -> Blame {
+    Blame::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
 /// Explains a late ReadIndex message between a follower and its leader: either the link was slow for
 /// all messages, or this one was lost or delayed.
-fn hop_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> (Cause, String) {
+fn hop_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     let is_request = state == WaitState::AskLeader;
     if let (Some(follower), Some(leader), Some(wait)) =
@@ -287,49 +299,61 @@ fn hop_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> (C
     {
         let link = if is_request { (follower, leader) } else { (leader, follower) };
         if context.around.is_slow_link(link, wait) {
-            return (Cause::QuorumNetwork, network_delay(link));
+            return Blame::network_delay(link);
         }
     }
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
     let sentence = match (is_request, facts.questions_ns.len()) {
         (true, 0) if context.around.may_lack_steps(read) => {
-            return (Cause::QuorumSlow, format!("slow ReadIndex on {follower} (link or quorum)"));
+            return Blame::new(
+                Cause::QuorumSlow,
+                format!("slow ReadIndex on {follower} (link or quorum)"),
+            )
+            .naming(facts.store);
         }
         (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
         (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
         (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
         (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
     };
-    (Cause::ReadIndexLate, sentence)
+    let link =
+        if is_request { facts.store.zip(facts.leader) } else { facts.leader.zip(facts.store) };
+    match link {
+        Some(link) => Blame::new(Cause::ReadIndexLate, sentence).on_link(link),
+        None => Blame::new(Cause::ReadIndexLate, sentence).naming(facts.store),
+    }
 }
 
-fn apply_lag(facts: &Facts) -> (Cause, String) {
+fn apply_lag(facts: &Facts) -> Blame {
     let is_replica = facts.asked_leader()
         || facts.role.is_none()
             && facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica"));
     let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
-    (cause, format!("apply lag{}", on_store(facts.store)))
+    Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
 }
 
-fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> (Cause, String) {
+fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
     let facts = &read.facts;
     let on = on_store(facts.store);
     match state {
-        WaitState::EngineSnapshot => (Cause::EngineSnapshot, format!("slow engine snapshot{on}")),
+        WaitState::EngineSnapshot => {
+            Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
+        }
         WaitState::EngineRead => engine_cause(read),
         WaitState::Mailbox => mailbox_cause(facts.stay.as_ref()),
         WaitState::HopMailbox => {
             mailbox_cause(facts.hop_stays.iter().max_by_key(|wait| wait.wait_ns))
         }
         WaitState::PollBatch => {
-            (Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
+                .on(facts.store)
         }
         WaitState::AskLeader | WaitState::LeaderAnswer => hop_cause(read, state, context),
         WaitState::Quorum => quorum_cause(read, context),
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>
         {
-            (Cause::DiskSync, format!("apply delayed by a Raft log fsync{on}"))
+            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}")).on(facts.store)
         }
         // The entry was applied, and the result waited for the Raft thread.
         WaitState::ApplyLag
@@ -342,26 +366,32 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             mailbox_cause(facts.hop_stays.last())
         }
         WaitState::ApplyLag | WaitState::Applying => apply_lag(facts),
-        WaitState::RaftLog => (Cause::DiskSync, format!("slow Raft log fsync{on}")),
+        WaitState::RaftLog => {
+            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}")).on(facts.store)
+        }
         WaitState::Agreement => replication_cause(read, state, context),
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
-            (Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
+            Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
+                .on(facts.store)
         }
-        WaitState::HeadOfLine => (Cause::HeadOfLine, format!("head-of-line blocking{on}")),
+        WaitState::HeadOfLine => {
+            Blame::new(Cause::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
+        }
         WaitState::LocalReader | WaitState::Wake => {
-            (Cause::RuntimeStall, format!("caller thread{on} off-CPU"))
+            Blame::new(Cause::RuntimeStall, format!("caller thread{on} off-CPU")).on(facts.store)
         }
         WaitState::Propose | WaitState::Answer => {
-            (Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
+            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
         }
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
-                Some((cause, sentence)) => (cause, sentence.to_owned()),
+                Some((cause, sentence)) => Blame::new(cause, sentence),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
-                    (Cause::QuorumSlow, format!("{attempt}{on} failed and was retried"))
+                    Blame::new(Cause::QuorumSlow, format!("{attempt}{on} failed and was retried"))
+                        .naming(facts.store)
                 }
                 None => unknown(),
             }

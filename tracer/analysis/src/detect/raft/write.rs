@@ -18,9 +18,10 @@ use std::ops::Range;
 
 use raftlens_model::WaitState;
 
+use super::blame::Blame;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::node_activity::{Activity, excess_ns};
-use crate::detect::raft::evidence::{network_delay, on_store};
+use crate::detect::raft::evidence::on_store;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::results::cause::Cause;
@@ -132,17 +133,22 @@ pub(super) fn replication_cause(
     write: &Attribution,
     state: WaitState,
     context: &ReadBaseline,
-) -> (Cause, String) {
+) -> Blame {
     let (spans, typical_ns) = (&context.around.spans, context.typical_ns(write, state));
     let (store, wait) = (write.facts.store, write.longest_interval(state).unwrap_or_default());
     if let Some(FollowerDelay::Link(link)) =
         store.and_then(|leader| follower_delay(leader, &wait, typical_ns, spans))
     {
-        return (Cause::QuorumNetwork, network_delay(link));
+        return Blame::network_delay(link);
     }
     let on = on_store(store);
     if state == WaitState::Quorum || store.is_some_and(|store| spans.activity.is_measured(store)) {
-        return (Cause::QuorumSlow, format!("slow replication{on} (link, follower or CPU)"));
+        return Blame::new(
+            Cause::QuorumSlow,
+            format!("slow replication{on} (link, follower or CPU)"),
+        )
+        .naming(store);
     }
-    (Cause::Unknown, format!("slow write{on}; no recorded span accounts for the time"))
+    Blame::new(Cause::Unknown, format!("slow write{on}; no recorded span accounts for the time"))
+        .naming(store)
 }

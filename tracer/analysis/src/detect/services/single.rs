@@ -19,10 +19,9 @@ use super::extract::tree::Request;
 use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
 use crate::account::critical_path::{CriticalPath, StepKind, request_path, whole_path};
 use crate::account::raft::attribution::{is_store_work, reads_and_writes};
-use crate::prepare::clocks::correct;
 use crate::prepare::names::{component_of, label_of, operation_of, service_of};
 use crate::results::confidence::Confidence;
-use crate::results::finding::{Finding, Part, Pattern, ReasonKind, ShareOf};
+use crate::results::finding::{Basis, Finding, Part, Pattern, ReasonKind, ShareOf};
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
@@ -260,9 +259,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
     if !(1..TUNING.min_median_requests as u64).contains(&requests) {
         return Vec::new();
     }
-    let mut traces = traces.clone();
-    correct(&mut traces);
-    let assembly = Assembly::new(&traces);
+    let assembly = Assembly::new(traces);
     // The report on Raft requests covers the work of stores, which `requests` does not count.
     let has_stores = !reads_and_writes(&assembly).is_empty()
         || traces.spans.iter().any(|span| span.has(Key::LogEvent));
@@ -276,36 +273,30 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         format!("in the slowest of {requests} requests: {name}, {time}")
     });
     let finding = |reason: TimeReason| Finding {
-        cause: None,
-        wait_state: None,
-        place: None,
-        waits: Vec::new(),
+        basis: Basis::OneTrace,
+        at_fault: component_of(&assembly, reason.span).place().into_iter().collect(),
+        windows_ns: Vec::from_iter(Some(root.start_ns..root.end_ns)),
         kind: reason.kind,
         label: reason.label(),
         help: reason.help().map(str::to_owned).into_iter().collect(),
         headline: reason.sentence,
         // Without a comparison, nothing shows that the request was slow.
         confidence: Confidence::Possible,
-        novelty: None,
-        is_inconclusive: false,
+
         component: component_of(&assembly, reason.span),
-        suspects: Vec::new(),
+
         pattern: if let ReasonKind::Pattern(pattern) = reason.kind { Some(pattern) } else { None },
-        predicate: None,
-        also: Vec::new(),
-        window: None,
+
         excess_ns: reason.ns,
         share: reason.share,
         share_of: ShareOf::AllTime,
         affected: 1,
         counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
-        error_rates: None,
-        table: None,
-        parts: Vec::new(),
+
         evidence: context.iter().cloned().chain(reason.evidence).collect(),
         examples: vec![root.trace_id],
-        culprits: Vec::new(),
         requests: vec![root.trace_id],
+        ..Finding::empty()
     };
     let late = (async_ns > path.duration_ns()).then(|| async_work(&assembly, &path)).flatten();
     late.into_iter().chain(time_reasons(&assembly, path.root)).map(finding).collect()

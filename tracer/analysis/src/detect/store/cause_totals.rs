@@ -7,12 +7,15 @@ use std::ops::Range;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
-use crate::detect::store::read_totals::JudgedRead;
+use crate::account::raft::attribution::Attribution;
+use crate::detect::explanation::{Explanation, Subject};
 use crate::detect::store::tail::{Slowdown, TailTest};
-use crate::detect::store::wait_totals::Place;
+use crate::detect::store::wait_totals::WaitSite;
 use crate::results::cause::Cause;
+use crate::results::place::Place;
+use crate::stats::bursts::Bursts;
 
-/// Maximum number of distinct verdicts and waits counted per cause.
+/// Maximum number of distinct places and waits counted per cause.
 const MAX_KINDS: usize = 256;
 /// Maximum number of trace ids retained per cause (4 MiB), unless all requests are kept.
 const MAX_TRACES: usize = 1 << 18;
@@ -21,8 +24,20 @@ const MAX_INTERVALS: usize = 1 << 16;
 /// A wait belongs to a cause if it has this fraction of the time of the cause's main wait.
 const MIN_WAIT_FRACTION: u64 = 5;
 
-/// A cause with its label, which tells a cancellation from other refused requests.
-pub(crate) type CauseKey = (Cause, &'static str);
+/// A cause, as one detector found it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct CauseKey {
+    pub(crate) cause: Cause,
+    /// Its label, which tells a cancellation from other refused requests.
+    pub(crate) label: &'static str,
+    pub(crate) is_logged: bool,
+}
+
+impl CauseKey {
+    pub(crate) fn traced(cause: Cause) -> CauseKey {
+        CauseKey { cause, label: cause.as_str(), is_logged: false }
+    }
+}
 
 /// The requests with one cause.
 #[derive(Clone, Debug, Default)]
@@ -39,28 +54,31 @@ pub(crate) struct CauseTotals {
     pub(crate) evidence: Vec<String>,
     /// The dominant waits of the requests that only their latency made slow.
     pub(crate) intervals: BTreeMap<WaitState, Vec<Range<u64>>>,
-    verdicts: BTreeMap<String, VerdictTotals>,
+    pub(crate) bursts: Bursts,
+    places: BTreeMap<(Vec<Place>, Option<Subject>), PlaceTotals>,
     /// The time in the longest wait states of each request, in nanoseconds.
-    waits: BTreeMap<(WaitState, Place), u64>,
+    waits: BTreeMap<(WaitState, WaitSite), u64>,
 }
 
-/// The requests with one verdict sentence.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct VerdictTotals {
+/// The requests of a cause that have the same places at fault, and the same subject.
+#[derive(Clone, Debug)]
+pub(crate) struct PlaceTotals {
     pub(crate) count: u64,
-    excess_ns: u64,
-    /// The request with the longest dominant wait: that wait in nanoseconds, its trace, its evidence
-    /// and its advice.
-    wait_ns: u64,
+    pub(crate) excess_ns: u64,
+    /// The request with the longest dominant wait, and its explanation.
     pub(crate) example: TraceId,
-    pub(crate) evidence: Vec<String>,
-    pub(crate) help: &'static str,
+    pub(crate) explanation: Explanation,
 }
 
 impl CauseTotals {
     /// Adds a request that took `excess_ns` nanoseconds longer than the median.
-    pub(crate) fn add(&mut self, judged: &JudgedRead, excess_ns: u64, keeps_all: bool) {
-        let JudgedRead { read, verdict } = judged;
+    pub(crate) fn add(
+        &mut self,
+        read: &Attribution,
+        explanation: &Explanation,
+        excess_ns: u64,
+        keeps_all: bool,
+    ) {
         self.count += 1;
         self.failed += u64::from(read.facts.error.is_some());
         self.excess_ns = self.excess_ns.saturating_add(excess_ns);
@@ -69,35 +87,50 @@ impl CauseTotals {
             self.traces.push(read.trace_id);
         }
         // A slow link delays a request and its response alike.
-        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > verdict.state_ns / 2) {
+        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > explanation.wait_ns / 2) {
             if self.waits.len() < MAX_KINDS {
-                let total = self.waits.entry((state, Place::new(read, state))).or_default();
+                let total = self.waits.entry((state, WaitSite::new(read, state))).or_default();
                 *total = total.saturating_add(ns);
             }
         }
-        if self.verdicts.len() < MAX_KINDS && !self.verdicts.contains_key(&verdict.sentence) {
-            self.verdicts.insert(verdict.sentence.clone(), VerdictTotals::default());
+
+        self.bursts.add(read.start_ns..read.end_ns());
+        self.add_to_place(read.trace_id, explanation, excess_ns);
+    }
+
+    fn add_to_place(&mut self, trace: TraceId, explanation: &Explanation, excess_ns: u64) {
+        let key = (explanation.at_fault.clone(), explanation.subject.clone());
+        if self.places.len() >= MAX_KINDS && !self.places.contains_key(&key) {
+            return;
         }
-        let Some(totals) = self.verdicts.get_mut(&verdict.sentence) else { return };
+
+        let totals = self.places.entry(key).or_insert_with(|| PlaceTotals {
+            count: 0,
+            excess_ns: 0,
+            example: trace,
+            explanation: explanation.clone(),
+        });
         totals.count += 1;
         totals.excess_ns = totals.excess_ns.saturating_add(excess_ns);
-        if totals.count == 1 || (verdict.state_ns, read.trace_id) > (totals.wait_ns, totals.example)
-        {
-            (totals.wait_ns, totals.example) = (verdict.state_ns, read.trace_id);
-            totals.evidence.clone_from(&verdict.evidence);
-            totals.help = judged.next_step();
+        if (explanation.wait_ns, trace) > (totals.explanation.wait_ns, totals.example) {
+            totals.example = trace;
+            totals.explanation.clone_from(explanation);
         }
     }
 
     /// Adds a request to the tests of whether the cause stands out.
-    pub(crate) fn test(&mut self, judged: &JudgedRead, slowdown: Slowdown) {
-        let JudgedRead { read, verdict } = judged;
+    pub(crate) fn test(
+        &mut self,
+        read: &Attribution,
+        explanation: &Explanation,
+        slowdown: Slowdown,
+    ) {
         match slowdown {
             Slowdown::Tail => {}
             Slowdown::Certain => self.tail.decide(),
             Slowdown::Automatic(threshold_ns) => {
-                self.tail.add(verdict.cause, read.duration_ns, Some(threshold_ns));
-                let Some(state) = verdict.state else { return };
+                self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
+                let Some(state) = explanation.wait_state else { return };
                 let intervals = self.intervals.entry(state).or_default();
                 intervals.extend(
                     read.longest_interval(state).filter(|_| intervals.len() < MAX_INTERVALS),
@@ -120,12 +153,13 @@ impl CauseTotals {
             let total = self.waits.entry(wait.clone()).or_default();
             *total = total.saturating_add(*ns);
         }
-        for (sentence, more) in &other.verdicts {
-            let add = |totals: &mut VerdictTotals| {
+        self.bursts.merge(&other.bursts);
+        for (key, more) in &other.places {
+            let add = |totals: &mut PlaceTotals| {
                 totals.count += more.count;
                 totals.excess_ns = totals.excess_ns.saturating_add(more.excess_ns);
             };
-            self.verdicts.entry(sentence.clone()).and_modify(add).or_insert_with(|| more.clone());
+            self.places.entry(key.clone()).and_modify(add).or_insert_with(|| more.clone());
         }
     }
 
@@ -134,12 +168,26 @@ impl CauseTotals {
         self.tail.stands_out()
     }
 
-    /// Returns the verdict sentences by descending excess time.
-    pub(crate) fn verdicts(&self) -> Vec<(&str, &VerdictTotals)> {
-        let mut all: Vec<_> =
-            self.verdicts.iter().map(|(text, totals)| (&**text, totals)).collect();
-        all.order_by_key(|(_, totals)| Reverse((totals.excess_ns, totals.count)));
+    /// Returns the totals of each place, by descending excess time.
+    pub(crate) fn places(&self) -> Vec<&PlaceTotals> {
+        let mut all: Vec<_> = self.places.values().collect();
+        all.order_by_key(|totals| Reverse((totals.excess_ns, totals.count)));
         all
+    }
+
+    /// Returns the places that are at fault for much of the excess time, the worst first.
+    pub(crate) fn at_fault(&self) -> Vec<Place> {
+        let places = self.places();
+        let least_ns = places.first().map_or(0, |main| main.excess_ns / MIN_WAIT_FRACTION);
+
+        let mut at_fault = Vec::new();
+        let major = places.iter().filter(|totals| totals.excess_ns >= least_ns);
+        for place in major.flat_map(|totals| &totals.explanation.at_fault) {
+            if !at_fault.contains(place) {
+                at_fault.push(place.clone());
+            }
+        }
+        at_fault
     }
 
     /// Returns the wait states and places in which the cause costs time, the longest first.

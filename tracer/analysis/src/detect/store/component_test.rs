@@ -13,10 +13,10 @@ use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use crate::results::cause::Cause;
-use crate::stats::histogram::Sketch;
 use crate::stats::significance::ln_binomial_tail;
 use crate::tuning::TUNING;
 
@@ -82,12 +82,19 @@ pub(crate) struct StoreSpans {
 }
 
 impl StoreSpans {
-    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+    pub(crate) fn observe<S: SpanSet>(
+        &mut self,
+        parts: &[Assembly<'_, S>],
+        period_ns: &Range<u64>,
+    ) {
         let spans = parts.iter().flat_map(|assembly| assembly.traces().views());
         for span in spans.filter(|span| span.name().starts_with("raft.")) {
             self.has_stalls |= &**span.name() == "raft.stall";
             let store = span.number(Key::Store).filter(|_| &**span.name() == "raft.persist");
             let Some(store) = store else { continue };
+            if !period_ns.contains(&span.start_ns()) {
+                continue;
+            }
             if self.fsyncs.len() < MAX_STORES || self.fsyncs.contains_key(&store) {
                 self.fsyncs.entry(store).or_default().add(span.duration_ns());
             }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
+use crate::detect::store::cause_totals::{CauseKey, CauseTotals, PlaceTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
 use crate::results::cause::Cause;
@@ -26,7 +26,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     let populations = [("read", reads), ("write", writes)];
     let mut by_cause: BTreeMap<CauseKey, Vec<Affected<'_>>> = BTreeMap::new();
     for (noun, all) in populations {
-        for (cause, totals) in &all.causes {
+        for (cause, totals) in all.causes.iter().filter(|(key, _)| !key.is_logged) {
             by_cause.entry(*cause).or_default().push(Affected { noun, all, totals });
         }
     }
@@ -40,7 +40,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     // trace their reads in full and their writes as one span.
     findings.order_by_key(|finding| {
         let coarse = finding.cause.filter(|cause| cause.is_coarse());
-        let of_writes = coarse.and_then(|cause| writes.causes.get(&(cause, finding.label)));
+        let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
         let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
         (finding.cause == Some(Cause::Unknown), Reverse((excess_ns, finding.affected)))
     });
@@ -58,29 +58,30 @@ struct Affected<'a> {
     totals: &'a CauseTotals,
 }
 
-fn finding(
-    key @ (cause, label): CauseKey,
-    mut parts: Vec<Affected<'_>>,
-    all_excess_ns: f64,
-) -> Option<Finding> {
+fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
     parts.order_by_key(|part| Reverse(part.totals.excess_ns));
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
-    let verdicts = totals.verdicts();
-    let ((sentence, main), others) = verdicts.split_first()?;
-    // A place is named only with the number of requests that had it.
+
+    // One of several places is named only with the number of requests that had it.
+    let places = totals.places();
+    let (main, others) = places.split_first()?;
     let headline = match others {
-        [] => (*sentence).to_owned(),
-        _ => format!("{sentence} ({} of {})", main.count, totals.count),
+        [] => main.explanation.headline.clone(),
+        _ => with_count(main, totals.count),
     };
-    let others = others.iter().take(MAX_LISTED);
-    let others = others.map(|(sentence, verdict)| {
-        format!("also {sentence} ({} of {})", verdict.count, totals.count)
-    });
-    let mut finding = Finding::from_cause(cause, headline, confidence(cause));
-    finding.label = label;
+    let others = others
+        .iter()
+        .take(MAX_LISTED)
+        .map(|place| format!("also {}", with_count(place, totals.count)));
+
+    let mut finding = Finding::from_cause(key.cause, headline, main.explanation.confidence);
+    finding.label = key.label;
+    finding.at_fault = totals.at_fault();
+    finding.windows_ns = totals.bursts.windows_ns();
+
     finding.waits = totals.main_waits();
     // A wait that is small beside those of the writes may be a main row of the reads' budget.
     for wait in parts.iter().flat_map(|part| part.totals.main_waits()) {
@@ -97,6 +98,7 @@ fn finding(
             ..Component::default()
         };
     }
+
     finding.novelty = novelty(key, &parts);
     finding.excess_ns = totals.excess_ns;
     finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
@@ -104,37 +106,28 @@ fn finding(
     let total = |value: fn(&ReadTotals) -> usize| {
         parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
     };
-    let (slow, all) = (total(ReadTotals::judged), total(ReadTotals::count));
+    let (slow, all) = (total(ReadTotals::slow_count), total(ReadTotals::request_count));
     finding.counts =
         Counts { slow_with: totals.count, slow, others_with: 0, others: all.saturating_sub(slow) };
+
     let failed =
         if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
     finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
     finding.evidence.extend(totals.evidence.iter().cloned());
     finding.evidence.extend(others);
-    finding.evidence.extend(main.evidence.iter().cloned());
-    finding.help = vec![main.help.to_owned()];
-    finding.examples =
-        verdicts.iter().take(MAX_LISTED).map(|(_, verdict)| verdict.example).collect();
+    finding.evidence.extend(main.explanation.evidence.iter().cloned());
+    finding.help = vec![main.explanation.help.to_owned()];
+    finding.examples = places.iter().take(MAX_LISTED).map(|place| place.example).collect();
     finding.requests = totals.traces;
     Some(finding)
 }
 
-fn count(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+fn with_count(place: &PlaceTotals, all: u64) -> String {
+    format!("{} ({} of {all})", place.explanation.headline, place.count)
 }
 
-/// A span or an error shows most causes directly. The others are inferred from a gap between spans.
-fn confidence(cause: Cause) -> Confidence {
-    match cause {
-        _ if cause.is_coarse() => Confidence::Possible,
-        Cause::QuorumNetwork
-        | Cause::QuorumVoter
-        | Cause::ReadIndexLate
-        | Cause::RuntimeStall
-        | Cause::StillWaits => Confidence::Likely,
-        _ => Confidence::Confirmed,
-    }
+fn count(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A cause is already present if it is a finding of the baseline too, and costs a request less than
@@ -144,7 +137,7 @@ fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
     for part in parts {
         let Some(baseline) = &part.all.baseline else { continue };
         let (excess_ns, is_finding) = baseline.causes.get(&cause).copied().unwrap_or_default();
-        now_ns += part.totals.excess_ns as f64 / part.all.count().max(1) as f64;
+        now_ns += part.totals.excess_ns as f64 / part.all.request_count().max(1) as f64;
         before_ns += excess_ns;
         stood_out = Some(stood_out == Some(true) || is_finding);
     }
@@ -155,6 +148,11 @@ fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
 /// Reports a significant rise over the baseline that no new cause accounts for, as when all reads
 /// take half as long again. It names the wait state with the most excess time.
 fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
+    // A log has only the slow requests, so its latencies cannot be compared.
+    if totals.logged > 0 {
+        return None;
+    }
+
     let mut gate = WorseThan::default();
     totals.compare_kinds(&totals.baseline.as_ref()?.kinds, TUNING.min_slowdown, &mut gate);
     let worse = gate.sorted().worse.into_iter().find(|worse| worse.is_latency())?;

@@ -6,28 +6,34 @@
 //! reports how far the threshold moved in a longer input.
 //!
 //! This is the only place that decides whether a read or write is slow. Outputs that show single
-//! requests get its verdicts from `report/verdicts.rs`.
+//! requests get them as [`Request`]s.
 //!
 //! A flight recorder keeps mostly slow reads. In its dumps only the baseline samples enter the
 //! medians, and a read that it kept for exceeding a latency threshold is slow.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::mem;
+use std::ops::Range;
 
-use foldhash::fast::RandomState;
 use raftlens_model::SpanId;
 use raftlens_model::assemble::Assembly;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
 
+use crate::account::logs::EVENT;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{RETRIED, ReadKind};
+use crate::account::raft::sampling::Selection;
+use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::surroundings::SpanContext;
-use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, judge};
-use crate::detect::store::read_totals::{JudgedRead, Limit, ReadTotals};
+use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
+use crate::detect::request::{Class, InStore, Request};
+use crate::detect::store::read_totals::{Limit, ReadTotals};
 use crate::detect::store::tail::{Runs, Slowdown};
-use crate::stats::histogram::Sketch;
+use crate::results::budget::Population;
+use crate::stats::bursts::BURST_GAP_NS;
 use crate::stats::median;
 use crate::tuning::TUNING;
 
@@ -42,18 +48,26 @@ const MIN_NS: u64 = 1_000_000;
 #[derive(Debug)]
 pub(crate) struct ReadJudge {
     threshold_ns: Option<u64>,
-    totals: ReadTotals,
-    block: Vec<Attribution>,
+    pub(crate) totals: ReadTotals,
+    /// The start times of the reads to count, in nanoseconds since the Unix epoch.
+    period_ns: Range<u64>,
+    block: Vec<Pending>,
     block_bytes: usize,
-    /// The span of each read of the block.
-    span_ids: Vec<SpanId>,
-    /// Verdicts that were stored with reads of the block, by index.
-    stored: HashMap<usize, StoredVerdict, RandomState>,
+
     /// The baseline of the block.
     baseline: BaselineBuilder,
     context: Option<ReadBaseline>,
     kinds: BTreeMap<ReadKind, KindLatencies>,
     spans: SpanContext,
+}
+
+/// A read that waits for its block to be judged.
+#[derive(Debug)]
+struct Pending {
+    read: Attribution,
+    span: SpanId,
+    /// The verdict that an export stored with it.
+    stored: Option<Box<StoredVerdict>>,
 }
 
 /// The latencies of one kind of read.
@@ -64,6 +78,8 @@ struct KindLatencies {
     representative: Sketch,
     /// The lowest latency of a read that a flight recorder kept as slow, in nanoseconds.
     min_kept_slow_ns: Option<u64>,
+    /// The latencies of the representative reads before the period.
+    earlier: Sketch,
 }
 
 impl KindLatencies {
@@ -86,8 +102,7 @@ impl ReadJudge {
             totals,
             block: Vec::new(),
             block_bytes: 0,
-            span_ids: Vec::new(),
-            stored: HashMap::default(),
+            period_ns: 0..u64::MAX,
             baseline: BaselineBuilder::default(),
             context: None,
             kinds: BTreeMap::new(),
@@ -97,7 +112,7 @@ impl ReadJudge {
 
     /// Returns the number of reads so far.
     pub(crate) fn count(&self) -> usize {
-        self.totals.count()
+        self.totals.request_count()
     }
 
     /// Returns the events of the nodes' logs so far.
@@ -108,10 +123,21 @@ impl ReadJudge {
     /// Adds the context from the spans of a round. Call it before adding the round's reads.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         self.spans.observe(parts);
-        self.totals.store_spans.observe(parts);
+        self.totals.store_spans.observe(parts, &self.period_ns);
     }
 
-    /// Retains the verdict on every slow or failed read.
+    /// Counts only the reads that start in a period. The others remain evidence.
+    pub(crate) fn set_period(&mut self, period_ns: Range<u64>) {
+        self.totals.logs.explain_only(&period_ns);
+        self.period_ns = period_ns;
+    }
+
+    /// Whether a read with this start is counted. A period without an end has every later time.
+    pub(crate) fn is_in_period(&self, start_ns: u64) -> bool {
+        self.period_ns.contains(&start_ns.min(u64::MAX - 1))
+    }
+
+    /// Retains every read.
     pub(crate) fn keep_requests(&mut self) {
         self.totals.keeps_requests = true;
     }
@@ -128,8 +154,10 @@ impl ReadJudge {
 
     /// Adds a read, with the id of its span and the verdict that was stored with it, if any.
     pub(crate) fn add(&mut self, read: Attribution, span: SpanId, stored: Option<StoredVerdict>) {
-        self.stored.extend(stored.map(|stored| (self.block.len(), stored)));
-        self.span_ids.push(span);
+        if !self.is_in_period(read.start_ns) {
+            return self.add_outside_period(&read);
+        }
+
         let read = self.spans.split_write(read);
         let selection = self.spans.selection(&read);
         self.totals.is_tail_sampled |= selection.is_some();
@@ -150,8 +178,35 @@ impl ReadJudge {
         } else {
             self.baseline.add_context(&read);
         }
-        self.block_bytes += bytes_of(&read);
-        self.block.push(read);
+        self.push(Pending { read, span, stored: stored.map(Box::new) });
+    }
+
+    /// Adds an event or a metrics dump that is judged like a request, but is not counted as one.
+    pub(crate) fn add_stand_in(&mut self, event: Attribution) {
+        self.baseline.add_context(&event);
+        self.push(Pending { read: event, span: SpanId::default(), stored: None });
+    }
+
+    fn add_outside_period(&mut self, read: &Attribution) {
+        if read.start_ns < self.period_ns.start && is_representative(&self.spans, read) {
+            self.kinds.entry(read.facts.asked).or_default().earlier.add(read.duration_ns);
+        }
+        self.spans.forget(read);
+
+        // Only the context near the period matters, and all of it would take unbounded memory.
+        let distance_ns = self
+            .period_ns
+            .start
+            .saturating_sub(read.start_ns)
+            .max(read.start_ns.saturating_sub(self.period_ns.end));
+        if distance_ns <= BURST_GAP_NS {
+            self.baseline.add_context(read);
+        }
+    }
+
+    fn push(&mut self, pending: Pending) {
+        self.block_bytes += bytes_of(&pending.read);
+        self.block.push(pending);
         if self.block_bytes >= BLOCK_BYTES {
             self.judge_block();
         }
@@ -167,80 +222,29 @@ impl ReadJudge {
     /// Judges and clears the block.
     fn judge_block(&mut self) {
         let mut block = mem::take(&mut self.block);
-        let mut stored = mem::take(&mut self.stored);
+        self.set_limits(&block);
+
+        // A short last block keeps the previous medians, but has its own context.
         let baseline = mem::take(&mut self.baseline);
         let is_full = mem::take(&mut self.block_bytes) >= BLOCK_BYTES;
-        // A short last block keeps the previous medians, but has its own context.
-        let mut context = match self.context.take().filter(|_| !is_full) {
-            Some(context) => ReadBaseline { around: baseline.into_surroundings(), ..context },
-            None => baseline.build(),
+        let mut context = match self.context.take() {
+            Some(context) if !is_full => {
+                ReadBaseline { around: baseline.into_surroundings(), ..context }
+            }
+            _ => baseline.build(),
         };
+
+        // The context borrows the logs and the spans for this block.
         self.totals.logs.settle();
         context.around.take_logs(mem::take(&mut self.totals.logs));
-        self.set_limits(&block);
         context.around.spans = mem::take(&mut self.spans);
-        let first = self.totals.count() - block.len();
+
         let mut runs = Runs::default();
-        // Too few reads show no tail.
-        let has_tail = self.threshold_ns.is_none() && self.count() >= TUNING.min_median_requests;
-        let span_ids = mem::take(&mut self.span_ids);
-        for (place, (read, span)) in block.drain(..).zip(span_ids).enumerate() {
-            // Retried reads can be most of their kind, as in an election, and so their own median.
-            let is_retried = read.facts.mode.as_deref() == Some(RETRIED);
-            let limits = self.totals.limits.values();
-            let limits = limits.filter(|limit| is_retried || limit.asked == read.facts.asked);
-            let limit_ns = limits.map(|limit| limit.last_ns).min().unwrap_or(MIN_NS);
-            // A store logs a request because it was slow.
-            let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
-            let stored_verdict = stored.remove(&place);
-            let stored_tail = stored_verdict.as_ref().and_then(|stored| stored.is_tail);
-            // A flight recorder stored its verdict knowing only one process and a few kept reads.
-            let selection = context.around.spans.selection(&read);
-            let is_sampled = selection.is_some() && stored_tail.is_none();
-            let is_automatic = self.threshold_ns.is_none() && self.totals.baseline.is_none();
-            let is_slow = match &stored_verdict {
-                Some(stored_verdict) if is_automatic && !is_sampled => stored_verdict.is_slow,
-                _ => is_logged || read.duration_ns >= limit_ns,
-            };
-            if !is_slow && read.facts.error.is_none() {
-                runs.add(&read, None);
-                context.around.spans.forget(&read);
-                context.around.logs.details.take(read.trace_id);
-                self.totals.add_normal(&read);
-                continue;
-            }
-            let keeps_all = self.totals.keeps_requests;
-            let is_kept = |verdict: &_| keeps_all || self.totals.is_among_slowest(&read, verdict);
-            let judged = context.around.logs.judge_and_count(&read, is_kept);
-            let judged = judged.unwrap_or_else(|| judge(&read, &context));
-            let verdict = match stored_verdict.filter(|_| !is_sampled || judged.cause.is_coarse()) {
-                Some(stored_verdict) => judged.replaced_by(stored_verdict),
-                None => judged,
-            };
-            context.around.spans.forget(&read);
-            let stored_tail = stored_tail.filter(|_| is_automatic);
-            // An export lacks the normal reads between the slow ones.
-            runs.add(&read, Some(verdict.cause).filter(|_| stored_tail.is_none()));
-            let is_kept_as_slow = selection.is_some_and(|selection| selection.is_slow);
-            let has_other_reason =
-                is_logged || is_retried || is_kept_as_slow || read.facts.error.is_some();
-            let slowdown = match stored_tail {
-                Some(true) => Slowdown::Tail,
-                None if has_tail && !has_other_reason => Slowdown::Automatic(limit_ns),
-                _ => Slowdown::Certain,
-            };
-            if keeps_all {
-                self.totals.verdicts.push(((read.trace_id, span), verdict.clone(), is_slow));
-            }
-            let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
-            let median_ns = median_ns.min(limit_ns / SLOW);
-            self.totals.add_slow(
-                first + place,
-                JudgedRead { read, verdict },
-                (median_ns, slowdown),
-            );
+        for pending in block.drain(..) {
+            self.judge(pending, &mut context, &mut runs);
         }
         self.totals.add_runs(runs);
+
         self.totals.logs = mem::take(&mut context.around.logs);
         self.spans = mem::take(&mut context.around.spans);
         self.context = Some(context);
@@ -248,27 +252,186 @@ impl ReadJudge {
         self.block = block;
     }
 
-    fn set_limits(&mut self, block: &[Attribution]) {
-        let is_first = self.totals.limits.is_empty();
-        let representative = block.iter().filter(|read| is_representative(&self.spans, read));
-        let exact = if is_first { exact_medians(representative) } else { BTreeMap::new() };
-        for (asked, latencies) in &self.kinds {
-            let before = self.totals.baseline.as_ref();
-            let before_ns = before.and_then(|baseline| baseline.limits_ns.get(asked).copied());
-            let automatic = || {
-                latencies.threshold_ns(exact.get(asked).copied()).min(before_ns.unwrap_or(u64::MAX))
+    /// Classifies, explains and counts one read.
+    fn judge(&mut self, pending: Pending, context: &mut ReadBaseline, runs: &mut Runs) {
+        let read = &pending.read;
+        let selection = context.around.spans.selection(read);
+        let is_slow = self.is_slow(&pending, selection);
+        let class = self.class(&pending, is_slow, selection);
+
+        let is_explained =
+            class >= Class::Slow || class == Class::Unclassified && self.totals.keeps_requests;
+        let explanation = is_explained.then(|| self.explain(&pending, selection, context));
+        context.around.spans.forget(read);
+        context.around.logs.details.take(read.trace_id);
+
+        if read.facts.logged.is_some() && read.facts.mode.as_deref() == Some(EVENT) {
+            if let Some(explanation) = &explanation {
+                self.totals.stand_ins += 1;
+                self.totals.failed_stand_ins += usize::from(class == Class::Failed);
+                self.totals.add_to_group(read, explanation);
+            }
+            return;
+        }
+
+        // A run of one cause counts only among all reads, which neither an export nor a log has.
+        let mut run_cause = None;
+        match &explanation {
+            Some(explanation) if class >= Class::Slow => {
+                let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
+                let median_ns = median_ns.min(self.limit_ns(read) / SLOW);
+                self.totals.add_slow(
+                    read,
+                    explanation,
+                    median_ns,
+                    self.slowdown(&pending, selection),
+                );
+                self.totals.add_to_group(read, explanation);
+                run_cause = self.stored_tail(&pending).is_none().then_some(explanation.cause);
+            }
+            _ => self.totals.add_normal(read),
+        }
+        if read.facts.logged.is_none() {
+            runs.add(read, run_cause);
+        }
+
+        if self.totals.keeps_requests {
+            let request = Request {
+                class,
+                reaches_threshold: is_slow,
+                explanation: explanation.map(Box::new),
+                ..retained(pending, context)
             };
-            let last_ns = self.threshold_ns.unwrap_or_else(automatic);
+            self.totals.requests.push(request);
+        }
+    }
+
+    /// Whether the user set neither a threshold nor a baseline.
+    fn is_automatic(&self) -> bool {
+        self.threshold_ns.is_none() && self.totals.baseline.is_none()
+    }
+
+    /// Returns the slow threshold of a read, in nanoseconds.
+    fn limit_ns(&self, read: &Attribution) -> u64 {
+        // Retried reads can be most of their kind, as in an election, and so their own median.
+        let limits = self.totals.limits.values();
+        let limits = limits.filter(|limit| is_retried(read) || limit.asked == read.facts.asked);
+        limits.map(|limit| limit.last_ns).min().or(self.threshold_ns).unwrap_or(MIN_NS)
+    }
+
+    fn is_slow(&self, pending: &Pending, selection: Option<Selection>) -> bool {
+        if let Some(stored) = &pending.stored
+            && self.is_automatic()
+            && !is_from_recorder(stored, selection)
+        {
+            return stored.is_slow;
+        }
+
+        // A store logs a request because it was slow.
+        let read = &pending.read;
+        read.facts.logged.is_some() && self.threshold_ns.is_none()
+            || read.duration_ns >= self.limit_ns(read)
+    }
+
+    fn class(&self, pending: &Pending, is_slow: bool, selection: Option<Selection>) -> Class {
+        let facts = &pending.read.facts;
+        if facts.error.is_some() {
+            return Class::Failed;
+        }
+        if is_slow {
+            return Class::Slow;
+        }
+
+        // A few reads are their own median, which does not make them normal. Below the lowest
+        // threshold, only a read alone is still explained: the input is about nothing else.
+        let peers =
+            self.kinds.get(&facts.asked).map_or(0, |kind| kind.all.count() + kind.earlier.count());
+        let is_compared = peers >= TUNING.min_median_requests as u64
+            || peers > 1 && pending.read.duration_ns < MIN_NS
+            || !self.is_automatic()
+            || facts.logged.is_some()
+            || selection.is_some_and(|selection| selection.is_baseline)
+            || pending.stored.as_ref().is_some_and(|stored| stored.cause.is_empty());
+        if is_compared { Class::Normal } else { Class::Unclassified }
+    }
+
+    /// Asks the detector for the read's kind of evidence, unless an export knew better.
+    fn explain(
+        &self,
+        pending: &Pending,
+        selection: Option<Selection>,
+        context: &mut ReadBaseline,
+    ) -> Explanation {
+        let (read, totals) = (&pending.read, &self.totals);
+        let logged = context.around.logs.judge_and_count(read, |cause| {
+            totals.keeps_requests || totals.is_among_slowest(read, cause)
+        });
+        let own =
+            logged.unwrap_or_else(|| explain_traced(&context.complete(read.clone()), context));
+
+        match pending.stored.as_deref() {
+            Some(stored) if !is_from_recorder(stored, selection) || own.cause.is_coarse() => {
+                own.replaced_by(stored.clone(), &read.facts)
+            }
+            _ => own,
+        }
+    }
+
+    /// Returns whether the source of an export had the read in its ordinary tail, if that applies.
+    fn stored_tail(&self, pending: &Pending) -> Option<bool> {
+        if self.is_automatic() { pending.stored.as_ref()?.is_tail } else { None }
+    }
+
+    /// Returns whether a slow read can be part of the ordinary latency tail.
+    fn slowdown(&self, pending: &Pending, selection: Option<Selection>) -> Slowdown {
+        if let Some(is_tail) = self.stored_tail(pending) {
+            return if is_tail { Slowdown::Tail } else { Slowdown::Certain };
+        }
+
+        // Too few reads show no tail.
+        let read = &pending.read;
+        let has_tail = self.threshold_ns.is_none() && self.count() >= TUNING.min_median_requests;
+        let has_other_reason = read.facts.logged.is_some()
+            || read.facts.error.is_some()
+            || is_retried(read)
+            || selection.is_some_and(|selection| selection.is_slow);
+        if has_tail && !has_other_reason {
+            Slowdown::Automatic(self.limit_ns(read))
+        } else {
+            Slowdown::Certain
+        }
+    }
+
+    /// Updates the slow threshold of each kind of read.
+    fn set_limits(&mut self, block: &[Pending]) {
+        let reads = block.iter().map(|pending| &pending.read);
+        let exact = match self.totals.limits.is_empty() {
+            true => exact_medians(reads.filter(|read| is_representative(&self.spans, read))),
+            false => BTreeMap::new(),
+        };
+
+        for (asked, latencies) in self.kinds.iter().filter(|(_, kind)| kind.all.count() > 0) {
+            // If most reads are slow, only a baseline or the time before the period shows it.
+            let before_ns = match &self.totals.baseline {
+                Some(baseline) => baseline.limits_ns.get(asked).copied(),
+                None if latencies.earlier.count() < TUNING.min_median_requests as u64 => None,
+                None => latencies.earlier.quantile_ns(0.5).map(automatic_threshold_ns),
+            };
+            let own_ns = latencies.threshold_ns(exact.get(asked).copied());
+            let last_ns = self.threshold_ns.unwrap_or(own_ns.min(before_ns.unwrap_or(u64::MAX)));
+
             let new = Limit { asked: *asked, reads: 0, first_ns: last_ns, last_ns };
             let limit = self.totals.limits.entry(*asked).or_insert(new);
-            (limit.last_ns, limit.reads) = (last_ns, latencies.all.count());
+            limit.last_ns = last_ns;
+            limit.reads = latencies.all.count();
         }
     }
 }
 
 /// Whether a read is in the input regardless of its latency and outcome.
 fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
-    spans.selection(read).is_none_or(|selection| selection.is_baseline)
+    read.facts.logged.is_none()
+        && spans.selection(read).is_none_or(|selection| selection.is_baseline)
 }
 
 /// Returns the automatic threshold for a median latency, both in nanoseconds.
@@ -293,5 +456,29 @@ fn bytes_of(read: &Attribution) -> usize {
     let lists = size_of_val(&facts.acks[..])
         + size_of_val(&facts.questions_ns[..])
         + size_of_val(&facts.hop_stays[..]);
-    size_of::<Attribution>() + TEXTS + shares + lists
+    size_of::<Pending>() + TEXTS + shares + lists
+}
+
+fn is_retried(read: &Attribution) -> bool {
+    read.facts.mode.as_deref() == Some(RETRIED)
+}
+
+/// Whether a flight recorder stored the verdict, knowing only one process and a few kept reads.
+fn is_from_recorder(stored: &StoredVerdict, selection: Option<Selection>) -> bool {
+    selection.is_some() && stored.is_tail.is_none()
+}
+
+/// Turns a read into a request, with the context that its pictures need.
+fn retained(pending: Pending, context: &ReadBaseline) -> Request {
+    let read = pending.read;
+    let population = if read.facts.is_write() { Population::Writes } else { Population::Reads };
+    let request =
+        Request::new((read.trace_id, pending.span), population, read.start_ns, read.duration_ns);
+
+    let in_store = InStore {
+        leaders: read.facts.region.map(|region| context.around.leaders(region, read.end_ns())),
+        logged_leader: context.around.logs.leader_of(&read).map(|node| node.name.clone()),
+        waits: read,
+    };
+    Request { in_store: Some(Box::new(in_store)), ..request }
 }

@@ -1,16 +1,20 @@
 //! Aggregates reads: slow ones by cause, their correlated attributes, and the total time per wait
-//! state. `stream/judge_reads.rs` decides which are slow.
+//! state. `judge.rs` decides which are slow.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{SpanId, TraceId, WaitState};
+use raftlens_model::{TraceId, WaitState};
 
+use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::what_if::{Outcome, WhatIf};
+use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
+use crate::detect::request::Request;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::component_test::{StoreSpans, waits_stand_out};
 use crate::detect::store::contrast::{Difference, Sums, contrast_sums};
@@ -20,7 +24,6 @@ use crate::detect::store::wait_totals::WaitTotals;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
 use crate::results::verdict::Verdict;
-use crate::stats::histogram::Sketch;
 use crate::stats::regression_gate::{Outcomes, WorseThan};
 
 /// Maximum number of distinct sentences and locations counted per group.
@@ -114,6 +117,10 @@ pub struct ReadTotals {
     normal: Sums,
     count: usize,
     failed: usize,
+    /// The events that were judged in place of requests, and those of them that are errors. The
+    /// released counts include them; budgets do not.
+    pub(super) stand_ins: usize,
+    pub(super) failed_stand_ins: usize,
     groups: BTreeMap<String, Group>,
     /// The number of reads beyond the group limit.
     ungrouped: usize,
@@ -126,13 +133,15 @@ pub struct ReadTotals {
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,
-    /// Whether some reads are from logs, and whether some were tail-sampled.
-    pub(crate) has_logged: bool,
+    /// The number of reads that are from logs.
+    pub(crate) logged: usize,
+    /// Whether some were tail-sampled.
     pub(crate) is_tail_sampled: bool,
-    /// Whether to retain `verdicts`.
+    /// Whether to retain `requests`.
     pub(crate) keeps_requests: bool,
-    /// The span of each slow or failed read, its verdict, and whether it was slow.
-    pub(crate) verdicts: Vec<((TraceId, SpanId), Verdict, bool)>,
+    pub(crate) requests: Vec<Request>,
+    /// The second records of requests, each with the record that stands for the request.
+    pub(crate) joined: Vec<[SpanKey; 2]>,
 }
 
 /// The aggregates of a baseline that reads are compared with.
@@ -164,7 +173,7 @@ impl ReadTotals {
     pub(crate) fn add(&mut self, read: &Attribution) {
         extend_range(&mut self.time_range_ns, read.start_ns);
         self.count += 1;
-        self.has_logged |= read.facts.logged.is_some();
+        self.logged += usize::from(read.facts.logged.is_some());
         self.failed += usize::from(read.facts.error.is_some());
         self.durations.add(read.duration_ns);
         let kind = self.kinds.entry(read.facts.asked).or_default();
@@ -186,30 +195,46 @@ impl ReadTotals {
         self.waits.add(read, false);
     }
 
-    /// Adds a slow or failed read to its cause and its group. `number` is its position in the input,
-    /// and `median_ns` the typical latency of its kind in nanoseconds.
+    /// Adds a slow or failed read to its cause. `median_ns` is the typical latency of its kind in
+    /// nanoseconds.
     pub(crate) fn add_slow(
         &mut self,
-        number: usize,
-        judged: JudgedRead,
-        (median_ns, slowdown): (u64, Slowdown),
+        read: &Attribution,
+        explanation: &Explanation,
+        median_ns: u64,
+        slowdown: Slowdown,
     ) {
-        self.slow.add(&judged.read);
-        self.waits.add(&judged.read, true);
-        let cause = self.causes.entry((judged.verdict.cause, judged.verdict.label())).or_default();
-        cause.add(&judged, judged.read.duration_ns.saturating_sub(median_ns), self.keeps_requests);
-        cause.test(&judged, slowdown);
-        let keep = self.keep;
-        if let Some(group) = self.group(&judged) {
-            group.count_kinds(&judged);
-            group.add(number, judged, keep);
+        self.slow.add(read);
+        self.waits.add(read, true);
+
+        let key = CauseKey {
+            cause: explanation.cause,
+            label: explanation.label,
+            is_logged: read.facts.logged.is_some(),
+        };
+        let cause = self.causes.entry(key).or_default();
+        cause.add(
+            read,
+            explanation,
+            read.duration_ns.saturating_sub(median_ns),
+            self.keeps_requests,
+        );
+        cause.test(read, explanation, slowdown);
+    }
+
+    /// Adds a slow or failed read to its group, or an event that stands in for one.
+    pub(crate) fn add_to_group(&mut self, read: &Attribution, explanation: &Explanation) {
+        let (number, keep) = (self.judged(), self.keep);
+        if let Some(group) = self.group(&read.facts, explanation.label) {
+            group.count_kinds(read, explanation);
+            group.add(number, read, explanation, keep);
         }
     }
 
     /// Marks the causes that persist in `runs` as findings.
     pub(crate) fn add_runs(&mut self, runs: Runs) {
         for cause in runs.persistent_causes() {
-            self.causes.entry((cause, cause.as_str())).or_default().tail.decide();
+            self.causes.entry(CauseKey::traced(cause)).or_default().tail.decide();
         }
     }
 
@@ -217,7 +242,7 @@ impl ReadTotals {
     /// tail. Call it once all reads are added.
     pub(crate) fn finish(&mut self) {
         let mut causes = std::mem::take(&mut self.causes);
-        for ((cause, _), totals) in &mut causes {
+        for (CauseKey { cause, .. }, totals) in &mut causes {
             if *cause == Cause::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);
@@ -239,9 +264,24 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
-        for ((_, label), totals) in self.causes.iter().filter(|_| self.group_by == GroupBy::Cause) {
-            if let Some(group) = self.groups.get_mut(*label) {
-                group.is_tail = !totals.stands_out();
+
+        if self.group_by == GroupBy::Cause {
+            for (key, totals) in &self.causes {
+                if let Some(group) = self.groups.get_mut(key.label) {
+                    group.is_tail = !totals.stands_out();
+                }
+            }
+        }
+
+        // The median of a log or of a flight recorder's dump is that of the slow requests.
+        for request in &mut self.requests {
+            if !self.is_tail_sampled
+                && !request.is_logged()
+                && let Some(waits) = request.waits()
+            {
+                let durations = self.kinds.get(&waits.facts.asked).map(|kind| &kind.durations);
+                request.p50_ns =
+                    durations.filter(|all| all.count() > 1).and_then(|all| all.quantile_ns(0.5));
             }
         }
     }
@@ -278,7 +318,7 @@ impl ReadTotals {
         Budget {
             population,
             requests: self.count as u64,
-            slow: (self.judged() - self.failed) as u64,
+            slow: (self.slow.count() - self.failed) as u64,
             failed: self.failed as u64,
             period_ns: self.time_range_ns.map(|(from_ns, to_ns)| from_ns..to_ns),
             p50_ns: self.durations.quantile_ns(0.5),
@@ -290,9 +330,9 @@ impl ReadTotals {
     }
 
     /// Whether a slow read would be reported as one of the slowest of its group.
-    pub(crate) fn is_among_slowest(&self, read: &Attribution, verdict: &Verdict) -> bool {
+    pub(crate) fn is_among_slowest(&self, read: &Attribution, cause: Cause) -> bool {
         let group = match self.group_by {
-            GroupBy::Cause => self.groups.get(verdict.label()),
+            GroupBy::Cause => self.groups.get(cause.as_str()),
             GroupBy::Region | GroupBy::Store | GroupBy::Mode => None,
         };
         group.is_none_or(|group| {
@@ -307,16 +347,21 @@ impl ReadTotals {
     }
 
     /// Returns the group of a read, or counts the read as ungrouped.
-    fn group(&mut self, judged: &JudgedRead) -> Option<&mut Group> {
-        let facts = &judged.read.facts;
+    fn group(&mut self, facts: &Facts, label: &str) -> Option<&mut Group> {
         let numbered = |name: &str, value: Option<i64>| {
             value.map_or_else(|| format!("no {name}"), |id| format!("{name} {id}"))
         };
         let name = match self.group_by {
-            GroupBy::Cause => judged.verdict.label().to_owned(),
+            GroupBy::Cause => label.to_owned(),
             GroupBy::Region => numbered("region", facts.region),
-            GroupBy::Store => numbered("store", facts.store),
-            GroupBy::Mode => facts.mode.as_deref().unwrap_or("failed").to_owned(),
+            GroupBy::Store => match &facts.logged {
+                Some(logged) => logged.node.name.to_string(),
+                None => numbered("store", facts.store),
+            },
+            GroupBy::Mode if facts.error.is_some() => {
+                facts.mode.as_deref().unwrap_or("failed").to_owned()
+            }
+            GroupBy::Mode => facts.mode.as_deref().unwrap_or("no mode").to_owned(),
         };
         if self.groups.len() >= MAX_GROUPS && !self.groups.contains_key(&name) {
             self.ungrouped += 1;
@@ -325,9 +370,20 @@ impl ReadTotals {
         Some(self.groups.entry(name).or_default())
     }
 
-    /// Returns the number of reads.
+    /// Returns the number of reads or, for logs without any, of the events that stand in for them.
     pub fn count(&self) -> usize {
+        self.count + self.stand_ins
+    }
+
+    /// Returns the number of reads alone.
+    #[doc(hidden)]
+    pub fn request_count(&self) -> usize {
         self.count
+    }
+
+    /// Returns the number of slow or failed ones among those.
+    pub(crate) fn slow_count(&self) -> usize {
+        self.slow.count()
     }
 
     /// The start times of the first and the last read, in nanoseconds since the Unix epoch.
@@ -337,12 +393,12 @@ impl ReadTotals {
 
     /// Returns the number of failed reads.
     pub fn failed(&self) -> usize {
-        self.failed
+        self.failed + self.failed_stand_ins
     }
 
     /// Returns the number of slow or failed reads.
     pub fn judged(&self) -> usize {
-        self.slow.count()
+        self.slow.count() + self.stand_ins
     }
 
     /// Returns the latency distribution.
@@ -367,7 +423,7 @@ impl ReadTotals {
         let specific = self
             .causes
             .iter()
-            .filter(|((cause, _), totals)| totals.stands_out() && !cause.is_coarse());
+            .filter(|(key, totals)| totals.stands_out() && !key.cause.is_coarse());
         specific.flat_map(|(_, totals)| totals.traces.iter().copied()).collect()
     }
 
@@ -446,14 +502,14 @@ impl Group {
         by_count(&self.places)
     }
 
-    fn count_kinds(&mut self, judged: &JudgedRead) {
-        let Facts { region, store, .. } = &judged.read.facts;
+    fn count_kinds(&mut self, read: &Attribution, explanation: &Explanation) {
+        let Facts { region, store, .. } = &read.facts;
         let word = |name: &str, value: &Option<i64>| value.map(|value| format!("{name} {value}"));
         let words = word("region", region).into_iter().chain(word("store", store));
-        let node = judged.read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
+        let node = read.facts.logged.as_ref().map(|logged| logged.node.name.to_string());
         let place = node.unwrap_or_else(|| words.collect::<Vec<_>>().join(" on "));
         for (counts, key) in
-            [(&mut self.sentences, &judged.verdict.sentence), (&mut self.places, &place)]
+            [(&mut self.sentences, &explanation.headline), (&mut self.places, &place)]
         {
             if let Some(count) = counts.get_mut(key) {
                 *count += 1;
@@ -463,17 +519,18 @@ impl Group {
         }
     }
 
-    fn add(&mut self, number: usize, judged: JudgedRead, keep: usize) {
-        let ns = judged.read.duration_ns;
+    fn add(&mut self, number: usize, read: &Attribution, explanation: &Explanation, keep: usize) {
+        let ns = read.duration_ns;
         self.count += 1;
         self.total_ns = self.total_ns.saturating_add(ns);
-        self.ids.push(Reverse((ns, Reverse(number), judged.read.trace_id)));
+        self.ids.push(Reverse((ns, Reverse(number), read.trace_id)));
         if self.ids.len() > MAX_IDS {
             self.ids.pop();
         }
         let at = self.slowest.partition_point(|slower| slower.read.duration_ns >= ns);
         if at < keep {
-            self.slowest.insert(at, judged);
+            self.slowest
+                .insert(at, JudgedRead { read: read.clone(), verdict: explanation.to_verdict() });
             self.slowest.truncate(keep);
         }
     }

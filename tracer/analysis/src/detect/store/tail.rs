@@ -6,7 +6,7 @@
 //!
 //! - CPU scheduling cannot imitate it: a failure, a retry, or an event of the protocol or the engine.
 //! - One of its reads is extreme: 20 times the median and 50 ms, or 100 ms above the median.
-//! - Its reads are slower than a tail allows. As in `requests/select/outliers.rs`, the null hypothesis
+//! - Its reads are slower than a tail allows. As in `services/select/outliers.rs`, the null hypothesis
 //!   is a Pareto tail with index 1, in which one in `w` slow reads exceeds `w` times the threshold.
 //!   A binomial test rejects it. Only reads longer than a scheduler time slice count.
 //! - It persists: a node served more reads in a row with that cause than independent delays would

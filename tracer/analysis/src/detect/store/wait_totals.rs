@@ -17,7 +17,7 @@ const MAX_SUMS: usize = 4_096;
 
 /// Where a request waited.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Place {
+pub(crate) enum WaitSite {
     Unknown,
     Store(i64),
     /// A follower whose ReadIndex request has no spans on the leader.
@@ -28,30 +28,34 @@ pub(crate) enum Place {
     Node(ArcStr),
 }
 
-impl Place {
+impl WaitSite {
     /// Returns the place at which `read` waited in `state`.
-    pub(crate) fn new(read: &Attribution, state: WaitState) -> Place {
+    pub(crate) fn new(read: &Attribution, state: WaitState) -> WaitSite {
         let facts = &read.facts;
         match (&facts.logged, state, facts.store, facts.leader) {
-            (Some(logged), ..) => Place::Node(logged.node.name.clone()),
-            (_, WaitState::AskLeader, Some(store), Some(leader)) => Place::Link(store, leader),
-            (_, WaitState::LeaderAnswer, Some(store), Some(leader)) => Place::Link(leader, store),
-            (_, WaitState::Quorum, Some(store), None) if facts.asked_leader() => {
-                Place::Follower(store)
+            (Some(logged), ..) => WaitSite::Node(logged.node.name.clone()),
+            (_, WaitState::AskLeader, Some(store), Some(leader)) => WaitSite::Link(store, leader),
+            (_, WaitState::LeaderAnswer, Some(store), Some(leader)) => {
+                WaitSite::Link(leader, store)
             }
-            (_, WaitState::Quorum, _, Some(store)) | (_, _, Some(store), _) => Place::Store(store),
-            _ => Place::Unknown,
+            (_, WaitState::Quorum, Some(store), None) if facts.asked_leader() => {
+                WaitSite::Follower(store)
+            }
+            (_, WaitState::Quorum, _, Some(store)) | (_, _, Some(store), _) => {
+                WaitSite::Store(store)
+            }
+            _ => WaitSite::Unknown,
         }
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for WaitSite {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Place::Unknown => Ok(()),
-            Place::Store(store) | Place::Follower(store) => write!(f, "store {store}"),
-            Place::Link(from, to) => write!(f, "store {from} -> store {to}"),
-            Place::Node(name) => f.write_str(name),
+            WaitSite::Unknown => Ok(()),
+            WaitSite::Store(store) | WaitSite::Follower(store) => write!(f, "store {store}"),
+            WaitSite::Link(from, to) => write!(f, "store {from} -> store {to}"),
+            WaitSite::Node(name) => f.write_str(name),
         }
     }
 }
@@ -66,7 +70,7 @@ struct Sum {
 /// The time by kind of read, wait state and place, of the normal and of the slow requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WaitTotals {
-    sums: HashMap<(ReadKind, WaitState, Place), [Sum; 2], RandomState>,
+    sums: HashMap<(ReadKind, WaitState, WaitSite), [Sum; 2], RandomState>,
     /// The numbers of normal and of slow requests.
     requests: BTreeMap<ReadKind, [u64; 2]>,
 }
@@ -76,9 +80,9 @@ impl WaitTotals {
         let (kind, group) = (read.facts.asked, usize::from(is_slow));
         self.requests.entry(kind).or_default()[group] += 1;
         for (state, ns) in read.by_state().filter(|(_, ns)| *ns > 0) {
-            let mut key = (kind, state, Place::new(read, state));
+            let mut key = (kind, state, WaitSite::new(read, state));
             if self.sums.len() >= MAX_SUMS && !self.sums.contains_key(&key) {
-                key.2 = Place::Unknown;
+                key.2 = WaitSite::Unknown;
             }
             let sum = &mut self.sums.entry(key).or_default()[group];
             *sum = Sum { count: sum.count + 1, ns: sum.ns + u128::from(ns) };
@@ -114,7 +118,7 @@ impl WaitTotals {
         let own = (self.by_state(&[1]), self.by_state(&[0]));
         let compared =
             baseline.map(|baseline| (self.by_state(&[0, 1]), baseline.by_state(&[0, 1])));
-        let mut rows: BTreeMap<(WaitState, &Place), [f64; 3]> = BTreeMap::new();
+        let mut rows: BTreeMap<(WaitState, &WaitSite), [f64; 3]> = BTreeMap::new();
         let sorted: BTreeMap<_, _> = self.sums.iter().collect();
         for ((kind, state, place), [normal, slow]) in sorted {
             let all = Sum { count: normal.count + slow.count, ns: normal.ns + slow.ns };
@@ -138,15 +142,15 @@ impl WaitTotals {
         if baseline.is_some() {
             limit_to_net_excess(&mut rows);
         }
-        let row = |((state, place), totals): ((WaitState, &Place), [f64; 3])| {
+        let row = |((state, place), totals): ((WaitState, &WaitSite), [f64; 3])| {
             // A negative excess becomes zero.
             let [time_ns, excess_ns, calls] = totals.map(|total| total.round() as u64);
             let (label, service) = (wait_label(state), place.to_string());
             let name = match place {
-                Place::Unknown => label.to_owned(),
-                Place::Follower(_) => format!("ReadIndex wait on {service} (link or quorum)"),
-                Place::Link(..) => format!("{label}, {service}"),
-                Place::Store(_) | Place::Node(_) => format!("{label} on {service}"),
+                WaitSite::Unknown => label.to_owned(),
+                WaitSite::Follower(_) => format!("ReadIndex wait on {service} (link or quorum)"),
+                WaitSite::Link(..) => format!("{label}, {service}"),
+                WaitSite::Store(_) | WaitSite::Node(_) => format!("{label} on {service}"),
             };
             let component =
                 Component { service, operation: label.to_owned(), ..Component::default() };
@@ -168,7 +172,7 @@ impl WaitTotals {
 /// Scales the excess time of each wait state's places so that it adds up to that of the state. The
 /// baseline is pooled over places, because the leader may have moved; a place that has always been
 /// slower than the others is no excess.
-fn limit_to_net_excess(rows: &mut BTreeMap<(WaitState, &Place), [f64; 3]>) {
+fn limit_to_net_excess(rows: &mut BTreeMap<(WaitState, &WaitSite), [f64; 3]>) {
     let mut states: BTreeMap<WaitState, (f64, f64)> = BTreeMap::new();
     for ((state, _), [_, excess_ns, _]) in &*rows {
         let (net_ns, positive_ns) = states.entry(*state).or_default();

@@ -126,7 +126,7 @@ pub(crate) struct Occurrence {
 }
 
 /// The defects of an input, by kind and operation.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Defects(BTreeMap<(DefectKind, String), Defect>);
 
 impl Defects {
@@ -154,22 +154,10 @@ impl Defects {
 /// Repairs whole traces, and returns their defects, the most frequent first.
 pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
     let mut defects = Defects::default();
-    repair_each(traces, |defect| defects.add(defect));
-    defects.into_list()
-}
 
-/// Like [`repair`], but returns the defects of each trace.
-#[doc(hidden)]
-pub fn repair_by_trace(traces: &mut TraceSet) -> BTreeMap<TraceId, Vec<Defect>> {
-    let mut all: BTreeMap<TraceId, Defects> = BTreeMap::new();
-    repair_each(traces, |defect| all.entry(defect.example).or_default().add(defect));
-    all.into_iter().map(|(id, defects)| (id, defects.into_list())).collect()
-}
-
-fn repair_each(traces: &mut TraceSet, mut take: impl FnMut(Defect)) {
     let mut repairs = Vec::new();
     for mut occurrence in find(&Assembly::new(&*traces)) {
-        take(occurrence.defect);
+        defects.add(occurrence.defect);
         repairs.append(&mut occurrence.repairs);
     }
     let mut is_removed = vec![false; traces.spans.len()];
@@ -179,6 +167,7 @@ fn repair_each(traces: &mut TraceSet, mut take: impl FnMut(Defect)) {
     }
     let mut is_removed = is_removed.into_iter();
     traces.spans.retain(|_| is_removed.next() != Some(true));
+    defects.into_list()
 }
 
 impl Repair {

@@ -101,11 +101,11 @@ pub(crate) struct CompactSpans {
     /// The retained attributes of all spans, in span order.
     fields: Vec<Field>,
     links: Vec<CompactLink>,
-    /// The attribute ids of all spans. No longer recorded once `has_reads` is set.
+    /// The attribute ids of all spans but those of stores.
     ids: Vec<u32>,
     /// The longest gap between events of each span that has events, relative to its start.
     gaps: Vec<Gap>,
-    /// Whether Raft reads or logged requests have arrived. Their analysis needs no attribute ids.
+    /// Whether Raft reads or logged requests have arrived.
     has_reads: bool,
     keys: KeyCache,
     names: ClientSpanNames,
@@ -156,7 +156,10 @@ impl CompactSpans {
         self.has_reads |= seen & READ_KEYS != 0;
         let mut gap = NO_GAP;
         let mut gap_bytes = 0;
-        if !self.has_reads {
+        // No detector compares the attributes of a store's own spans, which are most of its input.
+        // Those of the other services in the same input are needed as ever.
+        let is_of_store = seen & READ_KEYS != 0 || self.has_reads && is_chart_function(span);
+        if !is_of_store {
             let duration_ns = Some(span.duration_ns());
             for attribute in &span.attributes {
                 all.each(attribute, duration_ns, |id| push(&mut self.ids, id));
@@ -433,3 +436,8 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
 // Test helpers may panic, like the tests themselves.
 #[allow(clippy::unwrap_used)]
 mod tests;
+
+/// Whether a span is a function of a call-flow chart, as those within a read of `raftlens-core` are.
+fn is_chart_function(span: &Span) -> bool {
+    span.attribute(raftlens_model::conventions::OWNER).is_some() && span.has(Key::Function)
+}

@@ -75,7 +75,7 @@ pub(crate) struct OpenTraces {
     bytes: usize,
     arrived: u64,
     /// Evicted traces, for detecting late spans.
-    evicted: EvictedTraces,
+    pub(crate) evicted: EvictedTraces,
     /// Traces opened since the last round. They are looked up in `evicted` as a batch, so that the
     /// cache misses of the lookups overlap.
     opened: Vec<TraceId>,

@@ -17,6 +17,7 @@ impl Case<'_> {
             let summary =
                 format!("{node} was slow to process it locally, most often for lack of CPU");
             return Diagnosis::possible(Cause::RuntimeStall, summary)
+                .on(&self.logged.node.name)
                 .or([Cause::LargeRange, Cause::DiskSync]);
         }
         waited_for_quorum(node, store)

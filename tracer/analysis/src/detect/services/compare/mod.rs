@@ -15,7 +15,7 @@
 //! | `excess.rs` | the time of each component in slow and in typical requests |
 //! | `novelty.rs` | the rate of any candidate with that in the baseline |
 
-pub(super) mod candidate;
+pub(crate) mod candidate;
 pub(super) mod effect;
 mod excess;
 mod extra_calls;

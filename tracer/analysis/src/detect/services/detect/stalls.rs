@@ -117,8 +117,11 @@ impl Timeline {
     fn add_backend_call<'a>(&mut self, call: impl SpanView<'a>, attributes: &AttributeIds) {
         let Some(system) = CalledSystem::new(call.attribute_ids(), attributes) else { return };
         let activity = self.subjects.entry(Subject::Backend(system)).or_insert_with(|| {
-            let stall =
-                Stall { name: system.name(attributes), is_backend: true, ..Stall::default() };
+            let stall = Stall {
+                name: system.name(attributes),
+                system: system.kind(attributes),
+                ..Stall::default()
+            };
             Activity { stall, ..Activity::default() }
         });
         activity.events.push(call.end_ns());
@@ -167,8 +170,8 @@ impl Timeline {
         };
         let mut stalls: BTreeMap<Subject, Arc<Stall>> = stalled.map(share).collect();
         // A stalled caller reads no responses either.
-        if stalls.values().any(|stall| !stall.is_backend) {
-            stalls.retain(|_, stall| !stall.is_backend);
+        if stalls.values().any(|stall| stall.system.is_none()) {
+            stalls.retain(|_, stall| stall.system.is_none());
         }
         Stalls { stalls, attributes }
     }

@@ -119,8 +119,8 @@ pub(crate) struct Limit {
 pub(crate) struct Stall {
     /// The service, or the name of a backend.
     pub(crate) name: String,
-    /// Whether it is a backend without spans of its own.
-    pub(crate) is_backend: bool,
+    /// The kind of a backend, such as `redis`; `None` for a process.
+    pub(crate) system: Option<String>,
     /// The number of pauses and their total length in nanoseconds.
     pub(crate) count: usize,
     pub(crate) total_ns: u64,

@@ -2,7 +2,7 @@
 //!
 //! An operation is a span name within a service.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::mem;
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::redact::Redaction;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
@@ -18,6 +19,7 @@ use raftlens_model::{ArcStr, TraceId, TraceSet};
 use crate::account::critical_path::CriticalPath;
 use crate::account::stacks::Stacks;
 use crate::account::what_if::{Outcome, WhatIf};
+use crate::detect::request::{Class, Request};
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::paths::on_paths::OnPaths;
@@ -27,11 +29,11 @@ use crate::detect::services::reason::{CallsBetween, Reasons};
 use crate::detect::services::select::slow::Thresholds;
 use crate::detect::services::single::findings_of_slowest;
 use crate::prepare::attributes::AttributeIds;
-use crate::prepare::defects::Defects;
-use crate::results::budget::Budget;
+use crate::prepare::defects::{Defect, Defects};
+use crate::results::budget::{Budget, Population};
 use crate::results::report::Report;
-use crate::stats::histogram::Sketch;
 use crate::stats::regression_gate::WorseThan;
+use crate::tuning::TUNING;
 
 /// The aggregates of one operation over all critical paths.
 #[derive(Clone, Debug, Default)]
@@ -62,10 +64,14 @@ pub struct PathTotals {
     on_paths: OnPaths,
     stacks: Option<Stacks>,
     collector: Collector,
-    pub(crate) defects: Defects,
+    defects: Defects,
+    /// The defects of each trace, if requests are retained.
+    pub(crate) defects_by_trace: BTreeMap<TraceId, Defects>,
     thresholds: Thresholds,
     is_baseline: bool,
     keeps_requests: bool,
+    /// The retained requests, each with the ID of its root operation. They are not classified yet.
+    requests: Vec<(u32, Request)>,
     analyzer: Analyzer,
     /// Computed on first use, since a baseline may be set after the stream has ended.
     reasons: OnceLock<Reasons>,
@@ -102,6 +108,19 @@ impl PathTotals {
         }
         if root.start_ns() >= period_ns.start && self.on_paths.counts(walked) {
             self.add_stacks(assembly, &walked.path);
+        }
+
+        if self.keeps_requests
+            && root.start_ns() >= period_ns.start
+            && let Some(first) = walked.request.spans.first()
+        {
+            let key = (root.trace_id(), root.span_id());
+            let mut request =
+                Request::new(key, Population::Requests, root.start_ns(), walked.path.duration_ns());
+            if root.has_failed() {
+                request.class = Class::Failed;
+            }
+            self.requests.push((first.operation, request));
         }
         true
     }
@@ -256,6 +275,19 @@ impl PathTotals {
         }
     }
 
+    /// Records that some requests are from an export. Its findings are joined with the others by trace.
+    pub(crate) fn set_export(&mut self) {
+        self.is_export = true;
+        self.analyzer.keeps_requests = true;
+    }
+
+    pub(crate) fn add_defect(&mut self, defect: Defect) {
+        if self.keeps_requests {
+            self.defects_by_trace.entry(defect.example).or_default().add(defect.clone());
+        }
+        self.defects.add(defect);
+    }
+
     /// Records that a filter restricts the requests of the input.
     pub(crate) fn set_restricted(&mut self) {
         self.analyzer.is_restricted = true;
@@ -304,7 +336,68 @@ impl PathTotals {
 
     /// Returns the findings, with the counts of slow and failed requests.
     pub fn reasons(&self) -> &Reasons {
-        self.reasons.get_or_init(|| self.analyzer.analyze())
+        self.reasons.get_or_init(|| {
+            let mut reasons = self.analyzer.analyze();
+            if reasons.budget.is_tail_sampled || reasons.budget.has_baseline {
+                return reasons;
+            }
+
+            // The analyzer has the median of its sample. Reports give that of the budget's histogram.
+            let medians = self
+                .on_paths
+                .begun
+                .keys()
+                .filter_map(|id| Some((self.label(*id as usize), self.p50_ns(*id)?)));
+            let medians: HashMap<String, u64, RandomState> = medians.collect();
+            for limit in &mut reasons.limits {
+                limit.median_ns = medians.get(&limit.operation).copied().unwrap_or(limit.median_ns);
+            }
+            reasons
+        })
+    }
+
+    /// Returns the median latency of a root operation in nanoseconds, if it has several requests.
+    fn p50_ns(&self, operation: u32) -> Option<u64> {
+        let durations = &self.on_paths.begun.get(&operation)?.durations;
+        if durations.count() > 1 { durations.quantile_ns(0.5) } else { None }
+    }
+
+    /// Moves the retained requests out, and classifies them.
+    pub(crate) fn take_requests(&mut self) -> Vec<Request> {
+        let mut requests = mem::take(&mut self.requests);
+        let reasons = self.reasons();
+        let is_selection = reasons.budget.is_tail_sampled;
+
+        // The analyzer lists a trace once for each slow request in it. Those are its longest.
+        let mut slow: HashMap<TraceId, usize, RandomState> = HashMap::default();
+        for trace in &reasons.slow_requests {
+            *slow.entry(*trace).or_default() += 1;
+        }
+        requests.order_by_key(|(_, request)| std::cmp::Reverse(request.duration_ns));
+
+        for (operation, request) in &mut requests {
+            let peers =
+                self.on_paths.begun.get(operation).map_or(u64::MAX, |all| all.durations.count());
+            if let Some(left @ 1..) = slow.get_mut(&request.trace_id) {
+                *left -= 1;
+                request.reaches_threshold = true;
+                request.class = request.class.max(Class::Slow);
+            } else if peers < TUNING.min_median_requests as u64
+                && self.analyzer.thresholds.all_ns.is_none()
+            {
+                request.class = request.class.max(Class::Unclassified);
+            }
+            request.p50_ns = if is_selection { None } else { self.p50_ns(*operation) };
+        }
+        requests.into_iter().map(|(_, request)| request).collect()
+    }
+
+    /// Takes over the requests of a backend's larger sample of the same traffic.
+    #[doc(hidden)]
+    pub fn adopt_requests(&mut self, sample: PathTotals) {
+        // Operations are numbered per input, and so these requests have no median.
+        self.requests =
+            sample.requests.into_iter().map(|(_, request)| (u32::MAX, request)).collect();
     }
 
     /// Returns the time budget, without its findings.

@@ -4,6 +4,8 @@ mod details;
 pub(super) mod patterns;
 pub(super) mod text;
 
+use std::ops::Range;
+
 use raftlens_model::sorting::Order as _;
 
 use super::compare::candidate::{Basis, Candidate, Context};
@@ -16,8 +18,10 @@ use super::select::slow::Slow;
 use crate::detect::services::render::details::Details;
 use crate::prepare::attributes::NONE;
 use crate::results::finding::{
-    ChangedPart, Component, Finding, FindingTable, Novelty, Part, ShareOf,
+    ChangedPart, Component, Finding, FindingTable, Novelty, Part, Pattern, ReasonKind, ShareOf,
 };
+use crate::results::place::Place;
+use crate::stats::bursts::Bursts;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
@@ -110,13 +114,9 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
         false => is_in_baseline(cx, candidate).then_some(Novelty::Preexisting),
     };
     let mut finding = Finding {
-        cause: None,
-        wait_state: None,
-        place: None,
-        waits: Vec::new(),
+        windows_ns: windows_ns(cx, &affected),
         kind: details.kind(candidate),
-        label: "",
-        headline: String::new(),
+
         confidence: candidate.confidence,
         novelty,
         is_inconclusive: data.has_baseline() && novelty.is_none(),
@@ -138,15 +138,17 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
         error_rates: candidate.rates,
         table: table(cx, candidate, &is_affected),
         parts: parts(cx, candidate),
-        evidence: Vec::new(),
-        help: Vec::new(),
+
         examples: examples.iter().map(|row| data.row(*row).trace_id).collect(),
         culprits: examples.iter().map_while(|row| details.culprit(cx, *row)).collect(),
         requests: (0..has.len())
             .filter(|row| keeps_requests && is_listed(*row))
             .map(|row| data.rows[row].trace_id)
             .collect(),
+        ..Finding::empty()
     };
+
+    finding.at_fault = Vec::from_iter(place_at_fault(&finding, &details));
     text::describe(cx, (candidate, &details), &mut finding);
     if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
         let service = stall.name.clone();
@@ -232,4 +234,40 @@ fn parts(cx: &Context<'_>, candidate: &Candidate) -> Vec<ChangedPart> {
         }
     });
     parts.collect()
+}
+
+/// Returns the bursts of the affected rows, in nanoseconds since the Unix epoch.
+fn windows_ns(cx: &Context<'_>, affected: &[(u32, f64)]) -> Vec<Range<u64>> {
+    let mut bursts = Bursts::default();
+    for row in affected.iter().map(|(row, _)| cx.data.row(*row)) {
+        bursts.add(row.start_ns..row.start_ns.saturating_add(row.duration_ns));
+    }
+    bursts.windows_ns()
+}
+
+/// Returns the process that stalled, the service that regressed, or else where the time went.
+fn place_at_fault(finding: &Finding, details: &Details) -> Option<Place> {
+    if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
+        return Some(match &stall.system {
+            Some(system) => Place::Backend { name: stall.name.clone(), system: system.clone() },
+            None => Place::Service(stall.name.clone()),
+        });
+    }
+
+    // A caller that makes too many calls is at fault, however fast each one is.
+    let component = &finding.component;
+    if matches!(finding.pattern, Some(Pattern::RepeatedCalls | Pattern::CallsInSequence)) {
+        return Component { part: Part::Request, ..component.clone() }.place();
+    }
+
+    match &finding.suspects[..] {
+        _ if finding.kind == ReasonKind::Traffic => None,
+        [caller, callee] => {
+            Some(Place::link(Place::Service(caller.clone()), Place::Service(callee.clone())))
+        }
+        [service] if !service.is_empty() && component.backend.is_none() => {
+            Some(Place::Service(service.clone()))
+        }
+        _ => component.place(),
+    }
 }

@@ -12,7 +12,7 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
     match (label.pattern, &label.detail) {
         (_, Detail::Gap(gap)) => format!("{what} waits {took} {}", gap.words()),
         (_, Detail::Stall(stall, _)) => {
-            let verb = if stall.is_backend { "sent no responses" } else { "paused" };
+            let verb = if stall.system.is_some() { "sent no responses" } else { "paused" };
             let mean = write_duration(stall.total_ns / stall.count.max(1) as u64);
             let subject = if stall.name.is_empty() { "the process" } else { &stall.name };
             format!("{subject} {verb} {} times, {mean} on average", stall.count)
@@ -98,7 +98,7 @@ impl Callee {
 /// Returns the next step for one occurrence of a pattern, which may depend on its details.
 pub(crate) fn label_help(label: &Label, callee: Callee) -> &'static str {
     match (&label.detail, callee) {
-        (Detail::Stall(stall, _), _) if !stall.is_backend => {
+        (Detail::Stall(stall, _), _) if stall.system.is_none() => {
             pattern_help(label.pattern, Callee::Other)
         }
         (Detail::Limit(limit, ..), _) if limit.slots > 1 && limit.is_fan_out => {

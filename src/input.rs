@@ -1,28 +1,29 @@
 //! Reads traces from a file, a directory, stdin or a backend.
 
-mod batches;
-
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result};
+use raftlens_tracer::analysis::details::{
+    Directory, InputNote, Observer, Reader, describe_warning,
+};
+use raftlens_tracer::analysis::{Analysis, Input, InputError, Options};
+use raftlens_tracer::document::terminal;
 use raftlens_tracer::format::{
     self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
 };
 use raftlens_tracer::logs::{Deduplicator, name_file};
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::sorting::Order as _;
 
-use crate::backend::{clickhouse, clickhouse_error, is_database, is_live, read_live, with_trace};
+use crate::backend::{
+    clickhouse, clickhouse_error, fetch_baseline, is_database, is_live, read_live, with_trace,
+};
 use crate::input_names::{source_name, source_names};
 use crate::input_options::InputOptions;
 use crate::output::{error_chain, note};
 use crate::progress::Progress;
-use crate::report::figures::count;
-use crate::{redaction, repairs, suggest, terminal};
-
-pub(crate) use batches::Inputs;
+use crate::{redaction, suggest};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -38,34 +39,98 @@ pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
         report.warnings.extend(format::anomalies(&report.traces).into_iter().filter(is_orphans));
     }
     for warning in &report.warnings {
-        note!("{name}: {}", repairs::describe(warning, &report.traces));
+        note!("{name}: {}", describe_warning(warning, &report.traces));
     }
     raftlens_tracer::assemble::remove_superseded(&mut report.traces);
     Ok(prepare(report.traces, options))
 }
 
-/// Names the input in an error. One that another command reads gets that command as its advice.
+/// The error for an input with nothing to analyze. Beside other inputs it is only a note.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+struct Unrelated {
+    message: String,
+    note: String,
+}
+
+/// Names the input in an error.
 pub(crate) fn read_error(input: &str, error: FormatError) -> anyhow::Error {
-    let is_foreign = matches!(error, FormatError::Unknown { .. } | FormatError::Unsupported { .. });
-    match is_foreign.then(|| suggest::for_input(input)).flatten() {
-        Some(advice) => anyhow::anyhow!("{input}: not a trace or log; {advice}"),
-        None => anyhow::Error::new(error).context(source_name(input)),
+    input_error(InputError::Format { input: source_name(input), error })
+}
+
+/// Converts an error. An input that another command reads gets that command as its advice.
+pub(crate) fn input_error(error: InputError) -> anyhow::Error {
+    let advised = match &error {
+        InputError::Format {
+            input,
+            error: FormatError::Unknown { .. } | FormatError::Unsupported { .. },
+        } => {
+            suggest::for_input(input).map(|advice| format!("{input}: not a trace or log; {advice}"))
+        }
+        InputError::NoFiles { input, .. } => {
+            suggest::for_input(input).map(|advice| format!("{error}; {advice}"))
+        }
+        _ => None,
+    };
+
+    let message = advised.unwrap_or_else(|| error.to_string());
+    if error.is_unrelated() {
+        Unrelated { message, note: error.skipped() }.into()
+    } else {
+        anyhow::anyhow!(message)
     }
+}
+
+/// Shows the progress and the notes of an analysis that reads its inputs itself.
+pub(crate) const OBSERVER: Observer = Observer {
+    wrap: with_progress,
+    note: |note| match note {
+        InputNote::Line(line) => note!("{line}"),
+        InputNote::Mapping(names, toml) => print_mapping(names, toml),
+    },
+};
+
+/// Streams inputs through the analysis, in bounded memory.
+pub(crate) fn analyze<T: AsRef<str>>(inputs: &[T], options: &Options) -> Result<Analysis> {
+    let inputs: Vec<Input> =
+        inputs.iter().map(|input| open(input.as_ref())).collect::<Result<_>>()?;
+    raftlens_tracer::analyze(inputs, options).map_err(input_error)
+}
+
+/// Turns an argument into an input of the analysis. The traces of a backend are fetched now.
+pub(crate) fn open(input: &str) -> Result<Input> {
+    let name = source_name(input);
+    if input == "-" {
+        return Ok(Input::Reader(name, reader(input)?));
+    }
+    if !is_live(input) {
+        return Ok(input.into());
+    }
+
+    let mut report = read_live(input)?;
+    if let Some(error) = report.error {
+        return Err(anyhow::Error::new(error).context(name));
+    }
+    if let Some(faster) = fetch_baseline(input, &report.traces) {
+        report.traces.append(faster);
+    }
+
+    // The analysis reports the anomalies of the spans itself.
+    let of_spans = format::anomalies(&report.traces);
+    for warning in report.warnings.iter().filter(|warning| !of_spans.contains(warning)) {
+        note!("{name}: {warning}");
+    }
+    Ok(Input::Traces(name, report.traces))
 }
 
 /// Applies `--raft-spans`, and redacts and repairs the spans.
 fn prepare(mut traces: TraceSet, options: &InputOptions) -> TraceSet {
-    map_and_redact(&mut traces, options);
+    if let Some(mapping) = &options.raft_spans {
+        mapping.apply(&mut traces);
+    }
+    redaction::selected().apply(&mut traces);
     options.repairs.apply(&mut traces);
     traces
-}
-
-/// The part of [`prepare`] that has no side effects.
-fn map_and_redact(traces: &mut TraceSet, options: &InputOptions) {
-    if let Some(mapping) = &options.raft_spans {
-        mapping.apply(traces);
-    }
-    redaction::selected().apply(traces);
 }
 
 /// Reads the traces of several inputs, as [`read`] does.
@@ -84,12 +149,27 @@ pub(crate) fn combine<T: AsRef<str>>(
 ) -> Result<TraceSet> {
     let mut all = TraceSet::default();
     let mut deduplicator = Deduplicator::default();
+    let mut skipped = Vec::new();
     for (index, input) in inputs.iter().enumerate() {
-        let mut traces = read(input.as_ref())?;
+        let mut traces = match read(input.as_ref()) {
+            Ok(traces) => traces,
+            Err(error) => {
+                skipped.push(error.downcast::<Unrelated>()?);
+                continue;
+            }
+        };
         if inputs.len() > 1 {
             deduplicator.filter(index, &mut traces);
         }
         all.append(traces);
+    }
+
+    let has_others = skipped.len() < inputs.len();
+    for unrelated in skipped {
+        if !has_others {
+            return Err(unrelated.into());
+        }
+        note!("{}", unrelated.note);
     }
     if inputs.len() > 1 {
         all.append(finish(deduplicator));
@@ -194,7 +274,9 @@ fn no_spans(
     } else {
         "the search that produced it may have found nothing"
     };
-    anyhow::anyhow!("{}: no spans found{kind}; {advice}", source_name(input))
+    let message = format!("{}: no spans found{kind}", source_name(input));
+    Unrelated { note: format!("{message}; skipped"), message: format!("{message}; {advice}") }
+        .into()
 }
 
 /// Prints notices about skipped data and assumptions.
@@ -217,7 +299,10 @@ fn print_mapping(name: &str, toml: &str) {
 /// part is used.
 fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport> {
     let mut all = empty_report();
-    let (files, mut deduplicator) = (trace_files_in(directory, options)?, Deduplicator::default());
+    let found = Directory::search(Path::new(directory), &options.format).map_err(input_error)?;
+    found.note.iter().for_each(|line| note!("{line}"));
+    let files: Vec<_> = found.files.iter().map(|path| path.to_string_lossy()).collect();
+    let mut deduplicator = Deduplicator::default();
     for (index, file) in files.iter().enumerate() {
         let mut report = match read_partial(file, options) {
             Ok(report) => report,
@@ -245,79 +330,15 @@ fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport>
     Ok(all)
 }
 
-/// Finds the trace files in a directory recursively, sorted by name.
-fn trace_files_in(directory: &str, options: &InputOptions) -> Result<Vec<String>> {
-    let (mut files, mut inferred, mut others) = (Vec::new(), Vec::new(), 0);
-    let mut directories = vec![PathBuf::from(directory)];
-    while let Some(inner) = directories.pop() {
-        let entries =
-            fs::read_dir(&inner).with_context(|| format!("cannot open {}", inner.display()))?;
-        for entry in entries {
-            let path = entry.with_context(|| format!("cannot open {}", inner.display()))?.path();
-            let is_hidden =
-                path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
-            if is_hidden || path.is_symlink() && path.is_dir() {
-                continue;
-            }
-            if path.is_dir() {
-                directories.push(path);
-                continue;
-            }
-            let file = path.to_string_lossy().into_owned();
-            let spans = reader(&file)
-                .ok()
-                .and_then(|input| stream(input, options, ReadOptions::default()).ok());
-            match spans {
-                // A chosen format opens any file, so only reading it shows whether it has spans.
-                Some(mut spans) if !options.format.is_detected() => match spans.next() {
-                    Some(Ok(_)) => files.push(file),
-                    _ => others += 1,
-                },
-                Some(spans) if spans.is_inferred() => inferred.push(file),
-                Some(_) => files.push(file),
-                None => others += 1,
-            }
-        }
-    }
-    // Next to real trace files, one whose format was only inferred is probably a report or log.
-    if files.is_empty() {
-        files = inferred;
-    } else {
-        others += inferred.len();
-    }
-    if files.is_empty() {
-        let advice = suggest::for_input(directory).map(|advice| format!("; {advice}"));
-        let files = count(others, "file");
-        bail!("{directory}: no traces or logs found in {files}{}", advice.unwrap_or_default());
-    }
-    if others > 0 {
-        note!("{directory}: skipped {others} files that are not traces");
-    }
-    files.order();
-    Ok(files)
-}
-
-/// Expands directories to their trace files.
-fn expand_directories(inputs: &[&str], options: &InputOptions) -> Result<Vec<String>> {
-    let mut files = Vec::new();
-    for input in inputs {
-        match Path::new(input).is_dir() {
-            true => files.extend(trace_files_in(input, options)?),
-            false => files.push((*input).to_owned()),
-        }
-    }
-    Ok(files)
-}
-
-fn is_empty(file: &str) -> bool {
-    fs::metadata(file).is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
-}
-
 fn reader(input: &str) -> Result<Box<dyn BufRead + Send>> {
     if input == "-" {
         return Ok(Box::new(BufReader::new(std::io::stdin())));
     }
     let file = File::open(input).with_context(|| format!("cannot open {input}"))?;
+    Ok(with_progress(input, file))
+}
+
+fn with_progress(name: &str, file: File) -> Reader {
     let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-    Ok(Box::new(BufReader::new(Progress::new(source_name(input), bytes).reading(file))))
+    Box::new(BufReader::new(Progress::new(name.to_owned(), bytes).reading(file)))
 }

@@ -1,16 +1,16 @@
-//! `--since` and `--until`: the time range of the requests to analyse.
+//! The time range of the requests to analyse.
 
 use std::ops::Range;
 
-use raftlens_tracer::logs::moment_ns;
-use raftlens_tracer::model::TraceSet;
+use raftlens_formats::logs::moment_ns;
+use raftlens_model::TraceSet;
 
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 
-/// A time given on the command line.
+/// One end of the period to analyze.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Moment {
+pub enum Moment {
     /// Nanoseconds since the Unix epoch.
     At(u64),
     /// Nanoseconds since midnight UTC, resolved to the first such time in the input.
@@ -23,16 +23,20 @@ impl Moment {
         match self {
             Moment::At(ns) => ns,
             Moment::OfDay(of_day_ns) => {
-                let at_ns = first_ns - first_ns % DAY_NS + of_day_ns;
+                let at_ns = (first_ns - first_ns % DAY_NS).saturating_add(of_day_ns);
                 // A time shortly before the input's start means that day, not the next.
-                if at_ns + DAY_NS / 2 < first_ns { at_ns + DAY_NS } else { at_ns }
+                if at_ns.saturating_add(DAY_NS / 2) < first_ns {
+                    at_ns.saturating_add(DAY_NS)
+                } else {
+                    at_ns
+                }
             }
         }
     }
 }
 
 /// Parses `14:02`, `14:02:10.5`, a date and time, or seconds since the Unix epoch.
-pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
+pub fn parse_moment(text: &str) -> Result<Moment, String> {
     let wrong = || "a time such as 14:02, 14:02:10 or 2026-03-01T14:02:10Z (UTC)".to_owned();
     if text.contains(['-', '/', 'T']) || !text.contains(':') {
         return moment_ns(text).map(Moment::At).ok_or_else(wrong);
@@ -50,15 +54,21 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     Ok(Moment::OfDay((seconds * SECOND_NS as f64).round() as u64))
 }
 
-/// Resolves `since` and `until` to a time range, given the input's first batch.
-pub(crate) fn period(
-    (since, until): (Option<Moment>, Option<Moment>),
-    first: &TraceSet,
-) -> Range<u64> {
-    let first_ns =
-        first.spans.iter().map(|span| span.start_ns).filter(|ns| *ns > 0).min().unwrap_or(0);
-    let since_ns = since.map_or(0, |moment| moment.ns(first_ns));
-    since_ns..until.map_or(u64::MAX, |moment| moment.ns(first_ns.max(since_ns)))
+/// The start times of the requests to analyze.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Period {
+    pub(crate) since: Option<Moment>,
+    pub(crate) until: Option<Moment>,
+}
+
+impl Period {
+    /// Returns it in nanoseconds since the Unix epoch, given the first batch of the input. Returns
+    /// `None` for a batch without times, such as a metrics dump.
+    pub(crate) fn resolve(self, first: &TraceSet) -> Option<Range<u64>> {
+        let first_ns = first.spans.iter().map(|span| span.start_ns).filter(|ns| *ns > 0).min()?;
+        let since_ns = self.since.map_or(0, |moment| moment.ns(first_ns));
+        Some(since_ns..self.until.map_or(u64::MAX, |moment| moment.ns(first_ns.max(since_ns))))
+    }
 }
 
 #[cfg(test)]

@@ -1,0 +1,232 @@
+//! Answers the questions about one trace that every output must answer alike: which of its requests
+//! matters, and what to say about that first.
+//!
+//! The answers need the spans of that trace only, which the caller passes as an [`Assembly`].
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{Span, TraceId, TraceSet};
+use serde::Serialize;
+
+use crate::account::critical_path::request_path;
+use crate::analysis::Analysis;
+use crate::detect::request::{Class, Request};
+use crate::detect::services::diff::{Comparison, compare_requests};
+use crate::detect::services::single::{TimeReason, time_reasons};
+use crate::prepare::defects::{Defect, Defects};
+use crate::prepare::names::label_of;
+use crate::results::budget::Population;
+use crate::results::finding::{Basis, Finding, ReasonKind};
+use crate::results::wait_labels::wait_label;
+
+/// A read or write stands for its caller's request from 1/N of that request's time on.
+const MAIN_REQUEST_DIVISOR: u64 = 3;
+
+/// An interval in which a request waited for one thing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Segment {
+    /// The wait state, such as `quorum wait`, or the service and operation on the critical path.
+    pub name: String,
+    /// Its start and end, in nanoseconds since the Unix epoch.
+    pub time_ns: Range<u64>,
+}
+
+/// The request by which a trace is explained.
+#[derive(Clone, Copy, Debug)]
+pub enum MainRequest<'a> {
+    /// A Raft read or write.
+    InStore(&'a Request),
+    /// Any other request, by the index of its root span.
+    Root(usize),
+}
+
+/// What is known about the time of one request of a service.
+#[derive(Debug)]
+pub struct RequestReasons<'a> {
+    /// The findings of the report that it is part of, in their order.
+    pub findings: Vec<&'a Finding>,
+    /// Its own patterns and largest self time, the longest first.
+    pub own: Vec<TimeReason>,
+}
+
+/// The first thing to say about a request.
+#[derive(Clone, Copy, Debug)]
+pub enum Lead<'a> {
+    /// A finding that takes other requests to see.
+    Finding(&'a Finding),
+    /// What its own spans show.
+    Own(&'a TimeReason),
+}
+
+impl RequestReasons<'_> {
+    /// Returns its first finding, or else its largest reason. A pattern that the request shows by
+    /// itself is stated with its own figures.
+    pub fn lead(&self) -> Option<Lead<'_>> {
+        let Some(finding) = self.findings.first() else { return self.own.first().map(Lead::Own) };
+        Some(self.instance_of(finding).map_or(Lead::Finding(finding), Lead::Own))
+    }
+
+    /// Returns the request's own instance of the pattern that a finding is about.
+    pub fn instance_of(&self, finding: &Finding) -> Option<&TimeReason> {
+        self.own
+            .iter()
+            .find(|own| own.kind == finding.kind && matches!(own.kind, ReasonKind::Pattern(_)))
+    }
+}
+
+impl Analysis {
+    /// Returns the segments of a request in time order; they add up to its latency. Those of a request
+    /// other than a read or write take one pass over [the spans](Self::traces), and are empty without.
+    pub fn segments(&self, request: &Request) -> Vec<Segment> {
+        if let Some(waits) = request.waits() {
+            let shares = waits.shares.iter();
+            return shares
+                .map(|share| Segment {
+                    name: wait_label(share.state).to_owned(),
+                    time_ns: share.from_ns..share.to_ns,
+                })
+                .collect();
+        }
+
+        let traces = self.spans_around(request.trace_id);
+        let assembly = Assembly::new(&traces);
+        let Some(root) = assembly.find(request.trace_id, request.span_id) else {
+            return Vec::new();
+        };
+        let steps = request_path(&assembly, root).0.steps.into_iter();
+        steps
+            .map(|step| Segment {
+                name: label_of(&assembly, step.span),
+                time_ns: step.from_ns..step.to_ns,
+            })
+            .collect()
+    }
+
+    /// Copies the retained spans of a trace, and of the traces that are linked with it.
+    #[doc(hidden)]
+    pub fn spans_around(&self, trace: TraceId) -> TraceSet {
+        let Some(all) = self.traces() else { return TraceSet::default() };
+        let mut wanted: HashSet<TraceId, RandomState> = HashSet::from_iter([trace]);
+        for span in &all.spans {
+            for link in
+                span.links.iter().filter(|link| span.trace_id == trace || link.trace_id == trace)
+            {
+                wanted.extend([span.trace_id, link.trace_id]);
+            }
+        }
+
+        let spans = all.spans.iter().filter(|span| wanted.contains(&span.trace_id));
+        TraceSet { resources: all.resources.clone(), spans: spans.cloned().collect() }
+    }
+
+    /// Returns the trace under which a request is counted, if `trace` is only a second record of it.
+    #[doc(hidden)]
+    pub fn joined_trace(&self, trace: TraceId) -> TraceId {
+        let pair = self.totals.reads.joined.iter().find(|[copy, _]| copy.0 == trace);
+        match pair {
+            Some([_, counted]) if self.requests_in(trace).is_empty() => counted.0,
+            _ => trace,
+        }
+    }
+
+    /// Returns the instrumentation defects that were repaired in a retained trace.
+    #[doc(hidden)]
+    pub fn defects_in(&self, trace: TraceId) -> Vec<Defect> {
+        self.totals
+            .paths
+            .defects_by_trace
+            .get(&trace)
+            .cloned()
+            .map(Defects::into_list)
+            .unwrap_or_default()
+    }
+
+    /// Returns the worst read or write of a trace if that failed or took much of the time, and
+    /// otherwise the longest request.
+    #[doc(hidden)]
+    pub fn main_request(&self, assembly: &Assembly<'_>, trace: TraceId) -> Option<MainRequest<'_>> {
+        // A root span that links to the work which answered it counts as handed over.
+        let spans = &assembly.traces().spans;
+        let mut roots: Vec<usize> =
+            assembly.roots().filter(|at| spans[*at].trace_id == trace).collect();
+        if roots.is_empty() {
+            roots.extend(assembly.tops().iter().filter(|at| spans[**at].trace_id == trace));
+        }
+        let longest = roots
+            .into_iter()
+            .map(|root| (request_path(assembly, root).0.duration_ns(), root))
+            .max();
+
+        let in_store = self.requests_in(trace).iter().filter(|request| request.waits().is_some());
+        let worst = in_store.max_by_key(|request| (request.class, request.duration_ns));
+        let (Some(worst), Some((root_ns, root))) = (worst, longest) else {
+            return worst
+                .map(MainRequest::InStore)
+                .or(longest.map(|(_, root)| MainRequest::Root(root)));
+        };
+
+        // A normal read does not explain a slow caller.
+        let caller =
+            self.request(&spans[root]).filter(|caller| caller.population == Population::Requests);
+        let is_innocent = worst.class == Class::Normal
+            && caller.is_some_and(|caller| caller.class >= Class::Slow);
+        let is_large = worst.duration_ns >= root_ns / MAIN_REQUEST_DIVISOR;
+        let is_main = caller.is_none() || worst.class == Class::Failed || is_large && !is_innocent;
+        Some(if is_main { MainRequest::InStore(worst) } else { MainRequest::Root(root) })
+    }
+
+    /// Returns the findings and the own reasons of the request with this root span.
+    #[doc(hidden)]
+    pub fn reasons(&self, assembly: &Assembly<'_>, root: usize) -> RequestReasons<'_> {
+        let request = assembly.traces().spans.get(root).and_then(|span| self.request(span));
+        let findings = request
+            .iter()
+            .flat_map(|request| &request.findings)
+            .filter_map(|at| self.report.findings.get(*at));
+
+        // The findings on one trace alone are its own reasons again.
+        let findings = findings.filter(|finding| finding.basis != Basis::OneTrace).collect();
+        RequestReasons { findings, own: time_reasons(assembly, root) }
+    }
+
+    /// Compares the longest request of a later input with this one's, or their longest spans named
+    /// `root`. Returns `None` unless each input has exactly one trace.
+    #[doc(hidden)]
+    pub fn compare_only_requests(
+        &self,
+        later: &Analysis,
+        root: Option<&str>,
+    ) -> Option<Comparison> {
+        let (before, before_root) = only_request(self.traces()?, root)?;
+        let (after, after_root) = only_request(later.traces()?, root)?;
+        Some(compare_requests((&before, before_root), (&after, after_root)))
+    }
+}
+
+fn only_request<'a>(traces: &'a TraceSet, name: Option<&str>) -> Option<(Assembly<'a>, usize)> {
+    let spans = &traces.spans;
+    let trace = spans.first()?.trace_id;
+    if spans.iter().any(|span| span.trace_id != trace) {
+        return None;
+    }
+
+    let assembly = Assembly::new(traces);
+    let candidates: Vec<usize> = match name {
+        Some(name) => (0..spans.len()).filter(|at| *spans[*at].name == *name).collect(),
+        None => assembly.roots().collect(),
+    };
+    let root = candidates.into_iter().max_by_key(|at| spans[*at].duration_ns())?;
+    Some((assembly, root))
+}
+
+/// Returns the span of a trace whose failure caused the others: the one that ended first, and of
+/// those the innermost.
+pub fn first_failure<'a>(spans: impl Iterator<Item = &'a Span>) -> Option<&'a Span> {
+    spans.filter(|span| span.has_failed()).min_by_key(|span| (span.end_ns, Reverse(span.start_ns)))
+}

@@ -1,0 +1,119 @@
+//! Says what an analysis could not do: gaps in its input, and options that do not apply to it.
+
+use crate::analysis::Analysis;
+use crate::detect::store::read_totals::GroupBy;
+use crate::detect::totals::Totals;
+use crate::prepare::inputs::InputNote;
+use crate::results::budget::Population;
+use crate::results::figures::{count, duration};
+use crate::results::finding::Basis;
+
+/// A threshold that drifts by more than this factor during the input is reported.
+const MAX_DRIFT: f64 = 1.1;
+
+/// Async work after the response is reported if it is at least 1/N of the total request time. Any
+/// service that cleans up after responding has a little.
+const ASYNC_WORK_DIVISOR: u128 = 10;
+
+impl Analysis {
+    /// Returns what was skipped, assumed or could not be applied, one line each.
+    pub fn warnings(&self) -> Vec<String> {
+        let of_inputs = self.input_notes.iter().map(|note| match note {
+            InputNote::Line(line) => line.clone(),
+            InputNote::Mapping(inputs, _) => {
+                format!("{inputs}: the meaning of the fields was inferred")
+            }
+        });
+
+        let mut lines: Vec<String> = of_inputs.collect();
+        lines.extend(data_quality(&self.totals));
+        lines.extend(self.totals.reads.logs().warnings());
+        lines.extend(self.refused_options());
+        lines
+    }
+
+    /// Names each option that cannot apply to some of the input, with the reason.
+    #[doc(hidden)]
+    pub fn refused_options(&self) -> Vec<String> {
+        let Analysis { options, report, totals, .. } = self;
+        let has_store = totals.reads.request_count() + totals.writes.request_count() > 0;
+        let has_metrics = self.logs.as_ref().is_some_and(|logs| logs.dumps > 0);
+        let has_node_findings = report
+            .findings
+            .iter()
+            .any(|finding| matches!(finding.basis, Basis::Events | Basis::Metrics));
+
+        let mut lines = Vec::new();
+        if options.period().is_some() && has_metrics {
+            lines.push("metrics have no timestamps, so --since and --until do not apply to them");
+        }
+        if options.threshold_ns.is_some() && has_node_findings {
+            lines.push("--threshold does not apply to metrics, or to events without a duration");
+        }
+        if !options.filter.is_empty() && has_node_findings {
+            lines.push("--service, --operation and --where select requests, and do not apply to events or metrics");
+        }
+        if options.baseline.is_some()
+            && report.findings.iter().any(|finding| finding.basis.is_logged())
+        {
+            lines.push("--baseline does not apply to findings in logs and metrics, which have no normal requests");
+        }
+        if options.group_by != GroupBy::Cause && report.budget(Population::Requests).is_some() {
+            lines.push("--group-by does not apply to requests other than Raft reads and writes");
+        }
+
+        let mut lines: Vec<String> = lines.into_iter().map(str::to_owned).collect();
+        for what_if in &options.what_if {
+            let is_operation =
+                totals.paths.operations().iter().any(|operation| what_if.is_of(&operation.name));
+            if !(is_operation || has_store && what_if.wait_state().is_some()) {
+                let what = if has_store { "wait state" } else { "operation on a critical path" };
+                lines.push(format!(
+                    "--what-if {}: no such {what}; --verbose lists them",
+                    what_if.name
+                ));
+            }
+        }
+        lines
+    }
+}
+
+/// Returns the gaps in the spans, one line each.
+fn data_quality(totals: &Totals) -> Vec<String> {
+    let unfit = &totals.unfit;
+    let mut lines = Vec::new();
+    let mut add = |number: u64, noun: &str, rest: &str| {
+        if number > 0 {
+            lines.push(format!("{}{rest}", count(number, noun)));
+        }
+    };
+    let place = if totals.whole.is_some() { "input" } else { "buffer; raise --window" };
+    let rest = format!(" batched with a ReadIndex whose trace is not in the {place}");
+    add(totals.missing_carriers, "read", &rest);
+    add(unfit.late_spans, "span", " arrived after the rest of the trace; raise --window");
+    add(unfit.cut_traces, "trace", " larger than the buffer, analyzed in part; raise --window");
+    add(unfit.left_out_spans, "span", " of such traces skipped");
+    let orphans = totals.paths.without_root() as u64;
+    add(orphans, "request", " without a root span; the input may be incomplete");
+    let (requests, async_ns) = totals.paths.outlasted();
+    if u128::from(async_ns) * ASYNC_WORK_DIVISOR >= totals.paths.durations().sum_ns() {
+        let rest = format!(
+            " with async work after the response ({} total, not counted); `raftlens explain` shows it",
+            duration(async_ns)
+        );
+        add(requests, "request", &rest);
+    }
+    add(totals.sent_again, "duplicate span", " skipped");
+    for limit in totals.reads.limits() {
+        let (first, last) = (limit.first_ns.max(1) as f64, limit.last_ns.max(1) as f64);
+        if (first / last).max(last / first) > MAX_DRIFT {
+            lines.push(format!(
+                "the slow threshold of {} reads drifted, {} -> {}; set one with --threshold",
+                limit.asked.as_str(),
+                duration(limit.first_ns),
+                duration(limit.last_ns)
+            ));
+        }
+    }
+    lines
+}

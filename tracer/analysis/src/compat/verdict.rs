@@ -1,0 +1,23 @@
+//! The released way to judge one read, outside of an analysis.
+
+use crate::account::raft::attribution::Attribution;
+use crate::detect::explanation::CANCELLED_LABEL;
+use crate::detect::raft::failures::CANCELLED;
+use crate::detect::raft::verdict::{ReadBaseline, explain_traced};
+use crate::results::verdict::Verdict;
+
+/// Explains the latency or the failure of a read or write.
+pub fn judge(read: &Attribution, context: &ReadBaseline) -> Verdict {
+    match context.around.logs.diagnose(read) {
+        Some(diagnosis) => diagnosis.to_explanation(&read.facts).to_verdict(),
+        None => explain_traced(&context.complete(read.clone()), context).to_verdict(),
+    }
+}
+
+impl Verdict {
+    /// Returns the label for reports: that of the cause, or `cancelled` if the client went away.
+    pub fn label(&self) -> &'static str {
+        // Users construct this type, so it cannot get the field that `Explanation` has.
+        if self.sentence == CANCELLED { CANCELLED_LABEL } else { self.cause.as_str() }
+    }
+}

@@ -1,0 +1,117 @@
+//! Why one Raft read or write, traced or logged, was slow or failed.
+
+use raftlens_model::stored_verdicts::StoredVerdict;
+use raftlens_model::{ArcStr, WaitState};
+
+use crate::account::raft::facts::Facts;
+use crate::account::raft::node_activity::Activity;
+use crate::prepare::stored::stored_places;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::evidence::Evidence;
+use crate::results::place::Place;
+use crate::results::verdict::Verdict;
+
+/// The label of a request whose client went away before it was slow.
+pub(crate) const CANCELLED_LABEL: &str = "cancelled";
+
+/// The cause of one slow or failed request of a store, with its evidence.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Explanation {
+    /// The cause.
+    pub cause: Cause,
+    /// The label in reports: that of the cause, or `cancelled`.
+    pub label: &'static str,
+    /// The strength of the evidence.
+    pub confidence: Confidence,
+    /// The places at fault, the most suspect first; empty if the input does not show any.
+    pub at_fault: Vec<Place>,
+    /// The dominant wait state; `None` if the request took no time.
+    pub wait_state: Option<WaitState>,
+    /// The time in that state, in nanoseconds.
+    pub wait_ns: u64,
+    /// The cause in one line.
+    pub headline: String,
+    /// Supporting facts, one line each.
+    pub evidence: Vec<String>,
+    /// The lines of logs and metrics among them.
+    pub cited: Vec<Evidence>,
+    /// What to check next.
+    pub help: &'static str,
+    pub(crate) subject: Option<Subject>,
+    /// The work of a node that blocked the request.
+    pub(crate) blocker: Option<Activity>,
+}
+
+/// What a headline names besides the places at fault.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    /// A store that took part, such as the new leader.
+    Store(i64),
+    Region(i64),
+    /// The name of a span that blocked a worker, or that was still open.
+    Span(ArcStr),
+}
+
+impl Explanation {
+    /// Returns the IDs of the stores that it names, those at fault first.
+    pub(crate) fn stores(&self) -> Vec<i64> {
+        let ends = self.at_fault.iter().flat_map(Place::ends);
+        let mut stores: Vec<i64> = ends.filter_map(Place::store_id).collect();
+        if let Some(Subject::Store(store)) = self.subject {
+            stores.push(store);
+        }
+        stores
+    }
+
+    /// Replaces it with the verdict that an export stored, which was made with more context.
+    pub(crate) fn replaced_by(self, stored: StoredVerdict, facts: &Facts) -> Explanation {
+        // A later version may have written a cause that this one does not know.
+        let Some(&cause) = Cause::ALL.iter().find(|known| known.as_str() == stored.cause) else {
+            return self;
+        };
+
+        Explanation {
+            cause,
+            label: label(cause, facts),
+            confidence: if cause == self.cause { self.confidence } else { confidence(cause) },
+            at_fault: stored_places(&stored, cause),
+            help: facts.next_step(cause),
+            subject: if cause == self.cause { self.subject } else { None },
+            headline: stored.sentence,
+            evidence: stored.evidence,
+            ..self
+        }
+    }
+
+    /// Returns the released, flat form.
+    pub(crate) fn to_verdict(&self) -> Verdict {
+        Verdict {
+            cause: self.cause,
+            state: self.wait_state,
+            state_ns: self.wait_ns,
+            sentence: self.headline.clone(),
+            evidence: self.evidence.clone(),
+        }
+    }
+}
+
+/// Returns the label of a cause, which tells a cancellation from other refused requests.
+pub(crate) fn label(cause: Cause, facts: &Facts) -> &'static str {
+    if cause == Cause::Refused && facts.is_cancelled() { CANCELLED_LABEL } else { cause.as_str() }
+}
+
+/// Returns the confidence of a cause in traces.
+///
+/// A span or an error shows most causes directly. The others are inferred from a gap between spans.
+pub(crate) fn confidence(cause: Cause) -> Confidence {
+    match cause {
+        _ if cause.is_coarse() => Confidence::Possible,
+        Cause::QuorumNetwork
+        | Cause::QuorumVoter
+        | Cause::ReadIndexLate
+        | Cause::RuntimeStall
+        | Cause::StillWaits => Confidence::Likely,
+        _ => Confidence::Confirmed,
+    }
+}

@@ -1,0 +1,131 @@
+//! One retained request, with its class and what explains it.
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::{ArcStr, SpanId, TraceId};
+use serde::Serialize;
+
+use crate::account::SpanKey;
+use crate::account::raft::attribution::Attribution;
+use crate::detect::explanation::Explanation;
+use crate::detect::raft::surroundings::Leaders;
+use crate::results::budget::Population;
+
+/// The outcome of a request. Variants are ordered from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Class {
+    /// It was below the slow threshold of its kind, and has no cause.
+    Normal,
+    /// The input has too few requests of its kind to tell. It is not counted as slow.
+    Unclassified,
+    /// It reached the slow threshold.
+    Slow,
+    /// It failed, however long it took.
+    Failed,
+}
+
+/// One request. It exists once, however many inputs have a record of it.
+#[derive(Clone, Debug)]
+pub struct Request {
+    /// Its trace, which may have other requests too.
+    pub trace_id: TraceId,
+    /// Its outermost span.
+    pub span_id: SpanId,
+    /// The requests that it is counted with.
+    pub population: Population,
+    /// Its start, in nanoseconds since the Unix epoch.
+    pub start_ns: u64,
+    /// Its latency, in nanoseconds.
+    pub duration_ns: u64,
+    /// The median latency of its read mode or root operation in nanoseconds, if the input shows it.
+    pub p50_ns: Option<u64>,
+    /// Its outcome.
+    pub class: Class,
+    /// Its findings, as indices into [`Report::findings`](crate::analysis::Report::findings). A slow
+    /// request without any is part of the ordinary latency tail.
+    pub findings: Vec<usize>,
+    /// Whether it reached the slow threshold, even if it failed.
+    pub(crate) reaches_threshold: bool,
+    pub(crate) explanation: Option<Box<Explanation>>,
+    pub(crate) in_store: Option<Box<InStore>>,
+}
+
+/// What is known of a request of a store beyond its latency.
+#[derive(Clone, Debug)]
+pub(crate) struct InStore {
+    pub(crate) waits: Attribution,
+    /// The leaders of its region around its end, by the other traces.
+    pub(crate) leaders: Option<Leaders>,
+    /// The leader at its start, by the logs.
+    pub(crate) logged_leader: Option<ArcStr>,
+}
+
+impl Request {
+    /// Creates a normal request.
+    pub(crate) fn new(
+        key: SpanKey,
+        population: Population,
+        start_ns: u64,
+        duration_ns: u64,
+    ) -> Request {
+        Request {
+            trace_id: key.0,
+            span_id: key.1,
+            population,
+            start_ns,
+            duration_ns,
+            p50_ns: None,
+            class: Class::Normal,
+            findings: Vec::new(),
+            reaches_threshold: false,
+            explanation: None,
+            in_store: None,
+        }
+    }
+
+    /// Returns the cause of a Raft read or write, unless it was normal.
+    pub fn explanation(&self) -> Option<&Explanation> {
+        self.explanation.as_deref()
+    }
+
+    /// Whether its budget counts it as slow. A store counts a failed request as failed only.
+    pub fn is_slow(&self) -> bool {
+        self.class == Class::Slow
+            || self.population == Population::Requests && self.reaches_threshold
+    }
+
+    /// Returns the waits and facts of a Raft read or write. Their `root` is not a valid index.
+    #[doc(hidden)]
+    pub fn waits(&self) -> Option<&Attribution> {
+        self.in_store.as_ref().map(|known| &known.waits)
+    }
+
+    /// Returns the same with the index of its span in `assembly`, if that has it.
+    #[doc(hidden)]
+    pub fn waits_in(&self, assembly: &Assembly<'_>) -> Option<Attribution> {
+        let waits = self.waits()?;
+        let root = assembly.find(self.trace_id, self.span_id)?;
+        Some(Attribution { root, ..waits.clone() })
+    }
+
+    /// Whether it was judged by the logs.
+    #[doc(hidden)]
+    pub fn is_logged(&self) -> bool {
+        self.waits().is_some_and(|waits| waits.facts.logged.is_some())
+    }
+
+    /// Whether it was slow, but only as part of the ordinary latency tail.
+    #[doc(hidden)]
+    pub fn is_tail(&self) -> bool {
+        self.class == Class::Slow && self.findings.is_empty()
+    }
+
+    pub(crate) fn leaders(&self) -> Option<Leaders> {
+        self.in_store.as_ref()?.leaders
+    }
+
+    pub(crate) fn key(&self) -> SpanKey {
+        (self.trace_id, self.span_id)
+    }
+}

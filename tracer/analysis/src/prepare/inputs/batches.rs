@@ -1,0 +1,333 @@
+//! Streams several inputs in batches, so that memory does not grow with their size.
+//!
+//! This is a k-way merge by time: the next batch comes from the input that is furthest behind, so that
+//! the spans of a trace arrive close together although each process wrote its own file.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+use std::path::PathBuf;
+
+use raftlens_formats::format::{self, Notice, SpanStream};
+use raftlens_formats::logs::{Deduplicator, name_file};
+use raftlens_model::TraceSet;
+use raftlens_model::repair::{Repairs, repair};
+
+use super::{Input, InputError, InputNote, Reader, Reading, describe_warning, list_names};
+use crate::prepare::inputs::directory::Directory;
+use crate::prepare::stored::is_export;
+
+/// Maximum number of files open at once: half of the default limit of macOS.
+const MAX_OPEN: usize = 128;
+/// Maximum number of files for which read-ahead is used.
+const MAX_READ_AHEAD: usize = 8;
+
+/// Indices of inputs, each after its `reached_ns`; the earliest is on top.
+type ByTime = BinaryHeap<Reverse<(u64, usize)>>;
+
+/// The inputs of an analysis while they are read.
+pub struct Inputs {
+    all: Vec<Position>,
+    /// The unfinished inputs that are open, and those that wait for the open file limit.
+    open: ByTime,
+    closed: ByTime,
+    reading: Reading,
+    has_spans: bool,
+    /// `None` for a single input, and after the last batch.
+    deduplicator: Option<Deduplicator>,
+    /// The messages of the readers, each with the inputs that it is about.
+    messages: BTreeMap<InputNote, Vec<String>>,
+    /// The notes that no observer has taken.
+    pub(crate) notes: Vec<InputNote>,
+    pub(crate) repairs: Repairs,
+}
+
+/// How far one input has been read.
+struct Position {
+    name: String,
+    source: Source,
+    /// The latest span start so far, in nanoseconds since the Unix epoch.
+    reached_ns: u64,
+    /// The first batch of an export, while the other inputs are read.
+    deferred: Option<TraceSet>,
+}
+
+enum Source {
+    /// A file that waits for the open file limit.
+    Closed(PathBuf),
+    Stream(Box<SpanStream<Reader>>),
+    /// The spans that remain, if any.
+    Memory(Option<TraceSet>),
+}
+
+impl Position {
+    /// Opens one of `total` inputs, and detects its format.
+    fn open(input: Input, total: usize, reading: &Reading) -> Result<Position, InputError> {
+        let name = input.name();
+        let reader = match input {
+            Input::Traces(_, traces) => {
+                return Ok(Position {
+                    name,
+                    source: Source::Memory(Some(traces)),
+                    reached_ns: 0,
+                    deferred: None,
+                });
+            }
+            Input::Path(path) if total > MAX_OPEN => return Position::peek(name, path, reading),
+            Input::Path(path) => reading.open(&path)?,
+            Input::Reader(_, reader) => reader,
+        };
+
+        let mut stream = reading.stream(&name, reader)?;
+        if total <= MAX_READ_AHEAD {
+            stream = stream.with_threads(reading.threads.clone());
+        }
+        Ok(Position {
+            name,
+            source: Source::Stream(Box::new(stream)),
+            reached_ns: 0,
+            deferred: None,
+        })
+    }
+
+    /// Finds the time of the first span of a file, and leaves the file closed until then.
+    fn peek(name: String, path: PathBuf, reading: &Reading) -> Result<Position, InputError> {
+        let mut position =
+            Position { name, source: Source::Closed(path.clone()), reached_ns: 0, deferred: None };
+        let first = position.next_batch(reading)?.unwrap_or_default();
+        position.reached_ns = first.spans.iter().map(|span| span.start_ns).min().unwrap_or(0);
+        position.source = Source::Closed(path);
+        Ok(position)
+    }
+
+    fn next_batch(&mut self, reading: &Reading) -> Result<Option<TraceSet>, InputError> {
+        if let Some(batch) = self.deferred.take() {
+            return Ok(Some(batch));
+        }
+        match &mut self.source {
+            Source::Memory(traces) => Ok(traces.take()),
+            Source::Stream(stream) => stream
+                .next()
+                .transpose()
+                .map_err(|error| InputError::Format { input: self.name.clone(), error }),
+            Source::Closed(path) => {
+                self.source =
+                    Source::Stream(Box::new(reading.stream(&self.name, reading.open(path)?)?));
+                self.next_batch(reading)
+            }
+        }
+    }
+}
+
+impl Inputs {
+    /// Opens the inputs. One that is empty or unrelated gets a note, unless all of them are: whoever
+    /// collects the logs of all nodes gets such a file from a node that is idle or down.
+    pub(crate) fn open(given: Vec<Input>, reading: Reading) -> Result<Inputs, InputError> {
+        let mut inputs = Inputs {
+            all: Vec::new(),
+            open: ByTime::new(),
+            closed: ByTime::new(),
+            reading,
+            has_spans: false,
+            deduplicator: None,
+            messages: BTreeMap::new(),
+            notes: Vec::new(),
+            repairs: Repairs::default(),
+        };
+
+        let mut errors = Vec::new();
+        let files = inputs.expand_directories(given, &mut errors);
+        let total = files.len();
+        for input in files {
+            match Position::open(input, total, &inputs.reading) {
+                Ok(position) => inputs.enqueue(position),
+                Err(error) => errors.push(error),
+            }
+        }
+
+        for error in errors {
+            if inputs.all.is_empty() || !error.is_unrelated() {
+                return Err(error);
+            }
+            inputs.note(InputNote::Line(error.skipped()));
+        }
+        inputs.deduplicator = (inputs.all.len() > 1).then(Deduplicator::default);
+        Ok(inputs)
+    }
+
+    fn expand_directories(
+        &mut self,
+        given: Vec<Input>,
+        errors: &mut Vec<InputError>,
+    ) -> Vec<Input> {
+        let mut files = Vec::new();
+        for input in given {
+            match input {
+                Input::Path(path) if path.is_dir() => {
+                    match Directory::search(&path, &self.reading.format) {
+                        Ok(directory) => {
+                            files.extend(directory.files.into_iter().map(Input::Path));
+                            if let Some(line) = directory.note {
+                                self.note(InputNote::Line(line));
+                            }
+                        }
+                        Err(error) => errors.push(error),
+                    }
+                }
+                input => files.push(input),
+            }
+        }
+        files
+    }
+
+    fn enqueue(&mut self, position: Position) {
+        let queue = if matches!(position.source, Source::Closed(_)) {
+            &mut self.closed
+        } else {
+            &mut self.open
+        };
+        queue.push(Reverse((position.reached_ns, self.all.len())));
+        self.all.push(position);
+    }
+
+    fn note(&mut self, note: InputNote) {
+        match self.reading.observer {
+            Some(observer) => (observer.note)(&note),
+            None => self.notes.push(note),
+        }
+    }
+
+    /// Removes the input to read next from its queue, and returns its index.
+    fn furthest_behind(&mut self) -> Option<usize> {
+        let opens = self.open.len() < MAX_OPEN && self.closed.peek() > self.open.peek();
+        let Reverse((_, index)) = if opens { self.closed.pop() } else { self.open.pop() }?;
+        Some(index)
+    }
+
+    /// Whether [`feed`](Self::feed) would read anything.
+    pub(crate) fn can_feed(&mut self) -> bool {
+        match &mut self.all[..] {
+            [Position { source: Source::Stream(stream), .. }] => stream.can_feed(),
+            _ => false,
+        }
+    }
+
+    /// Passes batches to `add` while a single input can be parsed in parallel. This is faster than
+    /// [`next_batch`](Self::next_batch), which must then read on.
+    pub(crate) fn feed(&mut self, add: &mut (dyn FnMut(TraceSet) + Send)) {
+        let Inputs { all, reading, repairs, .. } = self;
+        let [Position { name, source: Source::Stream(stream), .. }] = &mut all[..] else { return };
+
+        let in_parallel = |batch: &mut TraceSet| {
+            name_file(batch, name);
+            reading.map_and_redact(batch);
+        };
+        stream.feed(&in_parallel, &mut |mut batch| {
+            repair(&mut batch, repairs);
+            add(batch);
+        });
+    }
+
+    /// Returns the next batch of spans, redacted and repaired.
+    ///
+    /// # Errors
+    /// Fails on a truncated or corrupt input, or if no input has any spans.
+    pub fn next_batch(&mut self) -> Result<Option<TraceSet>, InputError> {
+        let Some(mut batch) = self.next_unique()?.or_else(|| self.held_back()) else {
+            if self.has_spans {
+                return Ok(None);
+            }
+            self.finish(None);
+            return Err(InputError::NoSpans { inputs: self.names() });
+        };
+
+        self.reading.map_and_redact(&mut batch);
+        repair(&mut batch, &mut self.repairs);
+        Ok(Some(batch))
+    }
+
+    /// Returns the next batch that has more than the log records of earlier ones.
+    fn next_unique(&mut self) -> Result<Option<TraceSet>, InputError> {
+        while let Some(index) = self.furthest_behind() {
+            let input = &mut self.all[index];
+            let Some(mut batch) = input.next_batch(&self.reading)? else {
+                self.close(index);
+                continue;
+            };
+
+            // One batch of an export spans far more time than the window holds of its source. Read
+            // last, its traces are known to be copies.
+            if self.deduplicator.is_some() && input.reached_ns < u64::MAX && is_export(&batch) {
+                (input.reached_ns, input.deferred) = (u64::MAX, Some(batch));
+                self.open.push(Reverse((u64::MAX, index)));
+                continue;
+            }
+
+            input.reached_ns =
+                batch.spans.iter().map(|span| span.start_ns).fold(input.reached_ns, u64::max);
+            self.open.push(Reverse((input.reached_ns, index)));
+            self.has_spans = true;
+
+            name_file(&mut batch, &input.name);
+            if let Some(deduplicator) = &mut self.deduplicator {
+                deduplicator.filter(index, &mut batch);
+            }
+            if !batch.spans.is_empty() {
+                return Ok(Some(batch));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the requests near the ends of logs, of which another file might have had more.
+    fn held_back(&mut self) -> Option<TraceSet> {
+        let mut deduplicator = self.deduplicator.take()?;
+        let rest = deduplicator.finish();
+        for overlap in deduplicator.overlaps() {
+            self.note(InputNote::Line(overlap.to_string()));
+        }
+        (!rest.spans.is_empty()).then_some(rest)
+    }
+
+    /// Closes an input that has ended, and keeps the messages of its reader.
+    fn close(&mut self, index: usize) {
+        let input = &mut self.all[index];
+        let Source::Stream(stream) = std::mem::replace(&mut input.source, Source::Memory(None))
+        else {
+            return;
+        };
+
+        let warnings =
+            stream.warnings().into_iter().map(|warning| InputNote::Line(warning.to_string()));
+        let notices = stream.notices().into_iter().map(|notice| match notice {
+            Notice::InferredMapping(toml) => InputNote::Mapping(String::new(), toml),
+            notice => InputNote::Line(notice.to_string()),
+        });
+        for message in warnings.chain(notices) {
+            self.messages.entry(message).or_default().push(input.name.clone());
+        }
+    }
+
+    /// Turns the messages of the readers into notes, after those on `spans` if all were retained.
+    pub(crate) fn finish(&mut self, spans: Option<&TraceSet>) {
+        if let Some(spans) = spans {
+            for warning in format::anomalies(spans) {
+                self.note(InputNote::Line(format!(
+                    "{}: {}",
+                    self.names(),
+                    describe_warning(&warning, spans)
+                )));
+            }
+        }
+
+        for (message, names) in std::mem::take(&mut self.messages) {
+            self.note(match message {
+                InputNote::Line(line) => InputNote::Line(format!("{}: {line}", list_names(&names))),
+                InputNote::Mapping(_, toml) => InputNote::Mapping(list_names(&names), toml),
+            });
+        }
+    }
+
+    fn names(&self) -> String {
+        list_names(&self.all.iter().map(|input| &input.name).collect::<Vec<_>>())
+    }
+}

@@ -1,0 +1,137 @@
+//! Ranks the findings of all detectors by the request time that they explain.
+//!
+//! Time that requests were measured to lose counts first. An event without a slow request, such as
+//! an election, comes next, and then time that all requests spend. A metric above its guideline shows
+//! no request at all, and so leads only if nothing else is known.
+//!
+//! Sorting by time alone would put a symptom before its cause: the retries of a failing call take
+//! longer than its failures. Only the detector knows that relation, and states it by the order of its
+//! proposals. So a finding counts as at least as large as any that its detector lists after it.
+//! Likewise, a wait inside a store is as large as the finding on the callers that it slowed.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use raftlens_model::TraceId;
+use raftlens_model::sorting::Order as _;
+
+use crate::results::cause::Cause;
+use crate::results::finding::{Basis, Finding, ShareOf};
+
+/// How directly a finding explains lost request time, from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    /// The baseline has it too.
+    Preexisting,
+    Guideline,
+    /// Time that typical requests spend too, or whose cause is unknown.
+    Unspecific,
+    Events,
+    LostTime,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Weight {
+    tier: Tier,
+    time_ns: u64,
+}
+
+/// Merges the proposals of the detectors into one list, the most important finding first.
+pub(super) fn rank(proposals: [Vec<Finding>; 3]) -> Vec<Finding> {
+    let mut weighted = Vec::new();
+    for mut findings in proposals {
+        findings.order_by_key(|finding| !finding.is_current());
+
+        let mut weights: Vec<Weight> = findings.iter().map(weight).collect();
+        for at in (1..weights.len()).rev() {
+            weights[at - 1] = weights[at - 1].max(weights[at]);
+        }
+        weighted.extend(weights.into_iter().zip(findings));
+    }
+
+    raise_above_callers(&mut weighted);
+    weighted.order_by_key(|(weight, _)| Reverse(*weight));
+    weighted.into_iter().map(|(_, finding)| finding).collect()
+}
+
+/// Gives the first finding on a store's traces the weight of each finding on their callers: one
+/// whose examples all have a slow read or write of that store.
+fn raise_above_callers(weighted: &mut [(Weight, Finding)]) {
+    let in_store = weighted
+        .iter()
+        .map(|(_, finding)| finding)
+        .take_while(|finding| finding.is_on_store() && finding.is_current());
+    let slowed: BTreeSet<TraceId> =
+        in_store.flat_map(|finding| finding.requests.iter().copied()).collect();
+    let Some(((first, _), others)) = weighted.split_first_mut() else { return };
+
+    for (weight, finding) in others.iter().filter(|(_, finding)| !finding.examples.is_empty()) {
+        if first.tier == Tier::LostTime
+            && finding.examples.iter().all(|trace| slowed.contains(trace))
+        {
+            *first = (*first).max(*weight);
+        }
+    }
+}
+
+fn weight(finding: &Finding) -> Weight {
+    let is_unspecific =
+        finding.share_of == ShareOf::AllTime || finding.cause == Some(Cause::Unknown);
+    let tier = match finding.basis {
+        _ if !finding.is_current() => Tier::Preexisting,
+        Basis::Metrics => Tier::Guideline,
+        _ if is_unspecific => Tier::Unspecific,
+        Basis::Events => Tier::Events,
+        _ => Tier::LostTime,
+    };
+    Weight { tier, time_ns: finding.confidence.discount(finding.excess_ns) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::results::confidence::Confidence;
+
+    fn finding(label: &'static str, basis: Basis, excess_ns: u64) -> Finding {
+        Finding { label, basis, excess_ns, confidence: Confidence::Likely, ..Finding::empty() }
+    }
+
+    fn labels(proposals: [Vec<Finding>; 3]) -> Vec<&'static str> {
+        rank(proposals).iter().map(|finding| finding.label).collect()
+    }
+
+    #[test]
+    fn request_time_decides_across_detectors_and_a_guideline_is_last() {
+        let raft = vec![finding("fsync", Basis::Traces, 50)];
+        let logs = vec![
+            finding("range", Basis::LoggedRequests, 70),
+            finding("metric", Basis::Metrics, 900),
+        ];
+        let services = vec![finding("lock", Basis::Traces, 90), finding("N+1", Basis::Traces, 10)];
+        assert_eq!(labels([raft, logs, services]), ["lock", "range", "fsync", "N+1", "metric"]);
+    }
+
+    #[test]
+    fn a_store_stays_before_the_callers_that_it_slowed() {
+        let store = Finding {
+            cause: Some(Cause::QuorumSlow),
+            requests: vec![TraceId(1)],
+            ..finding("quorum", Basis::Traces, 50)
+        };
+        for (example, first) in [(1, "quorum"), (2, "outliers")] {
+            let callers = Finding {
+                examples: vec![TraceId(example)],
+                ..finding("outliers", Basis::Traces, 90)
+            };
+            assert_eq!(labels([vec![store.clone()], Vec::new(), vec![callers]])[0], first);
+        }
+    }
+
+    #[test]
+    fn a_cause_stays_before_its_larger_symptom() {
+        let raft = vec![finding("fsync", Basis::Traces, 50)];
+        let services =
+            vec![finding("errors", Basis::Traces, 1), finding("retries", Basis::Traces, 90)];
+        assert_eq!(labels([raft, Vec::new(), services]), ["errors", "retries", "fsync"]);
+    }
+}
