@@ -13,10 +13,10 @@ use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
 use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
 use crate::account::raft::node_activity::{Activity, ActivityKind};
+use crate::analysis::Explanation;
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
 use crate::results::evidence::NodeName;
-use crate::results::verdict::Verdict;
 use crate::show::reader_view::cause_label;
 use crate::stats::median;
 
@@ -34,7 +34,7 @@ struct Intervals {
 
 /// An index of what the nodes did outside of requests, built once for any number of diagrams.
 #[derive(Debug, Default)]
-pub(super) struct NodeWork {
+pub struct NodeWork {
     /// By role, store and, for a heartbeat RPC, the voter.
     spans: HashMap<(Role, i64, Option<i64>), Intervals>,
     /// The events in logs, by node and line.
@@ -43,7 +43,7 @@ pub(super) struct NodeWork {
 
 impl NodeWork {
     /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
-    pub(super) fn new(traces: &TraceSet) -> NodeWork {
+    pub fn new(traces: &TraceSet) -> NodeWork {
         let mut work = NodeWork::default();
         for span in &traces.spans {
             let mut time_ns = span.start_ns..span.end_ns.max(span.start_ns);
@@ -95,17 +95,11 @@ impl NodeWork {
     }
 }
 
-/// Marks the cause. `named` are the stores that the verdict names, and `activity` is what it found
-/// on one of them.
-pub(super) fn draw(
-    stores: &mut Stores<'_>,
-    verdict: &Verdict,
-    named: &[i64],
-    activity: Option<&Activity>,
-    work: &NodeWork,
-) {
+/// Marks the cause.
+pub(super) fn draw(stores: &mut Stores<'_>, explanation: &Explanation, work: &NodeWork) {
+    let (named, activity) = (&explanation.stores(), explanation.blocker.as_ref());
     let place = named.first().copied().or(stores.read.facts.store);
-    match (verdict.cause, place) {
+    match (explanation.cause, place) {
         (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => mark_messages(stores, named, work),
         (Cause::DiskSync, Some(store)) => draw_spans(stores, (Role::Persist, store), work),
         (Cause::ApplyLagLeader | Cause::ApplyLagReplica, Some(store)) => {
@@ -123,13 +117,14 @@ pub(super) fn draw(
         draw_activity(stores, activity);
     }
     if let Some(store) = place.filter(|_| !is_marked(stores)) {
-        draw_thread(stores, verdict.cause, store);
+        draw_thread(stores, explanation.cause, store);
     }
-    if let (Cause::QuorumVoter, Some(voter), false) = (verdict.cause, place, is_marked(stores)) {
+    if let (Cause::QuorumVoter, Some(voter), false) = (explanation.cause, place, is_marked(stores))
+    {
         mark_voter(stores, voter);
     }
     if !is_marked(stores) {
-        mark_wait(stores, verdict);
+        mark_wait(stores, explanation);
     }
     queue_behind_blockers(stores);
     connect_follower(stores, place);
@@ -357,9 +352,9 @@ fn mark_voter(stores: &mut Stores<'_>, voter: i64) {
 }
 
 /// Marks the read's own longest wait in the state of the verdict.
-fn mark_wait(stores: &mut Stores<'_>, verdict: &Verdict) {
+fn mark_wait(stores: &mut Stores<'_>, explanation: &Explanation) {
     let (read, facts) = (stores.read, &stores.read.facts);
-    let Some(state) = verdict.state else { return };
+    let Some(state) = explanation.wait_state else { return };
     let waits = intervals(read).into_iter().enumerate();
     let waits = waits.filter(|(_, share)| describe(share.state, read) == describe(state, read));
     // The waits are the first activations.
@@ -367,7 +362,7 @@ fn mark_wait(stores: &mut Stores<'_>, verdict: &Verdict) {
     let Some(bar) = longest.and_then(|(at, _)| stores.sequence.activations.get_mut(at)) else {
         return;
     };
-    let details = match (verdict.cause, facts.engine) {
+    let details = match (explanation.cause, facts.engine) {
         (Cause::Engine | Cause::EngineBlocks | Cause::EngineTombstones, Some(used)) => {
             used.evidence()
         }

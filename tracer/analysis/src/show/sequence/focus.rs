@@ -8,7 +8,7 @@ use raftlens_model::view::SpanView as _;
 use super::calls::Calls;
 use super::wording::capitalized;
 use crate::account::critical_path::CriticalPath;
-use crate::detect::services::single::{TimeReason, time_reasons};
+use crate::analysis::one_trace::{Lead, RequestReasons};
 use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
@@ -32,32 +32,36 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    /// Locates `finding`, or else the largest reason that the request shows by itself.
-    pub(super) fn new(calls: &Calls<'_>, path: &CriticalPath, finding: Option<&Finding>) -> Focus {
-        let reasons = time_reasons(calls.assembly, path.root);
-        let is_known = |reason: &&TimeReason| calls.within(reason.span).is_some();
-        let mut reasons = reasons.iter().filter(is_known);
-        let own = match finding.map(|finding| finding.pattern) {
-            None => reasons.next(),
-            Some(None) => None,
-            Some(Some(pattern)) => {
-                reasons.find(|reason| reason.kind == ReasonKind::Pattern(pattern))
+    /// Locates the leading reason of a request.
+    pub(super) fn new(
+        calls: &Calls<'_>,
+        path: &CriticalPath,
+        reasons: &RequestReasons<'_>,
+    ) -> Focus {
+        let mut focus = Focus::default();
+        let own = match reasons.lead() {
+            None => return focus,
+            Some(Lead::Own(own)) => {
+                focus.title.clone_from(&own.sentence);
+                if let ReasonKind::Pattern(pattern) = own.kind {
+                    focus.title = format!("{}: {}", capitalized(own.label()), own.sentence);
+                    focus.pattern = Some(pattern);
+                }
+                Some(own)
+            }
+            Some(Lead::Finding(finding)) => {
+                focus.title = format!("{}: {}", capitalized(finding.label), finding.headline);
+                reasons
+                    .own
+                    .iter()
+                    .find(|own| Some(own.kind) == finding.pattern.map(ReasonKind::Pattern))
             }
         };
-        let mut focus = Focus::default();
-        if let Some(reason) = own {
-            focus.span = Some(reason.span);
-            focus.title = format!("{}: {}", capitalized(reason.label()), reason.sentence);
-            if let ReasonKind::Pattern(pattern) = reason.kind {
-                focus.pattern = Some(pattern);
-            } else {
-                focus.title.clone_from(&reason.sentence);
-            }
-        }
+
+        // The request's own instance of a pattern is more exact than the finding's component.
+        focus.span = own.map(|own| own.span).filter(|span| calls.within(*span).is_some());
+        let finding = reasons.findings.first().copied();
         if let Some(finding) = finding {
-            if own.is_none() || finding.kind != own.map_or(finding.kind, |reason| reason.kind) {
-                focus.title = format!("{}: {}", capitalized(finding.label), finding.headline);
-            }
             focus.span = focus.span.or_else(|| span_of(calls, path, finding));
             focus.pattern = finding.pattern;
             focus.details.extend(finding.predicate.as_ref().map(ToString::to_string));

@@ -7,117 +7,157 @@ use std::ops::Range;
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
 
+use super::MAX_LIFELINES;
 use super::blockers::NodeWork;
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence, length, overlap};
 use super::raft::LABEL_DIVISOR;
-use super::wording::{capitalized, find_name, timed, trace, verdict_title};
-use super::{Background, MAX_LIFELINES};
+use super::wording::{capitalized, timed, trace, verdict_title};
 use crate::account::logs::Logged;
 use crate::account::raft::attribution::Attribution;
-use crate::detect::logs::cluster::Logs;
-use crate::detect::logs::diagnosis::Diagnosis;
+use crate::analysis::{Analysis, Class, Explanation, Request};
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
-use crate::results::verdict::Verdict;
+use crate::results::finding::Finding;
+use crate::results::place::Place;
 use crate::show::reader_view::{cause_label, wait_label};
+use crate::show::sequence::wording::NOT_SLOW;
 
 /// Maximum number of cited lines drawn.
 const MAX_EVENTS: usize = 6;
 
 pub(super) fn draw(
+    analysis: &Analysis,
     assembly: &Assembly<'_>,
-    (request, verdict): (&Attribution, &Verdict),
-    entry: &Logged,
-    Background { requests, work }: &Background,
-) -> Sequence {
-    let (logs, facts) = (requests.logs(), &request.facts);
-    let diagnosis = logs.diagnose(request);
-    let evidence = diagnosis.as_ref().map_or(&[][..], |diagnosis| &diagnosis.evidence);
-    let mut sequence =
-        Sequence { time_ns: request.start_ns..request.end_ns(), ..Sequence::default() };
-    let root = assembly.traces().spans.get(request.root);
-    let operation = root.map_or("request", |span| &span.name);
-    // An event of a node stands in for a request where the store logs none.
-    let is_event = facts.mode.as_deref() == Some("event");
-    let client = (!is_event).then(|| sequence.lifeline("client"));
+    request: &Request,
+    work: &NodeWork,
+) -> Option<Sequence> {
+    let waits = &request.waits_in(assembly)?;
+    let entry = waits.facts.logged.as_deref()?;
+    let operation = &*assembly.traces().spans.get(waits.root)?.name;
+    let cited = request.explanation().map_or(&[][..], |explanation| &explanation.cited);
+
+    // The lifelines: the client, the node that served it, the leader, and then the others.
+    let mut sequence = Sequence { time_ns: waits.start_ns..waits.end_ns(), ..Sequence::default() };
+    let client = sequence.lifeline("client");
     let home =
         sequence.lifeline(if entry.node.name.is_empty() { "node" } else { &entry.node.name });
-    let leader = logs.leader_of(request).map(|node| sequence.lifeline(&node.name));
-    add_nodes(&mut sequence, evidence, logs);
+    let leader =
+        request.in_store.as_ref()?.logged_leader.as_ref().map(|name| sequence.lifeline(name));
+    add_nodes(&mut sequence, cited, analysis);
     for (at, lifeline) in sequence.lifelines.iter_mut().enumerate().skip(home) {
         let role = leader.map(|leader| if leader == at { "leader" } else { "follower" });
-        let serves = (at == home && !is_event).then_some("serves the request");
+        let serves = (at == home).then_some("serves the request");
         lifeline.role = role.into_iter().chain(serves).collect::<Vec<_>>().join(", ");
     }
-    if let Some(client) = client {
-        let time_ns = request.start_ns..request.start_ns;
-        sequence.send((client, home), time_ns, MessageKind::Request).label = Label::new(operation);
+
+    // The request, its waits, their cause, and the response.
+    sequence.send((client, home), waits.start_ns..waits.start_ns, MessageKind::Request).label =
+        Label::new(operation);
+    let longest_wait = draw_waits(&mut sequence, waits, home);
+    if let Some(explanation) = request.explanation() {
+        draw_cause(
+            &mut sequence,
+            &Drawn { waits, entry, home, leader, longest_wait },
+            explanation,
+            work,
+        );
     }
-    let longest = draw_waits(&mut sequence, request, home, is_event.then_some(operation));
-    let named = named_lifelines(&sequence, &verdict.sentence, home);
-    let place = named.first().copied();
-    let is_network = matches!(verdict.cause, Cause::QuorumNetwork | Cause::Network);
-    if let Some(leader) = leader.filter(|_| !is_event) {
-        // The slow link is that of the request, unless the verdict names two other nodes.
-        let voter = named.iter().copied().find(|node| *node != leader && *node != home);
-        let link = is_network.then(|| voter.filter(|_| !named.contains(&home)));
-        draw_round(&mut sequence, request, (home, leader), link);
+    let response = match entry.bytes {
+        Some(bytes @ 1_000_000..) => format!("{} MB", bytes / 1_000_000),
+        _ => "response".to_owned(),
+    };
+    sequence.send((home, client), waits.end_ns()..waits.end_ns(), MessageKind::Response).label =
+        Label::new(waits.facts.error.as_deref().unwrap_or(&response));
+
+    // The titles.
+    let what = if entry.is_write { "write" } else { "request" };
+    let sentence = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
+    sequence.title = verdict_title(
+        &headline(&sequence, sentence),
+        what,
+        (0, waits.duration_ns),
+        request.class == Class::Failed,
+    );
+    sequence.subtitle.extend(
+        request.explanation().map(|found| format!("{} ({})", found.label, found.confidence)),
+    );
+    sequence.subtitle.push(format!("{} {operation} on {}", entry.store, entry.node.name));
+    sequence.subtitle.push(cited.first().map_or_else(|| trace(request.trace_id), location));
+    Some(sequence)
+}
+
+/// A request whose waits are drawn.
+struct Drawn<'a> {
+    waits: &'a Attribution,
+    entry: &'a Logged,
+    /// The lifelines of the node that served it, and of the leader.
+    home: usize,
+    leader: Option<usize>,
+    /// The activation of its longest wait.
+    longest_wait: Option<usize>,
+}
+
+/// Draws the round to the leader and the cited events, with the accent on the place at fault.
+fn draw_cause(
+    sequence: &mut Sequence,
+    drawn: &Drawn<'_>,
+    explanation: &Explanation,
+    work: &NodeWork,
+) {
+    let Drawn { waits, entry, home, leader, .. } = *drawn;
+    let at_fault = lifelines_of(sequence, &explanation.at_fault);
+    let place = at_fault.first().copied();
+
+    // The slow link is that of the request, unless both of its ends are other nodes.
+    let is_network = matches!(explanation.cause, Cause::QuorumNetwork | Cause::Network);
+    if let Some(leader) = leader {
+        let is_own_link = home != leader && at_fault.contains(&home);
+        let voter =
+            if is_own_link { None } else { at_fault.iter().copied().find(|node| *node != leader) };
+        draw_round(sequence, waits, (home, leader), is_network.then_some(voter));
     }
-    let is_own = |line: &&Evidence| line.node.name == entry.node.name && line.line == entry.line;
-    let events: Vec<&Evidence> = evidence.iter().filter(|line| !is_own(line)).collect();
-    draw_events(&mut sequence, &events, place.filter(|_| !is_network), work);
+
+    let events: Vec<&Evidence> = explanation
+        .cited
+        .iter()
+        .filter(|line| line.node.name != entry.node.name || line.line != entry.line)
+        .collect();
+    draw_events(sequence, &events, if is_network { None } else { place }, work);
+
     if sequence.finding_intervals().next().is_none() {
         let measured = events.iter().filter(|line| line.line == 0).map(|line| line.text.clone());
-        mark(&mut sequence, (longest, home), place, verdict.cause, measured.take(1).collect());
+        mark(sequence, drawn, place, explanation.cause, measured.take(1).collect());
     }
-    if let Some(client) = client {
-        let size = entry.bytes.filter(|bytes| *bytes >= 1_000_000);
-        let response =
-            size.map_or("response".to_owned(), |bytes| format!("{} MB", bytes / 1_000_000));
-        let time_ns = request.end_ns()..request.end_ns();
-        sequence.send((home, client), time_ns, MessageKind::Response).label =
-            Label::new(facts.error.as_deref().unwrap_or(&response));
-    }
-    let what = if entry.is_write { "write" } else { "request" };
-    let sentence = headline(&sequence, &verdict.sentence);
-    sequence.title = match is_event {
-        true => sentence,
-        false => verdict_title(&sentence, what, (0, request.duration_ns), facts.error.is_some()),
-    };
-    let confidence = diagnosis.as_ref().map(|diagnosis| format!(" ({})", diagnosis.confidence));
-    sequence.subtitle = vec![
-        format!("{}{}", verdict.cause.as_str(), confidence.unwrap_or_default()),
-        format!("{} {operation} on {}", entry.store, entry.node.name),
-        evidence.first().map_or_else(|| trace(request.trace_id), location),
-    ];
-    sequence
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
-pub(super) fn draw_diagnosis(diagnosis: &Diagnosis, background: &Background) -> Sequence {
-    let Background { requests, work } = background;
-    let lines: Vec<&Evidence> = diagnosis.evidence.iter().take(MAX_EVENTS).collect();
-    let times = || lines.iter().filter(|line| line.line > 0).map(|line| time_of(line, work));
-    let start_ns = times().map(|time_ns| time_ns.start).min().unwrap_or(0);
-    let time_ns = start_ns..times().map(|time_ns| time_ns.end).max().unwrap_or(0);
-    let mut sequence = Sequence { time_ns, ..Sequence::default() };
-    add_nodes(&mut sequence, &diagnosis.evidence, requests.logs());
-    let place = named_lifelines(&sequence, &diagnosis.summary, 0).first().copied();
+pub(super) fn draw_finding(analysis: &Analysis, finding: &Finding, work: &NodeWork) -> Sequence {
+    let lines: Vec<&Evidence> = finding.cited.iter().take(MAX_EVENTS).collect();
+    let times = lines.iter().filter(|line| line.line > 0).map(|line| time_of(line, work));
+    let time_ns =
+        times.reduce(|all, one| all.start.min(one.start)..all.end.max(one.end)).unwrap_or_default();
+
+    let mut sequence = Sequence { time_ns: time_ns.clone(), ..Sequence::default() };
+    add_nodes(&mut sequence, &finding.cited, analysis);
+    let place = lifelines_of(&mut sequence, &finding.at_fault).first().copied();
     draw_events(&mut sequence, &lines, place, work);
+
+    // No cited event is the cause itself. A node that is not at fault must not get the accent.
     if sequence.finding_intervals().next().is_none() {
-        let window = sequence.time_ns.clone();
         let measured = lines.iter().filter(|line| line.line == 0).map(|line| line.text.clone());
-        let lifeline = place.unwrap_or(0);
-        if sequence.lifelines.is_empty() {
-            sequence.lifeline("node");
-        }
-        draw_inferred(&mut sequence, (lifeline, window), diagnosis.cause, measured.collect());
+        let lifeline = place.unwrap_or_else(|| sequence.lifeline("cluster"));
+        draw_inferred(
+            &mut sequence,
+            (lifeline, time_ns),
+            finding.cause.unwrap_or(Cause::Unknown),
+            measured.collect(),
+        );
     }
-    sequence.title = headline(&sequence, &diagnosis.summary);
+
+    sequence.title = headline(&sequence, &finding.headline);
     sequence.subtitle = vec![
-        format!("{} ({})", diagnosis.cause.as_str(), diagnosis.confidence),
+        format!("{} ({})", finding.label, finding.confidence),
         "events of the nodes; no slow request was logged".to_owned(),
     ];
     sequence
@@ -134,9 +174,13 @@ fn headline(sequence: &Sequence, sentence: &str) -> String {
 }
 
 /// Adds a lifeline for each node, the cited ones first.
-fn add_nodes(sequence: &mut Sequence, evidence: &[Evidence], logs: &Logs) {
+fn add_nodes(sequence: &mut Sequence, evidence: &[Evidence], analysis: &Analysis) {
+    let logs = analysis.totals().reads.logs();
     let cited = evidence.iter().filter(|line| line.line > 0).map(|line| &line.node);
-    for node in cited.chain(logs.nodes()).filter(|node| !node.name.is_empty()) {
+    for node in cited
+        .chain(logs.nodes().filter(|node| !logs.aliases.contains(&node.name)))
+        .filter(|node| !node.name.is_empty())
+    {
         if sequence.lifelines.len() < MAX_LIFELINES - 1 {
             sequence.lifeline(&node.name);
         }
@@ -153,22 +197,14 @@ fn location(line: &Evidence) -> String {
     location.rsplit(['/', '\\']).next().unwrap_or_default().to_owned()
 }
 
-/// Returns the nodes that `sentence` names, in its order.
-fn named_lifelines(sequence: &Sequence, sentence: &str, first_node: usize) -> Vec<usize> {
-    let nodes = sequence.lifelines.iter().enumerate().skip(first_node);
-    let mut named: Vec<(usize, usize)> =
-        nodes.filter_map(|(at, node)| Some((find_name(sentence, &node.name)?, at))).collect();
-    named.order();
-    named.into_iter().map(|(_, at)| at).collect()
+/// Returns the lifelines of the first place at fault. A member whose log was not read gets a new one.
+fn lifelines_of(sequence: &mut Sequence, at_fault: &[Place]) -> Vec<usize> {
+    let nodes = at_fault.first().map_or(&[][..], Place::ends);
+    nodes.iter().map(|node| sequence.lifeline(&node.to_string())).collect()
 }
 
 /// Draws the waits, and returns the index of the longest. A wait for another store is a call.
-fn draw_waits(
-    sequence: &mut Sequence,
-    request: &Attribution,
-    home: usize,
-    event: Option<&str>,
-) -> Option<usize> {
+fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Option<usize> {
     let steps = request.facts.waits.as_ref().map_or(&[][..], |waits| &waits.longest);
     let mut longest: Option<(u64, usize)> = None;
     for share in &request.shares {
@@ -181,7 +217,7 @@ fn draw_waits(
             WaitState::Applying | WaitState::Planning => {
                 (ActivationKind::Work, wait_label(share.state))
             }
-            WaitState::Unattributed => (ActivationKind::Wait, event.unwrap_or("waited")),
+            WaitState::Unattributed => (ActivationKind::Wait, "waited"),
             state => (ActivationKind::Wait, wait_label(state)),
         };
         let is_labelled = sequence.covers(&time_ns, LABEL_DIVISOR);
@@ -286,16 +322,18 @@ fn draw_events(
     }
 }
 
-/// Marks a cause that no logged interval shows: the longest wait, on the node that the verdict names.
+/// Marks a cause that no logged interval shows: the longest wait, on the node at fault.
 fn mark(
     sequence: &mut Sequence,
-    (longest, home): (Option<usize>, usize),
+    drawn: &Drawn<'_>,
     place: Option<usize>,
     cause: Cause,
     details: Vec<String>,
 ) {
-    let Some(wait) = longest.and_then(|at| sequence.activations.get_mut(at)) else { return };
-    match place.filter(|place| wait.lifeline == home && *place != home) {
+    let Some(wait) = drawn.longest_wait.and_then(|at| sequence.activations.get_mut(at)) else {
+        return;
+    };
+    match place.filter(|place| wait.lifeline == drawn.home && *place != drawn.home) {
         Some(place) => {
             let time_ns = wait.time_ns.clone();
             draw_inferred(sequence, (place, time_ns), cause, details);

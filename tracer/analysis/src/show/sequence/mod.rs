@@ -20,24 +20,14 @@ mod raft;
 mod request;
 pub(crate) mod wording;
 
-use blockers::NodeWork;
+use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{Key, SpanView as _};
-use raftlens_model::{TraceId, TraceSet};
 
-use crate::account::critical_path::request_path;
-use crate::account::raft::attribution::{attribute, reads_and_writes};
-use crate::detect::logs::diagnosis::Diagnosis;
-use crate::detect::logs::report::LogReport;
-use crate::detect::raft::verdict::judge;
-use crate::detect::totals::Explained;
-use crate::prepare::clocks;
-use crate::report::verdicts::ReadVerdicts;
-use crate::results::finding::Finding;
-use crate::results::report::Report;
+use crate::analysis::Analysis;
+use crate::analysis::one_trace::MainRequest;
 
 #[doc(hidden)]
-pub use super::raft_requests::RaftRequests;
+pub use blockers::NodeWork;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
@@ -46,121 +36,43 @@ pub use model::{
 const MAX_LIFELINES: usize = 7;
 
 impl Sequence {
-    /// Analyzes `traces` and returns the diagram of one of them; `None` if there is no such trace.
+    /// Returns the diagram of a trace. Without one, draws the example of the first finding, or else
+    /// the slowest request.
     ///
-    /// The other traces supply the baseline, the findings and the work that blocked this one.
-    pub fn from_trace(traces: &TraceSet, id: TraceId) -> Option<Sequence> {
-        analyze(traces, Some(id))
-    }
+    /// Returns `None` unless the analysis retained that request and its spans.
+    pub fn new(analysis: &Analysis, trace: Option<TraceId>) -> Option<Sequence> {
+        let traces = analysis.traces()?;
+        let work = NodeWork::new(traces);
 
-    /// Analyzes `traces` and returns the diagram of the example of the first finding, or else of the
-    /// slowest request; `None` if there is no request.
-    pub fn from_first_finding(traces: &TraceSet) -> Option<Sequence> {
-        analyze(traces, None)
-    }
-}
-
-fn analyze(traces: &TraceSet, id: Option<TraceId>) -> Option<Sequence> {
-    let explained = Explained::from_traces(traces.clone());
-    let (report, verdicts) = (explained.report(), explained.verdicts());
-    let mut traces = traces.clone();
-    crate::prepare::defects::repair_by_trace(&mut traces);
-    clocks::correct(&mut traces);
-    let assembly = Assembly::new(&traces);
-    let background = Background::new(&assembly);
-    let id = match id.map(Example::Trace).or_else(|| Example::first(&explained, &report)) {
-        Some(Example::Trace(id)) => id,
-        Some(Example::Events(diagnosis)) => return Some(background.draw_events(&diagnosis)),
-        None => {
-            let roots = assembly.tops().iter().map(|root| &traces.spans[*root]);
-            let roots = roots.filter(|span| !span.has(Key::LogEvent));
-            let raft = background.requests.all.iter().map(|read| (read.duration_ns, read.trace_id));
-            roots.map(|span| (span.duration_ns(), span.trace_id)).chain(raft).max()?.1
-        }
-    };
-    background.draw(&assembly, id, &report.findings, &verdicts)
-}
-
-/// The best example of a finding.
-#[doc(hidden)]
-#[derive(Clone, Debug)]
-pub enum Example {
-    /// A request.
-    Trace(TraceId),
-    /// The events of nodes, if their logs have no slow request.
-    Events(Box<Diagnosis>),
-}
-
-impl Example {
-    /// Returns the example of the first finding of `report`, which is that of `explained`.
-    pub fn first(explained: &Explained, report: &Report) -> Option<Example> {
-        let finding = report.first_finding()?;
-        let logged = || {
-            let found = LogReport::new(explained.reads.logs(), explained.writes.logs()).findings;
-            let found =
-                found.into_iter().find(|logged| Some(logged.diagnosis.cause) == finding.cause)?;
-            let example = found.example.map(|example| Example::Trace(example.trace_id));
-            Some(example.unwrap_or(Example::Events(Box::new(found.diagnosis))))
+        let trace = match (trace, analysis.report().first_finding()) {
+            (Some(trace), _) => analysis.joined_trace(trace),
+            (None, Some(finding)) if !finding.examples.is_empty() => finding.examples[0],
+            (None, Some(finding)) if finding.basis.is_logged() => {
+                return Some(logged::draw_finding(analysis, finding, &work));
+            }
+            (None, _) => {
+                analysis.requests().iter().max_by_key(|request| request.duration_ns)?.trace_id
+            }
         };
-        finding.examples.first().copied().map(Example::Trace).or_else(logged)
-    }
-}
-
-/// The data that the diagrams of an input need from its other traces. It is built once for all of them.
-#[doc(hidden)]
-#[derive(Debug, Default)]
-pub struct Background {
-    /// The Raft requests of the input.
-    pub requests: RaftRequests,
-    work: NodeWork,
-}
-
-impl Background {
-    /// Collects it from traces whose clocks are corrected.
-    pub fn new(assembly: &Assembly<'_>) -> Background {
-        Background { requests: RaftRequests::new(assembly), work: NodeWork::new(assembly.traces()) }
+        Sequence::from_spans(analysis, &Assembly::new(traces), trace, &work)
     }
 
-    /// Returns the diagram of the longest request of a trace, with the first of `findings` that it is
-    /// part of. A Raft read or write within it is drawn instead if it failed or took a third of the time.
-    pub fn draw(
-        &self,
+    /// Returns the diagram of a trace, given its spans and those that it links to.
+    #[doc(hidden)]
+    pub fn from_spans(
+        analysis: &Analysis,
         assembly: &Assembly<'_>,
-        id: TraceId,
-        findings: &[Finding],
-        verdicts: &ReadVerdicts,
+        trace: TraceId,
+        work: &NodeWork,
     ) -> Option<Sequence> {
-        let is_own = |at: &usize| assembly.traces().spans[*at].trace_id == id;
-        let timed = |root: usize| (request_path(assembly, root).0.duration_ns(), root);
-        let request = assembly.roots().filter(is_own).map(timed).max();
-        // A root span that links to the work which answered it counts as handed over.
-        let request =
-            request.or_else(|| assembly.tops().iter().copied().filter(is_own).map(timed).max());
-        let own = reads_and_writes(assembly).into_iter().filter(is_own);
-        let read =
-            own.filter_map(|root| attribute(assembly, root)).max_by_key(|read| read.duration_ns);
-        let least_ns = request.map_or(0, |(ns, _)| ns / 3);
-        if let Some(read) =
-            read.filter(|read| read.facts.error.is_some() || read.duration_ns >= least_ns)
-        {
-            let judged = verdicts.get(&assembly.traces().spans[read.root]);
-            let verdict = judged.map_or_else(
-                || judge(&read, self.requests.baseline(&read)),
-                |judged| judged.verdict.clone(),
-            );
-            return Some(match &read.facts.logged {
-                Some(entry) => logged::draw(assembly, (&read, &verdict), entry, self),
-                None => raft::draw(assembly, (&read, &verdict), self),
-            });
+        match analysis.main_request(assembly, trace)? {
+            MainRequest::InStore(request) if request.is_logged() => {
+                logged::draw(analysis, assembly, request, work)
+            }
+            MainRequest::InStore(request) => raft::draw(assembly, request, work),
+            MainRequest::Root(root) => {
+                Some(request::draw(assembly, root, &analysis.reasons(assembly, root)))
+            }
         }
-        let finding = findings
-            .iter()
-            .find(|finding| finding.examples.contains(&id) || finding.requests.contains(&id));
-        Some(request::draw(assembly, request?.1, finding))
-    }
-
-    /// Returns the diagram of a finding that rests on logged events, without a slow request.
-    pub fn draw_events(&self, diagnosis: &Diagnosis) -> Sequence {
-        logged::draw_diagnosis(diagnosis, self)
     }
 }

@@ -5,14 +5,15 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 
 use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
-use super::wording::{capitalized, named_stores, timed, trace, verdict_title};
-use super::{Background, MAX_LIFELINES, blockers, messages};
+use super::wording::{capitalized, timed, trace, verdict_title};
+use super::{MAX_LIFELINES, blockers, messages};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::ReadKind;
-use crate::detect::raft::verdict::{ReadBaseline, blocker};
+use crate::analysis::{Explanation, Request};
 use crate::results::cause::Cause;
-use crate::results::verdict::Verdict;
 use crate::show::reader_view::wait_label;
+use crate::show::sequence::blockers::NodeWork;
+use crate::show::sequence::wording::NOT_SLOW;
 
 /// An interval gets a label if it is at least 1/N of the read.
 pub(super) const LABEL_DIVISOR: u64 = 12;
@@ -47,39 +48,49 @@ impl Stores<'_> {
 
 pub(super) fn draw(
     assembly: &Assembly<'_>,
-    (read, verdict): (&Attribution, &Verdict),
-    Background { requests, work }: &Background,
-) -> Sequence {
-    let (baseline, p50_ns) = (requests.baseline(read), requests.p50_ns(read));
-    let (read, activity) = blocker(read, verdict.state, baseline);
-    let (read, facts) = (&read, &read.facts);
+    request: &Request,
+    work: &NodeWork,
+) -> Option<Sequence> {
+    let read = &request.waits_in(assembly)?;
+    let (facts, explanation) = (&read.facts, request.explanation());
     let steps = messages::steps(assembly, read);
-    let named = named_stores(&verdict.sentence);
+
+    // A lifeline for each store that took part.
     let sequence = Sequence { time_ns: read.start_ns..read.end_ns(), ..Sequence::default() };
     let mut stores = Stores { sequence, read, ids: Vec::new(), home: 0, leader: None };
-    let ends = steps.iter().flat_map(|step| [step.from, step.to]);
-    let acks = facts.acks.iter().map(|ack| ack.store);
-    let others: Vec<i64> = named.iter().copied().chain(ends).chain(acks).collect();
-    let client = add_lifelines(&mut stores, others, verdict.cause, baseline);
+    let mut others = explanation.map(Explanation::stores).unwrap_or_default();
+    others.extend(steps.iter().flat_map(|step| [step.from, step.to]));
+    others.extend(facts.acks.iter().map(|ack| ack.store));
+    let client = add_lifelines(&mut stores, others, request);
+
+    // The request, its waits and messages, what blocked it, and the response.
     draw_waits(&mut stores);
     if let Some(client) = client {
-        let ends = (client, stores.home);
-        stores.sequence.send(ends, read.start_ns..read.start_ns, MessageKind::Request).label =
-            Label::new(noun(read));
+        stores
+            .sequence
+            .send((client, stores.home), read.start_ns..read.start_ns, MessageKind::Request)
+            .label = Label::new(noun(read));
     }
     messages::draw(&mut stores, &steps, work);
-    blockers::draw(&mut stores, verdict, &named, activity, work);
+    if let Some(explanation) = explanation {
+        blockers::draw(&mut stores, explanation, work);
+    }
     let Stores { mut sequence, home, .. } = stores;
     if let Some(client) = client {
-        let time_ns = read.end_ns()..read.end_ns();
-        sequence.send((home, client), time_ns, MessageKind::Response).label =
+        sequence.send((home, client), read.end_ns()..read.end_ns(), MessageKind::Response).label =
             Label::new(facts.error.as_deref().unwrap_or("response"));
     }
+
+    add_titles(&mut sequence, request, read);
+    Some(sequence)
+}
+
+fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
+    let (facts, what) = (&read.facts, noun(read));
+    let headline = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     let times = (sequence.finding_ns(), read.duration_ns);
-    let what = noun(read);
-    sequence.title =
-        verdict_title(&capitalized(&verdict.sentence), what, times, facts.error.is_some());
-    let p50 = p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
+    sequence.title = verdict_title(&capitalized(headline), what, times, facts.error.is_some());
+
     let mode = facts
         .mode
         .as_deref()
@@ -87,10 +98,11 @@ pub(super) fn draw(
         .map(|mode| format!(" ({mode})"))
         .unwrap_or_default();
     let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
-    sequence.subtitle = vec![verdict.label().to_owned(), format!("{what}{place}{mode}")];
-    sequence.subtitle.extend(p50.map(|ns| format!("p50 {}", write_duration(ns))));
+    let p50_ns = request.p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
+    sequence.subtitle.extend(request.explanation().map(|explanation| explanation.label.to_owned()));
+    sequence.subtitle.push(format!("{what}{place}{mode}"));
+    sequence.subtitle.extend(p50_ns.map(|ns| format!("p50 {}", write_duration(ns))));
     sequence.subtitle.push(trace(read.trace_id));
-    sequence
 }
 
 fn noun(read: &Attribution) -> &'static str {
@@ -106,13 +118,14 @@ fn noun(read: &Attribution) -> &'static str {
 fn add_lifelines(
     stores: &mut Stores<'_>,
     mut others: Vec<i64>,
-    cause: Cause,
-    baseline: &ReadBaseline,
+    request: &Request,
 ) -> Option<usize> {
     let (read, facts) = (stores.read, &stores.read.facts);
-    let is_election = matches!(cause, Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader);
-    let around = facts.region.map(|region| baseline.around.leaders(region, read.end_ns()));
-    let (before, after) = around.map_or((None, None), |leaders| (leaders.before, leaders.after));
+    let cause = request.explanation().map(|explanation| explanation.cause);
+    let is_election =
+        matches!(cause, Some(Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader));
+    let (before, after) =
+        request.leaders().map_or((None, None), |leaders| (leaders.before, leaders.after));
     let has_changed = is_election && before != after;
     let leader = match facts.asked_leader() {
         true => facts.leader.or(before.filter(|id| Some(*id) != facts.store)),
@@ -154,7 +167,7 @@ fn add_lifelines(
     let home_role = format!("{}, {serves} the {}", role(facts.store), noun(read));
     stores.home = stores.add(facts.store, "store", home_role.trim_start_matches(", "));
     stores.leader = match facts.asked_leader() {
-        true if leader.is_none() && cause == Cause::NoLeader => None,
+        true if leader.is_none() && cause == Some(Cause::NoLeader) => None,
         true => Some(stores.add(leader, "leader", leader.map_or("", |id| role(Some(id))))),
         false => Some(stores.home),
     };

@@ -20,7 +20,8 @@ use super::focus::Focus;
 use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence, length, overlap};
 use super::wording::{counted, timed, trace};
 use crate::account::critical_path::{CriticalPath, Step, StepKind, request_path, whole_path};
-use crate::results::finding::{Finding, Part, Pattern};
+use crate::analysis::one_trace::RequestReasons;
+use crate::results::finding::{Part, Pattern};
 
 /// Maximum number of groups: each takes two arrows, and about 24 fit a screen.
 const MAX_GROUPS: usize = 10;
@@ -55,20 +56,21 @@ struct Drawing<'a> {
     lifelines: HashMap<usize, usize>,
 }
 
-pub(super) fn draw(assembly: &Assembly<'_>, root: usize, finding: Option<&Finding>) -> Sequence {
+pub(super) fn draw(assembly: &Assembly<'_>, root: usize, reasons: &RequestReasons<'_>) -> Sequence {
+    let finding = reasons.findings.first().copied();
     if root >= assembly.traces().spans.len() {
         return Sequence::default();
     }
     let mut calls = Calls::new(assembly, root);
     let (mut path, outlasted_ns) = request_path(assembly, root);
     let request_ns = path.duration_ns();
-    let mut focus = Focus::new(&calls, &path, finding);
+    let mut focus = Focus::new(&calls, &path, reasons);
     let start_ns = calls.span(root).start_ns;
     let is_async = |span| calls.span(span).end_ns > start_ns.saturating_add(request_ns);
     let is_queue = finding.is_some_and(|finding| finding.component.part == Part::Queue);
     if outlasted_ns > 0 && (is_queue || focus.span.is_some_and(is_async)) {
         path = whole_path(assembly, root);
-        focus = Focus::new(&calls, &path, finding);
+        focus = Focus::new(&calls, &path, reasons);
     }
     calls.measure(&path);
     let time_ns = start_ns..start_ns.saturating_add(path.duration_ns());

@@ -44,31 +44,5 @@ pub(super) fn verdict_title(
     }
 }
 
-/// Returns where `sentence` has `name` as a whole word.
-pub(super) fn find_name(sentence: &str, name: &str) -> Option<usize> {
-    let is_word = |at: &usize| {
-        !sentence[..*at].ends_with(char::is_alphanumeric)
-            && !sentence[at + name.len()..].starts_with(char::is_alphanumeric)
-    };
-    sentence.match_indices(name).map(|(at, _)| at).find(is_word).filter(|_| !name.is_empty())
-}
-
-/// Returns the stores that a verdict names, in order. A stored verdict has only its sentence, and
-/// taking the place from there keeps the title and the accent in agreement.
-pub(super) fn named_stores(sentence: &str) -> Vec<i64> {
-    let number = |rest: &str| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok();
-    sentence.split("store ").skip(1).filter_map(number).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn places_are_whole_words() {
-        assert_eq!(named_stores("network delay store 12 -> store 3"), [12, 3]);
-        assert_eq!(named_stores("the store is busy"), [0; 0]);
-        assert_eq!(find_name("n10 waited for n1", "n1"), Some(15));
-        assert_eq!(find_name("n10 waited", "n1"), None);
-    }
-}
+/// The start of the title of a request that has no cause.
+pub(super) const NOT_SLOW: &str = "Not slow";
