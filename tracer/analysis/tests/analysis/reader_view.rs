@@ -2,13 +2,15 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::synthetic_reads::Reads;
+use raftlens_analysis::analysis::{Analysis, Options};
 use raftlens_analysis::explain::{Attribution, WaitState, attribute, reads};
-use raftlens_analysis::show::reader_view::reader_view;
+use raftlens_analysis::show::reader_view::{ReaderView, reader_view};
 use raftlens_analysis::show::viewer;
 use raftlens_formats::format::{self, Format};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
+
+use crate::synthetic_reads::Reads;
 
 fn recorded() -> TraceSet {
     let mut reads = Reads::new(7);
@@ -105,7 +107,18 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     };
     let root = view.spans.iter().find(is_slow).unwrap();
     assert_eq!((service(&view, root), root.text("cause")), ("store-1", Some("quorum_network")));
-    assert_eq!(&*root.name, "read: network delay to the quorum (read_index)");
+
+    // The name has the cause only once that is a finding, and not the ordinary latency tail.
+    assert_eq!(&*root.name, "read (read_index)");
+    let mut options = Options::default();
+    options.threshold_ns = Some(2_000_000);
+    let strict =
+        ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
+    assert_eq!(
+        &*strict.spans.iter().find(is_slow).unwrap().name,
+        "read: network delay to the quorum (read_index)"
+    );
+
     assert!(root.text("cause.detail").unwrap().contains("store 2"));
     let has_duration = |name: &str| [" ns", " µs", " ms"].iter().any(|unit| name.contains(unit));
     assert!(!view.spans.iter().any(|span| has_duration(&span.name)), "viewers group by name");

@@ -1,9 +1,9 @@
 //! The reader's view: traces redrawn to show where each request waited.
 //!
 //! A read is recorded as function spans of a few microseconds each, with no span for its waits.
-//! This view replaces them with the result of [`explain`](crate::explain):
+//! This view replaces them with the result of the [analysis](crate::analysis):
 //!
-//! - a root span named after the read mode, with the verdict and evidence as attributes;
+//! - a root span named after the read mode, with the verdict on a slow read as attributes;
 //! - a bar (a synthetic span) for each interval, including waits, so that the bars cover the read;
 //! - under a wait, its details: the voters of a quorum, or the concurrent work of a Raft thread;
 //! - a service for each store, so that viewers can colour and filter by store.
@@ -31,24 +31,20 @@ mod round;
 use std::collections::HashMap;
 use std::path::Path;
 
-use builder::{Services, TraceBuilder, US};
+use builder::{Services, TraceBuilder};
 use foldhash::fast::RandomState;
 use owners::Owners;
 use raftlens_formats::format::{self, Format, WriteFileError};
 use raftlens_model::assemble::Assembly;
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
-use read::ReadVerdict;
 
-use crate::detect::raft::verdict::judge;
-use crate::prepare::clocks;
-use crate::report::verdicts::ReadVerdicts;
-use crate::show::raft_requests::RaftRequests;
+use crate::account::raft::attribution::{is_read, is_store_span, is_write};
+use crate::analysis::options::{Options, Retain};
+use crate::analysis::{Analysis, Request};
 use crate::show::viewer::enclosed::{SCOPE, enclose};
 
 pub use names::{cause_label, wait_label};
-
-/// Minimum duration of a read that gets a verdict: the lowest threshold of `raftlens slow`.
-const VERDICT_MIN_NS: u64 = 1_000_000;
 
 /// Traces redrawn for a viewer; see the [module](self).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -64,6 +60,18 @@ pub struct ReaderView {
 }
 
 impl ReaderView {
+    /// Draws recorded spans by their analysis.
+    #[doc(hidden)]
+    pub fn new(recorded: &TraceSet, analysis: &Analysis) -> ReaderView {
+        draw(recorded, &on_corrected_clocks(recorded, analysis), analysis)
+    }
+
+    /// Draws any part of the spans that an analysis retained.
+    #[doc(hidden)]
+    pub fn from_retained(traces: &TraceSet, analysis: &Analysis) -> ReaderView {
+        draw(traces, traces, analysis)
+    }
+
     /// Hides the background work of Raft threads, whose traces would bury the requests in a
     /// viewer's list. Its recorded spans are embedded in the preceding request.
     #[must_use]
@@ -74,7 +82,7 @@ impl ReaderView {
     }
 }
 
-/// Builds the reader's view of recorded traces.
+/// Analyzes recorded traces, and builds their reader's view.
 ///
 /// ```
 /// # let file = include_bytes!("../../../../fuzz/seeds/otlp_lines/three.jsonl");
@@ -90,45 +98,73 @@ impl ReaderView {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn reader_view(recorded: &TraceSet) -> ReaderView {
-    let mut corrected = recorded.clone();
-    clocks::correct(&mut corrected);
-    let assembly = Assembly::new(&corrected);
-    let requests = RaftRequests::new(&assembly);
-    let all = &requests.all;
-    let roots: Vec<usize> = all.iter().map(|read| read.root).collect();
-    let owners = Owners::new(&assembly, &roots);
-    if all.is_empty() && owners.others.is_empty() {
-        return ReaderView { traces: recorded.clone(), ..ReaderView::default() };
+    if !recorded.spans.iter().any(is_store_span) {
+        return unchanged(recorded);
     }
-    let verdicts = ReadVerdicts::new(recorded.clone());
+
+    let options = Options { retain: Retain::Chart, ..Options::embedded() };
+    ReaderView::new(recorded, &Analysis::from_traces(recorded.clone(), &options))
+}
+
+fn unchanged(recorded: &TraceSet) -> ReaderView {
+    ReaderView { traces: recorded.clone(), ..ReaderView::default() }
+}
+
+/// Moves recorded spans as the clock correction of their analysis did. Its repairs change durations,
+/// and are not applied: a viewer should show what the instrumentation does.
+fn on_corrected_clocks(recorded: &TraceSet, analysis: &Analysis) -> TraceSet {
+    let analyzed = analysis.traces().into_iter().flat_map(|traces| &traces.spans);
+    let analyzed: HashMap<_, &Span, RandomState> =
+        analyzed.map(|span| ((span.trace_id, span.span_id, span.duration_ns()), span)).collect();
+
+    let mut corrected = recorded.clone();
+    for span in corrected.spans.iter_mut().filter(|span| span.start_ns <= span.end_ns) {
+        if let Some(moved) = analyzed.get(&(span.trace_id, span.span_id, span.duration_ns())) {
+            (span.start_ns, span.end_ns) = (moved.start_ns, moved.end_ns);
+            span.events.clone_from(&moved.events);
+        }
+    }
+    corrected
+}
+
+/// Draws the requests of `recorded`. `corrected` has the same spans on corrected clocks.
+fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> ReaderView {
+    let assembly = Assembly::new(corrected);
+    let in_store =
+        corrected.spans.iter().enumerate().filter(|(_, span)| is_read(*span) || is_write(*span));
+    let mut in_store: Vec<(usize, &Request)> =
+        in_store.filter_map(|(at, span)| Some((at, analysis.store_request(span)?))).collect();
+    in_store.order_by_key(|(at, _)| is_write(&corrected.spans[*at]));
+
+    let roots: Vec<usize> = in_store.iter().map(|(at, _)| *at).collect();
+    let owners = Owners::new(&assembly, &roots);
+    if roots.is_empty() && owners.others.is_empty() {
+        return unchanged(recorded);
+    }
+
+    // Reads and writes become their waits.
     let of_requests = owners.spans(&recorded.spans);
     let mut view = ReaderView::default();
     let mut services = Services::new(&recorded.resources);
-    for read in all {
-        let usual = requests.baseline(read);
-        let span = corrected.spans.get(read.root);
-        let (Some(span), Some(spans)) = (span, of_requests.get(&read.root)) else { continue };
-        // Viewers show whole microseconds, so the read may appear up to 1 µs longer.
-        let shown_ns = read.duration_ns.saturating_add(US - 1);
-        let needs_verdict = shown_ns >= VERDICT_MIN_NS || read.facts.error.is_some();
-        let verdict = match verdicts.get(span) {
-            Some(judged) => Some((judged.verdict.clone(), judged.is_slow)),
-            None => needs_verdict.then(|| (judge(read, usual), read.facts.logged.is_some())),
+    for (at, request) in in_store {
+        let span = &corrected.spans[at];
+        let (Some(waits), Some(spans)) = (read::waits(request, span), of_requests.get(&at)) else {
+            continue;
         };
+
         // Use the end time, because viewers sort events by timestamp.
-        let events = enclose(recorded, spans, span.end_ns);
-        let verdict = verdict.map(|(verdict, is_slow)| ReadVerdict { verdict, is_slow });
-        let timed_out = read::with_leader(read, verdict.as_ref(), usual);
-        let read = timed_out.as_ref().unwrap_or(read);
-        let root = read::root(span, read, verdict.as_ref(), events);
-        let cause = verdict.map(|judged| judged.verdict.cause);
-        read::draw(&mut TraceBuilder::begin(&mut services, root, read.facts.store), read, cause);
-        match read.facts.is_write() && read.facts.logged.is_none() {
-            true => view.requests += 1,
-            false => view.reads += 1,
+        let root = read::root(span, request, &waits, enclose(recorded, spans, span.end_ns));
+        let cause = read::explanation(request).map(|explanation| explanation.cause);
+        read::draw(&mut TraceBuilder::begin(&mut services, root, waits.facts.store), &waits, cause);
+        if is_write(span) {
+            view.requests += 1;
+        } else {
+            view.reads += 1;
         }
         view.recorded_spans += spans.len();
     }
+
+    // The other work of stores becomes its stages, and the spans of other programs stay.
     for root in &owners.others {
         let span = corrected.spans.get(*root);
         let (Some(span), Some(spans)) = (span, of_requests.get(root)) else { continue };

@@ -98,7 +98,7 @@ fn reject(reason: &str) -> String {
 pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribute> {
     let matters = |attribute: &&Attribute| {
         let key = &*attribute.key;
-        let hidden = ["code.", "wait.", crate::report::stored::PREFIX];
+        let hidden = ["code.", "wait.", crate::prepare::stored::PREFIX];
         key != "owner" && !hidden.iter().any(|prefix| key.starts_with(prefix))
     };
     attributes.iter().filter(matters).map(|attribute| {

@@ -10,71 +10,92 @@ use super::builder::{Bar, TraceBuilder, US, text};
 use super::{names, round};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
-use crate::detect::raft::verdict::ReadBaseline;
+use crate::analysis::{Class, Explanation, Request};
 use crate::results::cause::Cause;
-use crate::results::verdict::Verdict;
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
 const SEQUENTIAL_LAYOUT: (&str, &str) =
     ("laid", "sequentially: the duration was recorded, the start time was not");
 
-/// The verdict on a read, and whether it was slow compared with reads of its kind.
-pub(super) struct ReadVerdict {
-    pub(super) verdict: Verdict,
-    pub(super) is_slow: bool,
+/// Minimum duration of a read whose class is stored: the lowest threshold of `raftlens slow`.
+const VERDICT_MIN_NS: u64 = 1_000_000;
+
+/// Returns the waits of a request within its recorded span, which a socket wait precedes.
+pub(super) fn waits(request: &Request, span: &Span) -> Option<Attribution> {
+    let mut waits = request.waits()?.clone();
+    waits.shares.retain(|share| share.to_ns > span.start_ns);
+    (waits.start_ns, waits.duration_ns) = (span.start_ns, span.duration_ns());
+
+    // A ReadIndex that timed out never reached its leader: the one that served the reads before it.
+    let facts = &mut waits.facts;
+    let is_timeout = request.explanation().is_some_and(|explanation| {
+        matches!(explanation.cause, Cause::ReadIndexLate | Cause::QuorumSlow)
+    });
+    if is_timeout && facts.error.is_some() && facts.leader.is_none() && facts.asked_leader() {
+        facts.leader = request
+            .leaders()
+            .and_then(|leaders| leaders.before)
+            .filter(|leader| Some(*leader) != facts.store);
+    }
+    Some(waits)
 }
 
-/// Returns a follower's read whose ReadIndex timed out, with the leader that it never reached: the one
-/// that served the reads before it.
-pub(super) fn with_leader(
-    read: &Attribution,
-    judged: Option<&ReadVerdict>,
-    baseline: &ReadBaseline,
-) -> Option<Attribution> {
-    let facts = &read.facts;
-    let is_timeout = matches!(judged?.verdict.cause, Cause::ReadIndexLate | Cause::QuorumSlow);
-    if !is_timeout || facts.error.is_none() || facts.leader.is_some() || !facts.asked_leader() {
-        return None;
+/// Whether a later analysis of a part of the file could take the request for slow. Viewers show whole
+/// microseconds, so it may appear up to 1 µs longer.
+fn could_be_slow(request: &Request) -> bool {
+    request.class >= Class::Slow || request.duration_ns.saturating_add(US - 1) >= VERDICT_MIN_NS
+}
+
+/// Returns the explanation that the view shows.
+pub(super) fn explanation(request: &Request) -> Option<&Explanation> {
+    if could_be_slow(request) { request.explanation() } else { None }
+}
+
+fn verdict_attributes(explanation: &Explanation) -> Vec<Attribute> {
+    let mut attributes = vec![
+        text(stored_verdicts::CAUSE, explanation.cause.as_str()),
+        text(stored_verdicts::AT_FAULT, serde_json::json!(explanation.at_fault).to_string()),
+        text(stored_verdicts::DETAIL, explanation.headline.as_str()),
+    ];
+
+    // Viewers sort by key, and `10` sorts before `2`.
+    let digits = explanation.evidence.len().to_string().len();
+    for (number, line) in (1..).zip(&explanation.evidence) {
+        attributes
+            .push(text(format!("{}{number:0digits$}", stored_verdicts::EVIDENCE), line.as_str()));
     }
-    let leader = baseline.around.leaders(facts.region?, read.end_ns()).before;
-    let mut read = read.clone();
-    read.facts.leader = leader.filter(|leader| Some(*leader) != facts.store);
-    Some(read)
+    attributes.push(text("cause.next_step", explanation.help));
+    attributes
 }
 
 /// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
 pub(super) fn root(
     recorded: &Span,
+    request: &Request,
     read: &Attribution,
-    judged: Option<&ReadVerdict>,
     events: Vec<SpanEvent>,
 ) -> Span {
-    let mut attributes = Vec::new();
-    let verdict = judged.map(|judged| &judged.verdict);
-    if let Some(verdict) = verdict {
-        // Viewers sort by key, so these come first.
-        attributes.push(text(stored_verdicts::CAUSE, verdict.cause.as_str()));
-        attributes.push(text(stored_verdicts::DETAIL, verdict.sentence.as_str()));
-        // Pad with zeros, because `10` sorts before `2`.
-        let digits = verdict.evidence.len().to_string().len();
-        let evidence = (1..).zip(&verdict.evidence);
-        attributes.extend(evidence.map(|(number, line)| {
-            text(format!("{}{number:0digits$}", stored_verdicts::EVIDENCE), line.as_str())
-        }));
-        attributes.push(text("cause.next_step", verdict.cause.next_step()));
-    }
+    let explanation = explanation(request);
+    let mut attributes = explanation.map(verdict_attributes).unwrap_or_default();
+
     // A file with only slow reads has no baseline to derive this from.
-    attributes.extend(judged.map(|judged| Attribute {
-        key: stored_verdicts::IS_SLOW.into(),
-        value: Value::Bool(judged.is_slow),
-    }));
+    if could_be_slow(request) {
+        attributes.push(Attribute {
+            key: stored_verdicts::IS_SLOW.into(),
+            value: Value::Bool(request.reaches_threshold),
+        });
+    }
     attributes.extend(names::readable(&recorded.attributes));
     let times = read.by_state().filter(|(_, ns)| *ns >= US);
     attributes.extend(times.map(|(state, ns)| {
         text(format!("time.{}", state.as_str().replace(' ', "_")), write_duration(ns))
     }));
+
+    // A list of traces is read as a list of faults, which the ordinary latency tail is not.
+    let cause =
+        if request.is_tail() { None } else { explanation.map(|explanation| explanation.cause) };
     Span {
-        name: names::root_name(&read.facts, verdict.map(|verdict| verdict.cause)).into(),
+        name: names::root_name(&read.facts, cause).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
