@@ -7,23 +7,23 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::is_store_span;
+use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, Format, Loss, Losses, Warning};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::parse_duration;
-use raftlens_tracer::reader_view::{ReaderView, reader_view};
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
 use serde_json::json;
 
 use crate::cmd::Usage;
-use crate::help;
-use crate::input;
 use crate::input_names::{source_name, source_names};
 use crate::input_options::ParseArgs;
 use crate::output::note;
 use crate::progress::Spinner;
-use crate::report::figures;
-use crate::{redaction, selection, trace_id};
+use crate::{help, input, redaction, selection, trace_id};
 
 /// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
@@ -166,13 +166,17 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
 /// Applies the filters and, for Jaeger output, builds the reader view.
 fn convert(args: &ConvertArgs, mut traces: TraceSet, target: Format) -> Result<Converted> {
     let selection = args.selection(&traces)?;
-    let selected = selection.for_export(&mut traces, &[], redaction::selected());
+    let has_view =
+        target == Format::JaegerJson && !args.full_record && traces.spans.iter().any(is_store_span);
+    let analysis = (has_view || selection.slow.is_some())
+        .then(|| Analysis::from_traces(traces.clone(), &selection.options()));
+    let selected = selection.for_export(&mut traces, analysis.as_ref(), &[], redaction::selected());
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));
     }
     // Before filtering: the causes of slow reads depend on the full baseline.
-    let view = (target == Format::JaegerJson && !args.full_record)
-        .then(|| reader_view(&traces))
+    let view = analysis
+        .and_then(|analysis| has_view.then(|| ReaderView::new(&traces, &analysis)))
         .filter(|view| view.reads + view.requests > 0);
     let only = |traces: TraceSet| if selection.is_all() { traces } else { selected.only(traces) };
     let recorded = only(traces);

@@ -3,15 +3,12 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-use raftlens_model::assemble::Assembly;
 use raftlens_model::redact::Redaction;
-use raftlens_model::view::{Key, SpanView as _};
+use raftlens_model::view::Key;
 use raftlens_model::{Span, TraceId, TraceSet};
 
-use crate::account::raft::attribution::{attribute, is_store_work, reads_and_writes};
-use crate::analysis::pipeline::{Explainer, Settings};
-use crate::detect::totals::Explained;
-use crate::report::stored;
+use crate::analysis::options::Options;
+use crate::analysis::{Analysis, Class, Request};
 
 /// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,34 +47,51 @@ impl Selection {
         *self == Selection::default()
     }
 
-    /// Applies the filter to `traces`.
-    pub fn of(&self, traces: &TraceSet) -> Selected {
-        let among = self.by_id_and_service(traces);
-        match self.slow {
-            None => Selected { traces: among, waited_with: 0 },
-            Some(slow) => slow_traces(&analyze(traces, slow), &among),
-        }
+    /// Returns the options of the analysis that decides what is slow.
+    #[doc(hidden)]
+    pub fn options(&self) -> Options {
+        let threshold_ns = match self.slow {
+            Some(Slow::FromNs(ns)) => Some(ns),
+            _ => None,
+        };
+        Options { threshold_ns, ..Options::embedded() }
     }
 
-    /// Applies the filter, and stores the analysis of all `traces` in the attributes of the slow
-    /// ones, so that an export of those gives the same report. `extra` traces are selected too.
+    /// Applies the filter. If it selects slow requests, also stores the `analysis` of all `traces` in
+    /// their attributes, so that an export of them gives the same report. `extra` traces are selected too.
     #[doc(hidden)]
     pub fn for_export(
         &self,
         traces: &mut TraceSet,
+        analysis: Option<&Analysis>,
         extra: &[TraceId],
         redaction: Redaction,
     ) -> Selected {
-        let Some(slow) = self.slow else { return self.of(traces) };
-        let explained = analyze(traces, slow);
-        let mut selected = slow_traces(&explained, &self.by_id_and_service(traces));
+        let mut selected = self.apply(traces, analysis);
+        let (Some(_), Some(analysis)) = (self.slow, analysis) else { return selected };
         selected.traces.extend(extra);
-        // The report on logs quotes their lines, which are not exported.
-        if !explained.has_logs() {
-            let has_all_slow = self.trace_ids.is_empty() && self.services.is_empty();
-            stored::store(traces, &selected.traces, &explained, has_all_slow.then_some(redaction));
+
+        // Findings in logs quote their lines, which are not exported.
+        if analysis.logged_requests() == 0 {
+            let cites_logs =
+                analysis.report().findings.iter().any(|finding| finding.basis.is_logged());
+            let has_report = self.trace_ids.is_empty() && self.services.is_empty() && !cites_logs;
+            super::export::store(
+                traces,
+                &selected.traces,
+                analysis,
+                has_report.then_some(redaction),
+            );
         }
         selected
+    }
+
+    pub(crate) fn apply(&self, traces: &TraceSet, analysis: Option<&Analysis>) -> Selected {
+        let among = self.by_id_and_service(traces);
+        match self.slow.and(analysis) {
+            Some(analysis) => slow_traces(analysis, &among),
+            None => Selected { traces: among, waited_with: 0 },
+        }
     }
 
     fn by_id_and_service(&self, traces: &TraceSet) -> HashSet<TraceId, RandomState> {
@@ -114,41 +128,22 @@ impl Selected {
     }
 }
 
-/// Analyzes the traces as `raftlens slow` does.
-fn analyze(traces: &TraceSet, slow: Slow) -> Explained {
-    let threshold_ns = match slow {
-        Slow::Usual => None,
-        Slow::FromNs(ns) => Some(ns),
-    };
-    let mut explainer = Explainer::in_memory(Settings { threshold_ns, ..Settings::default() });
-    explainer.add(traces.clone());
-    explainer.finish()
-}
-
 /// Selects the slow and failed requests `among` the analyzed traces, and those they waited with.
-fn slow_traces(explained: &Explained, among: &HashSet<TraceId, RandomState>) -> Selected {
-    let Some(traces) = &explained.whole else { return Selected::default() };
-    let (assembly, verdicts) = (Assembly::new(traces), explained.verdicts());
-    let has_reads = explained.reads.count() + explained.writes.count() > 0;
-    let requests = assembly.roots().filter(|root| !(has_reads && is_store_work(&assembly, *root)));
-    let failed =
-        requests.filter_map(|root| traces.spans.get(root)).filter(|span| span.has_failed());
-    let slow = explained.paths.reasons().slow_requests.iter().copied().chain(verdicts.traces());
-    let found = slow.chain(failed.map(|span| span.trace_id));
-    let mut found: HashSet<TraceId, RandomState> = found.filter(|id| among.contains(id)).collect();
-    let is_selected = |read: &usize| {
-        let span = traces.spans.get(*read);
-        span.is_some_and(|span| found.contains(&span.trace_id) && verdicts.get(span).is_some())
-    };
-    let slow_reads = reads_and_writes(&assembly).into_iter().filter(is_selected);
-    let others = slow_reads
-        .filter_map(|read| attribute(&assembly, read))
-        .flat_map(|read| read.facts.carrier.into_iter().chain(read.facts.in_front));
-    let beside: HashSet<TraceId, RandomState> =
-        others.map(|(trace, _)| trace).filter(|trace| !found.contains(trace)).collect();
-    let waited_with = beside.len();
-    found.extend(beside);
-    Selected { traces: found, waited_with }
+fn slow_traces(analysis: &Analysis, among: &HashSet<TraceId, RandomState>) -> Selected {
+    let slow = analysis
+        .requests()
+        .iter()
+        .filter(|request| request.class >= Class::Slow && among.contains(&request.trace_id));
+    let mut traces: HashSet<TraceId, RandomState> =
+        slow.clone().map(|request| request.trace_id).collect();
+    let count = traces.len();
+
+    for waits in slow.filter_map(Request::waits) {
+        traces.extend(
+            waits.facts.carrier.into_iter().chain(waits.facts.in_front).map(|(trace, _)| trace),
+        );
+    }
+    Selected { waited_with: traces.len() - count, traces }
 }
 
 #[cfg(test)]
