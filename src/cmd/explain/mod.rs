@@ -6,34 +6,35 @@ mod read;
 mod request;
 mod tree;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
+use others::Choice;
+use raftlens_tracer::analysis::details::{MainRequest, critical_path, is_store_span};
+use raftlens_tracer::analysis::{Analysis, Request, Retain};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::logged::Diagnosis;
-use raftlens_tracer::explain::{
-    Attribution, Verdict, WaitState, clocks, critical_path, is_store_work, judge,
-};
+use raftlens_tracer::document::Document;
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sequence::{Background, Example};
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::text::caveats;
+use raftlens_viz::sequence::Sequence;
+use request::Requests;
 use serde_json::{Value, json};
 
+use crate::analysis_args::{AnalysisArgs, check_selection};
 use crate::backend::is_live;
-use crate::help;
 use crate::input::read_to_explain;
 use crate::input_names::source_names;
 use crate::input_options::InputOptions;
-use crate::output;
+use crate::output::{self, note};
 use crate::picture::{self, PictureArgs};
-use crate::report::{Report, ReportArgs, ReportOptions};
-use crate::slow::warnings;
-use crate::trace_id;
-use findings::Context;
-use others::Listed;
-use request::Requests;
+use crate::repairs::RepairLog;
+use crate::report::{ReportArgs, explain_command};
+use crate::{help, trace_id};
 
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
@@ -45,6 +46,8 @@ pub(crate) struct ExplainArgs {
     /// The trace to explain: its ID or the first digits.
     #[arg(long, value_name = "ID", help_heading = help::INPUT)]
     trace_id: Option<String>,
+    #[command(flatten)]
+    analysis: AnalysisArgs,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
@@ -120,159 +123,144 @@ impl ExplainArgs {
 }
 
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
-    let report_options = args.report.options(args.format == FormatArg::Markdown);
     let picture = args.picture()?;
-    let (selected, inputs) = args.parse();
-    let mut traces = read_to_explain(inputs, selected, options)?;
-    let selected = selected.map(|selected| trace_id::find(&traces, selected)).transpose()?;
+    let (digits, inputs) = args.parse();
+    let mut traces = read_to_explain(inputs, digits, options)?;
+    let selected = digits.map(|digits| trace_id::find(&traces, digits)).transpose()?;
     let joined = join(&mut traces);
-    let selected = selected.map(|id| joined.get(&id).copied().unwrap_or(id));
-    let mut defects = raftlens_tracer::explain::defects::repair_by_trace(&mut traces);
-    let clocks = clocks::correct(&mut traces);
-    let assembly = Assembly::new(&traces);
-    let background = Background::new(&assembly);
-    let all = &background.requests.all;
-    let explained = findings::analyze(traces.clone(), &options.threads);
-    let (found, verdicts) = (explained.report(), explained.verdicts());
-    let (mut others, mut is_slowest) = (Vec::new(), true);
-    let trace_id = match selected {
-        Some(id) => id,
-        None => {
-            others = others::by_duration(&assembly, all);
-            // Scripts rely on `--json` describing the slowest trace.
-            let example = match Example::first(&explained, &found).filter(|_| !args.is_json()) {
-                Some(Example::Events(diagnosis)) => {
-                    return explain_events(&diagnosis, &background, picture, report_options);
-                }
-                Some(Example::Trace(id)) => others.iter().position(|other| other.id == id),
-                None => None,
-            };
-            if others.is_empty() && explained.has_logs() {
-                bail!(
-                    "{}: no requests and no findings; `raftlens slow` lists its events",
-                    source_names(inputs)
-                );
-            } else if others.is_empty() {
-                bail!("{}: no traces found", source_names(inputs));
-            }
-            is_slowest = example.is_none_or(|at| at == 0);
-            others.remove(example.unwrap_or(0)).id
-        }
-    };
-    let defects = defects.remove(&trace_id).unwrap_or_default();
-    options.repairs.add_defects(&defects);
-    let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
-    let verdict = |read: &Attribution| {
-        let judged = traces.spans.get(read.root).and_then(|span| verdicts.get(span));
-        judged.map_or_else(
-            || judge(read, background.requests.baseline(read)),
-            |judged| judged.verdict.clone(),
-        )
-    };
-    let judged_reads: Vec<_> = own.iter().map(|read| (*read, verdict(read))).collect();
-    let spans = &traces.spans;
-    let is_own = |root: &usize| spans.get(*root).is_some_and(|span| span.trace_id == trace_id);
-    let is_request = |root: &usize| judged_reads.is_empty() || !is_store_work(&assembly, *root);
-    let requests = Requests::new(&assembly, assembly.roots().filter(is_own).filter(is_request));
-    if judged_reads.is_empty() && requests.longest().is_none() {
-        bail!("{}: trace {trace_id} not found", source_names(inputs));
+
+    let analysis = Analysis::from_traces(
+        traces,
+        &args.analysis.apply(options.analysis(Retain::Requests), &[])?,
+    );
+    check_selection(&analysis)?;
+    for line in analysis.refused_options() {
+        note!("warning: {line}");
     }
+
+    let assembly = Assembly::new(analysis.traces().context("no spans were retained")?);
+    let choice = match selected {
+        Some(id) => Choice::given(analysis.joined_trace(joined.get(&id).copied().unwrap_or(id))),
+        None => Choice::automatic(&analysis, &assembly, args.is_json())
+            .with_context(|| source_names(inputs))?,
+    };
+
     if let Some(picture) = picture
-        && let Some(diagram) = background.draw(&assembly, trace_id, &found.findings, &verdicts)
+        && let Some(diagram) = Sequence::new(&analysis, choice.trace)
     {
         picture.write_sequence(diagram)?;
         if picture.output == "-" {
             return Ok(ExitCode::SUCCESS);
         }
     }
+
+    let trace = choice
+        .trace
+        .map(|id| Trace::new(&analysis, &assembly, id))
+        .transpose()
+        .with_context(|| source_names(inputs))?;
     if args.is_json() {
-        let mut json = as_json(trace_id, &assembly, &judged_reads, &requests, &others);
-        json["defects"] = json!(defects);
-        output::pretty_json(&json);
+        output::pretty_json(&as_json(&analysis, trace.as_ref(), &choice));
         return Ok(ExitCode::SUCCESS);
     }
-    let mut report = Report::new(report_options);
-    let mut context = Context::new(explained.paths.reasons(), inputs, &options.repairs);
-    // The verdict on a Raft request that took most of the time replaces the caller's self time.
-    let request_ns = requests.longest().map(|path| path.duration_ns());
-    let is_dominant = |read: &Attribution| request_ns.is_some_and(|ns| read.duration_ns >= ns / 2);
-    context.has_verdict = judged_reads.iter().any(|(read, _)| is_dominant(read));
-    if request_ns.is_some() && !context.has_verdict {
-        requests.render(&mut report, &context);
+
+    let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
+    document.explain = Some(explain_command(inputs, args.analysis.to_paste(&[])));
+    match trace {
+        Some(trace) => trace.render(&mut document, &options.repairs),
+        None => findings::without_request(&mut document, &analysis),
     }
-    for judged @ (read, _) in &judged_reads {
-        let p50_ns = background.requests.p50_ns(read).filter(|_| all.len() > 1);
-        read::render(&mut report, &assembly, judged, p50_ns);
-    }
-    if context.has_verdict {
-        requests.render(report.blank(), &context);
-    }
-    warnings::clock_skew(&mut report, &clocks);
-    others::render(&mut report, &others, is_slowest);
-    report.print();
+    caveats::clock_skew(&mut document, &analysis.totals().clocks);
+    choice.render_others(&mut document);
+    output::document(&document);
     Ok(ExitCode::SUCCESS)
 }
 
-/// Explains a finding that rests on the events of nodes, whose logs have no slow request.
-fn explain_events(
-    diagnosis: &Diagnosis,
-    background: &Background,
-    picture: Option<PictureArgs>,
-    report_options: ReportOptions,
-) -> Result<ExitCode> {
-    if let Some(picture) = picture {
-        picture.write_sequence(background.draw_events(diagnosis))?;
-        if picture.output == "-" {
-            return Ok(ExitCode::SUCCESS);
+/// The requests of the trace to explain.
+struct Trace<'a> {
+    analysis: &'a Analysis,
+    assembly: &'a Assembly<'a>,
+    id: TraceId,
+    /// Its Raft reads and writes, by start time.
+    reads: Vec<&'a Request>,
+    requests: Requests<'a>,
+    /// Whether one of the reads explains it.
+    is_about_read: bool,
+}
+
+impl<'a> Trace<'a> {
+    fn new(analysis: &'a Analysis, assembly: &'a Assembly<'a>, id: TraceId) -> Result<Self> {
+        let main =
+            analysis.main_request(assembly, id).with_context(|| format!("trace {id} not found"))?;
+        let mut reads: Vec<&Request> =
+            analysis.requests_in(id).iter().filter(|request| request.waits().is_some()).collect();
+        reads.order_by_key(|read| read.start_ns);
+
+        let roots = assembly.roots().filter(|root| {
+            let span = &assembly.traces().spans[*root];
+            span.trace_id == id
+                && analysis.store_request(span).is_none()
+                && (reads.is_empty() || !is_store_span(span))
+        });
+        let mut roots: Vec<usize> = roots.collect();
+        if let MainRequest::Root(root) = main
+            && roots.is_empty()
+        {
+            roots.push(root);
+        }
+
+        let requests = Requests::new(analysis, assembly, roots);
+        Ok(Trace {
+            analysis,
+            assembly,
+            id,
+            reads,
+            requests,
+            is_about_read: matches!(main, MainRequest::InStore(_)),
+        })
+    }
+
+    /// Adds the main request first, as the diagram shows it.
+    fn render(&self, document: &mut Document, repairs: &RepairLog) {
+        if !self.is_about_read {
+            self.requests.render(document, repairs, false);
+        }
+        read::render_all(document, self.analysis, self.assembly, &self.reads);
+        if self.is_about_read {
+            self.requests.render(document.blank(), repairs, true);
         }
     }
-    let mut report = Report::new(report_options);
-    report.summary(["no slow request was logged".to_owned()]);
-    report.finding(format!("cause[{}]", diagnosis.cause.as_str()), &diagnosis.summary);
-    for line in &diagnosis.evidence {
-        report.item(line.to_string());
-    }
-    report.blank();
-    for help in &diagnosis.help {
-        report.help(help);
-    }
-    report.print();
-    Ok(ExitCode::SUCCESS)
 }
 
-fn as_json(
-    trace_id: TraceId,
-    assembly: &Assembly<'_>,
-    judged_reads: &[(&Attribution, Verdict)],
-    requests: &Requests<'_>,
-    others: &[Listed],
-) -> Value {
-    let share = |(state, time): (WaitState, u64)| json!({"state": state.as_str(), "ns": time});
-    let judged = |(read, verdict): &(&Attribution, Verdict)| {
-        let answer =
-            |(question, answer): (&str, String)| json!({"what": question, "answer": answer});
-        json!({
-            "duration_ns": read.duration_ns,
-            "cause": verdict.cause.as_str(),
-            "verdict": verdict.sentence,
-            "evidence": verdict.evidence,
-            "next": read.facts.next_step(verdict.cause),
-            "answers": read::answers(read).into_iter().map(answer).collect::<Vec<_>>(),
-            "shares": read::shares(read).into_iter().map(share).collect::<Vec<_>>(),
-        })
+/// Returns the JSON on a trace or, without one, on the first finding.
+fn as_json(analysis: &Analysis, trace: Option<&Trace<'_>>, choice: &Choice) -> Value {
+    let all = &analysis.report().findings;
+    let Some(Trace { assembly, id, reads, requests, .. }) = trace else {
+        return json!({
+            "trace_id": null, "findings": all.get(..1), "reads": [], "requests": [], "reasons": [],
+            "critical_path": null, "others": [], "defects": [],
+        });
     };
-    let path = match judged_reads.first() {
-        Some((read, _)) => Some(critical_path(assembly, read.root)),
+
+    let findings: BTreeSet<usize> = analysis
+        .requests_in(*id)
+        .iter()
+        .flat_map(|request| request.findings.iter().copied())
+        .collect();
+    let path = match reads.first().and_then(|read| read.waits_in(assembly)) {
+        Some(read) => Some(critical_path(assembly, read.root)),
         None => requests.longest().cloned(),
     };
     let requests = requests.as_json();
     json!({
-        "trace_id": trace_id.to_string(),
-        "reads": judged_reads.iter().map(judged).collect::<Vec<_>>(),
+        "trace_id": id.to_string(),
+        "findings": findings.iter().filter_map(|at| all.get(*at)).collect::<Vec<_>>(),
+        "reads": reads.iter().map(|read| read::as_json(read)).collect::<Vec<_>>(),
         // For the longest request, like `critical_path`.
         "reasons": requests.first().map_or_else(|| json!([]), |request| request["reasons"].clone()),
         "critical_path": path.map(|path| request::steps_as_json(assembly, &path)),
         "requests": requests,
-        "others": others::as_json(others),
+        "others": choice.others_as_json(),
+        "defects": analysis.defects_in(*id),
     })
 }

@@ -1,78 +1,113 @@
-//! Ranks the traces by duration, and lists the slowest when no ID is given.
+//! Chooses the trace when no ID is given, and lists the slowest others.
 
-use std::collections::HashMap;
-
+use anyhow::{Result, bail};
+use raftlens_tracer::analysis::details::last_end_ns;
+use raftlens_tracer::analysis::{Analysis, Population, Request};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, is_store_work, last_end_ns};
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::{duration, short_id};
+use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
-
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{duration, short_id};
-use crate::report::{Report, Table};
 
 /// Maximum number of other traces listed.
 const LISTED: usize = 5;
 
 /// A trace with the duration of its longest request.
-pub(super) struct Listed {
-    pub(super) id: TraceId,
+struct Listed {
+    id: TraceId,
     name: String,
     duration_ns: u64,
 }
 
-/// All traces, slowest first. If there are reads, other store work is ignored.
-pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec<Listed> {
-    let spans = &assembly.traces().spans;
-    let of_read = |read: &Attribution| (read.root, read.duration_ns);
-    let of_root = |root: usize| {
-        let start_ns = spans.get(root).map_or(0, |span| span.start_ns);
-        (root, last_end_ns(assembly, root).saturating_sub(start_ns))
-    };
-    let others =
-        assembly.roots().filter(|root| reads.is_empty() || !is_store_work(assembly, *root));
-    let others = others
-        .filter(|root| spans.get(*root).is_some_and(|span| span.attribute("log.event").is_none()));
-    let requests = reads.iter().map(of_read).chain(others.map(of_root));
-    let mut longest: HashMap<TraceId, (u64, usize)> = HashMap::new();
-    for (root, duration_ns) in requests {
-        let Some(span) = spans.get(root) else { continue };
-        let known = longest.entry(span.trace_id).or_insert((duration_ns, root));
-        if duration_ns > known.0 {
-            *known = (duration_ns, root);
+/// The trace to explain, and the others that the user might have meant.
+pub(super) struct Choice {
+    /// `None` for a first finding that rests on events or metrics alone.
+    pub(super) trace: Option<TraceId>,
+    /// The other traces, slowest first.
+    others: Vec<Listed>,
+    is_slowest: bool,
+}
+
+impl Choice {
+    pub(super) fn given(trace: TraceId) -> Choice {
+        Choice { trace: Some(trace), others: Vec::new(), is_slowest: false }
+    }
+
+    /// Chooses the example of the first finding, or else the slowest trace.
+    pub(super) fn automatic(
+        analysis: &Analysis,
+        assembly: &Assembly<'_>,
+        is_json: bool,
+    ) -> Result<Choice> {
+        let mut others = by_duration(analysis, assembly);
+
+        // Scripts rely on `--json` describing the slowest trace.
+        let finding =
+            if is_json && !others.is_empty() { None } else { analysis.report().first_finding() };
+        if finding.is_some_and(|finding| finding.basis.is_logged() && finding.examples.is_empty()) {
+            return Ok(Choice { trace: None, others: Vec::new(), is_slowest: false });
+        }
+        if others.is_empty() && analysis.logs().is_some() {
+            bail!("no requests and no findings; `raftlens slow` lists its events");
+        }
+        if others.is_empty() {
+            bail!("no requests found");
+        }
+
+        let example = finding.and_then(|finding| finding.examples.first());
+        let at = others.iter().position(|other| Some(&other.id) == example).unwrap_or(0);
+        Ok(Choice { trace: Some(others.remove(at).id), others, is_slowest: at == 0 })
+    }
+
+    /// Lists the traces that were not explained.
+    pub(super) fn render_others(&self, report: &mut Document) {
+        let Choice { others, is_slowest, .. } = self;
+        let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
+        for Listed { id, name, duration_ns } in others.iter().take(LISTED) {
+            table.row([&short_id(*id), &duration(*duration_ns), name]);
+        }
+        if !others.is_empty() {
+            let traces = others.len() + 1;
+            report.heading(match is_slowest {
+                true => format!("this was the slowest of {traces} traces; next:"),
+                false => {
+                    format!(
+                        "this was an example of the first finding; the slowest of {traces} traces:"
+                    )
+                }
+            });
+            report.table(table);
         }
     }
-    let listed = |(id, (duration_ns, root)): (TraceId, (u64, usize))| Listed {
-        id,
-        name: spans.get(root).map_or_else(String::new, |span| span.name.to_string()),
-        duration_ns,
+
+    /// The other traces as JSON.
+    pub(super) fn others_as_json(&self) -> Vec<Value> {
+        let other = |listed: &Listed| json!({"trace_id": listed.id.to_string(), "operation": listed.name, "duration_ns": listed.duration_ns});
+        self.others.iter().map(other).collect()
+    }
+}
+
+/// Returns the traces that have a request, slowest first. The async work after a response counts.
+fn by_duration(analysis: &Analysis, assembly: &Assembly<'_>) -> Vec<Listed> {
+    let listed = |request: &Request| {
+        let root = assembly.find(request.trace_id, request.span_id)?;
+        let duration_ns = match request.population {
+            Population::Requests => last_end_ns(assembly, root).saturating_sub(request.start_ns),
+            _ => request.duration_ns,
+        };
+        Some(Listed {
+            id: request.trace_id,
+            name: assembly.traces().spans[root].name.to_string(),
+            duration_ns,
+        })
     };
-    let mut all: Vec<Listed> = longest.into_iter().map(listed).collect();
+
+    let traces = analysis.requests().chunk_by(|one, other| one.trace_id == other.trace_id);
+    let mut all: Vec<Listed> = traces
+        .filter_map(|requests| requests.iter().filter_map(listed).max_by_key(|one| one.duration_ns))
+        .collect();
     all.order_by_key(|trace| (std::cmp::Reverse(trace.duration_ns), trace.id));
     all
-}
-
-/// Lists the traces that were not explained. `is_slowest` is set if the explained one was slower.
-pub(super) fn render(report: &mut Report, others: &[Listed], is_slowest: bool) {
-    let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
-    for Listed { id, name, duration_ns } in others.iter().take(LISTED) {
-        table.row([&short_id(*id), &duration(*duration_ns), name]);
-    }
-    if !others.is_empty() {
-        let traces = others.len() + 1;
-        report.heading(match is_slowest {
-            true => format!("this was the slowest of {traces} traces; next:"),
-            false => {
-                format!("this was an example of the first finding; the slowest of {traces} traces:")
-            }
-        });
-        report.table(table);
-    }
-}
-
-/// The other traces as JSON.
-pub(super) fn as_json(others: &[Listed]) -> Vec<Value> {
-    let other = |listed: &Listed| json!({"trace_id": listed.id.to_string(), "operation": listed.name, "duration_ns": listed.duration_ns});
-    others.iter().map(other).collect()
 }

@@ -1,25 +1,136 @@
 //! Explains one Raft read or logged request: its cause, the evidence, and its waits as a tree.
 
-use std::collections::HashSet;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
+use raftlens_tracer::analysis::details::{Attribution, ThreadActivity, WaitState, critical_path};
+use raftlens_tracer::analysis::{Analysis, Population, Request};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, ThreadActivity, Verdict, WaitState, critical_path};
-use raftlens_tracer::model::{ArcStr, TraceId, TraceSet};
-use raftlens_tracer::reader_view::reader_view;
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::{count, dated_time_range, short_id, time_range};
+use raftlens_tracer::document::{Document, Table};
+use raftlens_tracer::model::ArcStr;
+use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
+use serde_json::{Value, json};
 
 use super::{request, tree};
-use crate::report::Align::Left;
-use crate::report::figures::{dated_time_range, short_id, time_range};
-use crate::report::{Report, Table};
+use crate::slow::json::NOT_SLOW;
 
-/// Adds one read. `p50_ns` is the median of the reads of its mode.
-pub(super) fn render(
-    report: &mut Report,
+/// Up to this many reads of a trace are shown one by one; of more, as many groups.
+const MAX_SHOWN: usize = 3;
+
+/// Adds the reads and writes of one trace, the worst first. Many are summarized by their cause.
+pub(super) fn render_all(
+    report: &mut Document,
+    analysis: &Analysis,
     assembly: &Assembly<'_>,
-    (read, verdict): &(&Attribution, Verdict),
-    p50_ns: Option<u64>,
+    reads: &[&Request],
 ) {
+    let Some(first) = reads.first() else { return };
+    let mut view =
+        ReaderView::from_retained(&analysis.spans_around(first.trace_id), analysis).traces;
+    for span in &mut view.spans {
+        // The name of a read in that view repeats its cause.
+        if let Some(read) = analysis.store_request(span) {
+            span.name = noun(read).into();
+        }
+    }
+    let view = Assembly::new(&view);
+
+    let mut reads = reads.to_vec();
+    reads.order_by_key(|read| Reverse((read.class, read.duration_ns)));
+    if reads.len() <= MAX_SHOWN {
+        return reads.iter().for_each(|read| render(report, assembly, &view, read));
+    }
+
+    let groups = group(&reads);
+    for members in groups.iter().take(MAX_SHOWN) {
+        render(report, assembly, &view, members[0]);
+    }
+
+    let mut table =
+        Table::new([("requests", Right), ("total", Right), ("max", Right), ("cause", Left)]);
+    for members in &groups {
+        let total_ns = members.iter().map(|read| read.duration_ns).fold(0, u64::saturating_add);
+        let cause = members[0].explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
+        table.row([
+            &*count(members.len(), noun(members[0])),
+            &write_duration(total_ns),
+            &write_duration(members[0].duration_ns),
+            cause,
+        ]);
+    }
+    report
+        .heading(format!("all {} Raft requests of the trace (--json lists each):", reads.len()))
+        .table(table);
+}
+
+/// Groups reads by class, cause and place, and keeps their order.
+fn group<'a>(reads: &[&'a Request]) -> Vec<Vec<&'a Request>> {
+    let mut groups: Vec<Vec<&Request>> = Vec::new();
+    let mut indices = BTreeMap::new();
+    for read in reads {
+        let cause =
+            read.explanation().map(|explanation| (explanation.label, &explanation.at_fault));
+        let index = *indices.entry((noun(read), read.class, cause)).or_insert(groups.len());
+        if index == groups.len() {
+            groups.push(Vec::new());
+        }
+        groups[index].push(read);
+    }
+    groups
+}
+
+fn noun(read: &Request) -> &'static str {
+    if read.population == Population::Writes { "write" } else { "read" }
+}
+
+/// Adds one read. `view` has its waits as spans, as Jaeger and the page show them.
+fn render(report: &mut Document, assembly: &Assembly<'_>, view: &Assembly<'_>, request: &Request) {
+    let Some(read) = &request.waits_in(assembly) else { return };
+    summary(report, assembly, request, read);
+    match request.explanation() {
+        Some(explanation) => {
+            report.finding(format!("cause[{}]", explanation.label), &explanation.headline);
+            for line in &explanation.evidence {
+                report.item(line);
+            }
+        }
+        None => {
+            report.blank().paragraph(NOT_SLOW);
+        }
+    }
+
+    // The spans of a logged request are its waits already.
+    let (spans, root) = match view.find(request.trace_id, request.span_id) {
+        Some(root) if !request.is_logged() => (view, root),
+        _ => (assembly, read.root),
+    };
+    let waits = tree::table(spans, root, spans.traces().spans[root].end_ns, report.is_verbose());
+    report.blank().table(waits);
+
+    if report.is_verbose() && !request.is_logged() && request.population == Population::Reads {
+        let mut table = Table::new([("", Left), ("", Left)]);
+        for (key, value) in answers(read) {
+            table.row([label(key), &value]);
+        }
+        report.heading("read path:").table(table);
+        request::render_path(report, assembly, &critical_path(assembly, read.root));
+    }
+
+    report.blank();
+    if request.is_tail() {
+        report.note("this cause is within the ordinary latency tail, and so is no finding of `raftlens slow`");
+    }
+    report.help(request.explanation().map_or(
+        "if all of them are too slow, set --threshold or --baseline to get a cause",
+        |explanation| explanation.help,
+    ));
+}
+
+fn summary(report: &mut Document, assembly: &Assembly<'_>, request: &Request, read: &Attribution) {
     let facts = &read.facts;
     let mode = facts.mode.as_deref();
     let what = match &facts.logged {
@@ -30,64 +141,33 @@ pub(super) fn render(
         None => {
             let region = facts.region.map(|region| format!(" of region {region}"));
             let store = facts.store.map(|store| format!(" on store {store}"));
-            let noun = if facts.is_write() { "write" } else { "read" };
+            let noun = noun(request);
             let mode = mode.filter(|mode| *mode != noun).map(|mode| format!(" ({mode})"));
             [noun.to_owned()].into_iter().chain(region).chain(store).chain(mode).collect()
         }
     };
-    // A log has only slow requests, so its median is no baseline.
-    let p50 = p50_ns.filter(|_| facts.logged.is_none());
-    let p50 = p50.map(|ns| format!(" (p50 {})", write_duration(ns))).unwrap_or_default();
+    let p50 = request.p50_ns.map(|ns| format!(" (p50 {})", write_duration(ns))).unwrap_or_default();
     let time = match facts.logged {
         Some(_) => dated_time_range(read.start_ns, read.start_ns),
         None => time_range(read.start_ns, read.start_ns),
     };
     let id = format!("trace {}", short_id(read.trace_id));
     report.summary([id, what, write_duration(read.duration_ns) + &p50, time]);
-    report.finding(format!("cause[{}]", verdict.label()), &verdict.sentence);
-    for line in &verdict.evidence {
-        report.item(line);
-    }
-    let waits = waits(assembly, read, report.is_verbose());
-    report.blank().table(waits);
-    if report.is_verbose() && facts.logged.is_none() && !facts.is_write() {
-        let mut table = Table::new([("", Left), ("", Left)]);
-        for (key, value) in answers(read) {
-            table.row([label(key), &value]);
-        }
-        report.heading("read path:").table(table);
-        request::render_path(report, assembly, &critical_path(assembly, read.root));
-    }
-    report.blank().help(facts.next_step(verdict.cause));
 }
 
-/// The waits of a read, as Jaeger and the page show them.
-fn waits(assembly: &Assembly<'_>, read: &Attribution, is_verbose: bool) -> Table {
-    let end_ns = read.start_ns.saturating_add(read.duration_ns);
-    let recorded = || tree::table(assembly, read.root, end_ns, is_verbose);
-    let TraceSet { resources, spans } = assembly.traces();
-    // The spans of a logged request are its waits already.
-    let Some(root) = spans.get(read.root).filter(|_| read.facts.logged.is_none()) else {
-        return recorded();
-    };
-    // A batched read has the acks in the trace that it links to.
-    let own = spans.iter().filter(|span| span.trace_id == read.trace_id);
-    let linked = own.flat_map(|span| &span.links).map(|link| link.trace_id);
-    let wanted: HashSet<TraceId> = linked.chain([read.trace_id]).collect();
-    let spans = spans.iter().filter(|span| wanted.contains(&span.trace_id)).cloned().collect();
-    let mut view = reader_view(&TraceSet { resources: resources.clone(), spans }).traces;
-    let id = (root.trace_id, root.span_id);
-    let Some(at) = view.spans.iter().position(|span| (span.trace_id, span.span_id) == id) else {
-        return recorded();
-    };
-    // Its name has a cause that was found without the rest of the input.
-    view.spans[at].name = if read.facts.is_write() { "write" } else { "read" }.into();
-    tree::table(&Assembly::new(&view), at, view.spans[at].end_ns, is_verbose)
-}
-
-/// Time in each wait state, in nanoseconds, omitting zeros.
-pub(super) fn shares(read: &Attribution) -> Vec<(WaitState, u64)> {
-    read.by_state().filter(|(_, time)| *time > 0).collect()
+/// Returns one read as JSON, with the steps of its read path and its time by wait state.
+pub(super) fn as_json(request: &Request) -> Value {
+    let mut object = crate::slow::json::request(request);
+    if let Some(read) = request.waits() {
+        let shares = read.by_state().filter(|(_, ns)| *ns > 0);
+        object["shares"] =
+            shares.map(|(state, ns)| json!({"state": state.as_str(), "ns": ns})).collect();
+        object["answers"] = answers(read)
+            .into_iter()
+            .map(|(what, answer)| json!({"what": what, "answer": answer}))
+            .collect();
+    }
+    object
 }
 
 /// Returns the text label for a JSON key of [`answers`].
@@ -106,7 +186,7 @@ fn label(key: &'static str) -> &'static str {
 
 /// Describes each step of the read path from the read's trace alone, under its JSON key. Missing
 /// data is marked as not recorded.
-pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
+fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
     let facts = &read.facts;
     let not_recorded = || "not recorded".to_owned();
     let text = |value: &Option<ArcStr>| value.as_deref().map_or_else(not_recorded, str::to_owned);

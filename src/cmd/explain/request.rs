@@ -1,17 +1,17 @@
 //! Explains requests of any service: a summary line, the findings and the span tree.
 
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::{CriticalPath, Step, StepKind, last_end_ns, request_path};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{
-    CriticalPath, Step, StepKind, last_end_ns, request_path, time_reasons,
-};
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::{count, duration, short_id, time_range};
+use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::text::caveats;
 use serde_json::{Value, json};
 
-use super::findings::Context;
 use super::tree;
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{count, duration, short_id, time_range};
-use crate::report::{Report, Table};
+use crate::repairs::RepairLog;
 
 /// Maximum number of critical path steps shown; the shortest are omitted.
 const MAX_STEPS: usize = 30;
@@ -22,6 +22,7 @@ const ASYNC_WORK_DIVISOR: u64 = 10;
 
 /// The requests of one trace: usually one, plus one for each orphan span.
 pub(super) struct Requests<'a> {
+    analysis: &'a Analysis,
     assembly: &'a Assembly<'a>,
     /// Critical paths, longest first, each with its async time after the response in nanoseconds.
     all: Vec<(CriticalPath, u64)>,
@@ -29,10 +30,14 @@ pub(super) struct Requests<'a> {
 
 impl<'a> Requests<'a> {
     /// Computes the critical path of each root span.
-    pub(super) fn new(assembly: &'a Assembly<'a>, roots: impl Iterator<Item = usize>) -> Self {
-        let mut all: Vec<_> = roots.map(|root| request_path(assembly, root)).collect();
+    pub(super) fn new(
+        analysis: &'a Analysis,
+        assembly: &'a Assembly<'a>,
+        roots: Vec<usize>,
+    ) -> Self {
+        let mut all: Vec<_> = roots.into_iter().map(|root| request_path(assembly, root)).collect();
         all.order_by_key(|(path, _)| std::cmp::Reverse(path.duration_ns()));
-        Requests { assembly, all }
+        Requests { analysis, assembly, all }
     }
 
     /// The critical path of the longest request.
@@ -40,10 +45,10 @@ impl<'a> Requests<'a> {
         self.all.first().map(|(path, _)| path)
     }
 
-    /// Adds each request with its findings and span tree.
-    pub(super) fn render(&self, report: &mut Report, context: &Context<'_>) {
+    /// Adds each request with its findings and span tree. `has_verdict` is set if a read explains them.
+    pub(super) fn render(&self, report: &mut Document, repairs: &RepairLog, has_verdict: bool) {
         for (path, outlasted_ns) in self.all.iter().take(MAX_ROOTS) {
-            self.render_request(report, context, path, *outlasted_ns);
+            self.render_request(report, repairs, has_verdict, path, *outlasted_ns);
         }
         if self.all.len() > 1 {
             let spans = &self.assembly.traces().spans;
@@ -65,22 +70,33 @@ impl<'a> Requests<'a> {
 
     fn render_request(
         &self,
-        report: &mut Report,
-        context: &Context<'_>,
+        report: &mut Document,
+        repairs: &RepairLog,
+        has_verdict: bool,
         path: &CriticalPath,
         outlasted_ns: u64,
     ) {
         let Some(span) = self.assembly.traces().spans.get(path.root) else { return };
         let operation = tree::label(self.assembly, span);
-        let p50 = context.p50_ns(&operation).map(|ns| format!(" (p50 {})", duration(ns)));
+        let p50 = self
+            .analysis
+            .request(span)
+            .and_then(|request| request.p50_ns)
+            .map(|ns| format!(" (p50 {})", duration(ns)));
         report.summary([
             format!("trace {}", short_id(span.trace_id)),
             operation,
             duration(path.duration_ns()) + &p50.unwrap_or_default(),
             time_range(span.start_ns, span.start_ns),
         ]);
-        context.repairs.render(report);
-        let advice = context.render(report, self.assembly, path.root);
+        repairs.render(report);
+        if self.longest().is_some_and(|longest| longest.root == path.root) {
+            caveats::defects(report, &self.analysis.defects_in(span.trace_id));
+        }
+
+        let reasons = self.analysis.reasons(self.assembly, path.root);
+        let advice =
+            super::findings::render(report, self.assembly, span.trace_id, &reasons, has_verdict);
         let end_ns = span.start_ns.saturating_add(path.duration_ns()).saturating_add(outlasted_ns);
         let tree = tree::table(self.assembly, path.root, end_ns, report.is_verbose());
         report.blank().table(tree);
@@ -115,13 +131,16 @@ impl<'a> Requests<'a> {
     pub(super) fn as_json(&self) -> Vec<Value> {
         let request = |(path, outlasted_ns): &(CriticalPath, u64)| {
             let span = self.assembly.traces().spans.get(path.root);
+            let known = span.and_then(|span| self.analysis.request(span));
             json!({
                 "operation": span.map(|span| span.name.to_string()),
                 "start_ns": span.map(|span| span.start_ns),
                 "duration_ns": path.duration_ns(),
                 "outlasted_ns": outlasted_ns,
                 "has_unknown_caller": span.is_some_and(|span| span.parent_span_id.is_some()),
-                "reasons": time_reasons(self.assembly, path.root),
+                "class": known.map(|request| request.class),
+                "p50_ns": known.and_then(|request| request.p50_ns),
+                "reasons": self.analysis.reasons(self.assembly, path.root).own,
                 "critical_path": steps_as_json(self.assembly, path),
             })
         };
@@ -130,7 +149,7 @@ impl<'a> Requests<'a> {
 }
 
 /// Adds the longest steps of a critical path, in order of time.
-pub(super) fn render_path(report: &mut Report, assembly: &Assembly<'_>, path: &CriticalPath) {
+pub(super) fn render_path(report: &mut Document, assembly: &Assembly<'_>, path: &CriticalPath) {
     let spans = &assembly.traces().spans;
     let name =
         |at: usize| spans.get(at).map(|span| tree::label(assembly, span)).unwrap_or_default();

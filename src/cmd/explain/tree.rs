@@ -7,16 +7,15 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::Table;
+use raftlens_tracer::document::figures::{count, duration};
 use raftlens_tracer::model::{Span, SpanKind};
 use raftlens_tracer::operation_names::shape;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::viewer::enclosed;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
-
-use crate::report::Align::{Left, Right};
-use crate::report::Table;
-use crate::report::figures::{count, duration};
 
 /// Maximum number of spans shown, without and with `--verbose`.
 const MAX_ROWS: [usize; 2] = [16, 500];
