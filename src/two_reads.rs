@@ -2,22 +2,23 @@
 
 use std::cmp::Reverse;
 
-use raftlens_tracer::explain::{Explainer, JudgedRead, Settings, WaitState};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::analysis::details::WaitState;
+use raftlens_tracer::analysis::{Analysis, Population, Request};
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
-use crate::report::Align::{Left, Right};
-use crate::report::{Report, Table};
 use crate::slow;
+use crate::slow::json::NOT_SLOW;
 
 /// Minimum difference for a wait to be reported, as a fraction of the longer read.
 const MIN_SHARE: f64 = 0.02;
 
 /// One read from each of two inputs.
-pub(crate) struct TwoReads([JudgedRead; 2]);
+pub(crate) struct TwoReads<'a>([&'a Request; 2]);
 
 /// Time that each read spent in one wait state.
 struct Wait {
@@ -25,15 +26,14 @@ struct Wait {
     ns: [u64; 2],
 }
 
-impl TwoReads {
+impl<'a> TwoReads<'a> {
     /// Returns `None` unless each input has exactly one read.
-    pub(crate) fn from_traces(traces: &[TraceSet; 2]) -> Option<TwoReads> {
-        let [before, after] = traces;
+    pub(crate) fn new(before: &'a Analysis, after: &'a Analysis) -> Option<Self> {
         Some(TwoReads([only_read(before)?, only_read(after)?]))
     }
 
     fn durations_ns(&self) -> [u64; 2] {
-        [&self.0[0], &self.0[1]].map(|judged| judged.read.duration_ns)
+        self.0.map(|read| read.duration_ns)
     }
 
     /// Whether both took about the same time.
@@ -44,8 +44,8 @@ impl TwoReads {
 
     /// The waits that differ, largest difference first.
     fn waits(&self) -> Vec<Wait> {
-        let [before, after] = &self.0;
-        let both = before.read.by_state().zip(after.read.by_state());
+        let [Some(before), Some(after)] = self.0.map(Request::waits) else { return Vec::new() };
+        let both = before.by_state().zip(after.by_state());
         let mut waits: Vec<Wait> =
             both.map(|((state, before), (_, after))| Wait { state, ns: [before, after] }).collect();
         let longest = self.durations_ns().into_iter().max().unwrap_or(0) as f64;
@@ -54,16 +54,17 @@ impl TwoReads {
         waits
     }
 
-    pub(crate) fn render(&self, report: &mut Report) {
+    pub(crate) fn render(&self, report: &mut Document) {
         let [before, after] = self.durations_ns();
         let [shorter, longer] = [before.min(after), before.max(after)].map(write_duration);
         let (which, slower) = if after >= before { ("second", 1) } else { ("first", 0) };
         let difference = write_duration(before.abs_diff(after));
-        let reason = &self.0[slower].verdict.sentence;
+        let explanation = self.0[slower].explanation();
+        let reason = explanation.map_or(NOT_SLOW, |explanation| &explanation.headline);
         report.paragraph(format!(
             "the {which} read took {difference} longer ({longer} vs {shorter}): {reason}"
         ));
-        for line in &self.0[slower].verdict.evidence {
+        for line in explanation.iter().flat_map(|explanation| &explanation.evidence) {
             report.item(line);
         }
         let mut table = Table::new([
@@ -84,22 +85,20 @@ impl TwoReads {
     pub(crate) fn as_json(&self) -> Value {
         let wait = |item: Wait| json!({ "state": item.state.as_str(), "ns": item.ns });
         json!({
-            "reads": self.0.iter().map(slow::json::read).collect::<Vec<_>>(),
+            "reads": self.0.map(slow::json::request),
             "waits": self.waits().into_iter().map(wait).collect::<Vec<_>>(),
         })
     }
 }
 
-fn only_read(traces: &TraceSet) -> Option<JudgedRead> {
-    // A zero threshold reports every read, however fast.
-    let settings =
-        Settings { window_bytes: usize::MAX / 2, threshold_ns: Some(0), ..Settings::default() };
-    let mut explainer = Explainer::new(settings);
-    explainer.add(traces.clone());
-    let explained = explainer.finish();
+fn only_read(analysis: &Analysis) -> Option<&Request> {
     // A single read among many other requests is not the subject of the input.
-    if explained.reads.count() != 1 || explained.paths.reasons().requests > 1 {
+    let totals = analysis.totals();
+    if totals.reads.count() != 1 || totals.paths.all_durations().count() > 1 {
         return None;
     }
-    explained.reads.groups().first()?.1.slowest.first().cloned()
+    analysis
+        .requests()
+        .iter()
+        .find(|request| request.population == Population::Reads && request.waits().is_some())
 }

@@ -3,17 +3,18 @@
 
 use std::cmp::Reverse;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
-use raftlens_tracer::Threads;
-use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{
-    Budget, ComparedPart, Comparison, Explained, Finding, PartChange, Reasons, clocks,
-    compare_requests,
-};
+use raftlens_tracer::analysis::details::{ComparedPart, Comparison, PartChange, is_read};
+use raftlens_tracer::analysis::{Analysis, Finding, Retain};
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::{self, duration};
+use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::text::{budget, findings};
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous,
@@ -22,18 +23,14 @@ use raftlens_viz::{
 use serde_json::{Value, json};
 
 use crate::cmd::Usage;
-use crate::help;
-use crate::input;
 use crate::input_names::{short_name, source_name, to_paste};
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::picture::{self, AppearanceArgs, PictureArgs};
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{self, duration};
-use crate::report::{Report, ReportArgs, Table};
-use crate::slow::{budget, findings, json};
+use crate::report::{ReportArgs, explain_command};
+use crate::slow::json;
 use crate::two_reads::TwoReads;
-use crate::{analysis, charts, overlay};
+use crate::{charts, help, input, overlay};
 
 /// Relative difference up to which two request durations count as equal.
 const SAME_SHARE: f64 = 0.1;
@@ -111,85 +108,144 @@ impl DiffArgs {
 /// Exits with status 0 if nothing differs and 1 otherwise, like `diff`.
 pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
-    let Read { graphs: [before, after], reads, requests, reasons, budgets, are_many, marked } =
-        read(args, input_options)?;
+    let Read { graphs: [before, after], runs } = read(args, input_options)?;
     let title =
         args.appearance.title.clone().unwrap_or_else(|| {
             format!("{} to {}", short_name(&args.before), short_name(&args.after))
         });
     let mut difference = diff(&title, &before, &after);
-    if let Some((picture, (runs, finding))) = picture.as_ref().zip(marked) {
+    let compared = runs.as_ref().map(|runs| runs.compare(args.root.as_deref())).unwrap_or_default();
+
+    // The chart marks the first new finding. Without one, unchanged nodes keep their positions.
+    let finding = compared.many.and_then(|after| after.report().first_finding());
+    let traces = runs.as_ref().and_then(|runs| runs.before.traces().zip(runs.after.traces()));
+    if let (Some(picture), Some(finding), Some(traces), Some(later)) =
+        (&picture, finding, traces, compared.many)
+    {
         let mut options = CallFlowOptions::default();
         (options.spans.title, options.title) = (title, args.appearance.title.clone());
-        let flow = CallFlow::of_difference(&difference.graph, runs.each_ref(), &finding, &options)?;
+        let flow =
+            CallFlow::from_difference(&difference.graph, traces.into(), finding, later, &options)?;
         picture.write(&flow.graph, Heat::Share, None)?;
     } else if let Some(picture) = &picture {
-        // Keep unchanged nodes in their previous positions.
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;
         picture.write(&difference.graph, Heat::None, Some(previous))?;
     }
+
     difference.changes.order_by_key(|change| Reverse(extra_ns(change)));
-    let mut report = Report::new(args.report.options(args.format == FormatArg::Markdown));
-    match (&reads, &requests) {
-        _ if args.json || args.format == FormatArg::Json => {
-            let mut json = as_json(&difference, requests.as_ref(), &reasons);
-            json["budgets"] = json::budgets(&budgets, PARTS_MAX);
-            if let Some(reads) = &reads {
-                json["reads"] = reads.as_json();
-            }
-            output::pretty_json(&json);
+    if args.json || args.format == FormatArg::Json {
+        output::pretty_json(&as_json(&difference, &compared));
+    } else {
+        output::document(&as_text(args, &difference, &compared));
+    }
+
+    let is_same = difference.changes.is_empty()
+        && finding.is_none()
+        && compared.requests.as_ref().is_none_or(is_as_long)
+        && compared.reads.is_none_or(|pair| pair.have_similar_duration(SAME_SHARE));
+    Ok(if is_same { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) -> Document {
+    let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
+    document.explain =
+        Some(explain_command(&[&args.after], format!(" --baseline {}", to_paste(&[&args.before]))));
+
+    // For two single requests, a time breakdown is more useful than per-node samples.
+    if let Some(reads) = &compared.reads {
+        reads.render(&mut document);
+        return document;
+    }
+    if let Some(requests) = &compared.requests {
+        render_requests(&mut document, requests);
+        return document;
+    }
+
+    if let Some(after) = compared.many {
+        let report = after.report();
+        let found: Vec<&Finding> = report.findings.iter().collect();
+        if !found.is_empty() {
+            findings::render(&mut document, &found, after.totals().paths.reasons(), found.len());
         }
-        // For two single requests, a time breakdown is more useful than per-node samples.
-        (Some(reads), _) => reads.render(&mut report),
-        (None, Some(requests)) => render_requests(&mut report, requests),
-        (None, None) => {
-            if !reasons.findings.is_empty() {
-                findings::render(&mut report, &reasons, &[&args.after], reasons.findings.len());
-            }
-            for budget in &budgets {
-                budget::summary(&mut report, budget);
-                report.table(budget::table(
-                    budget,
-                    &reasons.findings,
-                    BUDGET_ROWS,
-                    args.report.verbose,
-                ));
-            }
-            if reasons.findings.is_empty() && are_many && !difference.changes.is_empty() {
-                report.heading("no cause identified; changed operations:");
-            } else {
-                report.blank();
-            }
-            render_changes(&mut report, &difference);
+        for budget in &report.budgets {
+            budget::summary(&mut document, budget);
+            document.table(budget::table(
+                budget,
+                &report.findings,
+                BUDGET_ROWS,
+                args.report.verbose,
+            ));
+        }
+        document.blank();
+        if found.is_empty() && !difference.changes.is_empty() {
+            document.heading("no cause identified; changed operations:");
         }
     }
-    report.print();
-    let is_same = difference.changes.is_empty() && reasons.reasons.is_empty();
-    let is_same = is_same && requests.is_none_or(|comparison| is_as_long(&comparison));
-    let is_same = is_same && reads.is_none_or(|pair| pair.have_similar_duration(SAME_SHARE));
-    Ok(if is_same { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    render_changes(&mut document, difference);
+    document
+}
+
+/// Both inputs as graphs and, unless they are charts or restricted to one, their analyses.
+struct Read {
+    graphs: [FlowGraph; 2],
+    runs: Option<Runs>,
+}
+
+struct Runs {
+    before: Arc<Analysis>,
+    after: Analysis,
+}
+
+/// What two runs are compared as, besides their graphs.
+#[derive(Default)]
+struct Compared<'a> {
+    reads: Option<TwoReads<'a>>,
+    requests: Option<Comparison>,
+    /// The later run, if the inputs have more than one request.
+    many: Option<&'a Analysis>,
+}
+
+impl Runs {
+    /// Analyzes both, as `raftlens slow --baseline` does.
+    fn new(traces: [TraceSet; 2], input_options: &InputOptions) -> Runs {
+        let has_one_read =
+            traces.iter().all(|run| run.spans.iter().filter(|span| is_read(*span)).count() == 1);
+        let [before, after] = traces;
+
+        // One read is no baseline: each of two is explained by itself.
+        let mut options = input_options.analysis(Retain::Chart);
+        let before = Arc::new(Analysis::from_traces(
+            before,
+            &if has_one_read { options.clone() } else { options.for_baseline() },
+        ));
+        if !has_one_read || before.totals().paths.all_durations().count() > 1 {
+            options.baseline = Some(Arc::clone(&before));
+        }
+
+        let after = Analysis::from_traces(after, &options);
+        for line in after.refused_options() {
+            note!("warning: {line}");
+        }
+        Runs { before, after }
+    }
+
+    fn compare(&self, root: Option<&str>) -> Compared<'_> {
+        let requests = self.before.compare_only_requests(&self.after, root);
+        if root.is_some() {
+            return Compared { requests, ..Compared::default() };
+        }
+
+        let reads = TwoReads::new(&self.before, &self.after);
+        let many = (reads.is_none() && requests.is_none()).then_some(&self.after);
+        Compared { reads, requests, many }
+    }
 }
 
 /// Whether two requests took about the same time.
 fn is_as_long(requests: &Comparison) -> bool {
     let [before, after] = requests.duration_ns;
     before.abs_diff(after) as f64 <= before as f64 * SAME_SHARE
-}
-
-/// Both inputs as graphs, plus a direct comparison if each has one read or request, or else
-/// findings on what changed.
-struct Read {
-    graphs: [FlowGraph; 2],
-    reads: Option<TwoReads>,
-    requests: Option<Comparison>,
-    reasons: Reasons,
-    /// Where the time of the later input went, and how much of it is new.
-    budgets: Vec<Budget>,
-    /// Whether the inputs have enough requests to be analysed for findings.
-    are_many: bool,
-    /// Both runs and the first new finding, which the chart marks.
-    marked: Option<([TraceSet; 2], Finding)>,
 }
 
 fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
@@ -213,83 +269,24 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
         }
         let graphs =
             [charts::read_authored(&args.before, &[])?, charts::read_authored(&args.after, &[])?];
-        return Ok(Read {
-            graphs,
-            reads: None,
-            requests: None,
-            reasons: Reasons::default(),
-            budgets: Vec::new(),
-            are_many: false,
-            marked: None,
-        });
+        return Ok(Read { graphs, runs: None });
     }
     let documented = overlay::read_charts(&args.chart)?;
     let boxes: Option<Vec<String>> =
         (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
     let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };
-    let mut traces =
+    let traces =
         [input::read(&args.before, input_options)?, input::read(&args.after, input_options)?];
     let [before, after] = FlowGraph::from_two_runs([&traces[0], &traces[1]], &options);
     let graphs = [
         before.with_context(|| source_name(&args.before))?,
         after.with_context(|| source_name(&args.after))?,
     ];
-    let is_whole = boxes.is_none() && args.root.is_none();
-    let reads = if is_whole { TwoReads::from_traces(&traces) } else { None };
-    let requests = if boxes.is_none() { compare(&mut traces, args.root.as_deref()) } else { None };
-    let are_many = is_whole && reads.is_none() && requests.is_none();
-    let (mut reasons, mut budgets, mut marked) = (Reasons::default(), Vec::new(), None);
-    if are_many {
-        let [before, after] = explain_both(traces, &input_options.threads);
-        reasons = after.paths.reasons().clone();
-        let report = after.report();
-        let finding = report.first_finding().cloned();
-        reasons.set_findings(report.findings);
-        budgets = report.budgets;
-        marked = before.whole.zip(after.whole).map(<[TraceSet; 2]>::from).zip(finding);
-    }
-    Ok(Read { graphs, reads, requests, reasons, budgets, are_many, marked })
-}
-
-/// Finds the changes between two runs, as `raftlens slow --baseline` does.
-fn explain_both([before, after]: [TraceSet; 2], threads: &Threads) -> [Explained; 2] {
-    let [mut baseline, mut explainer] = [(); 2].map(|()| analysis::explainer(threads));
-    baseline.be_baseline();
-    baseline.add(before);
-    let baseline = baseline.finish();
-    explainer.set_baseline(&baseline);
-    explainer.add(after);
-    let mut explained = explainer.finish();
-    explained.compare_with(&baseline);
-    [baseline, explained]
-}
-
-/// Compares the inputs as requests, if each has exactly one trace.
-fn compare(traces: &mut [TraceSet; 2], root: Option<&str>) -> Option<Comparison> {
-    for input in traces.iter_mut() {
-        let first = input.spans.first()?.trace_id;
-        if input.spans.iter().any(|span| span.trace_id != first) {
-            return None;
-        }
-        clocks::correct(input);
-    }
-    let assemblies = [Assembly::new(&traces[0]), Assembly::new(&traces[1])];
-    let [before, after] = [0, 1].map(|at: usize| {
-        let spans = &traces[at].spans;
-        let is_named = |at: &usize| {
-            root.is_none_or(|root| spans.get(*at).is_some_and(|span| *span.name == *root))
-        };
-        let longest = |at: &usize| spans.get(*at).map_or(0, |span| span.duration_ns());
-        match root {
-            Some(_) => (0..spans.len()).filter(is_named).max_by_key(longest),
-            None => assemblies[at].roots().max_by_key(longest),
-        }
-    });
-    Some(compare_requests((&assemblies[0], before?), (&assemblies[1], after?)))
+    Ok(Read { graphs, runs: boxes.is_none().then(|| Runs::new(traces, input_options)) })
 }
 
 /// Adds a request comparison: the cause first, then the contribution of each part.
-fn render_requests(report: &mut Report, requests: &Comparison) {
+fn render_requests(report: &mut Document, requests: &Comparison) {
     report.paragraph(&requests.reason);
     for line in &requests.evidence {
         report.item(line);
@@ -332,7 +329,7 @@ fn extra_ns(change: &Change) -> u128 {
 }
 
 /// Adds a row for each changed node and edge, and their totals.
-fn render_changes(report: &mut Report, difference: &Difference) {
+fn render_changes(report: &mut Document, difference: &Difference) {
     // Authored charts have no measurements.
     let is_measured = difference.changes.iter().any(|change| change.counts != [0, 0]);
     let figures = ["p50", "p99", "calls"].into_iter().filter(|_| is_measured);
@@ -373,7 +370,7 @@ fn measurements(change: &Change) -> [String; 3] {
 }
 
 /// The changes as JSON, with durations in nanoseconds.
-fn as_json(difference: &Difference, requests: Option<&Comparison>, reasons: &Reasons) -> Value {
+fn as_json(difference: &Difference, compared: &Compared<'_>) -> Value {
     let change = |change: &Change| {
         let kind = change.kind.map(|kind| match kind {
             EdgeKind::Call => "call",
@@ -391,9 +388,21 @@ fn as_json(difference: &Difference, requests: Option<&Comparison>, reasons: &Rea
         })
     };
     let changes: Vec<Value> = difference.changes.iter().map(change).collect();
-    let mut report = json!({ "findings": reasons.findings, "reasons": reasons.reasons, "changes": changes, "same": difference.same });
-    if let Some(requests) = requests {
+
+    let found = compared.many.map(|after| after.report().clone()).unwrap_or_default();
+    let current = found.findings.iter().filter(|finding| finding.is_current());
+    let mut report = json!({
+        "findings": found.findings,
+        "reasons": current.map(Finding::to_reason).collect::<Vec<_>>(),
+        "budgets": json::budgets(&found.budgets, PARTS_MAX),
+        "changes": changes,
+        "same": difference.same,
+    });
+    if let Some(requests) = &compared.requests {
         report["requests"] = json!(requests);
+    }
+    if let Some(reads) = &compared.reads {
+        report["reads"] = reads.as_json();
     }
     report
 }
