@@ -5,10 +5,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_tracer::explain::Settings;
+use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::{CountedRequests, Page};
 
+use crate::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
 use crate::backend::is_database;
 use crate::cmd::Usage;
 use crate::help;
@@ -17,7 +18,6 @@ use crate::input_names::short_name;
 use crate::input_options::InputOptions;
 use crate::output::{self, MAX_PAGE_BYTES};
 use crate::slow::database;
-use crate::slow::period::{Moment, parse_moment, period};
 use crate::view::{self, ServeOptions};
 
 /// Arguments of `raftlens view`.
@@ -36,18 +36,11 @@ pub(crate) struct ViewArgs {
         num_args = 0..=1,
         require_equals = true,
         default_missing_value = "127.0.0.1:4317,4318",
-        conflicts_with = "inputs"
+        conflicts_with_all = ["inputs", "baseline", "since", "until", "threshold", "service", "operation", "conditions"]
     )]
     listen: Option<String>,
-    /// Compare with traces from a healthy period. May be repeated.
-    #[arg(long, value_name = "INPUT", conflicts_with = "listen")]
-    baseline: Vec<String>,
-    /// Analyze requests from this time on (UTC), e.g. 14:02. Earlier requests are the baseline.
-    #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "listen")]
-    since: Option<Moment>,
-    /// Analyze requests before this time.
-    #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "listen")]
-    until: Option<Moment>,
+    #[command(flatten)]
+    analysis: AnalysisArgs,
     /// Link each request to its logs. Example: `https://logs.example.org/?q={trace_id}`; {span_id}
     /// and {service} also work.
     #[arg(long, value_name = "URL", value_parser = parse_log_url)]
@@ -84,15 +77,14 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
 
 fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
     let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
+    let analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
     let mut page = Page::new(names.join(", "));
-    page.set_threads(options.threads.clone());
     args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
-        && args.baseline.is_empty()
-        && (args.since, args.until) == (None, None)
+        && is_unrestricted(&analysis_options)
     {
-        let asked = database::ask(input, &Settings::default())?;
+        let asked = database::ask(input, &analysis_options)?;
         let cells = asked.cells.iter();
         let counted = cells.map(|cell| CountedRequests {
             start_ns: cell.start_ns,
@@ -108,14 +100,10 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
         page.add_counted(asked.explained, counted.collect());
         return Ok(page);
     }
-    let traces = read_all(&args.inputs, options)?;
-    if args.since.is_some() || args.until.is_some() {
-        page.explain_only(period((args.since, args.until), &traces));
-    }
-    if !args.baseline.is_empty() {
-        page.set_baseline(read_all(&args.baseline, options)?);
-    }
-    page.add(traces);
+
+    let analysis = Analysis::from_traces(read_all(&args.inputs, options)?, &analysis_options);
+    check_selection(&analysis)?;
+    page.show(analysis);
     Ok(page)
 }
 

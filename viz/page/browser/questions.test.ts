@@ -24,7 +24,7 @@ const SHOP: Expected = {
   what: /^payment POST bank/,
   when: /^\d+ requests since \d\d:\d\d:\d\d/,
   whom: /region eu-2/,
-  why: /payment POST bank: \d+ ms self time of \d+ ms \(baseline \S+ ms\)/,
+  why: /payment POST bank has \d+ ms of self time \(\d+%\)/,
   one: /POST bank/,
 };
 /** Whom it concerns is a member of the cluster. */

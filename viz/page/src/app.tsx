@@ -69,7 +69,13 @@ export function App({ store }: { store: Store }) {
       )}
       {isHelp && <Help onClose={() => setHelp(false)} />}
       {!data && !fault && <p class="nothing">Loading…</p>}
-      {data && data.rows.id.length === 0 && <Empty store={store} />}
+      {data?.rows.id.length === 0 && (
+        <>
+          {data.answers?.[0] && <Headline store={store} />}
+          <Answers store={store} />
+          <Empty store={store} />
+        </>
+      )}
       {data && data.rows.id.length > 0 && (
         <>
           <Headline store={store} />

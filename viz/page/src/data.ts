@@ -30,8 +30,9 @@ export interface Overview {
   reads?: { requests: number; slow: number };
   /** Where the logs of a request are, with `{trace_id}`, `{span_id}` and `{service}` in it. */
   log_url?: string;
-  /** What sets slow requests apart, the strongest reason first, as `raftlens slow` says it. Not there for
-   * reads of a store, whose verdicts say it, and for a page that is live. */
+  /** The counts and latency of each population, as in `raftlens slow`. Empty on a live page. */
+  budgets: Budget[];
+  /** The findings of `raftlens slow`, in its order. Absent on a live page. */
   answers?: Answer[];
   /** The latency of the input given with `--baseline`. */
   baseline?: { requests: number; p50: number; p95: number; p99: number };
@@ -59,6 +60,8 @@ export interface Rows {
   why: number[];
   /** Its verdict in words, an index into `sentences`; -1 for none. */
   sentence: number[];
+  /** Equal for rows with the same places at fault. */
+  place: number[];
   /** Whether `raftlens slow` calls it slow; what failed may be that as well. */
   slow: (0 | 1)[];
   failed: (0 | 1)[];
@@ -96,6 +99,8 @@ export interface Limit {
 }
 
 export interface Answer {
+  /** The places at fault, the most suspect first. */
+  at_fault: { kind: string; name: string }[];
   /** What it is about, the same from run to run: `attribute region=eu-2`. */
   word: string;
   /** The kind of finding: `regression`, `N+1`, `stall`. */
@@ -307,4 +312,14 @@ export interface Verdict {
   sentence: string;
   evidence: string[];
   next: string;
+}
+
+/** The requests that are compared with each other. A trace has one row, but may have several. */
+export interface Budget {
+  population: "reads" | "writes" | "requests";
+  requests: number;
+  slow: number;
+  failed: number;
+  p50_ns: number | null;
+  p99_ns: number | null;
 }

@@ -108,6 +108,8 @@ function area(data: Overview, { time, took }: Selection): string {
 function Counts({ store, data }: { store: Store; data: Overview }) {
   const base = BigInt(data.base_ns);
   const { requests, slow, failed } = counts(data);
+  // Without a request there is no time range.
+  if (!data.live && data.rows.id.length === 0) return <p class="counts">0 requests · 0 slow</p>;
   const limits = data.limits.slice(0, 8).map((it) => `${it.what}: ≥ ${duration(it.from)}`);
   return (
     <p class="counts">

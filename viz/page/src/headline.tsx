@@ -1,4 +1,5 @@
-/** The main finding, above everything else: the first of `raftlens slow`, or the costliest cause. */
+/** The main finding, above everything else: the first of `raftlens slow`. A live page has no report, and
+ * shows its costliest cause. */
 
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
@@ -12,7 +13,7 @@ import { grouped, mostFrequentVerdict } from "./whys.tsx";
 export function Headline({ store }: { store: Store }) {
   const { data } = store;
   const groups = useMemo(
-    () => (data && !data.answers ? grouped(data, Uint32Array.from(data.rows.id.keys())) : []),
+    () => (data?.live ? grouped(data, Uint32Array.from(data.rows.id.keys())) : []),
     [data],
   );
   if (!data) return null;
@@ -48,7 +49,7 @@ export function Headline({ store }: { store: Store }) {
   const first = groups.find((group) => !group.why.tail);
   if (!first) {
     const text =
-      data.answers || groups.length > 0
+      data.whys.length > 0 || data.budgets.some((it) => it.population === "requests")
         ? "No statistically significant cause of slow requests"
         : "No slow or failed requests";
     return (

@@ -196,7 +196,8 @@ interface ReasonProps {
 function Reason({ data, finding, verdict }: ReasonProps) {
   const headline = finding && inShownZone(finding.headline, BigInt(data.base_ns));
   const [first, ...evidence] = [
-    ...(finding ? [`${finding.label}: ${headline}`] : []),
+    // The verdict on a Raft request is its own instance of the finding, with its own place.
+    ...(finding && finding.label !== verdict?.cause ? [`${finding.label}: ${headline}`] : []),
     ...(verdict ? [verdict.sentence, ...verdict.evidence] : []),
   ];
   const help = finding?.help[0] ?? verdict?.next;

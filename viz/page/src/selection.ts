@@ -127,7 +127,24 @@ export function shares(data: Overview, work: Work, rows: Uint32Array): Share[] {
 
 /** The value that `share` of all are below, by nearest rank; 0 of none. */
 export function quantile(sorted: Float64Array, share: number): number {
-  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;
+  const rank = Math.max(1, Math.ceil(share * sorted.length));
+  return asReported(sorted[rank - 1] ?? 0, rank, sorted.length, [
+    sorted[0] ?? 0,
+    sorted.at(-1) ?? 0,
+  ]);
+}
+
+/** Rounds the duration of a rank among `count` as `tracer/model/src/sketch.rs` does, so that a percentile
+ * here equals that of `raftlens slow`: to the middle of its bucket, of which a power of two has 64. */
+export function asReported(
+  ns: number,
+  rank: number,
+  count: number,
+  [min, max]: [number, number],
+): number {
+  if (count <= 64 || rank >= count || ns < 128) return ns;
+  const width = 2 ** (Math.floor(Math.log2(ns)) - 6);
+  return Math.min(max, Math.max(min, ns - (ns % width) + Math.floor((width - 1) / 2)));
 }
 
 export function sortedTimes(data: Overview, rows: Uint32Array): Float64Array {

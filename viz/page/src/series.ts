@@ -1,7 +1,7 @@
 /** Aggregates requests for the metrics, the breakdown and the flame graph. */
 
 import type { Column, Overview, Stacks } from "./data.ts";
-import { isWrong } from "./selection.ts";
+import { asReported, isWrong } from "./selection.ts";
 import { valuesOf } from "./values.ts";
 
 /** Count, errors and latency percentiles of some requests. Times are in nanoseconds. */
@@ -28,7 +28,8 @@ export function summarize(data: Overview, rows: Iterable<number>): Summary {
       seen += weight(row);
       return seen >= share * requests;
     });
-    return took[at ?? -1] ?? 0;
+    const ns = (row: number | undefined) => took[row ?? -1] ?? 0;
+    return asReported(ns(at), seen, requests, [ns(sorted[0]), ns(sorted.at(-1))]);
   };
   return {
     requests,

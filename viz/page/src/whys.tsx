@@ -38,6 +38,7 @@ export function Whys({ store }: { store: Store }) {
   const { why: chosen, find } = store.view.selection;
   const last = terms(find).find((it) => it.startsWith("last="));
   const new_ns = last ? parseDuration(last.slice("last=".length)) : data.live ? NEW_NS : null;
+  const isOfServices = !data.live && data.budgets.every((it) => it.population === "requests");
   const few = Math.min(FEW, worthTelling(groups));
   const sum = (all: Group[]) => all.reduce((total, group) => total + group.total, 0);
   const restShare = sum(groups.slice(few)) / Math.max(sum(groups), 1);
@@ -47,7 +48,7 @@ export function Whys({ store }: { store: Store }) {
   return (
     <section class="whys" aria-label="Why requests were slow">
       <h2>
-        {data.answers ? "Slow operations" : "Causes"} <small>by total time</small>
+        {isOfServices ? "Slow operations" : "Causes"} <small>by total time</small>
       </h2>
       {groups.length === 0 && <p class="nothing">No slow or failed requests selected.</p>}
       <ul>
@@ -174,14 +175,11 @@ function Line({ data, group, isChosen, isNew, isTold, onChoose, onOpen }: LinePr
   );
 }
 
-/** What is said of most of these requests, by the one in the middle of them; sentences that differ in their
- * times alone say the same. */
+/** The verdict on the median request among those with the most frequent place at fault. */
 export function mostFrequentVerdict(data: Overview, rows: number[]) {
-  const kinds = new Map<string, number[]>();
+  const kinds = new Map<number, number[]>();
   for (const row of rows) {
-    const sentence = data.sentences[data.rows.sentence[row] ?? -1];
-    if (!sentence) continue;
-    const kind = sentence.replace(/\d+(\.\d+)? ?(ns|µs|ms|s|min)\b/g, "#");
+    const kind = data.rows.place[row] ?? -1;
     const known = kinds.get(kind);
     if (known) known.push(row);
     else kinds.set(kind, [row]);

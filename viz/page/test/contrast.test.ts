@@ -103,6 +103,7 @@ test("selections and their work add up", () => {
       label: "",
       headline: "",
       help: [],
+      at_fault: [],
       sentence: "",
       evidence: [],
       example: 1,

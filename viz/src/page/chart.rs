@@ -11,6 +11,7 @@ use raftlens_graph::{
     CollapseOptions, DrawOptions, EdgeKind, Embedded, FlowEdge, FlowGraph, FlowNode, Heat, Placed,
     Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, draw,
 };
+use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::operation_names::{OperationName, shape};
 use raftlens_tracer::sorting::Order as _;
 
@@ -79,7 +80,14 @@ fn call_flow(page: &Page) -> Option<String> {
     page.batches.iter().skip(1).for_each(|batch| traces.to_mut().append(batch.traces.clone()));
     let mut options = CallFlowOptions::default();
     options.spans.title.clone_from(&page.title);
-    let flow = CallFlow::new(&traces, page.first_finding.as_slice(), &options).ok()?;
+    let waits = |assembly: &Assembly<'_>, root: usize| {
+        page.batches
+            .iter()
+            .find_map(|batch| batch.analysis.request(&traces.spans[root])?.waits_in(assembly))
+    };
+    let flow =
+        CallFlow::build(&traces, page.findings.as_deref().unwrap_or_default(), &waits, &options)
+            .ok()?;
     draw(&flow.graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() }).ok()
 }
 

@@ -1,10 +1,11 @@
 //! Request counts aggregated by a database, of which the page holds a sample. The heatmap and the
 //! counts per cause cover all requests.
 
-use raftlens_tracer::explain::Explained;
+use raftlens_tracer::analysis::details::Totals;
+use raftlens_tracer::analysis::{Analysis, Options};
 
+use super::Page;
 use super::document::RequestCounts;
-use super::{Page, findings};
 
 /// A heatmap bucket: requests with similar start time and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,11 +20,9 @@ pub struct CountedRequests {
 
 impl Page {
     /// Adds analyzed traces that are a sample of the requests counted in `all`.
-    pub fn add_counted(&mut self, mut explained: Explained, all: Vec<CountedRequests>) {
-        let traces = explained.whole.take().unwrap_or_default();
-        let verdicts = self.apply_analysis(findings::summarize(&explained));
+    pub fn add_counted(&mut self, explained: Totals, all: Vec<CountedRequests>) {
         self.request_counts = all;
-        self.add_requests(traces, &verdicts, true);
+        self.show(Analysis::from_totals(explained, &Options::embedded()));
     }
 
     /// Returns the counts of all requests, with times relative to `base_ns`.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_tracer::analysis::{Budget, Place};
 use serde::Serialize;
 
 #[derive(Debug, Serialize)]
@@ -26,7 +27,8 @@ pub(super) struct Overview<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) answers: Option<Vec<PageFinding<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) baseline: Option<BaselineLatency>,
+    pub(super) baseline: Option<&'a BaselineLatency>,
+    pub(super) budgets: &'a [Budget],
     pub(super) columns: Vec<Column>,
     pub(super) notes: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,6 +50,7 @@ pub(super) struct Rows {
     pub(super) op: Vec<u32>,
     pub(super) why: Vec<i32>,
     pub(super) sentence: Vec<i32>,
+    pub(super) place: Vec<usize>,
     pub(super) slow: Vec<u8>,
     pub(super) failed: Vec<u8>,
     pub(super) spans: Vec<u32>,
@@ -103,6 +106,7 @@ pub(super) struct PageFinding<'a> {
     pub(super) word: String,
     pub(super) label: &'a str,
     pub(super) headline: &'a str,
+    pub(super) at_fault: &'a [Place],
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,
     pub(super) help: &'a [String],

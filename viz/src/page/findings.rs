@@ -1,15 +1,9 @@
-//! The page's top-level findings: the `raftlens slow` analysis of the same traces, with the
-//! requests that each finding affects.
-
-use std::ops::Range;
+//! The page's top-level findings: those of the report, with the requests that each finding affects.
 
 use foldhash::HashMap;
-use raftlens_tracer::Threads;
-use raftlens_tracer::explain::{
-    ClockPair, Explained, Explainer, Finding, Group, Pattern, ReadVerdicts, Reason, Reasons,
-    RequestLimit, Settings,
-};
-use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::analysis::details::{Pattern, Reason, Reasons, RequestLimit, Totals};
+use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 
 use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
@@ -18,61 +12,9 @@ use super::overview::Rows;
 /// Maximum number of operations whose slow thresholds are reported.
 const MAX_LIMITS: usize = 50;
 
-/// Analysis results for one batch of traces.
-pub(super) struct Analysis {
-    /// Detected clock skew, already corrected in the traces.
-    pub(super) clocks: Vec<ClockPair>,
-    /// None if there are only reads of a store, each of which has a verdict of its own.
-    pub(super) reasons: Option<Reasons>,
-    /// The slow thresholds.
-    pub(super) thresholds: Vec<Threshold>,
-    /// The slow and failed reads and writes.
-    pub(super) verdicts: ReadVerdicts,
-    /// Requests whose root is an orphan span. The page has one row per trace.
-    pub(super) orphans: usize,
-    /// The finding that the call flow marks.
-    pub(super) first_finding: Option<Finding>,
-}
-
-/// Analyzes the traces, or those that start in a period, and corrects their clock skew.
-pub(super) fn explain(
-    traces: &mut TraceSet,
-    period_ns: Option<Range<u64>>,
-    baseline: Option<&Explained>,
-    threads: Option<&Threads>,
-) -> Analysis {
-    let mut explainer = explainer(threads);
-    explainer.keep_requests();
-    baseline.into_iter().for_each(|baseline| explainer.set_baseline(baseline));
-    period_ns.into_iter().for_each(|period| explainer.explain_only(period));
-    explainer.add(std::mem::take(traces));
-    let mut explained = explainer.finish();
-    match baseline {
-        Some(baseline) => explained.compare_with(baseline),
-        None => explained.explain_few(),
-    }
-    *traces = explained.whole.take().unwrap_or_default();
-    summarize(&explained)
-}
-
-/// The traces are already in memory, so the window may hold them all; it returns them afterwards.
-fn explainer(threads: Option<&Threads>) -> Explainer {
-    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    Explainer::new(settings).with_threads(threads.cloned().unwrap_or_else(Threads::available))
-}
-
-/// Analyzes the traces of a healthy period, to compare others with.
-pub(super) fn baseline(traces: TraceSet, threads: Option<&Threads>) -> Explained {
-    let mut explainer = explainer(threads);
-    explainer.be_baseline();
-    explainer.add(traces);
-    let mut explained = explainer.finish();
-    explained.whole = None;
-    explained
-}
-
 /// The latency of all requests of a baseline, Raft reads included.
-pub(super) fn latency(baseline: &Explained) -> Option<BaselineLatency> {
+pub(super) fn latency(baseline: &Analysis) -> Option<BaselineLatency> {
+    let baseline = baseline.totals();
     let mut all = baseline.paths.durations().clone();
     all.merge(baseline.reads.durations());
     all.merge(baseline.writes.durations());
@@ -80,26 +22,43 @@ pub(super) fn latency(baseline: &Explained) -> Option<BaselineLatency> {
     Some(BaselineLatency { requests: all.count(), p50: p50?, p95: p95?, p99: p99? })
 }
 
-/// Converts the findings for the page.
-pub(super) fn summarize(explained: &Explained) -> Analysis {
-    let has_reads = explained.reads.count() + explained.writes.count() > 0
-        || !explained.reads.logs().is_empty();
-    let found = explained.paths.reasons();
-    // "No statistically significant cause" must not head a page whose slow reads have verdicts.
-    let has_verdicts = explained.reads.judged() + explained.writes.judged() > 0;
-    let has_finding = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
-    let reasons = (!has_reads || has_finding).then(|| found.clone());
-    let mut limits = read_thresholds(explained);
-    limits.extend(reasons.iter().flat_map(request_thresholds));
-    let orphans = explained.paths.without_root();
-    Analysis {
-        clocks: explained.clocks.pairs(),
-        reasons,
-        thresholds: limits,
-        verdicts: explained.verdicts(),
-        orphans,
-        first_finding: explained.report().first_finding().cloned(),
+/// Returns the caveats of an analysis.
+pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
+    let totals = analysis.totals();
+    let skewed = totals.clocks.pairs().into_iter().filter(|pair| pair.ahead_ns != Some(0));
+    let mut notes: Vec<String> = skewed
+        .map(|pair| format!("clock skew between {} and {} was corrected", pair.node, pair.against))
+        .collect();
+    if let orphans @ 1.. = totals.paths.without_root() {
+        notes.push(format!("orphan spans: {orphans}; the input may be incomplete"));
     }
+    notes.extend(analysis.refused_options());
+    notes
+}
+
+/// Returns the slow thresholds of reads, writes and other requests.
+pub(super) fn thresholds(analysis: &Analysis) -> Vec<Threshold> {
+    let Totals { reads, writes, paths, .. } = analysis.totals();
+    let mut thresholds = Vec::new();
+
+    // A store decides by its own threshold what it logs, and all of that is slow.
+    if analysis.logged_requests() < reads.request_count() + writes.request_count() {
+        let of_reads =
+            reads.limits().map(|limit| (format!("{} reads", limit.asked.as_str()), limit));
+        for (what, limit) in
+            of_reads.chain(writes.limits().map(|limit| ("writes".to_owned(), limit)))
+        {
+            thresholds.push(Threshold {
+                what,
+                from: limit.last_ns,
+                median: None,
+                slow: None,
+                requests: limit.reads,
+            });
+        }
+    }
+    thresholds.extend(request_thresholds(paths.reasons()));
+    thresholds
 }
 
 fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
@@ -113,29 +72,6 @@ fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
     // Too few requests give no baseline.
     let known = reasons.limits.iter().filter(|limit| limit.limit_ns < u64::MAX);
     known.take(MAX_LIMITS).map(limit).collect()
-}
-
-fn read_thresholds(explained: &Explained) -> Vec<Threshold> {
-    let mut limits = Vec::new();
-    for (is_write, reads) in [(false, &explained.reads), (true, &explained.writes)] {
-        // A store decides by its own threshold what it logs, and all of that is slow.
-        let is_logged =
-            |group: &Group| group.slowest.iter().any(|slowest| slowest.read.facts.logged.is_some());
-        if reads.groups().iter().any(|(_, group)| is_logged(group)) {
-            continue;
-        }
-        for limit in reads.limits().filter(|limit| limit.reads > 0) {
-            let kind = limit.asked.as_str();
-            limits.push(Threshold {
-                what: if is_write { "writes".to_owned() } else { format!("{kind} reads") },
-                from: limit.last_ns,
-                median: None,
-                slow: None,
-                requests: limit.reads,
-            });
-        }
-    }
-    limits
 }
 
 /// The findings as the page shows them, with the rows of their requests.
@@ -161,14 +97,16 @@ pub(super) fn to_page_findings<'a>(
             true => format!("{:.0}% of requests", finding.share * 100.0),
             false => format!("explains {:.0}% of {}", finding.share * 100.0, finding.share_of),
         };
-        let summary =
-            [finding.confidence.to_string(), size].into_iter().chain(finding.describe_counts());
+        // Events and metrics have no requests to take a share of.
+        let size = (finding.affected > 0).then_some(size);
+        let summary = [finding.confidence.to_string()].into_iter().chain(size);
         PageFinding {
             word: format!("{} {what}", finding.kind.as_str()),
             label: finding.label,
             headline: &finding.headline,
+            at_fault: &finding.at_fault,
             sentence,
-            evidence: summary.chain(finding.evidence.iter().cloned()).collect(),
+            evidence: summary.chain(evidence(finding)).collect(),
             help: &finding.help,
             key: finding.predicate.as_ref().map(|predicate| &*predicate.key),
             culprit: (is_stall || !finding.culprits.is_empty()).then(|| Culprit {
@@ -182,6 +120,21 @@ pub(super) fn to_page_findings<'a>(
         }
     };
     findings.iter().map(convert).collect()
+}
+
+/// Returns the facts below a headline. A cited line has its node in place of the path of its file.
+fn evidence(finding: &Finding) -> Vec<String> {
+    if !finding.cited.is_empty() {
+        return finding
+            .cited
+            .iter()
+            .map(|line| format!("{}: {}", line.node.name, line.text))
+            .collect();
+    }
+
+    // The evidence on a store starts with its counts.
+    let counts = if finding.is_on_store() { None } else { finding.describe_counts() };
+    counts.into_iter().chain(finding.evidence.iter().cloned()).collect()
 }
 
 /// Delta-encodes sorted numbers, which takes fewer digits.

@@ -11,9 +11,10 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Analysis: `findings.rs` runs the `raftlens slow` analysis on all spans, `requests.rs` finds the
-//! requests and their time breakdown, `reasons.rs` assigns a cause to each slow request, and
-//! `operations.rs` counts calls between operations. `stacks.rs` has the stacks of the flame graph.
+//! The page renders an [`Analysis`]: `findings.rs` its findings and thresholds, `requests.rs` a row for
+//! each trace, and `reasons.rs` the cause in that row. `operations.rs` counts calls between operations,
+//! and `stacks.rs` has the stacks of the flame graph. A live page is analyzed one second at a time, too
+//! little to compare the requests of a service, and so has `live_baseline.rs` for those.
 //!
 //! Page data, in the schema of `document.rs`: `overview.rs` (all requests as columns), `search.rs`
 //! (the filter index), `chart.rs` (the laid-out call graph) and `timeline.rs` (one request, using
@@ -26,6 +27,7 @@ mod document;
 mod file;
 mod findings;
 mod lanes;
+mod live_baseline;
 mod operations;
 mod overview;
 mod reasons;
@@ -38,26 +40,24 @@ mod waterfall;
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::OnceLock;
+use std::sync::Arc;
 
+use document::{Reads, Threshold};
 use foldhash::HashSet;
+use operations::Operations;
 use raftlens_tracer::Threads;
+use raftlens_tracer::analysis::{Analysis, Budget, Finding, Moment, Options, Population, Retain};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Explained, Finding, ReadVerdicts, clocks, is_read, is_write};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
-use raftlens_tracer::sequence::Background;
-use raftlens_tracer::view::Key;
+use requests::{Batch, Request};
 use serde::Serialize;
+
+use crate::page::document::BaselineLatency;
+use crate::page::live_baseline::LiveBaseline;
 
 pub use counted::CountedRequests;
 pub use document::Live;
-use document::{Reads, Threshold};
 pub use file::{FileError, SHELL};
-
-use operations::Operations;
-use reasons::Baseline;
-use requests::{Batch, Request};
 
 /// Maximum requests retained from a stream; the oldest normal ones are evicted first.
 const MAX_LIVE_REQUESTS: usize = 40_000;
@@ -81,27 +81,23 @@ pub struct Page {
     /// The number of the first of them.
     first_batch: usize,
     operations: Operations,
-    baseline_stats: Baseline,
-    /// Causes of slow requests, strongest first; `None` for reads and for a stream.
+    live_baseline: LiveBaseline,
+    /// The findings of the report that a baseline lacks; `None` for a stream.
     findings: Option<Vec<Finding>>,
-    /// The first finding of the report, which the call flow marks.
-    first_finding: Option<Finding>,
+    budgets: Vec<Budget>,
     /// Processes that serve reads; their other activity is not a request.
     stores: Vec<Resource>,
     /// The slow thresholds, as in `raftlens slow`.
     thresholds: Vec<Threshold>,
     /// URL template for a request's logs.
     log_url: Option<String>,
-    /// The period to analyze; earlier requests are the baseline.
-    period_ns: Option<Range<u64>>,
-    /// The analysis of a healthy period.
-    baseline: Option<Explained>,
+    /// The options with which added traces are analyzed.
+    options: Options,
+    baseline_latency: Option<BaselineLatency>,
     /// Database counts of all requests, if the page holds only a sample.
     request_counts: Vec<CountedRequests>,
     /// The page's state before the latest, possibly incomplete requests.
     checkpoint: Option<Checkpoint>,
-    /// The thread budget of the analysis; `None` for one thread per CPU.
-    threads: Option<Threads>,
 }
 
 /// The state needed to roll back provisional requests.
@@ -110,7 +106,7 @@ struct Checkpoint {
     spans: u64,
     requests: usize,
     operations: Operations,
-    baseline_stats: Baseline,
+    live_baseline: LiveBaseline,
     live: Option<Live>,
 }
 
@@ -141,18 +137,21 @@ impl Page {
     /// Limits the threads that analyze the traces.
     #[doc(hidden)]
     pub fn set_threads(&mut self, threads: Threads) {
-        self.threads = Some(threads);
+        self.options.threads = threads;
     }
 
     /// Restricts the analysis to requests that start in `period_ns` (nanoseconds since the Unix
     /// epoch). Earlier requests are the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
-        self.period_ns = Some(period_ns);
+        self.options.since = Some(Moment::At(period_ns.start));
+        self.options.until = Some(Moment::At(period_ns.end));
     }
 
     /// Compares the traces that are added afterwards with these, from a healthy period.
     pub fn set_baseline(&mut self, traces: TraceSet) {
-        self.baseline = Some(findings::baseline(traces, self.threads.as_ref()));
+        let mut baseline = Analysis::from_traces(traces, &self.options.for_baseline());
+        baseline.take_traces();
+        self.options.baseline = Some(Arc::new(baseline));
     }
 
     /// Updates the stream statistics.
@@ -172,7 +171,7 @@ impl Page {
             spans: self.spans,
             requests: self.requests.len(),
             operations: self.operations.clone(),
-            baseline_stats: self.baseline_stats.clone(),
+            live_baseline: self.live_baseline.clone(),
             live: self.live.clone(),
         };
         self.ingest(traces, false);
@@ -182,11 +181,11 @@ impl Page {
     /// Rolls back the provisional requests.
     fn roll_back(&mut self) {
         let Some(checkpoint) = self.checkpoint.take() else { return };
-        let Checkpoint { spans, requests, operations, baseline_stats, live } = checkpoint;
+        let Checkpoint { spans, requests, operations, live_baseline, live } = checkpoint;
         self.version += 1;
         self.batches.pop_back();
         self.requests.truncate(requests);
-        (self.spans, self.operations, self.baseline_stats) = (spans, operations, baseline_stats);
+        (self.spans, self.operations, self.live_baseline) = (spans, operations, live_baseline);
         if let (Some(now), Some(before)) = (&mut self.live, live) {
             (now.requests, now.slow, now.failed) = (before.requests, before.slow, before.failed);
         }
@@ -240,92 +239,70 @@ impl Page {
         });
     }
 
-    /// Adds traces. Complete traces of a stream are sampled.
-    fn ingest(&mut self, mut traces: TraceSet, is_complete: bool) {
-        let verdicts = match self.live {
-            Some(_) => {
-                clocks::correct(&mut traces);
-                let is_store = traces.spans.iter().any(|span| is_read(span) || is_write(span));
-                if is_store { ReadVerdicts::new(traces.clone()) } else { ReadVerdicts::default() }
-            }
-            None => self.explain(&mut traces),
-        };
-        self.add_requests(traces, &verdicts, is_complete);
-    }
+    /// Analyzes and adds traces. Complete traces of a stream are sampled.
+    fn ingest(&mut self, traces: TraceSet, is_complete: bool) {
+        self.options.retain = Retain::Requests;
+        let analysis = Analysis::from_traces(traces, &self.options);
+        if self.live.is_none() {
+            return self.show(analysis);
+        }
 
-    /// Finds the requests of traces that are explained.
-    fn add_requests(&mut self, mut traces: TraceSet, verdicts: &ReadVerdicts, is_complete: bool) {
-        self.version += 1;
-        self.spans += traces.spans.len() as u64;
-        let number = self.first_batch + self.batches.len();
         let first = self.requests.len();
-        // A logged node event is not a request, but may explain a slow one.
-        let background = OnceLock::new();
-        if !Logs::from_traces(&traces).is_empty() {
-            background.get_or_init(|| Background::new(&Assembly::new(&traces)));
-            traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
+        self.add_rows(analysis);
+        self.update_live(first, is_complete);
+    }
+
+    /// Shows an analysis. The page has a row for each trace whose [requests](Retain::Requests) and spans
+    /// it retained.
+    pub fn show(&mut self, analysis: Analysis) {
+        let report = analysis.report();
+        let current = report.findings.iter().filter(|finding| finding.is_current());
+        self.findings.get_or_insert_default().extend(current.cloned());
+        self.budgets.extend_from_slice(&report.budgets);
+        self.thresholds = findings::thresholds(&analysis);
+        self.baseline_latency = analysis.options().baseline.as_deref().and_then(findings::latency);
+        self.notes.extend(findings::notes(&analysis));
+        self.add_rows(analysis);
+    }
+
+    fn add_rows(&mut self, analysis: Analysis) {
+        self.version += 1;
+        self.spans += analysis.traces().map_or(0, |traces| traces.spans.len() as u64);
+
+        let batch = Batch::new(analysis);
+        let number = self.first_batch + self.batches.len();
+        let mut rows = requests::find(&batch, number, &mut self.operations);
+        if self.live.is_some() {
+            requests::drop_store_work(&mut rows, &batch, &mut self.stores);
         }
-        let mut batch = Batch::new(traces);
-        let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
-        requests::drop_sub_requests(&mut found, verdicts);
-        self.requests.extend(found);
+        self.requests.extend(rows);
+        self.batches.push_back(batch);
+    }
+
+    /// Classifies and counts the rows of a stream from index `first` on, and samples their spans.
+    fn update_live(&mut self, first: usize, is_complete: bool) {
+        let (Some(live), Some(batch)) = (&mut self.live, self.batches.back_mut()) else { return };
         let new = self.requests.get_mut(first..).unwrap_or_default();
-        reasons::classify(&batch, verdicts, new, &self.operations, &mut self.baseline_stats);
-        if let Some(live) = &mut self.live {
-            let failed = new.iter().filter(|request| request.has_failed).count();
-            live.requests += new.len() as u64;
-            live.slow += new.iter().filter(|request| request.is_slow).count() as u64;
-            live.failed += failed as u64;
-            let mut normal = 0;
-            for request in new.iter_mut().filter(|request| is_complete && request.reason.is_none())
-            {
-                normal += 1;
-                request.is_kept =
-                    normal % LIVE_SAMPLE == 1 || self.baseline_stats.is_warming_up(request);
-            }
-            let indices = batch.retain_traces(
-                new.iter().filter(|request| request.is_kept).map(|request| request.trace_id),
-            );
-            for request in new.iter_mut() {
-                request.root = indices.get(&request.root).copied().unwrap_or_default();
-            }
-            if is_complete {
-                live.slow += self.baseline_stats.reclassify(&mut self.requests, &self.operations);
-            }
-        }
-        self.batches.push_back(Batch { background, verdicts: verdicts.clone(), ..batch });
-    }
+        self.live_baseline.classify(new, &self.operations);
+        live.requests += new.len() as u64;
+        live.slow += new.iter().filter(|request| request.is_slow).count() as u64;
+        live.failed += new.iter().filter(|request| request.has_failed).count() as u64;
 
-    /// Runs the `raftlens slow` analysis on the traces.
-    fn explain(&mut self, traces: &mut TraceSet) -> ReadVerdicts {
-        let explained = findings::explain(
-            traces,
-            self.period_ns.clone(),
-            self.baseline.as_ref(),
-            self.threads.as_ref(),
+        let normal = new.iter_mut().filter(|request| is_complete && request.reason.is_none());
+        for (number, request) in normal.enumerate() {
+            request.is_kept =
+                number % LIVE_SAMPLE == 0 || self.live_baseline.is_warming_up(request);
+        }
+        let indices = batch.retain_traces(
+            new.iter().filter(|request| request.is_kept).map(|request| request.trace_id),
         );
-        self.apply_analysis(explained)
-    }
+        for request in new {
+            request.root = indices.get(&request.root).copied().unwrap_or_default();
+        }
 
-    fn apply_analysis(&mut self, explained: findings::Analysis) -> ReadVerdicts {
-        for pair in explained.clocks.iter().filter(|pair| pair.ahead_ns != Some(0)) {
-            let note =
-                format!("clock skew between {} and {} was corrected", pair.node, pair.against);
-            self.notes.push(note);
+        if is_complete {
+            live.slow += self.live_baseline.reclassify(&mut self.requests, &self.operations);
         }
-        if explained.orphans > 0 {
-            let count = explained.orphans;
-            let note = format!("orphan spans: {count}; the input may be incomplete");
-            self.notes.push(note);
-        }
-        self.thresholds = explained.thresholds;
-        self.first_finding = self.first_finding.take().or(explained.first_finding);
-        self.baseline_stats.is_analyzed = true;
-        let Some(found) = explained.reasons else { return explained.verdicts };
-        self.baseline_stats.slow = Some(found.slow_requests.into_iter().collect());
-        let is_new = |finding: &Finding| finding.is_current();
-        self.findings.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
-        explained.verdicts
     }
 
     /// Evicts old requests above the limit. Normal ones go first, as long as half of the remainder
@@ -369,19 +346,17 @@ impl Page {
     /// that it does not analyze.
     fn thresholds(&self) -> Vec<Threshold> {
         let mut limits = self.thresholds.clone();
-        if self.baseline_stats.slow.is_none() {
-            limits.extend(self.baseline_stats.thresholds(&self.operations));
-        }
+        limits.extend(self.live_baseline.thresholds(&self.operations));
         limits
     }
 
+    /// Returns the counts of the reads, if the page has traced ones.
     fn reads(&self) -> Option<Reads> {
-        let traced =
-            || self.requests.iter().filter(|request| request.is_raft && !request.is_logged);
-        let reads = || traced().filter(|request| !request.is_write);
-        let requests = reads().count();
-        let slow = reads().filter(|request| request.is_slow).count();
-        (self.live.is_none() && requests > 0).then_some(Reads { requests, slow })
+        let budgets = self.budgets.iter().filter(|budget| budget.population == Population::Reads);
+        let requests = budgets.clone().map(|budget| budget.requests as usize).sum();
+        let slow = budgets.map(|budget| budget.slow as usize).sum();
+        let is_traced = self.requests.iter().any(|request| !request.is_logged && request.is_raft);
+        (requests > 0 && is_traced).then_some(Reads { requests, slow })
     }
 
     /// Returns a counter that increases whenever data is added.

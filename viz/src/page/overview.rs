@@ -1,12 +1,13 @@
 //! All requests in columnar form, for fast sorting and filtering in the browser.
 
 use foldhash::{HashMap, HashMapExt as _};
+use raftlens_tracer::analysis::Place;
 use raftlens_tracer::model::Value;
 use raftlens_tracer::sorting::Order as _;
 
 use super::Page;
 use super::document::{CauseInfo, Cell, Column, Op, Overview, Rows as Columns, Stacks, Work};
-use super::findings::{latency, to_page_findings};
+use super::findings::to_page_findings;
 use super::reasons::Reason;
 use super::requests::Request;
 use super::values::{MAX_CELL, cell, truncate};
@@ -57,6 +58,7 @@ impl<'a> Rows<'a> {
             self.requests.iter().map(|request| request.start_ns).chain(counted).min().unwrap_or(0);
         let mut causes = ReasonInterner::default();
         let mut sentences = ReasonInterner::default();
+        let mut places: HashMap<&[Place], usize> = HashMap::new();
         let mut rows = Columns::default();
         for request in &self.requests {
             let reason = request.reason.as_deref();
@@ -67,6 +69,10 @@ impl<'a> Rows<'a> {
             rows.why.push(reason.map_or(-1, |reason| causes.intern(&reason.cause, reason)));
             rows.sentence
                 .push(reason.map_or(-1, |reason| sentences.intern(&reason.sentence, reason)));
+            let next = places.len();
+            rows.place.push(
+                *places.entry(reason.map_or(&[][..], |reason| &reason.at_fault)).or_insert(next),
+            );
             rows.slow.push(request.is_slow.into());
             rows.failed.push(request.has_failed.into());
             rows.spans.push(request.spans);
@@ -103,7 +109,8 @@ impl<'a> Rows<'a> {
                 .findings
                 .as_deref()
                 .map(|reasons| to_page_findings(reasons, self, base_ns)),
-            baseline: page.baseline.as_ref().and_then(latency),
+            baseline: page.baseline_latency.as_ref(),
+            budgets: &page.budgets,
             columns: self.columns(),
             notes: &page.notes,
             live: page.live.as_ref(),

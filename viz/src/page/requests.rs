@@ -1,14 +1,18 @@
-//! Finds the requests in a set of spans and computes the time breakdown of each.
+//! Makes a row of each trace with a request, with the time of its operations.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
+use raftlens_tracer::analysis::details::{
+    CriticalPath, critical_path, is_store_span, request_path,
+};
+use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::conventions::OWNER;
-use raftlens_tracer::explain::{CriticalPath, ReadVerdicts, attribute, critical_path};
-use raftlens_tracer::explain::{is_store_work, is_write, reads_and_writes};
-use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
-use raftlens_tracer::sequence::Background;
+use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, TraceId, TraceSet, Value};
+use raftlens_tracer::sequence::NodeWork;
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::operations::Operations;
 use super::reasons::Reason;
@@ -29,10 +33,10 @@ pub(super) struct Batch {
     pub(super) traces: TraceSet,
     /// The span indices of each trace.
     pub(super) span_indices: HashMap<TraceId, Vec<u32>>,
-    /// The context of its sequence diagrams, collected when the first is drawn.
-    pub(super) background: OnceLock<Background>,
-    /// The verdicts on its slow Raft requests.
-    pub(super) verdicts: ReadVerdicts,
+    /// The work of nodes that its sequence diagrams draw.
+    pub(super) work: NodeWork,
+    /// Their analysis, without its spans and totals.
+    pub(super) analysis: Analysis,
 }
 
 /// One request: a trace, seen from the span that its client waited for.
@@ -49,8 +53,7 @@ pub(super) struct Request {
     pub(super) has_failed: bool,
     /// Whether it is a read or a write of a Raft store.
     pub(super) is_raft: bool,
-    /// Whether it is a traced write of a Raft store.
-    pub(super) is_write: bool,
+
     /// Whether it was taken from a log.
     pub(super) is_logged: bool,
     /// Whether `raftlens slow` calls it slow.
@@ -77,17 +80,37 @@ pub(super) struct OperationTime {
 }
 
 impl Batch {
-    pub(super) fn new(traces: TraceSet) -> Batch {
-        let mut indices: HashMap<TraceId, Vec<u32>> = HashMap::new();
-        for (at, span) in (0..).zip(&traces.spans) {
-            indices.entry(span.trace_id).or_default().push(at);
+    pub(super) fn new(mut analysis: Analysis) -> Batch {
+        let mut traces = analysis.take_traces();
+        analysis.shrink(&|_| true);
+
+        // A logged node event is not an operation, but may explain a slow request.
+        let work = NodeWork::new(&traces);
+        if analysis.logs().is_some() {
+            traces.spans.retain(|span| !span.has(Key::LogEvent));
         }
-        let (background, verdicts) = Default::default();
-        Batch { traces, span_indices: indices, background, verdicts }
+        Batch { span_indices: span_indices(&traces), traces, work, analysis }
     }
 
-    pub(super) fn background(&self) -> &Background {
-        self.background.get_or_init(|| Background::new(&Assembly::new(&self.traces)))
+    /// Copies the spans of a trace, of those that it links to, and of an `other` one.
+    pub(super) fn with_linked(&self, trace: TraceId, other: Option<TraceId>) -> TraceSet {
+        let linked = self.spans_of(trace).flat_map(|span| &span.links).map(|link| link.trace_id);
+        let mut seen = HashSet::default();
+        let wanted = [trace].into_iter().chain(other).chain(linked).filter(|id| seen.insert(*id));
+
+        // Copying all resources for each request would take quadratic time with many services.
+        let mut copy = TraceSet::default();
+        let mut numbers = HashMap::default();
+        for span in wanted.flat_map(|id| self.spans_of(id)) {
+            let resource = *numbers.entry(span.resource).or_insert_with(|| {
+                copy.resources.push(
+                    self.traces.resources.get(span.resource as usize).cloned().unwrap_or_default(),
+                );
+                copy.resources.len() as u32 - 1
+            });
+            copy.spans.push(Span { resource, ..span.clone() });
+        }
+        copy
     }
 
     /// Drops all other traces. Returns a map from the old to the new index of each retained span.
@@ -107,7 +130,9 @@ impl Batch {
         let indices = retained.enumerate().map(|(new, (old, _))| (old, new)).collect();
         traces.spans.retain(|span| wanted.contains(&span.trace_id));
         traces.spans.shrink_to_fit();
-        *self = Batch::new(traces);
+        self.span_indices = span_indices(&traces);
+        self.traces = traces;
+        self.analysis.shrink(&|request| wanted.contains(&request.trace_id));
         indices
     }
 
@@ -117,97 +142,92 @@ impl Batch {
     }
 }
 
-/// Returns the requests of a batch, by start time. `stores` are the processes known to be Raft stores.
-pub(super) fn find(
-    batch: &Batch,
-    number: usize,
-    operations: &mut Operations,
-    stores: &mut Vec<Resource>,
-) -> Vec<Request> {
+/// Returns the indices of the spans of each trace.
+pub(super) fn span_indices(traces: &TraceSet) -> HashMap<TraceId, Vec<u32>> {
+    let mut indices: HashMap<TraceId, Vec<u32>> = HashMap::new();
+    for (at, span) in (0..).zip(&traces.spans) {
+        indices.entry(span.trace_id).or_default().push(at);
+    }
+    indices
+}
+
+/// Returns the rows of a batch, by start time.
+pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) -> Vec<Request> {
     let traces = &batch.traces;
     let assembly = Assembly::new(traces);
     let operation_ids = operations.intern_all(traces);
     operations.count(&assembly, &operation_ids);
-    let mut roots = Vec::from_iter(roots(&assembly, stores));
-    // Stacks are numbered in this order, and one input must give one page.
-    roots.sort_unstable();
-    let mut found: Vec<Request> = Vec::with_capacity(roots.len());
-    for (trace_id, (root, is_raft)) in roots {
-        let Some(span) = traces.spans.get(root) else { continue };
-        let indices = batch.span_indices.get(&trace_id).map_or(&[][..], Vec::as_slice);
+
+    let is_about_store = batch
+        .analysis
+        .report()
+        .first_finding()
+        .is_none_or(|first| first.is_on_store() || first.basis == Basis::OneTrace);
+    let mut rows = Vec::new();
+    for in_trace in batch.analysis.requests().chunk_by(|one, other| one.trace_id == other.trace_id)
+    {
+        // The row shows a slow request if there is one, and then prefers one that has wait states.
+        // Normal rows are of the kind that the first finding is about, to compare with.
+        let shown = in_trace.iter().max_by_key(|request| {
+            let is_wrong = request.class >= Class::Slow;
+            (
+                is_wrong,
+                request.waits().is_some() && (is_wrong || is_about_store),
+                request.duration_ns,
+            )
+        });
+        let Some(request) = shown else { continue };
+        let Some(root) = assembly.find(request.trace_id, request.span_id) else { continue };
+
+        let (span, is_raft) = (&traces.spans[root], request.waits().is_some());
+        let indices = batch.span_indices.get(&span.trace_id).map_or(&[][..], Vec::as_slice);
         let operation = operation_ids.get(root).copied().unwrap_or_default();
-        let path = critical_path(&assembly, root);
-        let read = is_raft.then(|| attribute(&assembly, root)).flatten();
-        let stacks = match &read {
-            Some(read) => operations.frames.add_read(read, operation),
+        let path =
+            if is_raft { critical_path(&assembly, root) } else { request_path(&assembly, root).0 };
+        let stacks = match request.waits() {
+            Some(waits) => operations.frames.add_read(waits, operation),
             None => operations.frames.add_path(&assembly, &path, &operation_ids),
         };
-        found.push(Request {
-            trace_id,
+
+        rows.push(Request {
+            trace_id: span.trace_id,
             batch: number,
             root,
-            start_ns: span.start_ns,
-            duration_ns: span.duration_ns(),
+            start_ns: request.start_ns,
+            duration_ns: request.duration_ns,
             operation,
-            has_failed: matches!(span.status, Status::Error(_))
-                || read.as_ref().is_some_and(|read| read.facts.error.is_some()),
-            is_raft: false,
-            is_write: is_write(span),
-            is_logged: read.is_some_and(|read| read.facts.logged.is_some()),
-            is_slow: false,
+            has_failed: request.class == Class::Failed,
+            is_raft,
+
+            is_logged: request.is_logged(),
+            is_slow: request.is_slow(),
             spans: indices.len() as u32,
             is_kept: true,
-            reason: None,
+            reason: super::reasons::reason(batch, request, span).map(Arc::new),
             values: values(traces, span, indices, is_raft),
             work: work(&path, indices, &operation_ids, operations),
             stacks,
         });
     }
-    found.sort_unstable_by_key(|request| (request.start_ns, request.trace_id));
-    found
+    rows.order_by_key(|row| (row.start_ns, row.trace_id));
+    rows
 }
 
-/// Drops the logged requests that `raftlens slow` counts as part of another, such as the apply of one
-/// write on each member.
-pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, verdicts: &ReadVerdicts) {
-    let counted: HashSet<TraceId> = verdicts.traces().collect();
-    requests.retain(|request| !request.is_logged || counted.contains(&request.trace_id));
-}
-
-/// Picks each trace's root: its longest Raft read or write, since a client waited for that, or else
-/// its longest parentless span. Also returns whether it is a read or write.
-///
-/// A store's threads also work for many requests at once. Such work is not a request, because it
-/// returns no response.
-fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, (usize, bool)> {
-    let TraceSet { resources, spans } = assembly.traces();
-    let mut roots: HashMap<TraceId, (bool, u64, usize)> = HashMap::new();
-    let served = reads_and_writes(assembly);
-    let resource = |at: &usize| spans.get(*at).map(|span| span.resource);
-    let mut stores: HashSet<u32> = served.iter().filter_map(resource).collect();
-    for (number, resource) in (0..).zip(resources) {
-        if known.contains(resource) {
-            stores.insert(number);
-        } else if stores.contains(&number) && known.len() < MAX_STORES {
-            known.push(resource.clone());
+/// Drops the rows for the background work of stores. A second of a stream may have no read that would
+/// show the analysis that a process is a store, so `known` remembers those.
+pub(super) fn drop_store_work(rows: &mut Vec<Request>, batch: &Batch, known: &mut Vec<Resource>) {
+    let TraceSet { resources, spans } = &batch.traces;
+    let process = |row: &Request| resources.get(spans[row.root].resource as usize);
+    for store in rows.iter().filter(|row| row.is_raft).filter_map(process) {
+        if known.len() < MAX_STORES && !known.contains(store) {
+            known.push(store.clone());
         }
     }
-    let is_request = |at: &usize| {
-        let is_in_store = resource(at).is_some_and(|resource| stores.contains(&resource));
-        let is_event = spans.get(*at).is_some_and(|span| span.attribute("log.event").is_some());
-        !(is_event
-            || is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
-    };
-    let others = assembly.tops().iter().copied().filter(is_request).map(|top| (top, false));
-    for (root, is_raft) in served.into_iter().map(|root| (root, true)).chain(others) {
-        let Some(span) = spans.get(root) else { continue };
-        let candidate = (is_raft, span.duration_ns(), root);
-        let known = roots.entry(span.trace_id).or_insert(candidate);
-        if (candidate.0, candidate.1) > (known.0, known.1) {
-            *known = candidate;
-        }
-    }
-    roots.into_iter().map(|(trace, (is_raft, _, root))| (trace, (root, is_raft))).collect()
+    rows.retain(|row| {
+        row.is_raft
+            || !is_store_span(&spans[row.root])
+            || process(row).is_none_or(|own| !known.contains(own))
+    });
 }
 
 /// Returns each operation's critical-path time and call count.

@@ -2,7 +2,7 @@
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
-use raftlens_tracer::reader_view::reader_view;
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::sorting::Order as _;
 
 use super::Page;
@@ -10,6 +10,7 @@ use super::document::{KeyIndex, Values};
 use super::overview::Rows;
 use super::requests::{Batch, Request};
 use super::values::{cell, text, truncate};
+use crate::page::requests::span_indices;
 
 /// Maximum index entries, to keep the browser responsive. Later entries are not searchable.
 const MAX_ENTRIES: usize = 8_000_000;
@@ -21,7 +22,7 @@ const MAX_TEXT: usize = 200;
 /// Builds the search index for the requests of `rows`.
 pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
     let mut index = Index::default();
-    let mut reader_batch: HashMap<usize, Option<Batch>> = HashMap::new();
+    let mut views = HashMap::new();
     for (row, request) in (0..).zip(&rows.requests) {
         index.row = row;
         let Some(batch) = page.batch(request.batch).filter(|_| request.is_kept) else {
@@ -30,12 +31,17 @@ pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
         };
         index.add_spans(batch, request);
         // A read is displayed as its waits, which have their own names and values.
-        let reader_batch = reader_batch.entry(request.batch).or_insert_with(|| {
-            let view = reader_view(&batch.traces);
-            (view.reads + view.requests > 0).then(|| Batch::new(view.traces))
-        });
-        if let Some(reader_batch) = reader_batch {
-            for span in reader_batch.spans_of(request.trace_id) {
+        if request.is_raft {
+            let (indices, view) = views.entry(request.batch).or_insert_with(|| {
+                let view = ReaderView::from_retained(&batch.traces, &batch.analysis).traces;
+                (span_indices(&view), view)
+            });
+            for span in indices
+                .get(&request.trace_id)
+                .into_iter()
+                .flatten()
+                .map(|at| &view.spans[*at as usize])
+            {
                 index.add_text("name", &span.name);
                 let own =
                     span.attributes.iter().filter(|attribute| !attribute.key.starts_with("cause"));

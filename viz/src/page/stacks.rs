@@ -1,8 +1,8 @@
 //! Critical paths as call stacks, for the flame graph. A Raft read has its wait states instead.
 
 use foldhash::{HashMap, HashMapExt as _};
+use raftlens_tracer::analysis::details::{Attribution, CriticalPath};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, CriticalPath};
 use raftlens_tracer::reader_view::wait_label;
 
 use super::document::Frame;

@@ -58,7 +58,7 @@ fn the_call_flow_is_that_of_draw_with_the_finding_marked() {
 }
 
 #[test]
-fn slow_requests_are_attributed_to_the_operation_above_baseline() {
+fn slow_requests_are_attributed_as_explain_does() {
     let mut page = Page::new("shop");
     page.add(shop(100));
     let overview = parse(&page.overview());
@@ -66,10 +66,7 @@ fn slow_requests_are_attributed_to_the_operation_above_baseline() {
     let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|why| **why == 0).count();
     assert_eq!(slow, 10);
     assert_eq!(overview["whys"][0]["title"], "payment bank <b>");
-    assert_eq!(
-        overview["sentences"][0],
-        "payment bank <b>: 88.0 ms self time of 90.0 ms (baseline 3.00 ms)"
-    );
+    assert_eq!(overview["sentences"][0], "payment bank <b> has 88.0 ms of self time (98%)");
     assert_eq!(overview["columns"][0]["key"], "region");
 }
 

@@ -2,8 +2,8 @@
 //! incoming links.
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
+use raftlens_tracer::analysis::details::{WaitState, critical_path};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{WaitState, critical_path};
 use raftlens_tracer::model::{ArcStr, Span, SpanEvent, SpanKind, Status, TraceSet};
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
