@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_core::engine::IS_ON_DISK;
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
+use raftlens_tracer::document::figures;
 use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::reader_view::reader_view;
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::{Destination, init};
 use tokio::runtime::Runtime;
 use tracing::level_filters::LevelFilter;
@@ -21,7 +23,6 @@ use crate::interrupt::Interrupt;
 use crate::output::note;
 use crate::picture::LayoutArg;
 use crate::report::ReportArgs;
-use crate::report::figures;
 
 /// Arguments of `raftlens demo`.
 #[derive(Debug, Args)]
@@ -85,8 +86,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     };
     drop(temporary);
     progress.step("drawing");
-    let view = reader_view(&traces);
-    let written = results::write(&traces, &view, &args.out, args.layout.into())?;
+    let mut options = Options::default();
+    options.retain = Retain::Requests;
+    let analysis = Analysis::from_traces(traces.clone(), &options);
+    let view = ReaderView::new(&traces, &analysis);
+    let written = results::write(&traces, analysis, &view, &args.out, args.layout.into())?;
     progress.finish();
     let table = report::Table::from_traces(&traces);
     if args.json {
@@ -94,9 +98,13 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
         json["faults"] = faults::json(&faults, &view.traces);
         crate::output::json(json);
     } else {
-        table
-            .report(&faults, &view.traces, &args.out, &written, args.report.options(false))
-            .print();
+        crate::output::document(&table.report(
+            &faults,
+            &view.traces,
+            &args.out,
+            &written,
+            args.report.options(false),
+        ));
         if !IS_ON_DISK {
             note!("the stores ran in memory: {NEEDS_ROCKSDB}");
         }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{
     CallFlow, CallFlowOptions, Chart, DotOptions, DrawOptions, Engine, FlowGraph, Format, Heat,
@@ -23,7 +24,12 @@ const STAGES: [(&str, &str, &str); 7] = [
 ];
 
 /// Writes all charts into `out` as DOT and SVG, and returns their paths.
-pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec<PathBuf>> {
+pub(crate) fn write(
+    traces: &TraceSet,
+    analysis: &Analysis,
+    out: &Path,
+    engine: Engine,
+) -> Result<Vec<PathBuf>> {
     let options = DrawOptions { engine, ..DrawOptions::default() };
     let mut written = Vec::new();
     for (name, text) in charts::REFERENCES {
@@ -40,17 +46,17 @@ pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec
     // With a template, a browser follows the links instead of showing them as source paths.
     let options =
         DrawOptions { source_url: Some("./{file}".to_owned()), heat: Heat::Share, ..options };
-    written.extend(write_chart(&overview(traces)?, &options, &out.join("read_path"))?);
+    written.extend(write_chart(&overview(traces, analysis)?, &options, &out.join("read_path"))?);
     Ok(written)
 }
 
 /// Returns the call flow of the reads, with each stage linked to its chart.
-fn overview(traces: &TraceSet) -> Result<FlowGraph> {
+fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
     let mut options = CallFlowOptions::default();
     options.title =
         Some("A read, from request to response: click a stage for its chart".to_owned());
-    let mut flow =
-        CallFlow::new(traces, &[], &options).context("cannot build the overview chart")?;
+    let mut flow = CallFlow::from_spans(analysis, traces, &[], &options)
+        .context("cannot build the overview chart")?;
     for (identity, chart, note) in STAGES {
         flow.link(identity, format!("{chart}.svg"), note);
     }

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use raftlens_core::{
     Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId, Tracer,
 };
-use raftlens_tracer::explain::Cause;
+use raftlens_tracer::analysis::Cause;
 
 use crate::demo::faults::{Fault, Symptom};
 use crate::demo::{Progress, conditions};

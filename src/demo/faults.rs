@@ -5,14 +5,13 @@
 
 use std::ops::Range;
 
-use raftlens_tracer::explain::Cause;
+use raftlens_tracer::analysis::Cause;
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::duration;
+use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use raftlens_tracer::view::SpanView as _;
 use serde_json::json;
-
-use crate::report::Align::{Left, Right};
-use crate::report::figures::duration;
-use crate::report::{Report, Table};
 
 /// The sign of a fault in the traces.
 #[derive(Clone, Copy, Debug)]
@@ -73,7 +72,7 @@ impl Fault {
 }
 
 /// Adds the table of faults.
-pub(crate) fn render(report: &mut Report, faults: &[Fault], view: &TraceSet) {
+pub(crate) fn render(report: &mut Document, faults: &[Fault], view: &TraceSet) {
     let mut table =
         Table::new([("injected fault", Left), ("reads", Right), ("max", Right), ("found", Left)]);
     let mut hits = 0;

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftlens_tracer::explain::Sketch;
+use raftlens_tracer::analysis::details::Sketch;
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::figures::{count, duration};
+use raftlens_tracer::document::{self, Document, DocumentOptions};
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 
 use super::faults::{self, Fault};
 use super::results;
 use crate::input_names::to_paste;
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{count, duration};
-use crate::report::{self, Report, ReportOptions};
 
 /// Wait categories: the span attribute with the duration, and its label.
 const WAITS: [(&str, &str); 5] = [
@@ -61,13 +61,13 @@ impl Table {
         view: &TraceSet,
         out: &Path,
         written: &[PathBuf],
-        options: ReportOptions,
-    ) -> Report {
+        options: DocumentOptions,
+    ) -> Document {
         // The same estimate as in `raftlens slow`, so that both print the same percentiles.
         let mut all = Sketch::default();
         self.rows.values().flat_map(|row| &row.durations_ns).for_each(|ns| all.add(*ns));
         let percentile = |quantile| duration(all.quantile_ns(quantile).unwrap_or(0));
-        let mut report = Report::new(options);
+        let mut report = Document::new(options);
         report.summary([
             format!("{} on a Raft cluster of 3 stores", count(all.count(), "read")),
             format!("p50 {}", percentile(0.5)),
@@ -75,7 +75,7 @@ impl Table {
         ]);
         faults::render(&mut report, faults, view);
         let path = |name: &str| out.join(name).display().to_string();
-        let mut next = report::Table::new([("", Left), ("", Left), ("", Left)]);
+        let mut next = document::Table::new([("", Left), ("", Left), ("", Left)]);
         next.row([
             "diagram",
             &path(results::SLOW_READ),
@@ -106,9 +106,13 @@ impl Table {
         report
     }
 
-    fn modes(&self) -> report::Table {
-        let mut table =
-            report::Table::new([("mode", Left), ("reads", Right), ("p50", Right), ("p99", Right)]);
+    fn modes(&self) -> document::Table {
+        let mut table = document::Table::new([
+            ("mode", Left),
+            ("reads", Right),
+            ("p50", Right),
+            ("p99", Right),
+        ]);
         for (name, row) in &self.rows {
             let [p50, p99] = [0.5, 0.99].map(|quantile| duration(row.percentile(quantile)));
             table.row([name.clone(), row.durations_ns.len().to_string(), p50, p99]);

@@ -5,17 +5,18 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
-use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_tracer::reader_view::{ReaderView, reader_view};
+use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 use raftlens_viz::sequence::{self, Sequence};
 
-use crate::output::MAX_PAGE_BYTES;
-use crate::{output, redaction};
+use crate::output::{self, MAX_PAGE_BYTES};
+use crate::redaction;
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
@@ -32,27 +33,25 @@ const SLOWEST_READS: usize = 50;
 /// view of `traces`.
 pub(crate) fn write(
     traces: &TraceSet,
+    analysis: Analysis,
     view: &ReaderView,
     out: &Path,
     engine: Engine,
 ) -> Result<Vec<PathBuf>> {
-    let mut page = Page::new("raftlens demo");
-    page.add(traces.clone());
-    let path = out.join(PAGE);
-    output::write_file(&path, &page.file(MAX_PAGE_BYTES).context("cannot export the page")?)?;
-    let mut written = vec![path];
-    if let Some(diagram) = Sequence::from_first_finding(traces) {
+    let mut written = vec![out.join(PAGE)];
+    if let Some(diagram) = Sequence::new(&analysis, None) {
         let path = out.join(SLOW_READ);
         output::write_file(&path, sequence::svg(&diagram))?;
         written.push(path);
     }
-    written.extend(super::charts::write(traces, out, engine)?);
+    written.extend(super::charts::write(traces, &analysis, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
-    let slowest: Vec<TraceId> = slowest_reads(&view.traces).collect();
+    let slowest: Vec<TraceId> = slowest_reads(&analysis).collect();
     let mut exported = traces.clone();
-    let selected = selection.for_export(&mut exported, &slowest, redaction::selected());
-    let mut slow = selected.only(reader_view(&exported).traces);
+    let selected =
+        selection.for_export(&mut exported, Some(&analysis), &slowest, redaction::selected());
+    let mut slow = selected.only(ReaderView::new(&exported, &analysis).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));
     }
@@ -66,13 +65,20 @@ pub(crate) fn write(
         format::write_file(traces, &path, form)?;
         written.push(path);
     }
+
+    let mut page = Page::new("raftlens demo");
+    page.show(analysis);
+    output::write_file(
+        &out.join(PAGE),
+        &page.file(MAX_PAGE_BYTES).context("cannot export the page")?,
+    )?;
     Ok(written)
 }
 
-/// Trace IDs of the slowest reads that have a cause.
-fn slowest_reads(view: &TraceSet) -> impl Iterator<Item = TraceId> {
-    let mut reads: Vec<&Span> =
-        view.spans.iter().filter(|span| span.text("cause").is_some()).collect();
-    reads.order_by_key(|span| Reverse(span.duration_ns()));
-    reads.into_iter().take(SLOWEST_READS).map(|span| span.trace_id)
+/// Trace IDs of the slowest reads and writes.
+fn slowest_reads(analysis: &Analysis) -> impl Iterator<Item = TraceId> {
+    let mut reads: Vec<_> =
+        analysis.requests().iter().filter(|request| request.waits().is_some()).collect();
+    reads.order_by_key(|read| Reverse(read.duration_ns));
+    reads.into_iter().take(SLOWEST_READS).map(|read| read.trace_id)
 }

@@ -31,7 +31,8 @@
 //! # Ok::<(), raftlens_viz::DrawError>(())
 //! ```
 //!
-//! [`CallFlow`] is the chart of traces that the command line draws, with their first finding marked.
+//! [`call_flow`] draws an analysis of `raftlens-tracer`, with its first finding marked, and [`CallFlow`]
+//! does so with options.
 //!
 //! Everything that needs no analysis is defined in `raftlens-graph`, and re-exported here. This crate
 //! adds the pictures of a report: [`CallFlow`], [`sequence`] diagrams, and the web [`page`] of
@@ -70,10 +71,10 @@
 #![forbid(unsafe_code)]
 
 mod call_flow;
-mod deprecated;
+mod compat;
 pub mod page;
 pub mod sequence;
 
-pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn};
+pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};
 #[doc(inline)]
 pub use raftlens_graph::*;

@@ -5,17 +5,19 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::explain::logged::{Logs, ReadBranch};
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::ReadBranch;
+use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::as_functions;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::view::{Key, SpanView as _};
 use raftlens_tracer::write_duration;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::DrawArgs;
 use crate::output::note;
 use crate::overlay;
-use crate::report::figures;
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(
@@ -26,7 +28,14 @@ pub(super) fn draw(
 ) -> Result<Option<ExitCode>> {
     let mut timings = as_functions(traces);
     timings.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
-    let branches = Logs::from_traces(traces).read_branches();
+    let mut branches = Vec::new();
+    if traces.spans.iter().any(|span| span.has(Key::LogMetrics)) {
+        branches = Analysis::from_traces(traces.clone(), &Default::default())
+            .totals()
+            .reads
+            .logs()
+            .read_branches();
+    }
     if timings.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }

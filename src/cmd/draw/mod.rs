@@ -13,6 +13,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
+use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::selection::Selection;
@@ -21,14 +23,13 @@ use raftlens_viz::{
 };
 
 use crate::cmd::Usage;
-use crate::help;
 use crate::input::read_all;
 use crate::input_names::{short_name, source_name, source_names, to_paste};
 use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::picture::PictureArgs;
-use crate::report::figures;
-use crate::{analysis, charts, overlay, selection, trace_id};
+use crate::{charts, help, overlay, selection, trace_id};
+
 #[cfg(not(feature = "source"))]
 use from_source as source_parts;
 
@@ -193,7 +194,7 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if charts::is_dot(args.input()) {
         return draw_dot(args);
     }
-    let mut traces = args.traces(input_options)?;
+    let traces = args.traces(input_options)?;
     let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
     if !charts.is_empty()
         && let Some(code) = from_log::draw(args, &charts, &traces, trace_id)?
@@ -209,7 +210,9 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
         return draw_documented(args, &charts, &traces, spans);
     }
     let is_selection = trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
-    let findings = analysis::explain(&mut traces, is_selection, trace_id, &input_options.threads);
+    let retain = if is_selection { Retain::Requests } else { Retain::Chart };
+    let mut analysis = Analysis::from_traces(traces, &input_options.analysis(retain));
+    let mut traces = analysis.take_traces();
     tell_nodes_apart(&mut traces);
     ensure!(
         !traces.spans.is_empty(),
@@ -224,9 +227,9 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     (options.max_nodes, options.max_depth) = (args.max_nodes, args.depth);
     options.expand.clone_from(&args.expand);
     if args.picture.is_dir() {
-        return operations::draw_each(args, &traces, &findings, &options);
+        return operations::draw_each(args, &traces, &analysis, &options);
     }
-    write_chart(args, &operations::call_flow(args, &traces, &findings, &options)?)
+    write_chart(args, &operations::call_flow(args, &traces, &analysis, &options)?)
 }
 
 /// Draws the nodes of documented charts as the traces recorded them.

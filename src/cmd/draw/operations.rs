@@ -4,8 +4,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::explain::Finding;
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::document::figures;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{
     CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph, RootOperation, root_operations,
 };
@@ -15,7 +16,6 @@ use crate::cmd::Usage;
 use crate::input_names::source_name;
 use crate::output::note;
 use crate::picture::file_name;
-use crate::report::figures;
 
 /// Maximum number of operations listed.
 const MAX_LISTED: usize = 5;
@@ -28,10 +28,11 @@ const MAX_CHARTS: usize = 100;
 pub(super) fn call_flow(
     args: &DrawArgs,
     traces: &TraceSet,
-    findings: &[Finding],
+    analysis: &Analysis,
     options: &CallFlowOptions,
 ) -> Result<FlowGraph> {
-    let flow = match CallFlow::new(traces, findings, options) {
+    let findings = shown_findings(analysis, options.spans.trace_id);
+    let flow = match CallFlow::from_spans(analysis, traces, &findings, options) {
         Err(CallFlowError::Expand(error)) => return Err(Usage(format!("--expand: {error}")).into()),
         flow => flow.with_context(|| source_name(args.input()))?,
     };
@@ -67,6 +68,23 @@ pub(super) fn call_flow(
     Ok(flow.graph)
 }
 
+/// Returns the findings to mark. The chart of one slow read states the cause of that read, whose place
+/// may not be the most frequent one of its finding.
+fn shown_findings(analysis: &Analysis, trace: Option<TraceId>) -> Vec<Finding> {
+    let mut findings = analysis.report().findings.clone();
+    let requests = trace.map_or(&[][..], |trace| analysis.requests_in(trace));
+    if let Some((request, explanation)) =
+        requests.iter().find_map(|request| Some((request, request.explanation()?)))
+        && let Some(finding) = request.findings.first().and_then(|at| findings.get_mut(*at))
+    {
+        finding.headline.clone_from(&explanation.headline);
+        finding.wait_state = explanation.wait_state;
+        finding.requests = vec![request.trace_id];
+        (finding.share, finding.affected) = (0.0, 0);
+    }
+    findings
+}
+
 /// Lists the first names, truncated.
 fn list(operations: &[RootOperation]) -> String {
     let name = |operation: &RootOperation| match operation.name.char_indices().nth(MAX_NAME_CHARS) {
@@ -81,7 +99,7 @@ fn list(operations: &[RootOperation]) -> String {
 pub(super) fn draw_each(
     args: &DrawArgs,
     traces: &TraceSet,
-    findings: &[Finding],
+    analysis: &Analysis,
     options: &CallFlowOptions,
 ) -> Result<ExitCode> {
     let dir = Path::new(&args.picture.output);
@@ -93,7 +111,7 @@ pub(super) fn draw_each(
         let requests = figures::count(operation.traces.len(), "request");
         own.spans.title = format!("{}: {requests} in {}", operation.name, options.spans.title);
         own.operation = Some(operation.clone());
-        let graph = call_flow(args, traces, findings, &own)?;
+        let graph = call_flow(args, traces, analysis, &own)?;
         let name = file_name(&operation.name);
         let same = names.iter().filter(|known| **known == name).count();
         let number = if same > 0 { format!("-{}", same + 1) } else { String::new() };

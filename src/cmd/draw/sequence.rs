@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_viz::sequence::Sequence;
 
 use super::DrawArgs;
@@ -13,12 +14,13 @@ use crate::trace_id;
 pub(super) fn draw(args: &DrawArgs, options: &InputOptions) -> Result<ExitCode> {
     args.picture.check_sequence()?;
     let (traces, input) = (args.traces(options)?, source_name(args.input()));
-    let diagram = match &args.trace_id {
-        Some(digits) => Sequence::from_trace(&traces, trace_id::find(&traces, digits)?)
-            .with_context(|| format!("{input}: trace {digits} not found"))?,
-        None => Sequence::from_first_finding(&traces)
-            .with_context(|| format!("{input}: no requests found"))?,
-    };
+    let trace =
+        args.trace_id.as_deref().map(|digits| trace_id::find(&traces, digits)).transpose()?;
+    let analysis = Analysis::from_traces(traces, &options.analysis(Retain::Requests));
+    let diagram = Sequence::new(&analysis, trace).with_context(|| match trace {
+        Some(id) => format!("{input}: trace {id} not found"),
+        None => format!("{input}: no requests found"),
+    })?;
     args.picture.write_sequence(diagram)?;
     Ok(ExitCode::SUCCESS)
 }

@@ -5,13 +5,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::ValueEnum;
+use raftlens_tracer::document::figures;
 use raftlens_viz::fitted_font_size;
 use raftlens_viz::from_source::{FlowOptions, PartKind, Parts, SourceGraph, flow_graph};
 
 use super::from_source::{DEFAULT_MAX_NODES, MIN_FONT_SIZE};
 use super::{DrawArgs, write_chart};
 use crate::output::note;
-use crate::report::figures;
 use crate::source;
 
 /// Number of modules above which a source of several crates is drawn by crate.

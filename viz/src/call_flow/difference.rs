@@ -2,29 +2,38 @@
 
 use raftlens_graph::FlowGraph;
 use raftlens_graph::internal::{Distribution, PlotKind, Scope};
+use raftlens_tracer::analysis::details::is_read;
+use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Finding, is_read};
 use raftlens_tracer::model::TraceSet;
 
 use super::requests::RequestFlow;
 use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, collapse, distribution, finding};
+use crate::call_flow::{Waits, retained_waits};
 
 impl CallFlow {
-    /// Marks `finding` in `difference`, the graph of [`diff`](crate::diff::diff) for the two `runs`,
-    /// and adds a histogram of the affected calls in each run. A finding on a Raft store is drawn on
-    /// the reads of the later run instead.
-    ///
-    /// # Errors
-    /// Fails if `options` selects no span, or a name to expand matches nothing.
-    pub fn of_difference(
+    /// Marks `finding` in the `difference` of two `runs`. `later` is the analysis of the second.
+    #[doc(hidden)]
+    pub fn from_difference(
         difference: &FlowGraph,
         runs: [&TraceSet; 2],
         finding: &Finding,
+        later: &Analysis,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        CallFlow::build_difference(difference, runs, finding, &retained_waits(later), options)
+    }
+
+    pub(crate) fn build_difference(
+        difference: &FlowGraph,
+        runs: [&TraceSet; 2],
+        finding: &Finding,
+        waits: Waits<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         let distribution = before_and_after(runs, finding, options);
         if finding.is_on_store() {
-            let mut flow = CallFlow::new(runs[1], std::slice::from_ref(finding), options)?;
+            let mut flow = CallFlow::build(runs[1], std::slice::from_ref(finding), waits, options)?;
             finding::describe(&mut flow.graph, Some(finding), options, distribution);
             return Ok(flow);
         }

@@ -3,13 +3,16 @@
 use std::collections::HashSet;
 
 use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
+use raftlens_tracer::analysis::Finding;
+use raftlens_tracer::analysis::details::{Part, Predicate, Test};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Finding, Part, Predicate, Test};
 use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
 use raftlens_tracer::view::SpanView as _;
 
 /// Minimum number of calls for a plot; fewer have no distribution.
 const MIN_SAMPLES: usize = 10;
+/// Bounds the search for the root span of a call, so that a deep trace takes linear time.
+const MAX_DEPTH: usize = 64;
 
 pub(super) fn sample(span: &Span) -> Sample {
     Sample { start_ns: span.start_ns, duration_ns: span.duration_ns() }
@@ -84,7 +87,12 @@ pub(super) fn of_calls(
         let period = window.since_ns..=window.until_ns.unwrap_or(u64::MAX);
         let others = if window.until_ns.is_some() { "other times" } else { "before" };
         by(PlotKind::OverTime, [others, &window.to_string()], &|at| {
-            period.contains(&spans[at].start_ns)
+            // The window is that of the requests, and a call starts after its request.
+            let root = std::iter::successors(Some(at), |at| assembly.parent(*at))
+                .take(MAX_DEPTH)
+                .last()
+                .unwrap_or(at);
+            period.contains(&spans[root].start_ns)
         })
     };
     by_predicate.or_else(by_window)

@@ -4,9 +4,10 @@ use std::collections::{BTreeSet, HashSet};
 
 use raftlens_graph::internal::{Distribution, Mark, NodeMap, ReportSummary, Scope, units};
 use raftlens_graph::{FlowGraph, NodeId};
+use raftlens_tracer::analysis::details::{Component, Part, Pattern};
+use raftlens_tracer::analysis::{Finding, Place};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Component, Finding, Part, Pattern};
-use raftlens_tracer::model::{Span, SpanKind, Value};
+use raftlens_tracer::model::{Span, SpanKind};
 use raftlens_tracer::operation_names::is_name_of;
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
@@ -64,7 +65,7 @@ pub(super) fn named_spans(
     let rules: [&dyn Fn(usize) -> bool; 4] = [
         &|at| !operation.is_empty() && is_in_service(at) && is_operation(at) && calls_callee(at),
         &|at| !service.is_empty() && is_in_service(at) && is_entry(at),
-        &|at| calls_backend(&traces.spans[at], service),
+        &|at| finding.at_fault.iter().any(|place| calls_backend(&traces.spans[at], place)),
         &|at| {
             assembly.parent(at).is_none() && finding.examples.contains(&traces.spans[at].trace_id)
         },
@@ -75,11 +76,12 @@ pub(super) fn named_spans(
     rules.iter().map(matching).find(|spans| !spans.is_empty()).unwrap_or_default()
 }
 
-/// Whether a span calls a backend that the report names like `redis at 10.0.0.7:6379`.
-fn calls_backend(span: &Span, backend: &str) -> bool {
-    let kind = backend.split(' ').next();
-    let keys = ["db.system.name", "db.system", "messaging.system"];
-    keys.iter().filter_map(|key| span.attribute(key)).any(|value| Value::as_str(value) == kind)
+/// Whether a span calls a place, if that is a backend.
+fn calls_backend(span: &Span, place: &Place) -> bool {
+    let Place::Backend { system, .. } = place else { return false };
+    ["db.system.name", "db.system", "messaging.system"]
+        .iter()
+        .any(|key| span.text(key) == Some(system))
 }
 
 /// Marks the nodes of the spans that a finding names. Time between two spans marks their edge too.

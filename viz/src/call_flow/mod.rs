@@ -20,13 +20,14 @@ use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
     RootOperation, fitted_font_size, root_operations,
 };
+use raftlens_tracer::analysis::details::{Attribution, is_read, is_write};
+use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Finding, is_read, is_write};
 use raftlens_tracer::model::{TraceId, TraceSet};
-use thiserror::Error;
-
+use raftlens_tracer::view::{Key, SpanView as _};
 use reads::ReadFlow;
 use requests::RequestFlow;
+use thiserror::Error;
 
 /// Selects what a [`CallFlow`] shows.
 #[derive(Clone, Debug, Default)]
@@ -56,6 +57,17 @@ pub enum CallFlowError {
     /// A name to expand matches nothing.
     #[error(transparent)]
     Expand(#[from] ExpandError),
+    /// The input did not fit the window, or the analysis retained only its report.
+    #[error(
+        "the analysis did not retain what a chart needs; raise Options::window_bytes, and do not use Retain::Report"
+    )]
+    NotRetained,
+    /// The input has nothing but events and metrics.
+    #[error("the input has only events and metrics of nodes, and no request to draw")]
+    NoRequests,
+    /// The graph cannot be laid out, for this reason.
+    #[error("{0}")]
+    Layout(String),
 }
 
 /// The part of the selected spans that a [`CallFlow`] draws.
@@ -82,22 +94,36 @@ pub enum Drawn {
     },
 }
 
-/// A chart of traces that shows their first finding.
+/// Draws the call flow of an analysis as SVG, with its first finding marked.
 ///
 /// ```
-/// use raftlens_tracer::explain::{Explainer, Settings};
-/// use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, Heat, draw};
+/// use raftlens_tracer::analysis::{Options, analyze};
 ///
-/// # let file = include_bytes!("../../../tracer/fuzz/seeds/otlp_lines/three.jsonl");
-/// let traces = raftlens_tracer::format::read(&file[..])?.traces;
-/// let mut explainer = Explainer::new(Settings::default());
-/// explainer.add(traces.clone());
-/// let findings = explainer.finish().report().findings;
-/// let flow = CallFlow::new(&traces, &findings, &CallFlowOptions::default())?;
-/// let svg = draw(&flow.graph, &DrawOptions { heat: Heat::Share, ..DrawOptions::default() })?;
-/// assert!(svg.contains("of the time"));
+/// # let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../tracer/fuzz/seeds/otlp_lines/three.jsonl");
+/// let analysis = analyze([path], &Options::default())?;
+/// println!("{analysis}");
+/// let svg = raftlens_viz::call_flow(&analysis)?;
+/// # assert!(svg.contains("of the time"));
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
+///
+/// # Errors
+/// Fails if the analysis has no request to draw, or did not retain its spans.
+pub fn call_flow(analysis: &Analysis) -> Result<String, CallFlowError> {
+    let flow = CallFlow::from_analysis(analysis, &CallFlowOptions::default())?;
+    let options = crate::DrawOptions { heat: crate::Heat::Share, ..Default::default() };
+    crate::draw(&flow.graph, &options).map_err(|error| CallFlowError::Layout(error.to_string()))
+}
+
+/// Returns the waits of the read or write at a span, if that is a request.
+pub(crate) type Waits<'a> = &'a dyn Fn(&Assembly<'_>, usize) -> Option<Attribution>;
+
+/// Looks the waits up in an analysis.
+fn retained_waits(analysis: &Analysis) -> impl Fn(&Assembly<'_>, usize) -> Option<Attribution> {
+    |assembly, root| analysis.request(&assembly.traces().spans[root])?.waits_in(assembly)
+}
+
+/// A chart of traces that shows their first finding. Unlike [`call_flow`], it has options.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CallFlow {
@@ -110,14 +136,39 @@ pub struct CallFlow {
 }
 
 impl CallFlow {
-    /// Builds the call flow of `traces`, and marks the first of `findings` that is about the
-    /// selected spans and that a baseline does not have too.
+    /// Builds the call flow of an analysis, and marks its first finding that is about the selected spans.
     ///
     /// # Errors
-    /// Fails if `options` selects no span, or a name to expand matches nothing.
-    pub fn new(
+    /// Fails if there is no span to draw, or a name to expand matches nothing.
+    pub fn from_analysis(
+        analysis: &Analysis,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let traces = match analysis.traces() {
+            Some(traces) if analysis.options().retain != Retain::Report => traces,
+            _ => return Err(CallFlowError::NotRetained),
+        };
+        if traces.spans.iter().all(|span| span.has(Key::LogEvent)) {
+            return Err(CallFlowError::NoRequests);
+        }
+        CallFlow::from_spans(analysis, traces, &analysis.report().findings, options)
+    }
+
+    /// Builds the call flow of some spans of an analysis, and marks one of `findings`.
+    #[doc(hidden)]
+    pub fn from_spans(
+        analysis: &Analysis,
         traces: &TraceSet,
         findings: &[Finding],
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        CallFlow::build(traces, findings, &retained_waits(analysis), options)
+    }
+
+    pub(crate) fn build(
+        traces: &TraceSet,
+        findings: &[Finding],
+        waits: Waits<'_>,
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         let operation = options.operation.as_ref();
@@ -144,6 +195,8 @@ impl CallFlow {
         }
         let mut flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
         let full_node_count = flow.graph.node_count();
+        let reads: Vec<Attribution> =
+            reads.into_iter().filter_map(|root| waits(&assembly, root)).collect();
         if draws_reads(&assembly, &reads, finding, options) {
             let graph = read_graph(&assembly, &reads, finding, options);
             // A higher limit asks for the functions between the stages.
@@ -188,7 +241,7 @@ impl CallFlow {
 /// Returns the graph of Raft reads, with as many of their minor waits as are legible.
 fn read_graph(
     assembly: &Assembly<'_>,
-    reads: &[usize],
+    reads: &[Attribution],
     finding: Option<&Finding>,
     options: &CallFlowOptions,
 ) -> FlowGraph {
@@ -205,16 +258,17 @@ fn read_graph(
 /// their own. Options that name functions need the graph of all functions.
 fn draws_reads(
     assembly: &Assembly<'_>,
-    reads: &[usize],
+    reads: &[Attribution],
     finding: Option<&Finding>,
     options: &CallFlowOptions,
 ) -> bool {
     let names_functions =
         options.spans.boxes.is_some() || options.max_depth.is_some() || !options.expand.is_empty();
     let spans = &assembly.traces().spans;
-    let is_request = |at: &&usize| {
-        let caller = assembly.parent(**at).map(|parent| &spans[parent]);
-        options.spans.root.is_some() || caller.is_none_or(raftlens_tracer::explain::is_store_span)
+    let is_request = |read: &&Attribution| {
+        let caller = assembly.parent(read.root).map(|parent| &spans[parent]);
+        options.spans.root.is_some()
+            || caller.is_none_or(raftlens_tracer::analysis::details::is_store_span)
     };
     let is_about_reads = finding.map_or_else(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),

@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_graph::internal::{Distribution, Mark, PlotKind, span_to_node, units};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind};
+use raftlens_tracer::analysis::details::{Attribution, WaitState, is_read};
+use raftlens_tracer::analysis::{Cause, Finding};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, Cause, Finding, WaitState, attribute, is_read};
 use raftlens_tracer::model::{Span, TraceId};
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
@@ -69,18 +70,16 @@ pub(super) struct ReadFlow {
 }
 
 impl ReadFlow {
-    /// Builds the graph of the reads with these root spans, with the wait of `finding` marked.
+    /// Builds the graph of these reads, with the wait of `finding` marked.
     pub(super) fn new(
         assembly: &Assembly<'_>,
-        roots: &[usize],
+        reads: &[Attribution],
         finding: Option<&Finding>,
         min_wait_share: f64,
     ) -> ReadFlow {
-        let reads: Vec<Attribution> =
-            roots.iter().filter_map(|root| attribute(assembly, *root)).collect();
         let affected: HashSet<_> = finding.iter().flat_map(|finding| &finding.requests).collect();
-        let state = finding.and_then(|finding| marked_state(&reads, finding.wait_state, &affected));
-        let mut builder = Builder::new(assembly, &reads, state, min_wait_share);
+        let state = finding.and_then(|finding| marked_state(reads, finding.wait_state, &affected));
+        let mut builder = Builder::new(assembly, reads, state, min_wait_share);
         reads.iter().for_each(|read| builder.add_read(read));
         builder.add_legend();
         builder.drop_rare_message_edges();

@@ -6,8 +6,9 @@ use raftlens_graph::internal::{
     Distribution, NodeMap, Scope, apply_node_filter, graph_of_scope, is_legible, units,
 };
 use raftlens_graph::{DEFAULT_MAX_NODES, FlowGraph, FromTraceError, NodeId, Options};
+use raftlens_tracer::analysis::Finding;
+use raftlens_tracer::analysis::details::{StepKind, is_read, is_store_span, request_path};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Finding, StepKind, is_read, is_store_span, request_path};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 

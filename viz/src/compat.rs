@@ -1,0 +1,53 @@
+//! Released names and entry points. Nothing else in the crate uses them.
+
+use raftlens_graph::FlowGraph;
+use raftlens_tracer::analysis::Finding;
+use raftlens_tracer::explain::attribute;
+use raftlens_tracer::model::TraceSet;
+
+use crate::call_flow::{CallFlow, CallFlowError, CallFlowOptions};
+use crate::page::Page;
+
+impl Page {
+    #[doc(hidden)]
+    #[deprecated = "renamed to `show_provisional`"]
+    pub fn show_so_far(&mut self, traces: TraceSet) {
+        self.show_provisional(traces)
+    }
+}
+
+impl CallFlow {
+    /// Marks `finding` in `difference`, the graph of [`diff`](crate::diff::diff) for the two `runs`,
+    /// and adds a histogram of the affected calls in each run. A finding on a Raft store is drawn on
+    /// the reads of the later run instead.
+    ///
+    /// # Errors
+    /// Fails if `options` selects no span, or a name to expand matches nothing.
+    pub fn of_difference(
+        difference: &FlowGraph,
+        runs: [&TraceSet; 2],
+        finding: &Finding,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        CallFlow::build_difference(
+            difference,
+            runs,
+            finding,
+            &|assembly, root| attribute(assembly, root),
+            options,
+        )
+    }
+
+    /// Builds the call flow of `traces`, and marks the first of `findings` that is about the
+    /// selected spans and that a baseline does not have too.
+    ///
+    /// # Errors
+    /// Fails if `options` selects no span, or a name to expand matches nothing.
+    pub fn new(
+        traces: &TraceSet,
+        findings: &[Finding],
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        CallFlow::build(traces, findings, &|assembly, root| attribute(assembly, root), options)
+    }
+}
