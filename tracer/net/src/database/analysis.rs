@@ -8,12 +8,15 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
+use raftlens_analysis::analysis::details::{Reasons, Totals, adjusted_count, detect};
+use raftlens_analysis::analysis::{Options, Retain};
+use raftlens_analysis::explain::Settings;
+use raftlens_model::{Span, TraceId, TraceSet};
+
 use super::findings::{MatchCounts, apply_counts};
 use super::predicates::{LabelledPredicate, Sample};
 use super::thresholds::{SlowThreshold, position, slow};
 use super::{Asked, PreliminaryResult};
-use raftlens_analysis::explain::{Explained, Explainer, Reasons, Settings, adjusted_count};
-use raftlens_model::{Span, TraceId, TraceSet};
 
 /// Additional slow requests are fetched if the sample is expected to contain fewer than this.
 const SLOW_WANTED: usize = 150;
@@ -43,7 +46,7 @@ pub(super) trait Counter {
 
 impl Asked {
     /// Builds the result from the fetched traces alone, without backend counts.
-    pub(super) fn from_fetched(explained: Explained) -> Asked {
+    pub(super) fn from_fetched(explained: Totals) -> Asked {
         let report = explained.paths.reasons();
         Asked {
             requests: report.requests,
@@ -65,7 +68,7 @@ fn unweighted(report: &Reasons) -> u64 {
 /// Has the backend count the findings of a sample over all requests. `explained` has the time windows.
 pub(super) fn analyse<C: Counter>(
     counter: &C,
-    mut explained: Explained,
+    mut explained: Totals,
     settings: &Settings,
     on_preliminary: &mut dyn FnMut(PreliminaryResult<'_>),
 ) -> Result<Asked, C::Error> {
@@ -90,15 +93,12 @@ pub(super) fn analyse<C: Counter>(
         traces.append(more);
     }
     let explain = |is_stationary| {
-        let mut explainer = explainer(settings);
-        explainer.slow_from(thresholds.iter().map(|threshold| {
+        let mut options = options(settings);
+        options.counted_thresholds_ns.extend(thresholds.iter().map(|threshold| {
             ([threshold.service.clone(), threshold.operation.clone()], threshold.limit_ns)
         }));
-        if is_stationary {
-            explainer.be_baseline();
-        }
-        explainer.add(weighted(traces, thresholds, scale));
-        explainer.finish()
+        options.is_baseline = is_stationary;
+        detect(vec![weighted(traces, thresholds, scale)], &options)
     };
     let mut sample = explain(false);
     if has_artificial_incident(sample.paths.reasons(), &unbiased_starts) {
@@ -108,7 +108,7 @@ pub(super) fn analyse<C: Counter>(
     let fetched = unweighted(sample.paths.reasons());
     let findings = std::mem::take(&mut sample.paths.reasons_mut().findings);
     let budget = std::mem::take(&mut sample.paths.reasons_mut().budget);
-    drop(sample);
+    explained.paths.adopt_requests(sample.paths);
     let slow_ids = slow_traces(traces, thresholds);
     let sample = Sample { traces, slow: &slow_ids };
     let mut predicates: Vec<_> =
@@ -134,18 +134,14 @@ pub(super) fn analyse<C: Counter>(
 }
 
 /// Analyses traces like a file.
-pub(super) fn explain_traces(settings: &Settings, traces: TraceSet) -> Explained {
-    let mut explainer = explainer(settings);
-    explainer.add(traces);
-    explainer.finish()
+pub(super) fn explain_traces(settings: &Settings, traces: TraceSet) -> Totals {
+    detect(vec![traces], &options(settings))
 }
 
-fn explainer(settings: &Settings) -> Explainer {
-    // The fetched traces fit in memory and are needed again later.
-    let mut explainer =
-        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..settings.clone() });
-    explainer.keep_requests();
-    explainer
+fn options(settings: &Settings) -> Options {
+    let mut options = Options::from(settings);
+    options.retain = Retain::Requests;
+    options
 }
 
 /// Between the time windows the sample has only slow requests, which looks like an incident. A real

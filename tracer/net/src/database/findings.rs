@@ -2,9 +2,11 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::analysis::Finding;
+use raftlens_analysis::analysis::details::{Counts, ReasonKind};
+
 use super::predicates::LabelledPredicate;
 use crate::live::clickhouse::sql::written;
-use raftlens_analysis::explain::{Counts, Finding, ReasonKind};
 
 /// Minimum ratio of a predicate's frequency in slow requests to that in the others. It rejects
 /// findings that were sampling noise.

@@ -24,7 +24,7 @@
 //!    includes concurrent requests.
 //! 3. `thresholds.rs` computes latency thresholds. If few requests are slow, additional ones are
 //!    fetched.
-//! 4. [`Explainer`](raftlens_analysis::explain::Explainer) produces findings.
+//! 4. The [analysis](raftlens_analysis::analysis) produces findings.
 //! 5. `contrast.rs` searches all slow requests for attribute values too rare for the sample.
 //! 6. `predicates.rs` turns each finding into a predicate, the backend counts all matching requests, and
 //!    `findings.rs` adds the counts and the onset time (`onset.rs`) to the findings. Findings that the
@@ -38,11 +38,13 @@ mod predicates;
 mod tempo;
 mod thresholds;
 
+use clickhouse::run;
+use raftlens_analysis::analysis::details::{Reason, Totals};
+use raftlens_analysis::explain::Settings;
+
 use crate::live::clickhouse::connection::Connection;
 use crate::live::{ClickHouseError, ClickHouseQuery};
-use raftlens_analysis::explain::{Explained, Reason, Settings};
 
-use clickhouse::run;
 pub use tempo::explain_tempo;
 
 /// The result of a backend analysis, and the data it is based on.
@@ -50,7 +52,7 @@ pub use tempo::explain_tempo;
 #[non_exhaustive]
 pub struct Asked {
     /// Analysis of the fetched requests; its findings carry counts over all requests.
-    pub explained: Explained,
+    pub explained: Totals,
     /// Total number of requests.
     pub requests: u64,
     /// Number of requests fetched.

@@ -3,11 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::live::clickhouse::durations::least_step_ns;
-use crate::live::clickhouse::survey::Operation;
-use raftlens_analysis::explain::{CountedOperation, RequestLimit, STEP_LIMITS, limits_of_counted};
+use raftlens_analysis::analysis::details::{
+    CountedOperation, RequestLimit, STEP_LIMITS, limits_of_counted,
+};
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
+
+use crate::live::clickhouse::durations::least_step_ns;
+use crate::live::clickhouse::survey::Operation;
 
 /// Minimum request count for an operation to get its own threshold. The remaining operations of a
 /// service are pooled.

@@ -46,7 +46,7 @@ mod hosts;
 mod http;
 mod listen;
 mod metrics;
-mod refusal;
+pub(crate) mod refusal;
 mod server;
 mod signal;
 pub(crate) mod sink;

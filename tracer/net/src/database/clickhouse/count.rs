@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::analysis::details::Counts;
 use serde::Deserialize;
 
 use super::conditions::{is_slow, meets};
@@ -9,14 +10,12 @@ use crate::database::findings::MatchCounts;
 use crate::database::onset::onset;
 use crate::database::predicates::{LabelledPredicate, Predicate};
 use crate::database::thresholds::{SlowThreshold, recount};
-use crate::live::clickhouse::ClickHouseError;
 use crate::live::clickhouse::source::Source;
-use crate::live::clickhouse::sql;
 use crate::live::clickhouse::statement::{SqlQuery, rows};
 use crate::live::clickhouse::survey::{FAILED, ROWS_MAX};
 use crate::live::clickhouse::table::START;
 use crate::live::clickhouse::weights::Rounding;
-use raftlens_analysis::explain::Counts;
+use crate::live::clickhouse::{ClickHouseError, sql};
 
 /// Allowance for spans that start after the end of the time range, in nanoseconds.
 const AFTER_NS: u64 = 60_000_000_000;

@@ -7,6 +7,9 @@ mod count;
 use std::collections::HashSet;
 use std::ops::Range;
 
+use raftlens_analysis::explain::Settings;
+use raftlens_model::{TraceId, TraceSet};
+
 use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
 use super::findings::MatchCounts;
 use super::predicates::LabelledPredicate;
@@ -18,8 +21,6 @@ use crate::live::clickhouse::source::{Fetched, Source};
 use crate::live::clickhouse::statement::Database;
 use crate::live::clickhouse::survey::Survey;
 use crate::live::{ClickHouseError, ClickHouseQuery};
-use raftlens_analysis::explain::Settings;
-use raftlens_model::{TraceId, TraceSet};
 
 /// Maximum number of operations with their own threshold.
 const OPERATIONS_MAX: usize = 500;

@@ -8,6 +8,12 @@ mod trace_ql;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
+use raftlens_analysis::analysis::details::Counts;
+use raftlens_analysis::explain::Settings;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{TraceId, TraceSet};
+use trace_ql::{FAILED, Requests, SERVICE, encoded_len, is_slow, only};
+
 use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
 use super::findings::MatchCounts;
 use super::onset::onset;
@@ -17,10 +23,6 @@ use super::{Asked, PreliminaryResult};
 use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::{Metrics, Series};
 use crate::live::{TempoMetricsError, TempoQuery};
-use raftlens_analysis::explain::{Counts, Settings};
-use raftlens_model::sorting::Order as _;
-use raftlens_model::{TraceId, TraceSet};
-use trace_ql::{FAILED, Requests, SERVICE, encoded_len, is_slow, only};
 
 /// Maximum number of operations with their own threshold.
 const OPERATIONS_MAX: usize = 100;

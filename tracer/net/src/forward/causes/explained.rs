@@ -7,6 +7,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
+use raftlens_analysis::analysis::details::is_read;
+use raftlens_formats::format::{Interner, enclosed};
+use raftlens_model::redact::Redaction;
+use raftlens_model::{SpanKind, TraceSet};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -16,10 +20,6 @@ use super::attach::{self, Roots};
 use super::window::MAX_SPANS;
 use super::{AnalysisThread, Cause, Sampler, in_ms};
 use crate::receiver::decode;
-use raftlens_analysis::explain::is_read;
-use raftlens_formats::format::{Interner, enclosed};
-use raftlens_model::redact::Redaction;
-use raftlens_model::{SpanKind, TraceSet};
 
 /// Maximum spans buffered, all of which are still in the analysis window. Anything beyond this or
 /// `MAX_HELD_BYTES` stays on disk.

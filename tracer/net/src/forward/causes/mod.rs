@@ -8,7 +8,7 @@
 mod analysis;
 mod attach;
 mod explained;
-mod reads;
+mod found;
 mod sampling;
 mod window;
 
