@@ -7,12 +7,11 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::document::figures;
+use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::{Chart, DotOptions, FlowGraph};
 
-use raftlens_tracer::sorting::Order as _;
-
 use crate::output::note;
-use crate::report::figures;
 use crate::usage::Usage;
 
 /// Maximum warnings printed per DOT file: about one screen.

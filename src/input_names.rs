@@ -2,12 +2,10 @@
 
 use std::path::Path;
 
+use raftlens_tracer::analysis::details::{MAX_NAMED, list_names};
 use raftlens_tracer::live;
 
 use crate::redaction;
-
-/// Maximum number of inputs listed individually in a message.
-const MAX_NAMED: usize = 3;
 
 /// URL prefixes of the backends, with their display names.
 const BACKENDS: [(&str, &str); 4] = [
@@ -58,11 +56,7 @@ pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
 
 /// Several inputs' names for messages, or just their count if there are many.
 pub(crate) fn source_names<T: AsRef<str>>(inputs: &[T]) -> String {
-    match inputs {
-        [] => "no input".to_owned(),
-        _ if inputs.len() > MAX_NAMED => format!("{} files", inputs.len()),
-        _ => inputs.iter().map(|input| source_name(input.as_ref())).collect::<Vec<_>>().join(", "),
-    }
+    list_names(&inputs.iter().map(|input| source_name(input.as_ref())).collect::<Vec<_>>())
 }
 
 /// An input's name for titles.

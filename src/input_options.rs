@@ -9,7 +9,8 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use raftlens_tracer::Threads;
-use raftlens_tracer::explain::SpanMapping;
+use raftlens_tracer::analysis::details::SpanMapping;
+use raftlens_tracer::analysis::{Options, Retain};
 use raftlens_tracer::format::{InputFormat, Mapping};
 
 use crate::help;
@@ -29,6 +30,20 @@ pub(crate) struct InputOptions {
     /// The thread budget of parsing and analysis.
     pub(crate) threads: Threads,
     pub(crate) repairs: RepairLog,
+}
+
+impl InputOptions {
+    /// Returns the options of an analysis that reads as these say.
+    pub(crate) fn analysis(&self, retain: Retain) -> Options {
+        let mut options = Options::default();
+        options.retain = retain;
+        options.format = self.format.clone();
+        options.raft_spans.clone_from(&self.raft_spans);
+        options.redaction = crate::redaction::selected();
+        options.threads = self.threads.clone();
+        options.observer = Some(crate::input::OBSERVER);
+        options
+    }
 }
 
 /// The arguments that control parsing.

@@ -10,7 +10,7 @@
     allow(unused)
 )]
 
-mod analysis;
+mod analysis_args;
 mod backend;
 mod byte_size;
 mod charts;
@@ -41,7 +41,7 @@ mod slow;
 #[cfg(feature = "source")]
 mod source;
 mod suggest;
-mod terminal;
+
 mod trace_id;
 mod two_reads;
 mod usage;
@@ -53,8 +53,8 @@ mod without;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-
 use input_options::WithInput;
+use raftlens_tracer::document::terminal;
 
 /// Spans are allocated on one thread and freed on another, which is slow with the system allocator.
 #[global_allocator]

@@ -5,9 +5,10 @@ use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::document::{Document, terminal};
 use raftlens_tracer::format::write_atomically;
 
-use crate::{redaction, terminal};
+use crate::redaction;
 
 /// Maximum size of a standalone page, in bytes: small enough to email.
 pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
@@ -173,4 +174,9 @@ mod tests {
         assert_eq!(reader.join().unwrap(), b"traces");
         assert!(std::fs::symlink_metadata(&path).unwrap().file_type().is_fifo());
     }
+}
+
+/// Prints a report to standard output.
+pub(crate) fn document(document: &Document) {
+    text(&document.to_string());
 }

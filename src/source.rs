@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_tracer::document::figures;
 use raftlens_viz::from_source::{ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel};
 
 use crate::output::note;
-use crate::report::figures;
 use crate::usage::Usage;
 
 /// Maximum number of items of one kind listed individually.

@@ -16,12 +16,12 @@ use raftlens_core::engine::IS_ON_DISK;
 use raftlens_core::sim::known_causes::Plant;
 use raftlens_core::sim::{Fault, Invariant, RunConfig, SimConfig, SimError, Violation};
 use raftlens_core::{Consistency, Rule, Rules};
+use raftlens_tracer::document::figures::count;
 
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
-use crate::report::figures::count;
 use crate::sim::search::{Found, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{

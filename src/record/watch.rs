@@ -3,6 +3,7 @@
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
+use raftlens_tracer::document::terminal;
 use raftlens_tracer::forward::{ForwardCounts, Forwarder, Ongoing, Signal, SignalCounts};
 use raftlens_tracer::receiver::{Counts, Receiver};
 
@@ -10,7 +11,6 @@ use super::hook;
 use super::summary::other_signals;
 use crate::interrupt::Interrupt;
 use crate::output::note;
-use crate::terminal;
 
 /// The state already reported.
 #[derive(Default)]

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use raftlens_core::sim::Violation;
+use raftlens_tracer::document::figures::count;
 use serde_json::{Value, json};
 
 use super::search::Found;
 use super::{labels, proof};
-use crate::report::figures::count;
 
 /// A violation with its artifacts.
 #[derive(Debug)]

@@ -4,14 +4,13 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::explain::Explained;
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::document::figures;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::picture;
-use crate::input_options::InputOptions;
 use crate::picture::file_name;
-use crate::report::figures;
 
 /// Maximum number of reads drawn per group, for an input that exceeded the window.
 const MAX_DRAWN: usize = 200;
@@ -19,17 +18,13 @@ const MAX_DRAWN: usize = 200;
 const MAX_FINDINGS: usize = 10;
 
 /// Draws all groups and findings into `directory`; without any, one chart of the whole input.
-pub(crate) fn draw(
-    directory: &Path,
-    explained: &Explained,
-    inputs: &[&str],
-    options: &InputOptions,
-) -> Result<()> {
-    let (groups, findings) = (explained.reads.groups(), explained.report().findings);
-    let limit = if explained.whole.is_some() { usize::MAX } else { MAX_DRAWN };
+pub(crate) fn draw(directory: &Path, analysis: &Analysis, inputs: &[&str]) -> Result<()> {
+    let (groups, findings) = (analysis.totals().reads.groups(), &analysis.report().findings);
+    let limit = if analysis.traces().is_some() { usize::MAX } else { MAX_DRAWN };
     let examples = findings.iter().flat_map(|finding| finding.examples.iter().copied());
     let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).chain(examples);
-    let (traces, input) = picture::spans(explained, inputs, &wanted.collect(), options)?;
+    let drawn = picture::Drawn::new(analysis, inputs, &wanted.collect())?;
+    let traces = drawn.traces()?;
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
     let path = |name: &str| directory.join(format!("{}.svg", file_name(name)));
@@ -43,22 +38,22 @@ pub(crate) fn draw(
             continue;
         }
         let reads = figures::count(group.count, "read");
-        let title = match ids.len() < group.count && explained.whole.is_none() {
+        let title = match ids.len() < group.count && analysis.traces().is_none() {
             true => format!("{name}: the slowest {} of {reads}", ids.len()),
             false => format!("{name}: {reads}"),
         };
         let own: Vec<_> =
             findings.iter().filter(|finding| finding.label == *name).cloned().collect();
-        picture::write(&path(name), &part, &own, title)?;
+        drawn.write(&path(name), &part, &own, &title)?;
     }
     let is_group = |label: &str| groups.iter().any(|(name, _)| *name == label);
-    let others = (1..).zip(&findings).filter(|(_, finding)| !is_group(finding.label));
+    let others = (1..).zip(findings).filter(|(_, finding)| !is_group(finding.label));
     for (rank, finding) in others.take(MAX_FINDINGS) {
         let name = format!("{rank} {}", finding.label);
-        picture::write(&path(&name), &traces, std::slice::from_ref(finding), input.clone())?;
+        drawn.write(&path(&name), traces, std::slice::from_ref(finding), &drawn.name)?;
     }
     if groups.is_empty() && findings.is_empty() {
-        picture::write(&path("call_flow"), &traces, &[], input)?;
+        drawn.write(&path("call_flow"), traces, &[], &drawn.name)?;
     }
     Ok(())
 }

@@ -3,31 +3,34 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::database::{self, Asked, PreliminaryResult};
-use raftlens_tracer::explain::{Explained, Settings};
 
+use crate::analysis_args::is_unrestricted;
 use crate::backend::{clickhouse, clickhouse_error, is_database, tempo};
 use crate::output::{self, note};
 use crate::redaction;
 use crate::usage::Usage;
 
-/// Analyses `input` with backend-side counting if it supports that; otherwise falls back to `read`.
-pub(crate) fn explain(
-    input: Option<&str>,
-    settings: &Settings,
-    read: impl FnOnce() -> Result<Explained>,
-) -> Result<Explained> {
-    if let Some(input) = input.filter(|input| is_database(input)) {
-        return ask(input, settings).map(|asked| asked.explained);
+/// Analyzes the inputs. A single backend counts its requests itself, if the options allow that.
+pub(crate) fn analyze(inputs: &[&str], options: &Options) -> Result<Analysis> {
+    let read = || crate::input::analyze(inputs, options);
+    let input = match inputs {
+        [input] if is_unrestricted(options) && !options.keeps_stacks => input,
+        _ => return read(),
+    };
+    if is_database(input) {
+        return Ok(Analysis::from_totals(ask(input, options)?.explained, options));
     }
-    let Some(query) = input.and_then(tempo) else { return read() };
-    match database::explain_tempo(&query, settings, &mut |preliminary| {
+
+    let Some(query) = tempo(input) else { return read() };
+    match database::explain_tempo(&query, &options.into(), &mut |preliminary| {
         report_preliminary("Tempo", preliminary)
     }) {
         Ok(Some(mut asked)) => {
             asked.explained.redact(redaction::selected());
             report_fetched("Tempo", &asked);
-            Ok(asked.explained)
+            Ok(Analysis::from_totals(asked.explained, options))
         }
         Ok(None) => read(),
         // If fetching traces fails too, report only that error.
@@ -59,12 +62,13 @@ fn report_fetched(name: &str, result: &Asked) {
 }
 
 /// Analyses a ClickHouse input, including its request counts over time.
-pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
+pub(crate) fn ask(input: &str, options: &Options) -> Result<Asked> {
     let query = clickhouse(input)?;
-    let mut asked = database::explain_with_preliminary(&query, settings, &mut |preliminary| {
-        report_preliminary("ClickHouse", preliminary)
-    })
-    .map_err(clickhouse_error)?;
+    let mut asked =
+        database::explain_with_preliminary(&query, &options.into(), &mut |preliminary| {
+            report_preliminary("ClickHouse", preliminary)
+        })
+        .map_err(clickhouse_error)?;
     asked.explained.redact(redaction::selected());
     report_fetched("ClickHouse", &asked);
     if !asked.is_bounded {
@@ -74,7 +78,7 @@ pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
 }
 
 /// Prints the queries that would be sent.
-pub(crate) fn dry_run(inputs: &[&str], settings: &Settings) -> Result<ExitCode> {
+pub(crate) fn dry_run(inputs: &[&str], options: &Options) -> Result<ExitCode> {
     for input in inputs {
         if !is_database(input) {
             let usage = format!(
@@ -83,7 +87,7 @@ pub(crate) fn dry_run(inputs: &[&str], settings: &Settings) -> Result<ExitCode> 
             return Err(Usage(usage).into());
         }
         let query = clickhouse(input)?;
-        let queries = database::queries(&query, settings).map_err(clickhouse_error)?;
+        let queries = database::queries(&query, &options.into()).map_err(clickhouse_error)?;
         output::text(&(queries.join("\n\n") + "\n"));
     }
     Ok(ExitCode::SUCCESS)

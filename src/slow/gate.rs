@@ -3,39 +3,43 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use raftlens_tracer::explain::{Explained, Report, WorseThan};
+use raftlens_tracer::analysis::details::WorseThan;
+use raftlens_tracer::analysis::{Analysis, Report};
+use raftlens_tracer::document::figures::duration;
 
 use crate::output::note;
-use crate::report::figures::duration;
 
 /// Exit status for a regression, distinct from every error status.
 const REGRESSION_EXIT_STATUS: u8 = 3;
 /// Maximum number of regressed request types listed.
 const REPORTED_MAX: usize = 5;
 
-/// Compares the current requests with the baseline, which was read from `inputs`.
-pub(crate) fn test(
-    [before, now]: [&Explained; 2],
-    tolerance: f64,
-    inputs: &[&str],
-) -> Result<WorseThan> {
-    if [before, now].into_iter().any(Explained::has_logs) {
+/// Compares the requests with the baseline that was read from `inputs`, if there are any, and returns
+/// the exit status.
+pub(crate) fn check(analysis: &Analysis, tolerance: f64, inputs: &[String]) -> Result<ExitCode> {
+    let (Some(before), [_, ..]) = (&analysis.options().baseline, inputs) else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let found = analysis.totals().worse_than(before.totals(), tolerance);
+    let baseline = inputs.join(", ");
+
+    // A log without requests beside the traces does no harm.
+    let has_logs = analysis.logs().or(before.logs()).is_some();
+    if analysis.logged_requests() + before.logged_requests() > 0 || has_logs && found.compared == 0
+    {
         bail!("--fail-if-slower-than: a log has only the slow requests; compare traces");
     }
-    let found = now.worse_than(before, tolerance);
     if found.compared == 0 {
-        let baseline = inputs.join(", ");
         bail!("--fail-if-slower-than {baseline}: no root operation has 20 requests in both inputs");
     }
-    Ok(found)
+    Ok(conclude(&found, analysis.report(), &baseline))
 }
 
 /// Prints the regressions and their reason to stderr, and returns the exit status.
-pub(crate) fn conclude(found: &WorseThan, report: &Report, inputs: &[&str]) -> ExitCode {
+fn conclude(found: &WorseThan, report: &Report, baseline: &str) -> ExitCode {
     if found.worse.is_empty() {
         return ExitCode::SUCCESS;
     }
-    let baseline = inputs.join(", ");
     for worse in found.worse.iter().take(REPORTED_MAX) {
         note!("regression against {baseline}: {worse}");
     }

@@ -1,13 +1,33 @@
 //! JSON output of `raftlens slow`.
 
-use raftlens_tracer::explain::{
-    Budget, ClockPair, Difference, Explained, Group, JudgedRead, Operation, Outcome, Reasons,
-    Report, Sketch, StateTotal,
+use raftlens_tracer::analysis::details::{
+    ClockPair, Difference, Group, JudgedRead, Operation, Outcome, Reasons, Sketch, StateTotal,
+    Totals,
 };
+use raftlens_tracer::analysis::{Analysis, Budget, Request};
 use serde_json::{Map, Value, json};
 
-/// One read with its verdict.
-pub(crate) fn read(judged: &JudgedRead) -> Value {
+/// The verdict on a normal request.
+pub(crate) const NOT_SLOW: &str = "not slow for its kind";
+
+/// One retained read or write. The cause of a normal one is `none`.
+pub(crate) fn request(request: &Request) -> Value {
+    let found = request.explanation();
+    json!({
+        "trace_id": request.trace_id.to_string(),
+        "duration_ns": request.duration_ns,
+        "p50_ns": request.p50_ns,
+        "class": request.class,
+        "cause": found.map_or("none", |found| found.cause.as_str()),
+        "at_fault": found.map_or(&[][..], |found| &found.at_fault),
+        "verdict": found.map_or(NOT_SLOW, |found| &found.headline),
+        "evidence": found.map_or(&[][..], |found| &found.evidence),
+        "next": found.map_or("", |found| found.help),
+    })
+}
+
+/// One of the slowest reads of a group, with its verdict.
+fn read(judged: &JudgedRead) -> Value {
     json!({
         "trace_id": judged.read.trace_id.to_string(),
         "duration_ns": judged.read.duration_ns,
@@ -19,8 +39,8 @@ pub(crate) fn read(judged: &JudgedRead) -> Value {
 }
 
 /// The report on Raft reads.
-pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
-    let reads = &explained.reads;
+pub(crate) fn reads(totals: &Totals, top: usize) -> Value {
+    let reads = &totals.reads;
     let group = |(name, group): &(&str, &Group)| {
         json!({
             "name": name,
@@ -59,16 +79,27 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
         "differences": reads.differences().iter().take(top).map(difference).collect::<Vec<_>>(),
         "states": reads.states().iter().map(state).collect::<Vec<_>>(),
         "limits": limits.collect::<Vec<_>>(),
+        "write_what_if": totals.writes.outcomes().iter().map(outcome).collect::<Vec<_>>(),
         "what_if": reads.outcomes().iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_diagnostics(with_times(found, reads.durations()), explained)
+    with_diagnostics(with_times(found, reads.durations()), totals)
 }
 
-/// Adds the findings and time budgets of every kind of input.
-pub(crate) fn with_report(mut object: Value, report: &Report, top: usize) -> Value {
+/// The whole report: the findings and budgets, and the details of each kind of input that it has.
+pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
+    let (report, totals, top) = (analysis.report(), analysis.totals(), analysis.options().top);
+    let mut object = match analysis.logs() {
+        Some(logs) => {
+            with_requests(super::log_json::as_json(totals, logs, top, is_by_digest), totals, top)
+        }
+        None if totals.reads.count() + totals.writes.count() == 0 => requests(totals, top),
+        None => with_requests(reads(totals, top), totals, top),
+    };
+
     object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
     object["budgets"] = budgets(&report.budgets, top);
     object["scope"] = json!(report.scope);
+    object["refused_options"] = json!(analysis.refused_options());
     object
 }
 
@@ -85,12 +116,21 @@ pub(crate) fn budgets(budgets: &[Budget], top: usize) -> Value {
 /// Adds the report on ordinary requests to that on a store, if the input has both.
 ///
 /// Its fields keep their names. Those that the report on a store has too go into `other_requests`.
-pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize) -> Value {
-    if explained.paths.reasons().requests == 0 {
+fn with_requests(mut report: Value, totals: &Totals, top: usize) -> Value {
+    if totals.paths.reasons().requests == 0 {
         return report;
     }
-    let mut others = requests(explained, top);
-    for key in ["requests", "slow", "explained_by_reads", "reasons", "operations", "renamed"] {
+    let mut others = requests(totals, top);
+    for key in [
+        "requests",
+        "slow",
+        "explained_by_reads",
+        "reasons",
+        "operations",
+        "renamed",
+        "new_errors",
+        "defects",
+    ] {
         report[key] = others[key].take();
     }
     for key in ["failed", "sampled_traces", "limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
@@ -100,8 +140,8 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
 }
 
 /// The report on requests other than Raft reads.
-pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
-    let paths = &explained.paths;
+fn requests(totals: &Totals, top: usize) -> Value {
+    let paths = &totals.paths;
     let operation = |totals: &&Operation| {
         json!({
             "operation": &*totals.name,
@@ -134,7 +174,7 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         "renamed": paths.renamed().into_iter().take(top).map(renamed).collect::<Vec<_>>(),
         "what_if": paths.outcomes().iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_diagnostics(with_times(found, paths.durations()), explained)
+    with_diagnostics(with_times(found, paths.durations()), totals)
 }
 
 fn saturating_u64(ns: u128) -> u64 {
@@ -166,7 +206,7 @@ fn outcome(it: &Outcome) -> Value {
 }
 
 /// Adds clock skew and data quality information.
-fn with_diagnostics(mut object: Value, explained: &Explained) -> Value {
+fn with_diagnostics(mut object: Value, totals: &Totals) -> Value {
     let pair = |clocks: &ClockPair| {
         json!({
             "node": clocks.node, "against": clocks.against,
@@ -176,19 +216,19 @@ fn with_diagnostics(mut object: Value, explained: &Explained) -> Value {
             "contradictory": clocks.ahead_ns.is_none(), "changed": clocks.has_moved,
         })
     };
-    let clocks: Vec<Value> = explained.clocks.pairs().iter().map(pair).collect();
+    let clocks: Vec<Value> = totals.clocks.pairs().iter().map(pair).collect();
     let unfit = json!({
-        "missing_carriers": explained.missing_carriers,
-        "late_spans": explained.unfit.late_spans,
-        "cut_traces": explained.unfit.cut_traces,
-        "left_out_spans": explained.unfit.left_out_spans,
-        "requests_without_root": explained.paths.without_root(),
-        "requests_outlasted": explained.paths.outlasted().0,
-        "outlasted_ns": explained.paths.outlasted().1,
-        "sent_again": explained.sent_again,
+        "missing_carriers": totals.missing_carriers,
+        "late_spans": totals.unfit.late_spans,
+        "cut_traces": totals.unfit.cut_traces,
+        "left_out_spans": totals.unfit.left_out_spans,
+        "requests_without_root": totals.paths.without_root(),
+        "requests_outlasted": totals.paths.outlasted().0,
+        "outlasted_ns": totals.paths.outlasted().1,
+        "sent_again": totals.sent_again,
     });
     if let Some(object) = object.as_object_mut() {
-        object.insert("spans".to_owned(), json!(explained.spans));
+        object.insert("spans".to_owned(), json!(totals.spans));
         object.insert("clocks".to_owned(), json!(clocks));
         object.insert("unfit".to_owned(), unfit);
     }

@@ -1,14 +1,8 @@
-//! Output of `raftlens slow`: text (`text`), JSON (`json`), charts (`charts`) and exit status
-//! (`gate`).
+//! Output of `raftlens slow` other than its text: JSON, charts and the exit status.
 
-pub(crate) mod budget;
 pub(crate) mod charts;
 pub(crate) mod database;
-pub(crate) mod findings;
 pub(crate) mod gate;
 pub(crate) mod json;
-pub(crate) mod logs;
-pub(crate) mod period;
+mod log_json;
 pub(crate) mod picture;
-pub(crate) mod text;
-pub(crate) mod warnings;

@@ -1,18 +1,15 @@
 //! `raftlens slow -o why.svg`: the call flow of the input, with its first finding marked.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::Result;
-use raftlens_tracer::explain::{Explained, Finding};
+use raftlens_tracer::analysis::{Analysis, Finding, Options};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 
-use crate::input::Inputs;
 use crate::input_names::short_name;
-use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::picture::PictureArgs;
 use crate::usage::Usage;
@@ -27,57 +24,76 @@ pub(crate) fn is_picture(path: &Path) -> bool {
 }
 
 /// Draws the call flow of the input.
-pub(crate) fn draw(
-    path: &Path,
-    explained: &Explained,
-    inputs: &[&str],
-    options: &InputOptions,
-) -> Result<()> {
-    let findings = explained.report().findings;
+pub(crate) fn draw(path: &Path, analysis: &Analysis, inputs: &[&str]) -> Result<()> {
+    let findings = &analysis.report().findings;
     let examples =
         findings.iter().flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
-    let (traces, name) = spans(explained, inputs, &examples.copied().collect(), options)?;
-    write(path, &traces, &findings, name)
+    let drawn = Drawn::new(analysis, inputs, &examples.copied().collect())?;
+    drawn.write(path, drawn.traces()?, findings, &drawn.name)
 }
 
-/// Writes the call flow of `traces`, which `name` describes.
-pub(super) fn write(
-    path: &Path,
-    traces: &TraceSet,
-    findings: &[Finding],
-    name: String,
-) -> Result<()> {
-    let mut options = CallFlowOptions::default();
-    options.spans.title = name;
-    let flow = CallFlow::new(traces, findings, &options)?;
-    PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)
+/// The requests that charts show.
+pub(super) struct Drawn<'a> {
+    analysis: &'a Analysis,
+    /// The spans and waits of a sample, if the input exceeded the window. Its findings are not used.
+    sample: Option<Analysis>,
+    /// The name of the input, for titles.
+    pub(super) name: String,
 }
 
-/// Returns the spans to draw, and a name for them. An input that exceeded the window is read again,
-/// for the traces `wanted` and a uniform sample of the others.
-pub(super) fn spans<'a>(
-    explained: &'a Explained,
-    inputs: &[&str],
-    wanted: &HashSet<TraceId>,
-    options: &InputOptions,
-) -> Result<(Cow<'a, TraceSet>, String)> {
-    let mut name = match inputs {
-        [first, _, _, _, ..] => format!("{} and {} more", short_name(first), inputs.len() - 1),
-        few => few.iter().map(|input| short_name(input)).collect::<Vec<_>>().join(", "),
-    };
-    let traces = match &explained.whole {
-        Some(traces) => Cow::Borrowed(traces),
-        None => {
-            let one_in = explained.spans.div_ceil(MAX_SPANS).max(1);
-            name = format!("a sample of {name}");
-            Cow::Owned(read_again(inputs, wanted, one_in, options)?)
+impl<'a> Drawn<'a> {
+    /// An input that exceeded the window is read again, for the traces `wanted` and a uniform sample
+    /// of the others.
+    pub(super) fn new(
+        analysis: &'a Analysis,
+        inputs: &[&str],
+        wanted: &HashSet<TraceId>,
+    ) -> Result<Self> {
+        let name = match inputs {
+            [first, _, _, _, ..] => format!("{} and {} more", short_name(first), inputs.len() - 1),
+            few => few.iter().map(|input| short_name(input)).collect::<Vec<_>>().join(", "),
+        };
+        if analysis.traces().is_some() {
+            return Ok(Drawn { analysis, sample: None, name });
         }
-    };
-    if traces.spans.iter().all(|span| span.has(Key::LogEvent)) {
-        let reason = "the input has only events and metrics of nodes, and no request to draw";
-        return Err(Usage(format!("-o: {reason}; -f markdown writes the report")).into());
+
+        let one_in = analysis.totals().spans.div_ceil(MAX_SPANS).max(1);
+        let sample = Analysis::from_traces(
+            read_again(inputs, wanted, one_in, analysis.options())?,
+            analysis.options(),
+        );
+        Ok(Drawn { analysis, sample: Some(sample), name: format!("a sample of {name}") })
     }
-    Ok((traces, name))
+
+    fn retained(&self) -> &Analysis {
+        self.sample.as_ref().unwrap_or(self.analysis)
+    }
+
+    /// Returns the spans, unless they are only events and metrics.
+    pub(super) fn traces(&self) -> Result<&TraceSet> {
+        match self.retained().traces() {
+            Some(traces) if !traces.spans.iter().all(|span| span.has(Key::LogEvent)) => Ok(traces),
+            _ => Err(Usage(format!(
+                "-o: {}; -f markdown writes the report",
+                raftlens_viz::CallFlowError::NoRequests
+            ))
+            .into()),
+        }
+    }
+
+    /// Writes the call flow of some of the spans.
+    pub(super) fn write(
+        &self,
+        path: &Path,
+        traces: &TraceSet,
+        findings: &[Finding],
+        title: &str,
+    ) -> Result<()> {
+        let mut options = CallFlowOptions::default();
+        title.clone_into(&mut options.spans.title);
+        let flow = CallFlow::from_spans(self.retained(), traces, findings, &options)?;
+        PictureArgs::to(&path.to_string_lossy()).write(&flow.graph, Heat::Share, None)
+    }
 }
 
 /// Rereads the inputs for the traces `wanted`, and for one in `one_in` of the others.
@@ -85,7 +101,7 @@ fn read_again(
     inputs: &[&str],
     wanted: &HashSet<TraceId>,
     one_in: u64,
-    options: &InputOptions,
+    options: &Options,
 ) -> Result<TraceSet> {
     if inputs.contains(&"-") {
         let reason = "an input larger than --window is read twice, so it must be a file";
@@ -95,7 +111,8 @@ fn read_again(
     let hash =
         |id: TraceId| ((id.0 ^ (id.0 >> 64)) as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
     let mut kept = TraceSet::default();
-    let mut open = Inputs::open(inputs, usize::MAX, options)?;
+    let inputs = inputs.iter().map(|input| crate::input::open(input)).collect::<Result<_>>()?;
+    let mut open = options.open(inputs)?;
     while let Some(mut batch) = open.next_batch()? {
         batch.spans.retain(|span| {
             wanted.contains(&span.trace_id) || hash(span.trace_id).is_multiple_of(one_in)
@@ -108,6 +125,6 @@ fn read_again(
             break;
         }
     }
-    raftlens_tracer::explain::clocks::correct(&mut kept);
+
     Ok(kept)
 }

@@ -14,7 +14,8 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, RwLock};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::explain::SpanMapping;
+use guard::Guard;
+use raftlens_tracer::analysis::details::SpanMapping;
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::Page;
 use tokio::net::TcpListener;
@@ -22,7 +23,6 @@ use tokio::runtime::Runtime;
 
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
-use guard::Guard;
 
 /// Options for serving the page.
 #[derive(Clone, Copy, Debug)]

@@ -8,18 +8,18 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
+use raftlens_tracer::document::{Document, figures};
 use raftlens_viz::check::{CheckOptions, CheckReport, Mismatch, check, fix as fix_chart};
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
 use crate::cmd::Usage;
 use crate::cmd::draw::source_parts::PartArg;
-use crate::help;
 use crate::input_names::source_name;
 use crate::input_options::InputOptions;
-use crate::output::note;
-use crate::report::{Report, ReportArgs, figures};
-use crate::{charts, input, output, source};
+use crate::output::{self, note};
+use crate::report::ReportArgs;
+use crate::{charts, help, input, source};
 
 /// Arguments of `raftlens check`.
 #[derive(Debug, Args)]
@@ -119,7 +119,7 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
         }
         output::pretty_json(&report);
     } else {
-        let mut report = Report::new(report_options);
+        let mut report = Document::new(report_options);
         render(&mut report, &outcomes, args.fix);
         for cycle in &cycles {
             report.line(format!("cycle: {cycle}"));
@@ -128,7 +128,7 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
             let parts = figures::count(parts.parts.len(), kind.noun());
             report.line(format!("no dependency cycles among {parts}"));
         }
-        report.print();
+        output::document(&report);
     }
     Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -167,7 +167,7 @@ fn write_fixed(outcome: &Outcome) -> Result<usize> {
     Ok(fixed.left.len())
 }
 
-fn render(report: &mut Report, outcomes: &[Outcome], is_fixed: bool) {
+fn render(report: &mut Document, outcomes: &[Outcome], is_fixed: bool) {
     for Outcome { path, checked, .. } in outcomes {
         let name = path.display();
         for mismatch in &checked.faults {

@@ -4,15 +4,16 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_tracer::analysis::details::defects::{self, Defect};
+use raftlens_tracer::analysis::details::{Capability, Coverage};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::defects::{self, Defect};
-use raftlens_tracer::explain::{Capability, Coverage};
+use raftlens_tracer::document::Align::{Left, Right};
+use raftlens_tracer::document::{Document, DocumentOptions, Table, figures};
 use serde_json::json;
 
 use crate::input_options::InputOptions;
 use crate::repairs::RepairLog;
-use crate::report::Align::{Left, Right};
-use crate::report::{Report, ReportOptions, Table, figures};
+use crate::report::explain_command;
 use crate::{input, output};
 
 /// Prints the defects and the coverage of the span convention, as a report if `text` is given and
@@ -20,7 +21,7 @@ use crate::{input, output};
 pub(super) fn run(
     trace: &str,
     options: &InputOptions,
-    text: Option<ReportOptions>,
+    text: Option<DocumentOptions>,
 ) -> Result<ExitCode> {
     let mut traces = input::read(trace, options)?;
     let spans = traces.spans.len();
@@ -29,7 +30,7 @@ pub(super) fn run(
     match text {
         None => print_json(&coverage, &defects),
         Some(text) => {
-            print_text(Report::new(text), &coverage, &defects, (trace, spans), &options.repairs)
+            print_text(Document::new(text), &coverage, &defects, (trace, spans), &options.repairs)
         }
     }
     Ok(if coverage.reads > 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -54,7 +55,7 @@ fn print_json(coverage: &Coverage, defects: &[Defect]) {
 }
 
 fn print_text(
-    mut report: Report,
+    mut report: Document,
     coverage: &Coverage,
     defects: &[Defect],
     (input, spans): (&str, usize),
@@ -73,7 +74,8 @@ fn print_text(
             figures::count(defect.count, "occurrence"),
             defect.kind.help()
         ));
-        report.example(&[input], defect.example);
+        report.explain = Some(explain_command(&[input], String::new()));
+        report.example("example", defect.example);
     }
     let (supported, missing): (Vec<_>, Vec<_>) =
         coverage.capabilities.iter().partition(|capability| capability.found > 0);
@@ -98,5 +100,5 @@ fn print_text(
         report
             .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
     }
-    report.print();
+    output::document(&report);
 }

@@ -1,8 +1,15 @@
-//! Prepares traces for display: adds spans for waits, works around viewer limits, selects
-//! traces, and builds sequence diagrams.
+//! Renders an analysis: as text, as sequence diagrams, for trace viewers, and into exports.
+//!
+//! A renderer gets an [`Analysis`](crate::analysis::Analysis), and the spans of what it draws. It
+//! decides what fits and how it looks, but never which request was slow or why. It reads typed fields,
+//! and prints sentences without looking into them.
 
-mod raft_requests;
+#[doc(hidden)]
+pub mod document;
+mod export;
 pub mod reader_view;
 pub mod selection;
 pub mod sequence;
+#[doc(hidden)]
+pub mod text;
 pub mod viewer;

@@ -1,23 +1,58 @@
 //! Builds human-readable reports, and renders them as plain text, coloured text or Markdown.
 //!
-//! A [`Report`] is a list of blocks. Callers pass plain strings, including text from the input;
+//! A [`Document`] is a list of blocks. Callers pass plain strings, including text from the input;
 //! escaping, wrapping, alignment and colour are applied when it is rendered. The layout follows
 //! rustc's diagnostics: a labelled headline, indented details, then `help:` and `note:` lines.
 
-pub(crate) mod figures;
 mod markdown;
-mod style;
-mod table;
+pub(crate) mod table;
+pub mod terminal;
 mod text;
 
-use style::Style;
-pub(crate) use style::{ReportArgs, ReportOptions};
-pub(crate) use table::{Align, Table};
+use raftlens_model::TraceId;
 
-use raftlens_tracer::model::TraceId;
+pub use crate::results::figures;
+pub use table::{Align, Table};
 
-use crate::input_names::{backend, to_paste};
-use crate::output;
+/// Line width when standard output is not a terminal, in columns; rustfmt's default.
+pub const PIPE_WIDTH: usize = 100;
+
+/// The format of a report and its level of detail.
+#[derive(Clone, Copy, Debug)]
+pub struct DocumentOptions {
+    pub style: Style,
+    pub is_verbose: bool,
+}
+
+/// The output format of a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Style {
+    /// Text wrapped to `width` columns, optionally with ANSI colours.
+    Text { width: usize, has_color: bool },
+    /// GitHub Flavored Markdown.
+    Markdown,
+}
+
+impl Style {
+    /// The same format, independent of the terminal.
+    pub fn for_file(self) -> Style {
+        match self {
+            Style::Text { .. } => Style::Text { width: PIPE_WIDTH, has_color: false },
+            Style::Markdown => Style::Markdown,
+        }
+    }
+}
+
+/// The parts of the `raftlens explain` command that shows one trace of the same analysis.
+#[derive(Clone, Debug)]
+pub struct ExplainCommand {
+    /// The inputs, quoted for a shell.
+    pub inputs: String,
+    /// The options that decide which requests are slow, each after a space.
+    pub options: String,
+    /// Whether an input is a backend; Jaeger and Tempo cannot look a trace up by a prefix.
+    pub needs_full_id: bool,
+}
 
 /// The kind of a remark, which is also its label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,38 +90,22 @@ enum Block {
 
 /// A report under construction.
 #[derive(Clone, Debug)]
-pub(crate) struct Report {
-    options: ReportOptions,
+pub struct Document {
+    options: DocumentOptions,
     blocks: Vec<Block>,
+    /// Without it, examples are trace IDs.
+    pub explain: Option<ExplainCommand>,
 }
 
-impl Report {
+impl Document {
     /// Creates an empty report.
-    pub(crate) fn new(options: ReportOptions) -> Self {
-        Report { options, blocks: Vec::new() }
+    pub fn new(options: DocumentOptions) -> Self {
+        Document { options, blocks: Vec::new(), explain: None }
     }
 
     /// Whether the report is to have all details and evidence (`--verbose`).
-    pub(crate) fn is_verbose(&self) -> bool {
+    pub fn is_verbose(&self) -> bool {
         self.options.is_verbose
-    }
-
-    /// Whether nothing has been added.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.blocks.is_empty()
-    }
-
-    /// Adds another report after an empty line, without the remarks that this one has.
-    pub(crate) fn append(&mut self, other: Report) -> &mut Self {
-        self.blank();
-        for block in other.blocks {
-            match block {
-                Block::Remark(level, text) => self.remark(level, text),
-                Block::Blank => self.blank(),
-                block => self.push(block),
-            };
-        }
-        self
     }
 
     fn push(&mut self, block: Block) -> &mut Self {
@@ -95,84 +114,68 @@ impl Report {
     }
 
     /// Adds the line that says what was read. Empty fields are skipped.
-    pub(crate) fn summary(&mut self, fields: impl IntoIterator<Item = String>) -> &mut Self {
+    pub fn summary(&mut self, fields: impl IntoIterator<Item = String>) -> &mut Self {
         let fields = fields.into_iter().filter(|field| !field.is_empty()).collect();
         self.blank().push(Block::Summary(fields))
     }
 
     /// Starts a finding: `label: headline`.
-    pub(crate) fn finding(
-        &mut self,
-        label: impl Into<String>,
-        headline: impl Into<String>,
-    ) -> &mut Self {
+    pub fn finding(&mut self, label: impl Into<String>, headline: impl Into<String>) -> &mut Self {
         self.blank().push(Block::Finding { label: label.into(), headline: headline.into() })
     }
 
     /// Starts a section that is not a finding.
-    pub(crate) fn heading(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn heading(&mut self, text: impl Into<String>) -> &mut Self {
         self.blank().push(Block::Heading(text.into()))
     }
 
     /// Adds a wrapped paragraph at the left margin.
-    pub(crate) fn paragraph(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn paragraph(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Paragraph(text.into()))
     }
 
     /// Adds a line at the left margin that is never wrapped, for `grep` and for editors.
-    pub(crate) fn line(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn line(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Line(text.into()))
     }
 
     /// Adds a wrapped paragraph, indented under a finding or heading.
-    pub(crate) fn detail(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn detail(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Detail(text.into()))
     }
 
     /// Adds an indented, wrapped list item.
-    pub(crate) fn item(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn item(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Item(text.into()))
     }
 
     /// Adds an indented line that is never wrapped, such as SQL or a log line.
-    pub(crate) fn code(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn code(&mut self, text: impl Into<String>) -> &mut Self {
         self.push(Block::Code(text.into()))
     }
 
     /// Adds an indented command to paste, which is never wrapped: `label: command`.
-    pub(crate) fn command(
-        &mut self,
-        label: impl Into<String>,
-        command: impl Into<String>,
-    ) -> &mut Self {
+    pub fn command(&mut self, label: impl Into<String>, command: impl Into<String>) -> &mut Self {
         self.push(Block::Command { label: label.into(), command: command.into() })
     }
 
-    /// Adds the `raftlens explain` command for one trace of `inputs`.
-    pub(crate) fn example(&mut self, inputs: &[&str], id: TraceId) -> &mut Self {
-        self.explain_command("example", inputs, id)
-    }
-
-    /// As [`example`](Self::example), under another label.
-    pub(crate) fn explain_command(
-        &mut self,
-        label: &str,
-        inputs: &[&str],
-        id: TraceId,
-    ) -> &mut Self {
-        // Jaeger and Tempo cannot look a trace up by a prefix.
-        let has_backend = inputs.iter().any(|input| backend(input).is_some());
-        let id = if has_backend { id.to_string() } else { figures::short_id(id) };
-        self.command(label, format!("raftlens explain {} {id}", to_paste(inputs)))
+    /// Adds the command that explains one trace.
+    pub fn example(&mut self, label: &str, id: TraceId) -> &mut Self {
+        let Some(ExplainCommand { inputs, options, needs_full_id }) = &self.explain else {
+            return self.command(label, format!("trace {id}"));
+        };
+        let id = if *needs_full_id { id.to_string() } else { figures::short_id(id) };
+        let command = format!("raftlens explain {inputs} {id}{options}");
+        self.command(label, command)
     }
 
     /// Adds an indented table, unless it has no rows.
-    pub(crate) fn table(&mut self, table: Table) -> &mut Self {
+    pub fn table(&mut self, table: Table) -> &mut Self {
         if table.is_empty() { self } else { self.push(Block::Table(table)) }
     }
 
     /// Adds an empty line, except at the start or after another. One at the end is not rendered.
-    pub(crate) fn blank(&mut self) -> &mut Self {
+    pub fn blank(&mut self) -> &mut Self {
         match self.blocks.last() {
             None | Some(Block::Blank) => self,
             Some(_) => self.push(Block::Blank),
@@ -180,17 +183,17 @@ impl Report {
     }
 
     /// Adds a `help:` line, unless the report already has it.
-    pub(crate) fn help(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn help(&mut self, text: impl Into<String>) -> &mut Self {
         self.remark(Level::Help, text.into())
     }
 
     /// Adds a `note:` line, unless the report already has it.
-    pub(crate) fn note(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn note(&mut self, text: impl Into<String>) -> &mut Self {
         self.remark(Level::Note, text.into())
     }
 
     /// Adds a `warning:` line, unless the report already has it.
-    pub(crate) fn warning(&mut self, text: impl Into<String>) -> &mut Self {
+    pub fn warning(&mut self, text: impl Into<String>) -> &mut Self {
         self.remark(Level::Warning, text.into())
     }
 
@@ -201,7 +204,7 @@ impl Report {
     }
 
     /// Renders the report. Every line ends with a line feed.
-    pub(crate) fn render(&self, style: Style) -> String {
+    pub fn render(&self, style: Style) -> String {
         let blocks = self.blocks.strip_suffix(&[Block::Blank]).unwrap_or(&self.blocks);
         match style {
             Style::Text { width, has_color } => text::render(blocks, width, has_color),
@@ -210,13 +213,15 @@ impl Report {
     }
 
     /// Renders the report for a file: in the selected style, but without colour and at a fixed width.
-    pub(crate) fn to_file_text(&self) -> String {
+    pub fn to_file_text(&self) -> String {
         self.render(self.options.style.for_file())
     }
+}
 
-    /// Prints the report to standard output, in the style that the command line selected.
-    pub(crate) fn print(&self) {
-        output::text(&self.render(self.options.style));
+impl std::fmt::Display for Document {
+    /// Writes it in its own style.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.render(self.options.style))
     }
 }
 
@@ -226,11 +231,11 @@ mod tests {
 
     const PLAIN: Style = Style::Text { width: 40, has_color: false };
 
-    fn empty() -> Report {
-        Report::new(ReportOptions { style: PLAIN, is_verbose: false })
+    fn empty() -> Document {
+        Document::new(DocumentOptions { style: PLAIN, is_verbose: false })
     }
 
-    fn sample() -> Report {
+    fn sample() -> Document {
         let mut table = Table::new([("cause", Align::Left), ("reads", Align::Right)]);
         table.row(["线程", "7"]).row(["a|b", "1200"]);
         let mut report = empty();

@@ -3,7 +3,7 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use super::text::wrap;
-use crate::terminal;
+use crate::show::document::terminal;
 
 /// Spaces between columns.
 const GAP: usize = 2;
@@ -14,14 +14,14 @@ const MIN_WRAP_WIDTH: usize = 24;
 
 /// The alignment of a column: text is left-aligned, numbers are right-aligned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Align {
+pub enum Align {
     Left,
     Right,
 }
 
 /// A table with aligned columns. In text, a left-aligned last column is wrapped.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Table {
+pub struct Table {
     pub(super) columns: Vec<(String, Align)>,
     /// Titles above the header, each with its first and last column.
     pub(super) groups: Vec<(String, usize, usize)>,
@@ -32,30 +32,25 @@ pub(crate) struct Table {
 
 impl Table {
     /// Creates a table. If all titles are empty, it has no header.
-    pub(crate) fn new<T: Into<String>>(columns: impl IntoIterator<Item = (T, Align)>) -> Self {
+    pub fn new<T: Into<String>>(columns: impl IntoIterator<Item = (T, Align)>) -> Self {
         let columns = columns.into_iter().map(|(title, align)| (title.into(), align)).collect();
         Table { columns, groups: Vec::new(), rows: Vec::new(), is_preformatted: false }
     }
 
     /// Adds a title above the columns `first..=last`, such as `before (1.4.0)`. Add them left to right.
-    pub(crate) fn group(
-        &mut self,
-        title: impl Into<String>,
-        first: usize,
-        last: usize,
-    ) -> &mut Self {
+    pub fn group(&mut self, title: impl Into<String>, first: usize, last: usize) -> &mut Self {
         self.groups.push((title.into(), first, last));
         self
     }
 
     /// Keeps cells as they are: no wrapping in text, and a code block in Markdown.
-    pub(crate) fn preformatted(&mut self) -> &mut Self {
+    pub fn preformatted(&mut self) -> &mut Self {
         self.is_preformatted = true;
         self
     }
 
     /// Adds a row. Missing cells are empty.
-    pub(crate) fn row<T: Into<String>>(&mut self, cells: impl IntoIterator<Item = T>) -> &mut Self {
+    pub fn row<T: Into<String>>(&mut self, cells: impl IntoIterator<Item = T>) -> &mut Self {
         let mut row: Vec<String> = cells.into_iter().map(Into::into).collect();
         row.resize(self.columns.len(), String::new());
         self.rows.push(row);

@@ -1,23 +1,22 @@
-//! The text report on store logs and metrics. `logs/json.rs` has the same as JSON.
-
-mod json;
-
-pub(crate) use json::as_json;
+//! The text report on store logs and metrics.
 
 use std::collections::BTreeMap;
 
-use raftlens_tracer::explain::logged::{
-    DigestTotals, Evidence, Example, LogFinding, LogReport, Logs, RecordKind,
-};
-use raftlens_tracer::explain::{Explained, Finding, Sketch};
+use raftlens_model::sketch::Sketch;
 
-use crate::input_names::to_paste;
-use crate::output::note;
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{
-    count, dated_time_range, duration, share, short_id, time_of_day_ms, time_range,
+use crate::analysis::Analysis;
+use crate::analysis::details::{
+    DigestTotals, Example, GroupBy, LogFinding, LogReport, Logs, RecordKind,
 };
-use crate::report::{Report, ReportOptions, Table};
+use crate::analysis::options::Options;
+use crate::results::evidence::Evidence;
+use crate::results::figures::{
+    count, dated_time_range, duration, share, time_of_day_ms, time_range,
+};
+use crate::results::finding::Finding;
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
+use crate::show::text::Text;
 
 /// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
 const ROWS_MAX: usize = 5;
@@ -30,82 +29,96 @@ const DAY_NS: u64 = 86_400_000_000_000;
 /// A finding of the report, with its durations, digests and cited lines.
 type Detailed<'a> = (&'a Finding, &'a LogFinding);
 
-/// The table that follows the first line.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Grouping {
-    Cause,
-    Digest,
-    /// The groups of the analysis: by region, store or mode.
-    Other,
-}
-
-/// Collects the findings, and warns on stderr about the parts of the logs that were ignored.
-fn analyze(explained: &Explained) -> LogReport {
-    for warning in explained.reads.logs().warnings() {
-        note!("{warning}");
-    }
-    LogReport::new(explained.reads.logs(), explained.writes.logs())
-}
-
-/// Returns what was read, the table of causes, and one block for each of the report's `findings`.
-pub(crate) fn render(
-    explained: &Explained,
+/// Adds what was read, the table of causes, and one block for each of the report's `findings`.
+pub(super) fn render(
+    document: &mut Document,
+    text: &Text<'_>,
+    found: &LogReport,
     findings: &[&Finding],
-    inputs: &[&str],
-    top: usize,
-    grouping: Grouping,
-    options: ReportOptions,
-) -> Report {
-    let (found, logs) = (analyze(explained), explained.reads.logs());
-    let details = |finding: &Finding| {
-        found.findings.iter().find(|own| Some(own.diagnosis.cause) == finding.cause)
-    };
-    let findings: Vec<_> =
-        findings.iter().filter_map(|finding| Some((*finding, details(finding)?))).collect();
-    let mut report = Report::new(options);
-    report.summary(summary(&found)).blank();
+) {
+    let Options { top, group_by, .. } = *text.analysis.options();
+    let logs = text.analysis.totals().reads.logs();
+    let findings: Vec<Detailed<'_>> = findings
+        .iter()
+        .filter_map(|finding| {
+            let details =
+                found.findings.iter().find(|own| Some(own.diagnosis.cause) == finding.cause)?;
+            Some((*finding, details))
+        })
+        .collect();
+
+    // The overview.
+    document.summary(summary(found)).blank();
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
-    match grouping {
-        Grouping::Digest if found.digests.is_empty() => {
-            report.note("--group-by digest needs TiDB statements; the input has none")
-        }
-        Grouping::Digest => {
-            report.table(digest_table(&found.digests, top, total_ns, true, max_chars(&report)))
-        }
-        Grouping::Other => report.table(group_table(explained, top)),
-        Grouping::Cause if findings.len() > 1 => report.table(cause_table(&findings, top)),
-        Grouping::Cause => &mut report,
-    };
+    if text.is_by_digest && found.digests.is_empty() {
+        document.note("--group-by digest needs TiDB statements; the input has none");
+    } else if text.is_by_digest {
+        document.table(digest_table(&found.digests, top, total_ns, true, max_chars(document)));
+    } else if group_by != GroupBy::Cause {
+        document.table(group_table(text.analysis, top));
+    } else if findings.len() > 1 {
+        document.table(cause_table(&findings, top));
+    }
+
+    // The findings or, without any, what else the logs have.
     for finding in findings.iter().take(top) {
-        add_finding(
-            &mut report,
-            *finding,
-            inputs,
-            (grouping != Grouping::Digest).then_some(total_ns),
-        );
+        add_finding(document, *finding, (!text.is_by_digest).then_some(total_ns));
     }
     if let more @ 1.. = findings.len().saturating_sub(top) {
-        report.blank().paragraph(format!("{}: --top {}", count(more, "more finding"), top + more));
+        document.blank().paragraph(format!(
+            "{}: --top {}",
+            count(more, "more finding"),
+            top + more
+        ));
     }
     if findings.is_empty() {
-        add_occurrences(&mut report, logs, top);
+        add_occurrences(document, logs, top);
     }
-    add_warnings(&mut report, &found);
-    report.blank();
+    add_warnings(document, found);
+    document.blank();
+
     // The finding of a single dump has quoted it already.
-    let is_quoted =
-        found.nodes.is_empty() && found.dumps == found.findings.len() && !report.is_verbose();
-    for line in logs.measured_lines().into_iter().filter(|_| !is_quoted) {
-        report.paragraph(format!("metrics of {line}"));
+    let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len();
+    if !is_quoted || document.is_verbose() {
+        for line in logs.measured_lines() {
+            document.paragraph(format!("metrics of {line}"));
+        }
     }
     if let slow @ 1.. = found.ordinary.count() {
-        let max = duration(found.ordinary.most_ns());
-        report.note(format!("no event or metric explains {} (max {max}), as in the latency tail of a healthy cluster", count(slow, "slow request")));
+        let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
+        document.note(format!("no event or metric explains {slow} (max {max}), as in the latency tail of a healthy cluster"));
     }
     for line in logs.clock_lines().iter().chain(&found.limits) {
-        report.note(line);
+        document.note(line);
     }
-    report
+}
+
+/// Adds notes on logs and metrics that explain no request. `guidelines` are their findings.
+pub(super) fn notes(document: &mut Document, found: &LogReport, guidelines: &[&Finding]) {
+    for finding in guidelines {
+        let line = finding.cited.first().map(|line| format!(" ({line})")).unwrap_or_default();
+        document.note(format!(
+            "a metric exceeds its guideline, but explains no slow request: {}{line}",
+            finding.headline
+        ));
+    }
+
+    let unknown = match found.warnings.len() {
+        0 => String::new(),
+        kinds => format!(", and {}", count(kinds, "unrecognized warning")),
+    };
+    document.note(format!(
+        "{}: no slow requests or incidents{unknown}; --verbose has details",
+        sources(found)
+    ));
+}
+
+/// Says which logs and metrics were read.
+fn sources(found: &LogReport) -> String {
+    let mut sources: Vec<String> =
+        found.nodes.iter().map(|(store, nodes)| count(*nodes, &format!("{store} node"))).collect();
+    sources.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
+    sources.join(", ")
 }
 
 fn noun(kind: RecordKind) -> &'static str {
@@ -126,12 +139,9 @@ fn is_dated(epoch_ns: u64) -> bool {
 
 /// Returns the fields of the first line.
 fn summary(found: &LogReport) -> Vec<String> {
-    let mut sources: Vec<String> =
-        found.nodes.iter().map(|(store, nodes)| count(*nodes, &format!("{store} node"))).collect();
-    sources.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
     let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
     let mut fields = vec![
-        sources.join(", "),
+        sources(found),
         period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
     ];
     if let traced @ 1.. = found.traced.count() {
@@ -193,7 +203,7 @@ fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
     table
 }
 
-fn group_table(explained: &Explained, top: usize) -> Table {
+fn group_table(analysis: &Analysis, top: usize) -> Table {
     let mut table = Table::new([
         ("group", Left),
         ("n", Right),
@@ -201,7 +211,7 @@ fn group_table(explained: &Explained, top: usize) -> Table {
         ("max", Right),
         ("cause of the slowest", Left),
     ]);
-    for totals in [&explained.reads, &explained.writes] {
+    for totals in [&analysis.totals().reads, &analysis.totals().writes] {
         for (name, group) in totals.groups().into_iter().take(top) {
             let Some(slowest) = group.slowest.first() else { continue };
             let (max, cause) = (duration(slowest.read.duration_ns), slowest.verdict.cause.as_str());
@@ -271,47 +281,45 @@ fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
 }
 
 /// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
-fn add_finding(
-    report: &mut Report,
-    (finding, details): Detailed<'_>,
-    inputs: &[&str],
-    total_ns: Option<u128>,
-) {
+fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_ns: Option<u128>) {
     let diagnosis = &details.diagnosis;
     let label = format!("cause[{}]", finding.label);
-    report.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
-    let rows = if report.is_verbose() { usize::MAX } else { ROWS_MAX };
+    document.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
+    let rows = if document.is_verbose() { usize::MAX } else { ROWS_MAX };
     match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
         Some(total_ns) => {
-            report.table(digest_table(&details.digests, rows, total_ns, false, max_chars(report)));
+            document.table(digest_table(
+                &details.digests,
+                rows,
+                total_ns,
+                false,
+                max_chars(document),
+            ));
             if let more @ 1.. = details.digests.len().saturating_sub(rows) {
-                report.detail(format!("{}: --verbose", count(more, "more digest")));
+                document.detail(format!("{}: --verbose", count(more, "more digest")));
             }
         }
-        None if details.count > 1 => drop(report.table(duration_table(&details.durations))),
+        None if details.count > 1 => drop(document.table(duration_table(&details.durations))),
         None => {}
     }
-    report.blank();
+    document.blank();
     let example =
         details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id));
     let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
-    if let Some(text) = example.and_then(|example| request_text(example, max_chars(report))) {
-        report.detail(format!("slowest: {text}"));
+    if let Some(text) = example.and_then(|example| request_text(example, max_chars(document))) {
+        document.detail(format!("slowest: {text}"));
     }
-    report.table(evidence_table(&diagnosis.evidence, is_dated));
+    document.table(evidence_table(&diagnosis.evidence, is_dated));
     if let Some(example) = example {
-        report.command(
-            "more",
-            format!("raftlens explain {} {}", to_paste(inputs), short_id(example.trace_id)),
-        );
+        document.example("more", example.trace_id);
     }
-    report.blank();
+    document.blank();
     let alternatives = diagnosis.alternatives.iter().map(ToString::to_string);
     for text in diagnosis.notes.iter().cloned().chain(alternatives) {
-        report.note(text);
+        document.note(text);
     }
     for text in &finding.help {
-        report.help(text);
+        document.help(text);
     }
 }
 
@@ -350,8 +358,8 @@ fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
 }
 
 /// Returns the maximum length of a request or statement in a report, in characters.
-fn max_chars(report: &Report) -> usize {
-    if report.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
+fn max_chars(document: &Document) -> usize {
+    if document.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
 }
 
 fn shortened(text: &str, max_chars: usize) -> String {
@@ -363,7 +371,7 @@ fn shortened(text: &str, max_chars: usize) -> String {
 }
 
 /// Lists the events that can delay requests, for a log without findings.
-fn add_occurrences(report: &mut Report, logs: &Logs, top: usize) {
+fn add_occurrences(document: &mut Document, logs: &Logs, top: usize) {
     let mut table =
         Table::new([("event", Left), ("node", Left), ("n", Right), ("max", Right), ("line", Left)]);
     let occurrences = logs.occurrences();
@@ -378,13 +386,13 @@ fn add_occurrences(report: &mut Report, logs: &Logs, top: usize) {
         ]);
     }
     if !occurrences.is_empty() {
-        report.heading("events that can delay requests:").table(table);
+        document.heading("events that can delay requests:").table(table);
     }
 }
 
-fn add_warnings(report: &mut Report, found: &LogReport) {
+fn add_warnings(document: &mut Document, found: &LogReport) {
     // Beside findings they are context, and otherwise all that the log has. Errors are always listed.
-    let rows = match (report.is_verbose(), found.findings.is_empty()) {
+    let rows = match (document.is_verbose(), found.findings.is_empty()) {
         (true, _) => usize::MAX,
         (false, true) => 4 * ROWS_MAX,
         (false, false) => ROWS_MAX,
@@ -399,9 +407,9 @@ fn add_warnings(report: &mut Report, found: &LogReport) {
         table.row([&group.count.to_string(), &time, file, &group.template]);
     }
     if !found.warnings.is_empty() {
-        report.heading("unrecognized warnings and errors:").table(table);
+        document.heading("unrecognized warnings and errors:").table(table);
     }
     if let more @ 1.. = found.warnings.len().saturating_sub(rows) {
-        report.detail(format!("{}: --verbose", count(more, "more message")));
+        document.detail(format!("{}: --verbose", count(more, "more message")));
     }
 }

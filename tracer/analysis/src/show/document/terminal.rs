@@ -18,12 +18,12 @@ fn is_unsafe(character: char) -> bool {
 }
 
 /// Returns `text` as one line of bounded length, with unsafe characters written as `\n` or `\u{1b}`.
-pub(crate) fn line(text: &str) -> String {
+pub fn line(text: &str) -> String {
     escape(&truncate(text), is_unsafe)
 }
 
 /// Returns a whole document with its line breaks kept and other unsafe characters escaped.
-pub(crate) fn document(text: &str) -> String {
+pub fn document(text: &str) -> String {
     escape(text, |character| is_unsafe(character) && character != '\n')
 }
 
@@ -39,7 +39,7 @@ fn escape(text: &str, is_escaped: impl Fn(char) -> bool) -> String {
 }
 
 /// Returns an error message with every line made safe and all but the first indented.
-pub(crate) fn error_message(text: &str) -> String {
+pub fn error_message(text: &str) -> String {
     let mut lines = text.lines();
     let mut message = lines.next().map(line).unwrap_or_default();
     for next in lines.by_ref().take(MAX_ERROR_LINES) {
@@ -53,7 +53,7 @@ pub(crate) fn error_message(text: &str) -> String {
 }
 
 /// Escapes the unsafe characters that JSON allows unescaped. The parsed value stays the same.
-pub(crate) fn json(document: &str) -> String {
+pub fn json(document: &str) -> String {
     let mut escaped = String::with_capacity(document.len());
     for character in document.chars() {
         match is_unsafe(character) && character != '\n' {

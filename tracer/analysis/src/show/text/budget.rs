@@ -1,18 +1,19 @@
 //! Renders the first lines of a report: what was read, and where the time went.
 
-use raftlens_tracer::explain::{Budget, Finding, Population};
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{count, duration, share, time_range};
-use crate::report::{Report, Table};
+use crate::results::budget::{Budget, Population};
+use crate::results::figures::{count, duration, share, time_range};
+use crate::results::finding::Finding;
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
 
 /// Maximum width of a component's name without `--verbose`, so that a row fits 100 columns.
 const NAME_COLUMNS: usize = 52;
 /// Maximum width of several labels in one row, likewise.
 const LABEL_COLUMNS: usize = 20;
 
-fn noun(population: Population) -> &'static str {
+pub(super) fn noun(population: Population) -> &'static str {
     match population {
         Population::Reads => "read",
         Population::Writes => "write",
@@ -21,13 +22,13 @@ fn noun(population: Population) -> &'static str {
 }
 
 /// Adds the summary line. Figures that are not known for all requests are omitted.
-pub(crate) fn summary(report: &mut Report, budget: &Budget) {
+pub fn summary(document: &mut Document, budget: &Budget) {
     let period = budget.period_ns.as_ref();
     let period = period.map(|period| format!(", {}", time_range(period.start, period.end)));
     let percentile = |name: &str, ns: Option<u64>| {
         ns.map(|ns| format!("{name} {}", duration(ns))).unwrap_or_default()
     };
-    report.summary([
+    document.summary([
         count(budget.requests, noun(budget.population)) + &period.unwrap_or_default(),
         percentile("p50", budget.p50_ns),
         percentile("p99", budget.p99_ns),
@@ -37,7 +38,7 @@ pub(crate) fn summary(report: &mut Report, budget: &Budget) {
 }
 
 /// Returns the first `rows` components and the rest, each with the labels of its findings.
-pub(crate) fn table(budget: &Budget, findings: &[Finding], rows: usize, is_verbose: bool) -> Table {
+pub fn table(budget: &Budget, findings: &[Finding], rows: usize, is_verbose: bool) -> Table {
     let rows = budget.top(rows);
     // Without normal requests, as in a slow log, all time is excess time.
     let has_reference = budget.has_baseline || budget.slow + budget.failed < budget.requests;

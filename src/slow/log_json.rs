@@ -1,19 +1,18 @@
 //! The JSON report on store logs and metrics.
 
-use raftlens_tracer::explain::logged::{
-    Diagnosis, DigestTotals, Evidence, LogFinding, Logs, Occurrence, WarningGroup,
+use raftlens_tracer::analysis::Cause;
+use raftlens_tracer::analysis::details::{
+    Diagnosis, DigestTotals, LogFinding, LogReport, Logs, Occurrence, Totals, WarningGroup,
 };
-use raftlens_tracer::explain::{Cause, Explained};
 use serde_json::{Value, json};
 
-use super::{Grouping, analyze};
 use crate::slow::json as slow_json;
 
 /// Returns the report: reads in the same form as for traces, plus the fields of logs.
-pub(crate) fn as_json(explained: &Explained, top: usize, grouping: Grouping) -> Value {
-    let (found, logs) = (analyze(explained), explained.reads.logs());
-    let mut report = slow_json::reads(explained, top);
-    let writes = explained.writes.groups().into_iter().take(top).map(|(name, group)| {
+pub(crate) fn as_json(totals: &Totals, found: &LogReport, top: usize, is_by_digest: bool) -> Value {
+    let logs = totals.reads.logs();
+    let mut report = slow_json::reads(totals, top);
+    let writes = totals.writes.groups().into_iter().take(top).map(|(name, group)| {
         let first = group.slowest.first();
         json!({
             "name": name,
@@ -26,11 +25,11 @@ pub(crate) fn as_json(explained: &Explained, top: usize, grouping: Grouping) -> 
     });
     report["write_groups"] = writes.collect();
     add_confidence(&mut report["groups"], logs);
-    add_confidence(&mut report["write_groups"], explained.writes.logs());
+    add_confidence(&mut report["write_groups"], totals.writes.logs());
     report["digests"] = found.digests.iter().take(top).map(digest).collect();
-    if grouping == Grouping::Digest {
+    if is_by_digest {
         report["groups"] = report["digests"].clone();
-    } else if explained.reads.count() == 0 {
+    } else if totals.reads.count() == 0 {
         // Keep causes under `groups` even if only writes were slow.
         report["groups"] = report["write_groups"].clone();
     }
@@ -41,10 +40,10 @@ pub(crate) fn as_json(explained: &Explained, top: usize, grouping: Grouping) -> 
     report["nodes"] =
         logs.nodes().map(|node| json!({"name": &*node.name, "file": &*node.file})).collect();
     report["measured"] = logs.measured_lines().into();
-    report["input_limits"] = found.limits.into();
+    report["input_limits"] = json!(found.limits);
     report["failed_requests"] = found.failed.into();
     report["traced_requests"] = found.traced.count().into();
-    report["writes"] = explained.writes.count().into();
+    report["writes"] = totals.writes.count().into();
     report
 }
 
@@ -73,21 +72,10 @@ fn finding(finding: &LogFinding, top: usize) -> Value {
         "summary": diagnosis.summary,
         "count": finding.count,
         "time_ns": finding.time_ns,
-        "evidence": diagnosis.evidence.iter().map(evidence).collect::<Value>(),
+        "evidence": diagnosis.evidence,
         "notes": diagnosis.notes,
         "help": diagnosis.help,
         "digests": finding.digests.iter().take(top).map(digest).collect::<Value>(),
-    })
-}
-
-fn evidence(line: &Evidence) -> Value {
-    json!({
-        "node": &*line.node.name,
-        "file": &*line.node.file,
-        "line": Some(line.line).filter(|line| *line > 0),
-        "time_ns": Some(line.time_ns).filter(|ns| *ns > 0),
-        "text": line.text,
-        "quote": line.quote.as_deref(),
     })
 }
 

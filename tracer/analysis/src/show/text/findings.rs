@@ -1,24 +1,26 @@
 //! Renders findings, one block each.
 
-use raftlens_tracer::explain::{Finding, FindingTable, Novelty, Reasons};
-
-use crate::report::Align::{Left, Right};
-use crate::report::figures::{count, duration, percent};
-use crate::report::{Report, Table};
+use crate::analysis::details::Reasons;
+use crate::results::figures::{count, duration, percent};
+use crate::results::finding::{Finding, FindingTable, Novelty};
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
 
 /// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
 const BRIEF_BLOCKS: usize = 2;
 
 /// Adds the findings on requests other than those of a Raft store, and what they are based on.
-pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top: usize) {
-    let findings: Vec<&Finding> = found.findings.iter().collect();
-    if found.reasons.is_empty() && found.requests > 1 && found.explained_by_reads == 0 {
-        report.blank().paragraph(match findings.is_empty() {
+pub fn render(document: &mut Document, findings: &[&Finding], found: &Reasons, top: usize) {
+    if !findings.iter().any(|finding| finding.is_current())
+        && found.requests > 1
+        && found.explained_by_reads == 0
+    {
+        document.blank().paragraph(match findings.is_empty() {
             true => "no statistically significant cause of slow requests",
             false => "nothing new against the baseline",
         });
     }
-    blocks(report, &findings, inputs, top);
+    blocks(document, findings, top);
     if !found.new_errors.is_empty() {
         let mut table = Table::new([("requests", Right), ("error", Left)]);
         for error in found.new_errors.iter().take(top) {
@@ -27,31 +29,31 @@ pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top:
                 format!("{}: {}", error.operation, error.message),
             ]);
         }
-        report.heading("errors that the baseline lacks:").table(table);
+        document.heading("errors that the baseline lacks:").table(table);
     }
     if let Some(traces) = found.sampled {
-        report
+        document
             .blank()
             .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
     }
     if let Some(compared) = found.compared.filter(|_| !findings.is_empty()) {
-        report
+        document
             .blank()
             .note(format!("counts in findings are estimated from {}", count(compared, "request")));
     }
 }
 
 /// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
-pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top: usize) {
+pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
     let findings = &all[..top.min(all.len())];
     let is_new = |finding: &&&Finding| finding.is_current();
     let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
     let (main, others) =
-        findings.split_at(if report.is_verbose() { findings.len() } else { brief });
+        findings.split_at(if document.is_verbose() { findings.len() } else { brief });
     for (rank, finding) in main.iter().enumerate() {
         match finding.cause {
-            Some(_) => cause_block(report, finding, inputs, rank == 0),
-            None => block(report, finding, inputs, rank == 0 || report.is_verbose()),
+            Some(_) => cause_block(document, finding, rank == 0),
+            None => block(document, finding, rank == 0 || document.is_verbose()),
         }
     }
     let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
@@ -63,26 +65,27 @@ pub(crate) fn blocks(report: &mut Report, all: &[&Finding], inputs: &[&str], top
         table.row([String::new(), String::new(), format!("{more} more: --top {}", all.len())]);
     }
     if main.len() < all.len() {
-        report.heading("other findings (--verbose for details):").table(table);
+        document.heading("other findings (--verbose for details):").table(table);
     }
 }
 
 /// Adds the block of a cause in a Raft store. Its first line of evidence has the counts.
-fn cause_block(report: &mut Report, finding: &Finding, inputs: &[&str], is_first: bool) {
-    report.finding(format!("cause[{}]", finding.label), &finding.headline);
+fn cause_block(document: &mut Document, finding: &Finding, is_first: bool) {
+    document.finding(format!("cause[{}]", finding.label), &finding.headline);
     let mut evidence = finding.evidence.iter();
     let size = format!("explains {} of excess latency", percent(finding.share));
     let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
-    report.detail(parts.collect::<Vec<_>>().join("; "));
+    document.detail(parts.collect::<Vec<_>>().join("; "));
     if let Some(id) = finding.examples.first() {
-        report.example(inputs, *id);
+        document.example("example", *id);
     }
-    for line in evidence.take(if report.is_verbose() { usize::MAX } else { usize::from(is_first) })
+    for line in
+        evidence.take(if document.is_verbose() { usize::MAX } else { usize::from(is_first) })
     {
-        report.item(line);
+        document.item(line);
     }
     for help in &finding.help {
-        report.help(help);
+        document.help(help);
     }
 }
 
@@ -96,8 +99,8 @@ fn status(finding: &Finding) -> String {
     }
 }
 
-fn block(report: &mut Report, finding: &Finding, inputs: &[&str], has_table: bool) {
-    report.finding(finding.label, &finding.headline);
+fn block(document: &mut Document, finding: &Finding, has_table: bool) {
+    document.finding(finding.label, &finding.headline);
     let size = match finding.is_counted() {
         true => format!("{} of requests", percent(finding.share)),
         false => format!("explains {} of {}", percent(finding.share), finding.share_of),
@@ -105,18 +108,18 @@ fn block(report: &mut Report, finding: &Finding, inputs: &[&str], has_table: boo
     let counts = finding
         .describe_counts()
         .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
-    report.detail(format!("{}; {size}; {counts}", status(finding)));
+    document.detail(format!("{}; {size}; {counts}", status(finding)));
     for line in &finding.evidence {
-        report.item(line);
+        document.item(line);
     }
     if let Some(latencies) = finding.table.as_ref().filter(|_| has_table) {
-        report.blank().table(table(latencies)).blank();
+        document.blank().table(table(latencies)).blank();
     }
     if let Some(id) = finding.examples.first() {
-        report.example(inputs, *id);
+        document.example("example", *id);
     }
     for help in &finding.help {
-        report.help(help);
+        document.help(help);
     }
 }
 

@@ -3,7 +3,7 @@
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{Block, Level};
-use crate::terminal::line as escape;
+use crate::show::document::terminal::line as escape;
 
 /// ANSI SGR parameters. The colours of the labels are those of rustc.
 const BOLD: &str = "1";

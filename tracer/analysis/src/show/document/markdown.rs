@@ -1,7 +1,7 @@
 //! Renders a report as GitHub Flavored Markdown, for tickets and pull requests.
 
 use super::{Align, Block, Table};
-use crate::terminal;
+use crate::show::document::terminal;
 
 pub(super) fn render(blocks: &[Block]) -> String {
     let mut text = String::new();

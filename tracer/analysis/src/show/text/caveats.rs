@@ -1,0 +1,87 @@
+//! Caveats about the input of an analysis: clock skew, instrumentation defects and repairs.
+
+use raftlens_model::repair::Repairs;
+
+use crate::prepare::clocks::{ClockPair, Clocks};
+use crate::prepare::defects::Defect;
+use crate::results::figures::{count, duration};
+use crate::show::document::Document;
+
+/// Maximum number of clock pairs listed.
+const MAX_PAIRS: usize = 10;
+
+/// Adds a note for each pair of skewed clocks; pairs that may be in sync are omitted.
+pub fn clock_skew(document: &mut Document, clocks: &Clocks) {
+    let mut pairs = clocks.pairs();
+    pairs.retain(|pair| pair.ahead_ns != Some(0) || pair.has_moved);
+    for pair in pairs.iter().take(MAX_PAIRS) {
+        document.note(format!("clock skew: {}", describe(pair)));
+    }
+    if let more @ 1.. = pairs.len().saturating_sub(MAX_PAIRS) {
+        document.note(format!("clock skew between {} of nodes", count(more, "more pair")));
+    }
+    if clocks.has_left_out() {
+        document.warning("too many nodes: the clocks of some were not compared");
+    }
+}
+
+fn describe(pair: &ClockPair) -> String {
+    let ClockPair { node, against, interval, .. } = pair;
+    let signed =
+        |ns: i64| format!("{}{}", if ns < 0 { "-" } else { "" }, duration(ns.unsigned_abs()));
+    let drift = if pair.has_moved { "; it changed during the input" } else { "" };
+    let Some(ahead_ns) = pair.ahead_ns else {
+        return format!(
+            "timestamps of {node} and {against} are inconsistent (a clock step?); each trace was \
+             corrected separately{drift}"
+        );
+    };
+    let bounds = match (interval.at_least_ns, interval.at_most_ns) {
+        (Some(min), Some(max)) => format!("{} to {}", signed(min), signed(max)),
+        (Some(min), None) => format!("at least {}", signed(min)),
+        (None, Some(max)) => format!("at most {}", signed(max)),
+        (None, None) => "unbounded".to_owned(),
+    };
+    let direction = if ahead_ns < 0 { "behind" } else { "ahead of" };
+    format!(
+        "{node} is {} {direction} {against} ({bounds}, from {}), corrected{drift}",
+        duration(ahead_ns.unsigned_abs()),
+        count(interval.messages, "message")
+    )
+}
+
+/// Most defects in a report on something else.
+const DEFECTS_MAX: usize = 3;
+
+/// Adds the most frequent defects to a report, and the fix for each kind.
+pub fn defects(document: &mut Document, defects: &[Defect]) {
+    let (listed, more) = defects.split_at(defects.len().min(DEFECTS_MAX));
+    for (at, defect) in listed.iter().enumerate() {
+        let times =
+            if defect.count > 1 { format!(" ({} times)", defect.count) } else { String::new() };
+        document.warning(format!("{}{times}: {}", defect.kind.label(), defect.description));
+        if listed[..at].iter().all(|other| other.kind != defect.kind) {
+            document.detail(format!("fix: {}", defect.kind.help()));
+        }
+    }
+    if !more.is_empty() {
+        let more = count(more.len(), "more instrumentation defect");
+        document.note(format!("{more}; `raftlens check --trace` lists all"));
+    }
+}
+
+/// Describes the repairs that were made while reading, one line each.
+pub fn repair_notes(Repairs { truncated_ids, kept_open }: Repairs) -> Vec<String> {
+    let truncated = truncated_ids.into_iter().map(|(service, spans)| {
+        format!("{service} truncates trace ids to 64 bits; rejoined {}", count(spans, "span"))
+    });
+    let kept_open = kept_open.into_iter().map(|(name, (spans, longest_ns))| {
+        format!(
+            "{name} was kept open for up to {} after the response ({}), probably by a pooled \
+             connection; that time is not counted",
+            duration(longest_ns),
+            count(spans, "span")
+        )
+    });
+    truncated.chain(kept_open).collect()
+}

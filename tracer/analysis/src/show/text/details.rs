@@ -1,0 +1,170 @@
+//! The tables of `--verbose`, `--totals`, `--group-by` and `--what-if`.
+
+use raftlens_model::operation_names::NAMES_MAX;
+use raftlens_model::sketch::Sketch;
+
+use crate::account::what_if::Outcome;
+use crate::analysis::details::{Group, GroupBy, PathTotals, ReadTotals, Reasons};
+use crate::analysis::options::Options;
+use crate::results::figures::{change, count, duration, percent, share};
+use crate::results::wait_labels::wait_label;
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::Document;
+use crate::show::document::table::Table;
+
+/// Maximum number of verdicts, locations and thresholds in a list.
+const MAX_LISTED: usize = 3;
+
+/// One row for each of the first `rows` groups, and one for all others.
+pub(super) fn group_table(groups: &[(&str, &Group)], noun: &str, options: &Options) -> Table {
+    let (is_by_cause, rows) = (options.group_by == GroupBy::Cause, options.top);
+    let mut table = Table::new([
+        (if is_by_cause { "cause" } else { "group" }, Left),
+        (&format!("{noun}s"), Right),
+        ("total", Right),
+        ("share", Right),
+        ("max", Right),
+        ("what happened", Left),
+    ]);
+    let total_ns = |groups: &[(&str, &Group)]| {
+        groups.iter().fold(0_u64, |sum, (_, group)| sum.saturating_add(group.total_ns))
+    };
+    let mut row = |name: String, members: &[(&str, &Group)], what: String| {
+        let reads: usize = members.iter().map(|(_, group)| group.count).sum();
+        let slowest = members.iter().filter_map(|(_, group)| group.slowest.first());
+        let max_ns = slowest.map(|slowest| slowest.read.duration_ns).max().unwrap_or(0);
+        let ns = total_ns(members);
+        let share = share(ns, total_ns(groups));
+        table.row([name, reads.to_string(), duration(ns), share, duration(max_ns), what]);
+    };
+    let (shown, rest) = groups.split_at(rows.min(groups.len()));
+    for member @ (name, group) in shown {
+        let sentences = group.sentences();
+        let listed = sentences.iter().take(MAX_LISTED).map(|(text, reads)| match *reads {
+            all if all == group.count => (*text).to_owned(),
+            some => format!("{text} ({some})"),
+        });
+        row((*name).to_owned(), &[*member], listed.collect::<Vec<_>>().join("; "));
+    }
+    if !rest.is_empty() {
+        row(format!("{} more", rest.len()), rest, format!("--top {}", groups.len()));
+    }
+    table
+}
+
+pub(super) fn correlated_attributes(document: &mut Document, reads: &ReadTotals, top: usize) {
+    let differences = reads.differences();
+    let mut table =
+        Table::new([("excess", Right), ("slow", Right), ("normal", Right), ("attribute", Left)]);
+    for found in differences.iter().take(top) {
+        table.row([
+            percent(found.share),
+            format!("{}/{}", found.slow_with, found.slow),
+            format!("{}/{}", found.normal_with, found.normal),
+            found.label(),
+        ]);
+    }
+    if !differences.is_empty() {
+        document.heading("correlated attributes, by share of excess latency:").table(table);
+    }
+}
+
+/// Adds the time of all reads by wait state, and the slow thresholds.
+pub(super) fn wait_states(document: &mut Document, reads: &ReadTotals, noun: &str) {
+    let mut table = Table::new([
+        ("share", Right),
+        (&*format!("{noun}s"), Right),
+        ("p50", Right),
+        ("p99", Right),
+        ("wait state (a name for --what-if)", Left),
+    ]);
+    for total in reads.states() {
+        let [p50, p99] = percentiles(&total.times);
+        let share = share(total.times.sum_ns(), reads.durations().sum_ns());
+        let label = wait_label(total.state).to_owned();
+        table.row([share, total.times.count().to_string(), p50, p99, label]);
+    }
+    document.heading(format!("time of all {noun}s, by wait state:")).table(table);
+
+    // A store decides by its own threshold what it logs.
+    if reads.logged == reads.request_count() {
+        return;
+    }
+    let mut table =
+        Table::new([("threshold", Right), (&*format!("{noun}s"), Right), ("read mode", Left)]);
+    for limit in reads.limits() {
+        table.row([
+            &*duration(limit.last_ns),
+            &limit.reads.to_string(),
+            if reads.are_writes { noun } else { limit.asked.as_str() },
+        ]);
+    }
+    document.heading("slow thresholds:").table(table);
+}
+
+pub(super) fn thresholds(document: &mut Document, found: &Reasons) {
+    let mut table =
+        Table::new([("threshold", Right), ("p50", Right), ("slow", Right), ("operation", Left)]);
+    for limit in found.limits.iter().filter(|limit| limit.slow > 0).take(MAX_LISTED) {
+        let slow = format!("{}/{}", limit.slow, limit.requests);
+        table.row([&duration(limit.limit_ns), &duration(limit.median_ns), &slow, &limit.operation]);
+    }
+    if found.slow > 0 {
+        document.heading("slow thresholds:").table(table);
+    }
+}
+
+/// Adds each operation's self time on the critical path, with percentiles per request.
+pub(super) fn critical_path(document: &mut Document, paths: &PathTotals, top: usize) {
+    let all = paths.durations();
+    let total = |sketch: &Sketch| duration(u64::try_from(sketch.sum_ns()).unwrap_or(u64::MAX));
+    let mut columns = vec![("share", Right), ("self", Right), ("spans", Right)];
+    columns.extend([("p50", Right), ("p99", Right)].into_iter().filter(|_| all.count() > 1));
+    columns.extend([("off path", Right), ("slack p50", Right)]);
+    let mut table = Table::new(columns.into_iter().chain([("operation", Left)]));
+    for operation in paths.operations().iter().filter(|operation| operation.spans > 0).take(top) {
+        let times = &operation.on_path;
+        let mut row =
+            vec![share(times.sum_ns(), all.sum_ns()), total(times), operation.spans.to_string()];
+        row.extend(percentiles(times).into_iter().filter(|_| all.count() > 1));
+        let [slack, _] = percentiles(&operation.slack);
+        row.extend([operation.slack.count().to_string(), slack]);
+        row.push(format!("{} {}", operation.service, operation.name).trim().to_owned());
+        table.row(row);
+    }
+    let requests = count(all.count(), "request");
+    document.heading(format!("critical path of {requests}, {} total:", total(all))).table(table);
+}
+
+/// Notes the operations whose names contain IDs.
+pub(super) fn renamed(document: &mut Document, paths: &PathTotals) {
+    let renamed = paths.renamed();
+    for (name, names) in renamed.iter().take(MAX_LISTED) {
+        let at_least = if *names >= NAMES_MAX { "at least " } else { "" };
+        document
+            .note(format!("* in {name} replaces IDs ({at_least}{})", count(*names, "span name")));
+    }
+    if let more @ 1.. = renamed.len().saturating_sub(MAX_LISTED) {
+        document.note(format!("IDs were replaced in {}", count(more, "more operation")));
+    }
+}
+
+/// p50 and p99.
+fn percentiles(times: &Sketch) -> [String; 2] {
+    [0.5, 0.99].map(|quantile| times.quantile_ns(quantile).map_or_else(|| "-".to_owned(), duration))
+}
+
+pub(super) fn what_if(document: &mut Document, outcomes: &[Outcome], noun: &str) {
+    for outcome in outcomes {
+        let requests = count(outcome.before.count(), noun);
+        document
+            .heading(format!("if {} ({} of {requests} affected):", outcome.what_if, outcome.with));
+        for (name, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
+            let [before, after] =
+                [&outcome.before, &outcome.after].map(|times| times.quantile_ns(quantile));
+            if let Some((before, after)) = before.zip(after) {
+                document.detail(format!("{name} {}", change(before, after)));
+            }
+        }
+    }
+}
