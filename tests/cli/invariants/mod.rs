@@ -2,6 +2,8 @@
 
 mod agreement;
 pub(crate) mod command;
+mod joined;
+mod matrix;
 mod one_report;
 #[path = "../../../tracer/tests/invariants/runner.rs"]
 mod runner;

@@ -5,6 +5,7 @@
 
 mod imports;
 mod nested_imports;
+mod stages;
 #[path = "../../../core/tests/walk/mod.rs"]
 mod walk;
 

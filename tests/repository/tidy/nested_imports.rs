@@ -30,7 +30,7 @@ fn expand(tree: &str) -> Vec<String> {
 }
 
 /// Returns the paths in `use` declarations and in expressions, without comments and unit tests.
-fn paths(text: &str) -> Vec<String> {
+pub(super) fn paths(text: &str) -> Vec<String> {
     let code = text.split("\nmod tests {").next().unwrap_or(text);
     let code: Vec<&str> =
         code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect();

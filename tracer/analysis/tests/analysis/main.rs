@@ -13,6 +13,7 @@ mod logs;
 mod own_store;
 mod path_totals;
 mod reader_view;
+mod retention;
 mod services;
 #[path = "../../../tests/synthetic_reads/mod.rs"]
 mod synthetic_reads;

@@ -1,0 +1,85 @@
+//! What an analysis retains of each request, with and without its spans.
+
+use raftlens_analysis::analysis::{Analysis, Class, Input, Options, Population, Retain, analyze};
+use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
+
+const MS: u64 = 1_000_000;
+const TRACES: u64 = 2_000;
+
+/// Analyzes requests that each make one Raft read. Every twentieth read is slow.
+fn analysis(retain: Retain, window_bytes: usize) -> Analysis {
+    let mut spans = Vec::new();
+    for number in 1..=TRACES {
+        let start_ns = number * 100 * MS;
+        let end_ns = start_ns + if number % 20 == 0 { 80 * MS } else { 3 * MS };
+        let root = Span {
+            trace_id: TraceId(number.into()),
+            span_id: SpanId(1),
+            name: "get".into(),
+            start_ns,
+            end_ns,
+            ..Span::default()
+        };
+        spans.push(Span {
+            span_id: SpanId(2),
+            parent_span_id: Some(SpanId(1)),
+            name: "raft.read".into(),
+            start_ns: start_ns + MS,
+            ..root.clone()
+        });
+        spans.push(root);
+    }
+
+    let mut options = Options::default();
+    (options.retain, options.window_bytes) = (retain, window_bytes);
+    let traces = TraceSet { resources: vec![Resource::default()], spans };
+    analyze([Input::Traces("input".to_owned(), traces)], &options).unwrap()
+}
+
+#[test]
+fn requests_are_retained_without_their_spans_and_add_up_to_the_budgets() {
+    let streamed = analysis(Retain::Requests, 100_000);
+    assert!(streamed.traces().is_none());
+
+    for population in [Population::Reads, Population::Requests] {
+        let budget = streamed.report().budget(population).unwrap();
+        let requests =
+            streamed.requests().iter().filter(|request| request.population == population);
+        assert_eq!((budget.requests, budget.slow), (TRACES, TRACES / 20));
+        assert_eq!(requests.clone().count() as u64, budget.requests);
+        assert_eq!(
+            requests.clone().filter(|request| request.is_slow()).count() as u64,
+            budget.slow
+        );
+
+        for request in requests {
+            assert_eq!(request.p50_ns, budget.p50_ns);
+            assert_eq!(
+                request.explanation().is_some(),
+                population == Population::Reads && request.class == Class::Slow
+            );
+        }
+    }
+}
+
+#[test]
+fn bounded_modes_retain_no_request_of_a_large_input() {
+    for retain in [Retain::Report, Retain::Chart] {
+        assert!(analysis(retain, 100_000).requests().is_empty());
+    }
+}
+
+#[test]
+fn segments_add_up_to_the_latency() {
+    let analysis = analysis(Retain::Requests, 80 << 20);
+    let requests = analysis.requests_in(TraceId(20));
+    assert_eq!(requests.len(), 2);
+
+    for request in requests {
+        let segments = analysis.segments(request).into_iter();
+        assert_eq!(
+            segments.map(|it| it.time_ns.end - it.time_ns.start).sum::<u64>(),
+            request.duration_ns
+        );
+    }
+}
