@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Args, ValueEnum};
 use raftlens_tracer::analysis::details::{self, Predicate, ReasonKind, Test, WhatIf};
-use raftlens_tracer::analysis::{Analysis, Finding, Options, Retain};
+use raftlens_tracer::analysis::{Analysis, Basis, Finding, Options, Retain};
 use raftlens_tracer::document::{Document, terminal};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::{Text, caveats};
@@ -262,7 +262,9 @@ fn draw(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
 fn found_causes(analysis: &Analysis) -> Vec<String> {
     let reads = &analysis.totals().reads;
     if reads.count() == 0 {
-        return analysis.report().findings.iter().map(score_label).collect();
+        // The description of a lone trace does not claim that anything is wrong.
+        let findings = analysis.report().findings.iter();
+        return findings.filter(|found| found.basis != Basis::OneTrace).map(score_label).collect();
     }
 
     let groups = reads.groups().into_iter();
