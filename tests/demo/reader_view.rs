@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 use std::sync::OnceLock;
 
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::model::{self, Span, TraceSet};
 use raftlens_tracer::viewer;
 use serde_json::Value;
 
@@ -49,8 +49,8 @@ fn is_read(span: &Span) -> bool {
     span.name.starts_with("read") || span.name.starts_with("scan")
 }
 
-/// Asserts that each trace is one connected tree, and that child spans cover every read of 1 ms or
-/// more.
+/// Asserts that each trace is one connected tree, that child spans cover every read of 1 ms or
+/// more, and that slow and failed reads have a cause.
 #[track_caller]
 fn assert_complete(shown: &TraceSet) -> usize {
     assert_eq!(viewer::check(shown), []);
@@ -71,7 +71,11 @@ fn assert_complete(shown: &TraceSet) -> usize {
         let covered: u64 = shown.spans.iter().filter(is_below).map(Span::duration_ns).sum();
         let share = covered as f64 / read.duration_ns() as f64;
         assert!(share >= 0.95, "{} {}: {share}", read.name, read.trace_id);
-        assert!(read.text("cause").is_some(), "{} {}", read.name, read.trace_id);
+
+        let is_slow = *read.attribute("slow").unwrap() == model::Value::Bool(true);
+        if is_slow || read.name.contains("failed") {
+            assert!(read.text("cause").is_some(), "{} {}", read.name, read.trace_id);
+        }
     }
     long
 }

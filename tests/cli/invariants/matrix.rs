@@ -97,6 +97,7 @@ struct Case<'a> {
 }
 
 impl<'a> Case<'a> {
+    #[allow(clippy::print_stdout, reason = "the output of a failed test names its case")]
     fn new(sandbox: &'a Sandbox, inputs: &[&'a str], options: &[&'a str]) -> Case<'a> {
         let arguments = [inputs, options].concat();
         println!("slow {}", arguments.join(" "));
