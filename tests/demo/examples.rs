@@ -67,7 +67,7 @@ fn explain_file_prints_the_time_budget_and_draws_a_chart() {
         Command::new(example("explain_file")).args([&log, &chart]).output().expect("it runs");
     let report = String::from_utf8_lossy(&output.stdout);
     assert!(
-        report.lines().any(|line| line.contains("9.0 ms") && line.contains("pay")),
+        report.lines().any(|line| line.contains("9.00 ms") && line.contains("pay")),
         "{output:?}"
     );
     assert!(std::fs::read_to_string(chart).expect("a chart").contains("pay"));
