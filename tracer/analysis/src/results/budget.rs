@@ -78,7 +78,7 @@ pub struct BudgetRow {
     pub excess_ns: u64,
     /// The number of calls, or of requests that entered the wait state.
     pub calls: u64,
-    /// The findings on it, as indices into [`Report::findings`](super::Report::findings).
+    /// The findings on it, as indices into [`Report::findings`](crate::analysis::Report::findings).
     pub findings: Vec<usize>,
 }
 
