@@ -1,9 +1,17 @@
-//! Finds out why requests and Raft reads were slow ([`explain`]), and prepares traces for viewers
-//! such as Jaeger ([`show`]).
+//! Finds out why requests and Raft reads were slow ([`analysis`]), and renders that ([`show`]).
 //!
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 
-mod deprecated;
-pub mod explain;
+mod account;
+pub mod analysis;
+mod compat;
+mod detect;
+mod prepare;
+mod report;
+mod results;
 pub mod show;
+mod stats;
+mod tuning;
+
+pub use compat::explain;

@@ -1,0 +1,137 @@
+//! Renders findings, one block each.
+
+use crate::analysis::details::Reasons;
+use crate::results::figures::{count, duration, percent};
+use crate::results::finding::{Finding, FindingTable, Novelty};
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
+
+/// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
+const BRIEF_BLOCKS: usize = 2;
+
+/// Adds the findings on requests other than those of a Raft store, and what they are based on.
+pub fn render(document: &mut Document, findings: &[&Finding], found: &Reasons, top: usize) {
+    if !findings.iter().any(|finding| finding.is_current())
+        && found.requests > 1
+        && found.explained_by_reads == 0
+    {
+        document.blank().paragraph(match findings.is_empty() {
+            true => "no statistically significant cause of slow requests",
+            false => "nothing new against the baseline",
+        });
+    }
+    blocks(document, findings, top);
+    if !found.new_errors.is_empty() {
+        let mut table = Table::new([("requests", Right), ("error", Left)]);
+        for error in found.new_errors.iter().take(top) {
+            table.row([
+                error.requests.to_string(),
+                format!("{}: {}", error.operation, error.message),
+            ]);
+        }
+        document.heading("errors that the baseline lacks:").table(table);
+    }
+    if let Some(traces) = found.sampled {
+        document
+            .blank()
+            .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
+    }
+    if let Some(compared) = found.compared.filter(|_| !findings.is_empty()) {
+        document
+            .blank()
+            .note(format!("counts in findings are estimated from {}", count(compared, "request")));
+    }
+}
+
+/// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
+pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
+    let findings = &all[..top.min(all.len())];
+    let is_new = |finding: &&&Finding| finding.is_current();
+    let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
+    let (main, others) =
+        findings.split_at(if document.is_verbose() { findings.len() } else { brief });
+    for (rank, finding) in main.iter().enumerate() {
+        match finding.cause {
+            Some(_) => cause_block(document, finding, rank == 0),
+            None => block(document, finding, rank == 0 || document.is_verbose()),
+        }
+    }
+    let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
+    for finding in others {
+        let text = format!("{}: {}", finding.label, finding.headline);
+        table.row([percent(finding.share), status(finding), text]);
+    }
+    if let more @ 1.. = all.len() - findings.len() {
+        table.row([String::new(), String::new(), format!("{more} more: --top {}", all.len())]);
+    }
+    if main.len() < all.len() {
+        document.heading("other findings (--verbose for details):").table(table);
+    }
+}
+
+/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts.
+fn cause_block(document: &mut Document, finding: &Finding, is_first: bool) {
+    document.finding(format!("cause[{}]", finding.label), &finding.headline);
+    let mut evidence = finding.evidence.iter();
+    let size = format!("explains {} of excess latency", percent(finding.share));
+    let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
+    document.detail(parts.collect::<Vec<_>>().join("; "));
+    if let Some(id) = finding.examples.first() {
+        document.example("example", *id);
+    }
+    for line in
+        evidence.take(if document.is_verbose() { usize::MAX } else { usize::from(is_first) })
+    {
+        document.item(line);
+    }
+    for help in &finding.help {
+        document.help(help);
+    }
+}
+
+/// Returns the confidence, and with a baseline whether the finding is new.
+fn status(finding: &Finding) -> String {
+    match finding.novelty {
+        None if finding.is_inconclusive => format!("{}, too rare to compare", finding.confidence),
+        None => finding.confidence.to_string(),
+        Some(Novelty::New) => format!("{}, new", finding.confidence),
+        Some(Novelty::Preexisting) => format!("{}, already present", finding.confidence),
+    }
+}
+
+fn block(document: &mut Document, finding: &Finding, has_table: bool) {
+    document.finding(finding.label, &finding.headline);
+    let size = match finding.is_counted() {
+        true => format!("{} of requests", percent(finding.share)),
+        false => format!("explains {} of {}", percent(finding.share), finding.share_of),
+    };
+    let counts = finding
+        .describe_counts()
+        .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
+    document.detail(format!("{}; {size}; {counts}", status(finding)));
+    for line in &finding.evidence {
+        document.item(line);
+    }
+    if let Some(latencies) = finding.table.as_ref().filter(|_| has_table) {
+        document.blank().table(table(latencies)).blank();
+    }
+    if let Some(id) = finding.examples.first() {
+        document.example("example", *id);
+    }
+    for help in &finding.help {
+        document.help(help);
+    }
+}
+
+fn table(latencies: &FindingTable) -> Table {
+    let figures = [("n", Right), ("p50", Right), ("p99", Right)];
+    let mut table = Table::new([("", Left)].into_iter().chain(figures).chain(figures));
+    table.group(&latencies.columns[0], 1, 3).group(&latencies.columns[1], 4, 6);
+    for (name, groups) in &latencies.rows {
+        let cells = groups.iter().flat_map(|latency| {
+            [latency.count.to_string(), duration(latency.p50_ns), duration(latency.p99_ns)]
+        });
+        table.row([name.clone()].into_iter().chain(cells));
+    }
+    table
+}

@@ -1,0 +1,415 @@
+//! The text report on store logs and metrics.
+
+use std::collections::BTreeMap;
+
+use raftlens_model::sketch::Sketch;
+
+use crate::analysis::Analysis;
+use crate::analysis::details::{
+    DigestTotals, Example, GroupBy, LogFinding, LogReport, Logs, RecordKind,
+};
+use crate::analysis::options::Options;
+use crate::results::evidence::Evidence;
+use crate::results::figures::{
+    count, dated_time_range, duration, share, time_of_day_ms, time_range,
+};
+use crate::results::finding::Finding;
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
+use crate::show::text::Text;
+
+/// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
+const ROWS_MAX: usize = 5;
+/// A digest gets percentiles from this many calls on.
+const PERCENTILE_CALLS: u64 = 5;
+/// Maximum length of a request or statement, in characters.
+const TEXT_CHARS_MAX: usize = 160;
+const DAY_NS: u64 = 86_400_000_000_000;
+
+/// A finding of the report, with its durations, digests and cited lines.
+type Detailed<'a> = (&'a Finding, &'a LogFinding);
+
+/// Adds what was read, the table of causes, and one block for each of the report's `findings`.
+pub(super) fn render(
+    document: &mut Document,
+    text: &Text<'_>,
+    found: &LogReport,
+    findings: &[&Finding],
+) {
+    let Options { top, group_by, .. } = *text.analysis.options();
+    let logs = text.analysis.totals().reads.logs();
+    let findings: Vec<Detailed<'_>> = findings
+        .iter()
+        .filter_map(|finding| {
+            let details =
+                found.findings.iter().find(|own| Some(own.diagnosis.cause) == finding.cause)?;
+            Some((*finding, details))
+        })
+        .collect();
+
+    // The overview.
+    document.summary(summary(found)).blank();
+    let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
+    if text.is_by_digest && found.digests.is_empty() {
+        document.note("--group-by digest needs TiDB statements; the input has none");
+    } else if text.is_by_digest {
+        document.table(digest_table(&found.digests, top, total_ns, true, max_chars(document)));
+    } else if group_by != GroupBy::Cause {
+        document.table(group_table(text.analysis, top));
+    } else if findings.len() > 1 {
+        document.table(cause_table(&findings, top));
+    }
+
+    // The findings or, without any, what else the logs have.
+    for finding in findings.iter().take(top) {
+        add_finding(document, *finding, (!text.is_by_digest).then_some(total_ns));
+    }
+    if let more @ 1.. = findings.len().saturating_sub(top) {
+        document.blank().paragraph(format!(
+            "{}: --top {}",
+            count(more, "more finding"),
+            top + more
+        ));
+    }
+    if findings.is_empty() {
+        add_occurrences(document, logs, top);
+    }
+    add_warnings(document, found);
+    document.blank();
+
+    // The finding of a single dump has quoted it already.
+    let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len();
+    if !is_quoted || document.is_verbose() {
+        for line in logs.measured_lines() {
+            document.paragraph(format!("metrics of {line}"));
+        }
+    }
+    if let slow @ 1.. = found.ordinary.count() {
+        let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
+        document.note(format!("no event or metric explains {slow} (max {max}), as in the latency tail of a healthy cluster"));
+    }
+    for line in logs.clock_lines().iter().chain(&found.limits) {
+        document.note(line);
+    }
+}
+
+/// Adds notes on logs and metrics that explain no request. `guidelines` are their findings.
+pub(super) fn notes(document: &mut Document, found: &LogReport, guidelines: &[&Finding]) {
+    for finding in guidelines {
+        let line = finding.cited.first().map(|line| format!(" ({line})")).unwrap_or_default();
+        document.note(format!(
+            "a metric exceeds its guideline, but explains no slow request: {}{line}",
+            finding.headline
+        ));
+    }
+
+    let unknown = match found.warnings.len() {
+        0 => String::new(),
+        kinds => format!(", and {}", count(kinds, "unrecognized warning")),
+    };
+    document.note(format!(
+        "{}: no slow requests or incidents{unknown}; --verbose has details",
+        sources(found)
+    ));
+}
+
+/// Says which logs and metrics were read.
+fn sources(found: &LogReport) -> String {
+    let mut sources: Vec<String> =
+        found.nodes.iter().map(|(store, nodes)| count(*nodes, &format!("{store} node"))).collect();
+    sources.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
+    sources.join(", ")
+}
+
+fn noun(kind: RecordKind) -> &'static str {
+    match kind {
+        RecordKind::Read => "read",
+        RecordKind::Write => "write",
+        RecordKind::Statement => "statement",
+        RecordKind::StoreRequest => "store request",
+        RecordKind::Apply => "apply",
+        _ => "event",
+    }
+}
+
+/// Returns whether a time was logged. Input without timestamps is placed at midnight of today.
+fn is_dated(epoch_ns: u64) -> bool {
+    !epoch_ns.is_multiple_of(DAY_NS)
+}
+
+/// Returns the fields of the first line.
+fn summary(found: &LogReport) -> Vec<String> {
+    let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
+    let mut fields = vec![
+        sources(found),
+        period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
+    ];
+    if let traced @ 1.. = found.traced.count() {
+        let [p50, p99] = [0.5, 0.99].map(|share| quantile(&found.traced, share));
+        fields.push(format!("{} (p50 {p50}, p99 {p99})", count(traced, "traced request")));
+    }
+    let requests: Vec<_> =
+        found.durations.iter().filter(|(kind, _)| **kind != RecordKind::Event).collect();
+    let name = match requests[..] {
+        [] => {
+            fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
+            fields.extend((found.failed > 0).then(|| format!("{} failed", found.failed)));
+            let first = found.findings.first().map(|finding| finding.diagnosis.cause.as_str());
+            fields.push(first.map_or("no findings".to_owned(), |cause| format!("cause: {cause}")));
+            return fields;
+        }
+        [(kind, _)] => noun(*kind),
+        _ => "request",
+    };
+    let slow = count(
+        requests.iter().map(|(_, times)| times.count()).sum::<u64>(),
+        &format!("slow {name}"),
+    );
+    fields.push(match (found.digests.len(), found.bursts) {
+        (digests @ 2.., _) => format!("{slow}, {digests} digests"),
+        (_, bursts @ 2..) => format!("{slow} in {bursts} bursts"),
+        _ => slow,
+    });
+    fields.push(format!("{} failed", found.failed));
+    fields.extend(found.findings.is_empty().then(|| "no findings".to_owned()));
+    fields
+}
+
+fn total(durations: &Sketch) -> String {
+    duration(u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX))
+}
+
+fn quantile(durations: &Sketch, quantile: f64) -> String {
+    durations.quantile_ns(quantile).map(duration).unwrap_or_default()
+}
+
+fn cause_table(findings: &[Detailed<'_>], top: usize) -> Table {
+    let mut table = Table::new([
+        ("cause", Left),
+        ("n", Right),
+        ("time", Right),
+        ("confidence", Left),
+        ("what happened", Left),
+    ]);
+    for (finding, LogFinding { count, time_ns, .. }) in findings.iter().take(top) {
+        table.row([
+            finding.label.to_owned(),
+            if *count > 0 { count.to_string() } else { "-".to_owned() },
+            if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
+            finding.confidence.to_string(),
+            finding.headline.clone(),
+        ]);
+    }
+    table
+}
+
+fn group_table(analysis: &Analysis, top: usize) -> Table {
+    let mut table = Table::new([
+        ("group", Left),
+        ("n", Right),
+        ("total", Right),
+        ("max", Right),
+        ("cause of the slowest", Left),
+    ]);
+    for totals in [&analysis.totals().reads, &analysis.totals().writes] {
+        for (name, group) in totals.groups().into_iter().take(top) {
+            let Some(slowest) = group.slowest.first() else { continue };
+            let (max, cause) = (duration(slowest.read.duration_ns), slowest.verdict.cause.as_str());
+            table.row([name, &group.count.to_string(), &duration(group.total_ns), &max, cause]);
+        }
+    }
+    table
+}
+
+/// Returns the first `rows` digests, with their share of `total_ns`.
+fn digest_table(
+    digests: &[DigestTotals],
+    rows: usize,
+    total_ns: u128,
+    has_cause: bool,
+    max_chars: usize,
+) -> Table {
+    let shown = &digests[..rows.min(digests.len())];
+    let has_percentiles = shown.iter().any(|digest| digest.durations.count() >= PERCENTILE_CALLS);
+    let has_digests = shown.iter().any(|digest| !digest.digest.is_empty());
+    let columns = [
+        ("digest", Left, has_digests),
+        ("total", Right, true),
+        ("share", Right, true),
+        ("calls", Right, true),
+        ("p50", Right, has_percentiles),
+        ("p99", Right, has_percentiles),
+        ("max", Right, true),
+        (if has_cause { "cause" } else { "wait" }, if has_cause { Left } else { Right }, true),
+        ("statement", Left, true),
+    ];
+    let titles = columns.iter().filter(|column| column.2).map(|(title, align, _)| (*title, *align));
+    let mut table = Table::new(titles);
+    for DigestTotals { digest, statement, durations, wait_ns, cause, .. } in shown {
+        let cells = [
+            digest.chars().take(8).collect(),
+            total(durations),
+            share(durations.sum_ns(), total_ns),
+            durations.count().to_string(),
+            quantile(durations, 0.5),
+            quantile(durations, 0.99),
+            duration(durations.most_ns()),
+            if has_cause { cause.as_str().to_owned() } else { duration(*wait_ns) },
+            shortened(statement, max_chars),
+        ];
+        table.row(
+            cells.into_iter().zip(&columns).filter(|(_, column)| column.2).map(|(cell, _)| cell),
+        );
+    }
+    table
+}
+
+fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
+    let mut table =
+        Table::new([("", Left), ("n", Right), ("p50", Right), ("max", Right), ("total", Right)]);
+    for (kind, times) in durations.iter().filter(|(_, times)| times.most_ns() > 0) {
+        let plural = count(0, noun(*kind)).split_off("0 ".len());
+        table.row([
+            plural,
+            times.count().to_string(),
+            quantile(times, 0.5),
+            duration(times.most_ns()),
+            total(times),
+        ]);
+    }
+    table
+}
+
+/// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
+fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_ns: Option<u128>) {
+    let diagnosis = &details.diagnosis;
+    let label = format!("cause[{}]", finding.label);
+    document.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
+    let rows = if document.is_verbose() { usize::MAX } else { ROWS_MAX };
+    match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
+        Some(total_ns) => {
+            document.table(digest_table(
+                &details.digests,
+                rows,
+                total_ns,
+                false,
+                max_chars(document),
+            ));
+            if let more @ 1.. = details.digests.len().saturating_sub(rows) {
+                document.detail(format!("{}: --verbose", count(more, "more digest")));
+            }
+        }
+        None if details.count > 1 => drop(document.table(duration_table(&details.durations))),
+        None => {}
+    }
+    document.blank();
+    let example =
+        details.example.as_ref().filter(|example| finding.examples.contains(&example.trace_id));
+    let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
+    if let Some(text) = example.and_then(|example| request_text(example, max_chars(document))) {
+        document.detail(format!("slowest: {text}"));
+    }
+    document.table(evidence_table(&diagnosis.evidence, is_dated));
+    if let Some(example) = example {
+        document.example("more", example.trace_id);
+    }
+    document.blank();
+    let alternatives = diagnosis.alternatives.iter().map(ToString::to_string);
+    for text in diagnosis.notes.iter().cloned().chain(alternatives) {
+        document.note(text);
+    }
+    for text in &finding.help {
+        document.help(text);
+    }
+}
+
+/// Returns the text of a request, after its operation unless it starts with that.
+fn request_text(example: &Example, max_chars: usize) -> Option<String> {
+    let text = shortened(example.request.as_deref().filter(|text| !text.is_empty())?, max_chars);
+    let verb = example.operation.split(' ').next().unwrap_or_default().to_lowercase();
+    let has_verb = text.trim_start_matches('"').to_lowercase().starts_with(&verb);
+    Some(if has_verb { text } else { format!("{} {text}", example.operation) })
+}
+
+/// Returns a row for each cited line, and one below it for its quotation.
+fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
+    let mut table = Table::new([("", Left), ("", Left)]);
+    for line in lines {
+        let time = if is_dated && self::is_dated(line.time_ns) {
+            time_of_day_ms(line.time_ns)
+        } else {
+            String::new()
+        };
+        // A node that is named after its file needs no second mention.
+        let node = if line.node.file.contains(&*line.node.name) { "" } else { &line.node.name };
+        let place = [&*line.location(), &time, node]
+            .map(str::to_owned)
+            .into_iter()
+            .filter(|part| !part.is_empty());
+        table.row([
+            "-->".to_owned(),
+            format!("{}: {}", place.collect::<Vec<_>>().join(" "), line.text),
+        ]);
+        if let Some(quote) = &line.quote {
+            table.row([String::new(), format!("\"{quote}\"")]);
+        }
+    }
+    table
+}
+
+/// Returns the maximum length of a request or statement in a report, in characters.
+fn max_chars(document: &Document) -> usize {
+    if document.is_verbose() { usize::MAX } else { TEXT_CHARS_MAX }
+}
+
+fn shortened(text: &str, max_chars: usize) -> String {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    match text.char_indices().nth(max_chars) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text,
+    }
+}
+
+/// Lists the events that can delay requests, for a log without findings.
+fn add_occurrences(document: &mut Document, logs: &Logs, top: usize) {
+    let mut table =
+        Table::new([("event", Left), ("node", Left), ("n", Right), ("max", Right), ("line", Left)]);
+    let occurrences = logs.occurrences();
+    for event in occurrences.iter().take(top) {
+        let max = event.longest_ns.map_or("-".to_owned(), duration);
+        table.row([
+            event.what.as_str(),
+            &event.node.name,
+            &event.count.to_string(),
+            &max,
+            &event.place,
+        ]);
+    }
+    if !occurrences.is_empty() {
+        document.heading("events that can delay requests:").table(table);
+    }
+}
+
+fn add_warnings(document: &mut Document, found: &LogReport) {
+    // Beside findings they are context, and otherwise all that the log has. Errors are always listed.
+    let rows = match (document.is_verbose(), found.findings.is_empty()) {
+        (true, _) => usize::MAX,
+        (false, true) => 4 * ROWS_MAX,
+        (false, false) => ROWS_MAX,
+    };
+    let rows = rows.max(found.warnings.iter().filter(|group| group.is_error).count());
+    let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
+    for group in found.warnings.iter().take(rows) {
+        let (from_ns, to_ns) = group.period_ns;
+        let time = if is_dated(from_ns) { time_range(from_ns, to_ns) } else { "-".to_owned() };
+        let location = group.first.location();
+        let file = location.rsplit('/').next().unwrap_or_default();
+        table.row([&group.count.to_string(), &time, file, &group.template]);
+    }
+    if !found.warnings.is_empty() {
+        document.heading("unrecognized warnings and errors:").table(table);
+    }
+    if let more @ 1.. = found.warnings.len().saturating_sub(rows) {
+        document.detail(format!("{}: --verbose", count(more, "more message")));
+    }
+}
