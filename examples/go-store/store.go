@@ -176,6 +176,7 @@ func (s *store) handleReady(ready raft.Ready) error {
 		s.respond(state.RequestCtx, state.Index)
 	}
 	for _, entry := range ready.CommittedEntries {
+		s.tracer.Committed(entry.Data) // raftlens
 		s.respond(entry.Data, entry.GetIndex())
 	}
 	if len(ready.CommittedEntries) > 0 {

@@ -23,7 +23,7 @@ const (
 	minStall = 5 * time.Millisecond
 	// markerInterval separates the empty stalls, which show that a real one would be recorded.
 	markerInterval = 10 * time.Second
-	// maxAge ends the tracing of a follower's read that the leader has not answered.
+	// maxAge ends the tracing of a follower's request that the leader has not finished.
 	maxAge = time.Minute
 	// maxCauses limits the requests per message.
 	maxCauses = 16
@@ -38,7 +38,9 @@ type Cause struct {
 
 // A Tracer records the spans of one node. It is safe for concurrent use.
 type Tracer struct {
-	store  attribute.KeyValue
+	// Now is the clock for waits and stalls. Replace it in simulations, before any other call.
+	Now    func() time.Time
+	node   trace.SpanStartOption
 	tracer trace.Tracer
 
 	mu sync.Mutex
@@ -66,10 +68,12 @@ var responseTo = map[pb.MessageType]pb.MessageType{
 	pb.MsgApp:       pb.MsgAppResp,
 }
 
-// NewTracer returns the tracer of a node, which uses the global TracerProvider.
-func NewTracer(id uint64) *Tracer {
+// NewTracer returns the tracer of a node, which uses the global TracerProvider. A Multi-Raft store
+// has one per group, and passes attribute.Int64("raft.region_id", group).
+func NewTracer(id uint64, group ...attribute.KeyValue) *Tracer {
 	return &Tracer{
-		store:      attribute.Int64("raft.store_id", int64(id)),
+		Now:        time.Now,
+		node:       trace.WithAttributes(append(group, attribute.Int64("raft.store_id", int64(id)))...),
 		tracer:     otel.Tracer("raftlens"),
 		requests:   map[string]*request{},
 		unanswered: map[response][]*request{},
@@ -78,7 +82,7 @@ func NewTracer(id uint64) *Tracer {
 
 // Start starts raft.read, raft.write, raft.apply_wait, raft.storage_read, raft.persist or raft.apply.
 func (t *Tracer) Start(ctx context.Context, name string) (context.Context, trace.Span) {
-	return t.tracer.Start(ctx, name, trace.WithAttributes(t.store))
+	return t.tracer.Start(ctx, name, t.node)
 }
 
 // Attempt starts raft.read_index or raft.commit for the request with this unique ReadIndex context or
@@ -90,7 +94,7 @@ func (t *Tracer) Attempt(ctx context.Context, name string, key []byte) func(erro
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.requests[string(key)] = &request{ctx: ctx, started: time.Now()}
+	t.requests[string(key)] = &request{ctx: ctx, started: t.Now()}
 	return func(errorType string) {
 		if errorType != "" {
 			span.SetAttributes(attribute.String("error.type", errorType))
@@ -117,7 +121,7 @@ func (t *Tracer) Dequeued(key []byte, isRead bool, state raft.StateType) {
 		r.heartbeats = map[uint64]bool{}
 	}
 	trace.SpanFromContext(r.ctx).SetAttributes(
-		attribute.String("raft.role", role), since("wait.mailbox_ns", r.started))
+		attribute.String("raft.role", role), t.since("wait.mailbox_ns", r.started))
 }
 
 // Send returns the causes that the transport must deliver with m.
@@ -135,14 +139,14 @@ func (t *Tracer) Send(m *pb.Message) (causes []Cause) {
 	case pb.MsgHeartbeat:
 		// Its ack confirms every read that arrived before it, whatever its context says.
 		for key, r := range t.requests {
-			if r.heartbeats != nil && time.Since(r.started) > maxAge {
+			if t.Now().Sub(r.started) > maxAge {
 				delete(t.requests, key)
 			} else if r.heartbeats != nil && !r.heartbeats[m.GetTo()] {
 				r.heartbeats[m.GetTo()] = true
 				add(r, 0)
 			}
 		}
-	case pb.MsgApp, pb.MsgReadIndex, pb.MsgReadIndexResp:
+	case pb.MsgProp, pb.MsgApp, pb.MsgReadIndex, pb.MsgReadIndexResp:
 		for _, entry := range m.Entries {
 			add(t.requests[string(entry.Data)], 0)
 			if m.GetType() == pb.MsgReadIndexResp {
@@ -152,7 +156,7 @@ func (t *Tracer) Send(m *pb.Message) (causes []Cause) {
 	case pb.MsgHeartbeatResp, pb.MsgAppResp:
 		key := response{m.GetTo(), m.GetType()}
 		for _, r := range t.unanswered[key] {
-			add(r, time.Since(r.started))
+			add(r, t.Now().Sub(r.started))
 		}
 		delete(t.unanswered, key)
 	}
@@ -164,16 +168,21 @@ func (t *Tracer) Send(m *pb.Message) (causes []Cause) {
 func (t *Tracer) Step(m *pb.Message, causes []Cause, received time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	size := len(m.GetSnapshot().GetData())
+	for _, entry := range m.Entries {
+		size += len(entry.Data)
+	}
 	for _, cause := range causes[:min(len(causes), maxCauses)] {
 		carrier := propagation.MapCarrier{"traceparent": cause.Traceparent}
 		parent := propagation.TraceContext{}.Extract(context.Background(), carrier)
-		ctx, span := t.tracer.Start(parent, "raft.step", trace.WithAttributes(t.store,
+		ctx, span := t.tracer.Start(parent, "raft.step", t.node, trace.WithAttributes(
 			attribute.String("message.type", m.GetType().String()),
 			attribute.Int64("message.from_store", int64(m.GetFrom())),
 			attribute.Int64("message.kept_ns", cause.Delay.Nanoseconds()),
-			since("wait.mailbox_ns", received)))
+			attribute.Int("message.size_bytes", size),
+			t.since("wait.mailbox_ns", received)))
 		span.End()
-		r := &request{ctx: ctx, started: time.Now()}
+		r := &request{ctx: ctx, started: t.Now()}
 		if kind, ok := responseTo[m.GetType()]; ok {
 			if key := (response{m.GetFrom(), kind}); len(t.unanswered[key]) < maxCauses {
 				t.unanswered[key] = append(t.unanswered[key], r)
@@ -181,14 +190,23 @@ func (t *Tracer) Step(m *pb.Message, causes []Cause, received time.Time) {
 		} else if m.GetType() == pb.MsgReadIndex && len(m.Entries) == 1 {
 			r.heartbeats = map[uint64]bool{}
 			t.requests[string(m.Entries[0].Data)] = r
+		} else if m.GetType() == pb.MsgProp && len(m.Entries) == 1 {
+			t.requests[string(m.Entries[0].Data)] = r
 		}
 	}
+}
+
+// Committed ends the tracing of an entry's appends, including one that a follower forwarded.
+func (t *Tracer) Committed(data []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.requests, string(data))
 }
 
 // Probe records a raft.stall if it is called late. Call it from the select of the Raft loop: a
 // goroutine of its own would see pauses of the process, but not a blocked loop.
 func (t *Tracer) Probe() {
-	now, previous := time.Now(), t.probed
+	now, previous := t.Now(), t.probed
 	t.probed = now
 	if previous.IsZero() || now.Sub(previous) < ProbeInterval+minStall {
 		if now.Before(t.markerAfter) {
@@ -197,10 +215,10 @@ func (t *Tracer) Probe() {
 		t.markerAfter, previous = now.Add(markerInterval), now
 	}
 	_, span := t.tracer.Start(context.Background(), "raft.stall", trace.WithTimestamp(now),
-		trace.WithAttributes(t.store, attribute.Int64("wait.mailbox_ns", int64(now.Sub(previous)))))
+		t.node, trace.WithAttributes(attribute.Int64("wait.mailbox_ns", int64(now.Sub(previous)))))
 	span.End()
 }
 
-func since(key string, start time.Time) attribute.KeyValue {
-	return attribute.Int64(key, time.Since(start).Nanoseconds())
+func (t *Tracer) since(key string, start time.Time) attribute.KeyValue {
+	return attribute.Int64(key, t.Now().Sub(start).Nanoseconds())
 }

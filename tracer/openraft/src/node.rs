@@ -6,6 +6,7 @@ use std::time::Duration;
 use raftlens_record::TraceContext;
 use raftlens_record::recorder::FlightRecorder;
 use raftlens_record::stall::DEFAULT_THRESHOLD;
+use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
@@ -18,6 +19,8 @@ use crate::writes::Writes;
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) store_id: i64,
+    pub(crate) group_id: Option<i64>,
+    pub(crate) clock: Stopwatch,
     pub(crate) stall_threshold: Duration,
     rounds: Arc<Mutex<Rounds>>,
     writes: Arc<Mutex<Writes>>,
@@ -39,6 +42,8 @@ impl Node {
     pub(crate) fn new(node_id: u64) -> Node {
         Node {
             store_id: attribute(node_id),
+            group_id: None,
+            clock: Stopwatch::default(),
             stall_threshold: DEFAULT_THRESHOLD,
             rounds: Arc::default(),
             writes: Arc::default(),
@@ -60,6 +65,7 @@ impl Node {
         let span = info_span!(
             "raft.read_index",
             raft.store_id = self.store_id,
+            raft.region_id = self.group_id,
             raft.role = role,
             "error.type" = Empty
         );
@@ -115,12 +121,13 @@ impl Node {
         let commit = info_span!(
             "raft.commit",
             raft.store_id = self.store_id,
+            raft.region_id = self.group_id,
             raft.role = "leader",
             wait.mailbox_ns = Empty,
             "error.type" = Empty
         );
         let writes = &*self.writes;
-        let sequence = lock(writes).start(commit, log_length);
+        let sequence = lock(writes).start(commit, log_length, self.clock.now());
         let mut waiting = WaitingWrite { writes, sequence, outcome: Err(CANCELLED) };
         let result = write.await;
         waiting.outcome = outcome(&result);
@@ -161,6 +168,7 @@ impl Node {
             "raft.heartbeat",
             otel.kind = "client",
             raft.store_id = self.store_id,
+            raft.region_id = self.group_id,
             message.from_store = attribute(target),
             "error.type" = Empty
         );
@@ -185,6 +193,7 @@ impl Node {
             "raft.step",
             otel.kind = "server",
             raft.store_id = self.store_id,
+            raft.region_id = self.group_id,
             "message.type" = kind,
             message.from_store = header.as_ref().map(|header| header.from_store),
         );
@@ -196,8 +205,30 @@ impl Node {
         span
     }
 
+    /// Records the arrival of a large request, and makes the flight recorder keep it.
+    pub(crate) fn record_size(&self, header: &str, bytes: usize) {
+        /// A message of this size takes 8 ms at 1 Gbit/s, in bytes.
+        const LARGE_BYTES: usize = 1 << 20;
+
+        if bytes < LARGE_BYTES {
+            return;
+        }
+        let Some(Header { from_store, .. }) = Header::parse(header) else { return };
+
+        let span = info_span!(
+            parent: None,
+            "raft.step",
+            raft.store_id = self.store_id,
+            message.from_store = from_store,
+            message.size_bytes = attribute(bytes),
+        );
+        if let Some(recorder) = FlightRecorder::current() {
+            recorder.keep(&span);
+        }
+    }
+
     pub(crate) fn persist_span(&self) -> Span {
-        lock(&self.writes).dequeue();
+        lock(&self.writes).dequeue(&self.clock);
         info_span!(parent: None, "raft.persist", raft.store_id = self.store_id)
     }
 
@@ -231,6 +262,7 @@ impl Node {
             parent: None,
             "raft.step",
             raft.store_id = self.store_id,
+            raft.region_id = self.group_id,
             "message.type" = kind,
             message.from_store = from_store,
         );

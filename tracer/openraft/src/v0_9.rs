@@ -11,7 +11,9 @@ use openraft::{
     AsyncRuntime as _, LogId, LogIdOptionExt as _, LogIndexOptionExt as _, OptionalSend, Raft,
     RaftTypeConfig,
 };
-use raftlens_record::stall::record_stalls;
+use raftlens_record::TimeSource;
+use raftlens_record::stall::record_stalls_on;
+use raftlens_record::stopwatch::Stopwatch;
 use tracing::Span;
 
 use crate::node::{Append, Node, apply_wait_span};
@@ -61,6 +63,26 @@ impl Tracer {
     pub fn with_stall_threshold(mut self, threshold: Duration) -> Tracer {
         self.0.stall_threshold = threshold;
         self
+    }
+
+    /// Sets the `raft.region_id` of requests and messages, for a store with a tracer per Raft group.
+    #[must_use]
+    pub fn with_group_id(mut self, id: u64) -> Tracer {
+        self.0.group_id = Some(crate::attribute(id));
+        self
+    }
+
+    /// Measures waits and stalls on a monotonic `clock` instead of the system's, for simulations.
+    #[must_use]
+    pub fn with_clock(mut self, clock: impl TimeSource) -> Tracer {
+        self.0.clock = Stopwatch::new(clock);
+        self
+    }
+
+    /// Records the size in bytes of a request that your RPC handler received with `header`. Only
+    /// large ones get a span; they show why others on that connection were late.
+    pub fn record_size(&self, header: &str, bytes: usize) {
+        self.0.record_size(header, bytes);
     }
 
     /// Does what [`Raft::ensure_linearizable`] does, with a span for each of its two waits.
@@ -210,7 +232,12 @@ impl Tracer {
     /// Records a span `raft.stall` whenever a timer fires late. Spawn it on the runtime that runs
     /// Raft; it never returns.
     pub fn watch_runtime<C: RaftTypeConfig>(&self) -> impl Future<Output = ()> + use<C> {
-        record_stalls(self.0.store_id, self.0.stall_threshold, C::AsyncRuntime::sleep)
+        record_stalls_on(
+            self.0.clock.clone(),
+            self.0.store_id,
+            self.0.stall_threshold,
+            C::AsyncRuntime::sleep,
+        )
     }
 }
 

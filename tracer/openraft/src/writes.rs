@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use raftlens_record::TraceContext;
+use raftlens_record::stopwatch::Stopwatch;
 use tracing::{Span, info_span};
 
 use crate::attribute;
@@ -43,23 +44,22 @@ struct Proposal {
 impl Writes {
     /// Adds a write in the current span, with its span `raft.commit`, and returns its sequence number.
     /// The log has `log_length` entries.
-    pub(crate) fn start(&mut self, commit: Span, log_length: u64) -> u64 {
+    pub(crate) fn start(&mut self, commit: Span, log_length: u64, started: Instant) -> u64 {
         let sequence = self.next;
         self.next += 1;
         if self.proposed.is_empty() && self.committed.is_empty() {
             self.offset = attribute(log_length.max(self.next_index)) - attribute(sequence);
         }
         let (write, context) = (Span::current(), TraceContext::of(&commit));
-        self.proposed
-            .insert(sequence, Proposal { write, commit, context, started: Instant::now() });
+        self.proposed.insert(sequence, Proposal { write, commit, context, started });
         sequence
     }
 
     /// Ends the queue wait of all writes: the log append that starts now is the first that can have
     /// them.
-    pub(crate) fn dequeue(&mut self) {
+    pub(crate) fn dequeue(&mut self, clock: &Stopwatch) {
         for proposal in self.proposed.range(self.first_queued..).map(|(_, proposal)| proposal) {
-            let queued_ns = attribute(proposal.started.elapsed().as_nanos());
+            let queued_ns = attribute(clock.elapsed_ns(proposal.started));
             proposal.commit.record("wait.mailbox_ns", queued_ns);
         }
         self.first_queued = self.next;

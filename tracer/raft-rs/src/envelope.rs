@@ -1,6 +1,6 @@
 //! The tracing data that rides on a Raft message, in a field that raft-rs ignores for its type: an
-//! entry of a heartbeat or its response, or the `context` of a ReadIndex request, an append or their
-//! responses.
+//! entry of a heartbeat or its response, or the `context` of a ReadIndex request, an append, their
+//! responses, or a forwarded proposal.
 //!
 //! ```text
 //! "rl" 0x01 | trace id: 16 | span id: 8 | flags: 1 | sender delay in ns: 8 | kept trace ids: 16 each
@@ -34,9 +34,12 @@ pub(crate) fn is_heartbeat(message: &Message) -> bool {
     matches!(message.get_msg_type(), MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse)
 }
 
-/// Whether a message is an append or an append response.
-pub(crate) fn is_append(message: &Message) -> bool {
-    matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgAppendResponse)
+/// Whether a message is a forwarded proposal, an append or an append response.
+pub(crate) fn is_of_write(message: &Message) -> bool {
+    matches!(
+        message.get_msg_type(),
+        MessageType::MsgPropose | MessageType::MsgAppend | MessageType::MsgAppendResponse
+    )
 }
 
 /// Returns the request context of the read that caused a message; it is empty for a periodic
@@ -52,7 +55,7 @@ pub(crate) fn request_context(message: &Message) -> Option<&[u8]> {
 }
 
 impl Envelope {
-    /// Adds the envelope to an append, its response, or a message for which [`request_context`] is `Some`.
+    /// Adds the envelope to a message of a write, or one for which [`request_context`] is `Some`.
     pub(crate) fn attach(&self, message: &mut Message) {
         if is_heartbeat(message) {
             message.entries.push(Entry { data: self.encode().into(), ..Entry::default() });
@@ -63,7 +66,7 @@ impl Envelope {
 
     /// Removes and returns the envelope of a message.
     pub(crate) fn detach(message: &mut Message) -> Option<Envelope> {
-        if !is_append(message) {
+        if !is_of_write(message) {
             request_context(message)?;
         }
         if is_heartbeat(message) {

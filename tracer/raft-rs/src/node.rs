@@ -8,14 +8,15 @@ use std::time::{Duration, Instant};
 use foldhash::fast::RandomState;
 use raft::eraftpb::{Message, MessageType};
 use raft::{INVALID_ID, LightReady, RawNode, Ready, StateRole, Storage};
-use raftlens_record::TraceContext;
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls};
+use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall, record_stalls_on};
+use raftlens_record::stopwatch::Stopwatch;
+use raftlens_record::{TimeSource, TraceContext};
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;
 use crate::attribute;
-use crate::envelope::{Envelope, is_append, is_heartbeat, request_context};
+use crate::envelope::{Envelope, is_heartbeat, is_of_write, request_context};
 use crate::read::{ContextPrefix, ReadAttempt};
 use crate::stall::{self, StallDetector};
 use crate::write::{WriteAttempt, Writes};
@@ -24,6 +25,8 @@ use crate::write::{WriteAttempt, Writes};
 const MAX_READS: usize = 65_536;
 /// Maximum number of kept trace ids per message: 1 KiB.
 const MAX_KEPT_IDS: usize = 64;
+/// A message of this size takes 8 ms at 1 Gbit/s, in bytes.
+const LARGE_BYTES: usize = 1 << 20;
 
 /// A [`RawNode`] that traces reads and writes. It dereferences to the node, and replaces the methods
 /// that it has to observe.
@@ -36,6 +39,7 @@ pub struct TracedNode<T: Storage> {
     reads: HashMap<u64, Read, RandomState>,
     writes: Writes,
     stall_threshold: Duration,
+    clock: Stopwatch,
     /// The term and leader at the last call.
     epoch: (u64, u64),
     ticks: u64,
@@ -69,6 +73,7 @@ impl<T: Storage> TracedNode<T> {
             reads: HashMap::default(),
             writes: Writes::default(),
             stall_threshold: DEFAULT_THRESHOLD,
+            clock: Stopwatch::default(),
             ticks: 0,
             stalls: StallDetector::default(),
             applier: None,
@@ -77,7 +82,7 @@ impl<T: Storage> TracedNode<T> {
         }
     }
 
-    /// Sets the `raft.region_id` of requests, for a store with several Raft groups.
+    /// Sets the `raft.region_id` of requests and messages, for a store with several Raft groups.
     #[must_use]
     pub fn with_group_id(mut self, id: u64) -> Self {
         self.group_id = Some(attribute(id));
@@ -102,6 +107,14 @@ impl<T: Storage> TracedNode<T> {
         self
     }
 
+    /// Measures waits and stalls on a monotonic `clock` instead of the system's, for simulations. Start
+    /// attempts with [`ReadAttempt::start_at`] and [`WriteAttempt::start_at`] then.
+    #[must_use]
+    pub fn with_clock(mut self, clock: impl TimeSource) -> Self {
+        self.clock = Stopwatch::new(clock);
+        self
+    }
+
     /// Records a span `raft.stall` whenever `sleep`, such as `tokio::time::sleep`, returns late. Spawn
     /// it once per store, on the runtime of the Raft loop; it never returns. Without it, only stalls of
     /// two [ticks](Self::tick) are found.
@@ -109,7 +122,7 @@ impl<T: Storage> TracedNode<T> {
         &self,
         sleep: S,
     ) -> impl Future<Output = ()> + use<T, F, S> {
-        record_stalls(self.store_id(), self.stall_threshold, sleep)
+        record_stalls_on(self.clock.clone(), self.store_id(), self.stall_threshold, sleep)
     }
 
     /// Returns the tracer for the code that applies entries. From then on, reads and writes record
@@ -166,7 +179,8 @@ impl<T: Storage> TracedNode<T> {
     }
 
     /// Calls [`RawNode::propose`], as the given attempt. A follower forwards the proposal and cannot
-    /// tell when it commits, so there the attempt covers only the queue wait.
+    /// tell when it commits, so there the attempt covers only the queue wait, and the steps on the
+    /// leader and its voters show the rest.
     ///
     /// # Errors
     ///
@@ -180,13 +194,16 @@ impl<T: Storage> TracedNode<T> {
         let now = self.enter();
         self.fail_on_election();
         self.record_dequeued(&attempt.span, now.saturating_duration_since(attempt.started));
+
+        let is_forwarded = self.node.raft.state != StateRole::Leader && !attempt.span.is_disabled();
+        let key = if is_forwarded { self.key(&data) } else { 0 };
         let result = self.node.propose(context, data);
         let raft = &self.node.raft;
         match result {
             Ok(()) if raft.state == StateRole::Leader => {
-                self.writes.propose(raft.raft_log.last_index(), self.ticks, attempt);
+                self.writes.propose(raft.raft_log.last_index(), self.ticks, now, attempt);
             }
-            Ok(()) => {}
+            Ok(()) => self.writes.forward(key, now, &attempt),
             Err(_) if raft.leader_id == INVALID_ID => attempt.fail("no_leader"),
             Err(_) if raft.lead_transferee.is_some() => attempt.fail("leader_changed"),
             Err(_) => attempt.fail("proposal_dropped"),
@@ -199,18 +216,43 @@ impl<T: Storage> TracedNode<T> {
     /// # Errors
     ///
     /// Those of [`RawNode::step`].
-    pub fn step(&mut self, mut message: Message) -> raft::Result<()> {
+    pub fn step(&mut self, message: Message) -> raft::Result<()> {
+        self.step_after(message, None)
+    }
+
+    /// Like [`step`](Self::step), for a message that was `queued` since the transport received it.
+    /// That tells a slow link from a busy Raft thread even if other spans are missing.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`RawNode::step`].
+    pub fn step_queued(&mut self, message: Message, queued: Duration) -> raft::Result<()> {
+        self.step_after(message, Some(queued))
+    }
+
+    fn step_after(&mut self, mut message: Message, queued: Option<Duration>) -> raft::Result<()> {
         let now = self.enter();
         let envelope = Envelope::detach(&mut message);
         if message.get_msg_type() == MessageType::MsgReadIndexResp {
             self.adopt_rewritten_context(&message, envelope.as_ref().and_then(|sent| sent.context));
         }
-        let _span = envelope.map(|envelope| self.receive(&message, envelope, now));
+        let span = self.receive(&message, envelope.unwrap_or_default(), now, queued);
+
+        let is_proposal = message.get_msg_type() == MessageType::MsgPropose;
         let ack = (message.get_msg_type() == MessageType::MsgHeartbeatResponse)
             .then(|| (message.from, self.node.raft.read_states.len()));
         let voter =
             (message.get_msg_type() == MessageType::MsgAppendResponse).then_some(message.from);
         let result = self.node.step(message);
+
+        let raft = &self.node.raft;
+        if is_proposal
+            && result.is_ok()
+            && raft.state == StateRole::Leader
+            && let Some(context) = TraceContext::of(&span)
+        {
+            self.writes.adopt(raft.raft_log.last_index(), self.ticks, now, context);
+        }
         if let Some((voter, confirmed_before)) = ack {
             self.record_completing_voter(voter, confirmed_before);
         }
@@ -256,8 +298,14 @@ impl<T: Storage> TracedNode<T> {
     /// Adds trace context to a message. Call it for every message, just before sending it.
     #[must_use]
     pub fn outgoing(&mut self, mut message: Message) -> Message {
-        if is_append(&message) {
-            if let Some(envelope) = self.writes.envelope(&message) {
+        if is_of_write(&message) {
+            let envelope = if message.get_msg_type() == MessageType::MsgPropose {
+                let key = || Some(self.reads.hasher().hash_one(&message.entries.first()?.data[..]));
+                self.writes.forwarded_envelope(key, &self.clock)
+            } else {
+                self.writes.envelope(&message, self.ticks, &self.clock)
+            };
+            if let Some(envelope) = envelope {
                 envelope.attach(&mut message);
             }
             return message;
@@ -270,7 +318,7 @@ impl<T: Storage> TracedNode<T> {
             envelope.context = read.context;
             // After a tick, this may be a retransmission instead of a delayed message.
             if read.updated.1 == self.ticks {
-                envelope.delay_ns = u64::try_from(read.updated.0.elapsed().as_nanos()).unwrap_or(0);
+                envelope.delay_ns = self.clock.elapsed_ns(read.updated.0);
             }
             let kind = message.get_msg_type();
             let is_response =
@@ -296,7 +344,7 @@ impl<T: Storage> TracedNode<T> {
             return Span::none();
         }
         let entries = attribute(ready.entries().len());
-        info_span!(parent: None, "raft.persist", raft.store_id = self.store_id(), entries)
+        info_span!(parent: None, "raft.persist", raft.store_id = self.store_id(), raft.region_id = self.group_id, entries)
     }
 
     /// Returns the wrapped node.
@@ -318,7 +366,7 @@ impl<T: Storage> TracedNode<T> {
 
     /// Notes that the Raft loop is running, and returns the time.
     fn enter(&mut self) -> Instant {
-        let now = Instant::now();
+        let now = self.clock.now();
         stall::record_call(now);
         self.note_installed_snapshot();
         now
@@ -376,30 +424,57 @@ impl<T: Storage> TracedNode<T> {
     }
 
     /// Handles the envelope of a received message, and returns the span of its step.
-    fn receive(&mut self, message: &Message, envelope: Envelope, now: Instant) -> Span {
+    fn receive(
+        &mut self,
+        message: &Message,
+        envelope: Envelope,
+        now: Instant,
+        queued: Option<Duration>,
+    ) -> Span {
+        // A large message delays those behind it, so it gets a span even without a traced request.
+        let bytes = payload_bytes(message);
+        if envelope == Envelope::default() && bytes < LARGE_BYTES {
+            return Span::none();
+        }
+
         let sender = self.store_of(message.from);
         if let Some(recorder) = &self.recorder {
             let local = self.store_of(self.node.raft.id);
             recorder.keep_traces_from_peer(local, sender, &envelope.kept);
         }
-        let Some(cause) = envelope.context else { return Span::none() };
+        if envelope.context.is_none() && bytes < LARGE_BYTES {
+            return Span::none();
+        }
+
         let (kind, is_request) = match message.get_msg_type() {
             MessageType::MsgHeartbeat => ("heartbeat", true),
             MessageType::MsgHeartbeatResponse => ("heartbeat_response", false),
             MessageType::MsgReadIndex => ("read_index", true),
             MessageType::MsgAppend => ("append", true),
             MessageType::MsgAppendResponse => ("append_response", false),
+            MessageType::MsgPropose => ("proposal", false),
+            MessageType::MsgSnapshot => ("snapshot", false),
             _ => ("read_index_response", false),
         };
         let span = info_span!(
             parent: None,
             "raft.step",
             raft.store_id = self.store_id(),
+            raft.region_id = self.group_id,
             "message.type" = kind,
             message.from_store = attribute(sender),
             message.kept_ns = (envelope.delay_ns > 0).then(|| attribute(envelope.delay_ns)),
+            message.size_bytes = (bytes > 0).then(|| attribute(bytes)),
+            wait.mailbox_ns = queued.map(|queued| attribute(queued.as_nanos())),
         );
-        TraceContext::follow(&span, cause, "message");
+        if let Some(cause) = envelope.context {
+            TraceContext::follow(&span, cause, "message");
+        }
+        if let Some(recorder) = self.recorder.as_ref().filter(|_| bytes >= LARGE_BYTES) {
+            recorder.keep(&span);
+        }
+        let Some(cause) = envelope.context else { return span };
+
         // A node that records nothing passes the sender's context on.
         let context = || TraceContext::of(&span).or(Some(cause));
         let Some(rctx) = request_context(message) else {
@@ -453,6 +528,17 @@ impl<T: Storage> TracedNode<T> {
         let failed =
             self.reads.extract_if(|key, read| has_failed(read) && !confirmed.contains(key));
         failed.filter_map(|(_, read)| read.attempt).for_each(|attempt| attempt.fail(error_type));
+    }
+}
+
+/// Returns the size of the entries or the snapshot in a message, in bytes.
+fn payload_bytes(message: &Message) -> usize {
+    match message.get_msg_type() {
+        MessageType::MsgAppend | MessageType::MsgPropose => {
+            message.entries.iter().map(|entry| entry.data.len()).sum()
+        }
+        MessageType::MsgSnapshot => message.get_snapshot().data.len(),
+        _ => 0,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
@@ -34,6 +35,12 @@ impl ReadAttempt {
     /// its reads.
     pub fn untraced() -> ReadAttempt {
         ReadAttempt { read: Span::none(), span: Span::none(), started: Instant::now() }
+    }
+
+    /// Like [`start`](Self::start), for a node [with a clock](crate::TracedNode::with_clock) that
+    /// shows `now_ns`.
+    pub fn start_at(now_ns: u64) -> ReadAttempt {
+        ReadAttempt { started: Stopwatch::instant(now_ns), ..ReadAttempt::start() }
     }
 
     /// Marks the attempt as failed, with an `error.type` of the span convention.

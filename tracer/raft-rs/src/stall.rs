@@ -39,6 +39,8 @@ impl Calls {
 
     fn record(&mut self, now: Instant) {
         let last = self.last.replace(now);
+        // Time runs backwards when a thread goes on to another simulation.
+        let last = last.filter(|last| *last <= now);
         if last.is_none_or(|last| now.saturating_duration_since(last) >= MIN_STALL) {
             self.gap = Some((last, now));
             self.reported.clear();

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use raft::eraftpb::{Message, MessageType};
 use raftlens_record::TraceContext;
+use raftlens_record::stopwatch::Stopwatch;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
@@ -41,6 +42,12 @@ impl WriteAttempt {
         WriteAttempt { write: Span::current(), span, started: Instant::now() }
     }
 
+    /// Like [`start`](Self::start), for a node [with a clock](crate::TracedNode::with_clock) that
+    /// shows `now_ns`.
+    pub fn start_at(now_ns: u64) -> WriteAttempt {
+        WriteAttempt { started: Stopwatch::instant(now_ns), ..WriteAttempt::start() }
+    }
+
     /// Marks the attempt as failed, with an `error.type` of the span convention.
     pub(crate) fn fail(&self, error_type: &'static str) {
         self.span.record("error.type", error_type);
@@ -54,6 +61,8 @@ pub(crate) struct Writes {
     proposals: VecDeque<Proposal>,
     /// On a follower: the appends that it has not acknowledged, in their order of arrival.
     appends: VecDeque<Append>,
+    /// On a follower: the proposals that it has yet to forward.
+    forwarded: VecDeque<Forwarded>,
 }
 
 #[derive(Debug)]
@@ -62,7 +71,17 @@ struct Proposal {
     /// The node's tick count at the time of the proposal.
     tick: u64,
     context: Option<TraceContext>,
-    attempt: WriteAttempt,
+    proposed: Instant,
+    /// `None` if a follower forwarded it.
+    attempt: Option<WriteAttempt>,
+}
+
+#[derive(Debug)]
+struct Forwarded {
+    /// The hash of the entry's data, which tells it from untraced proposals.
+    key: u64,
+    context: TraceContext,
+    proposed: Instant,
 }
 
 #[derive(Debug)]
@@ -74,11 +93,70 @@ struct Append {
 }
 
 impl Writes {
-    pub(crate) fn propose(&mut self, index: u64, tick: u64, attempt: WriteAttempt) {
+    pub(crate) fn propose(
+        &mut self,
+        index: u64,
+        tick: u64,
+        proposed: Instant,
+        attempt: WriteAttempt,
+    ) {
         if !attempt.span.is_disabled() && self.proposals.len() < MAX_IN_FLIGHT {
             let context = TraceContext::of(&attempt.span);
-            self.proposals.push_back(Proposal { index, tick, context, attempt });
+            self.proposals.push_back(Proposal {
+                index,
+                tick,
+                context,
+                proposed,
+                attempt: Some(attempt),
+            });
         }
+    }
+
+    /// Notes a proposal that a follower forwarded, and whose step is `context`.
+    pub(crate) fn adopt(
+        &mut self,
+        index: u64,
+        tick: u64,
+        proposed: Instant,
+        context: TraceContext,
+    ) {
+        if self.proposals.len() < MAX_IN_FLIGHT {
+            self.proposals.push_back(Proposal {
+                index,
+                tick,
+                context: Some(context),
+                proposed,
+                attempt: None,
+            });
+        }
+    }
+
+    /// Notes a proposal that raft-rs will forward to the leader.
+    pub(crate) fn forward(&mut self, key: u64, proposed: Instant, attempt: &WriteAttempt) {
+        if let Some(context) =
+            TraceContext::of(&attempt.span).filter(|_| self.forwarded.len() < MAX_IN_FLIGHT)
+        {
+            self.forwarded.push_back(Forwarded { key, context, proposed });
+        }
+    }
+
+    /// Returns the envelope of an outgoing proposal, if it is traced. `key` hashes its data.
+    pub(crate) fn forwarded_envelope(
+        &mut self,
+        key: impl FnOnce() -> Option<u64>,
+        clock: &Stopwatch,
+    ) -> Option<Envelope> {
+        self.forwarded.front()?;
+        let key = key()?;
+
+        // Proposals leave in order, so any earlier ones were not sent.
+        let position = self.forwarded.iter().position(|proposal| proposal.key == key)?;
+        let proposal = self.forwarded.drain(..=position).next_back()?;
+        Some(Envelope {
+            context: Some(proposal.context),
+            delay_ns: clock.elapsed_ns(proposal.proposed),
+            kept: Vec::new(),
+        })
     }
 
     /// Notes an append, whose step is `context`.
@@ -89,12 +167,21 @@ impl Writes {
     }
 
     /// Returns the envelope of an outgoing append or append response, if a traced write waits for it.
-    pub(crate) fn envelope(&mut self, message: &Message) -> Option<Envelope> {
+    pub(crate) fn envelope(
+        &mut self,
+        message: &Message,
+        tick: u64,
+        clock: &Stopwatch,
+    ) -> Option<Envelope> {
         if message.get_msg_type() == MessageType::MsgAppend {
             let (first, last) = (message.entries.first()?.index, message.entries.last()?.index);
             let oldest = self.proposals.partition_point(|proposal| proposal.index < first);
             let proposal = self.proposals.get(oldest).filter(|proposal| proposal.index <= last)?;
-            return Some(Envelope { context: Some(proposal.context?), ..Envelope::default() });
+
+            // After a tick, this may be a retransmission instead of a delayed message.
+            let delay_ns =
+                if proposal.tick == tick { clock.elapsed_ns(proposal.proposed) } else { 0 };
+            return Some(Envelope { context: Some(proposal.context?), delay_ns, kept: Vec::new() });
         }
         // A rejection names the entry before the append. The leader sends the entries again.
         if message.reject {
@@ -102,7 +189,7 @@ impl Writes {
             return None;
         }
         let oldest = self.appends.iter().find(|append| append.last_index <= message.index)?;
-        let delay_ns = u64::try_from(oldest.received.elapsed().as_nanos()).unwrap_or(0);
+        let delay_ns = clock.elapsed_ns(oldest.received);
         let envelope = Envelope { context: Some(oldest.context), delay_ns, kept: Vec::new() };
         self.appends.retain(|append| append.last_index > message.index);
         Some(envelope)
@@ -118,6 +205,7 @@ impl Writes {
     ) {
         let count = self.proposals.partition_point(|proposal| proposal.index <= committed);
         for Proposal { index, attempt, .. } in self.proposals.drain(..count) {
+            let Some(attempt) = attempt else { continue };
             attempt.span.record("message.from_store", voter());
             drop(attempt.span);
             if let Some(applier) = applier {
@@ -129,12 +217,19 @@ impl Writes {
     /// Fails the attempts that were proposed before `tick`.
     pub(crate) fn expire(&mut self, tick: u64) {
         let count = self.proposals.partition_point(|proposal| proposal.tick < tick);
-        self.proposals.drain(..count).for_each(|old| old.attempt.fail("deadline_exceeded"));
+        self.proposals
+            .drain(..count)
+            .filter_map(|old| old.attempt)
+            .for_each(|attempt| attempt.fail("deadline_exceeded"));
     }
 
     /// Fails all attempts: the next leader may or may not commit their entries.
     pub(crate) fn fail_on_election(&mut self) {
-        self.proposals.drain(..).for_each(|proposal| proposal.attempt.fail("leader_changed"));
+        self.proposals
+            .drain(..)
+            .filter_map(|proposal| proposal.attempt)
+            .for_each(|attempt| attempt.fail("leader_changed"));
         self.appends.clear();
+        self.forwarded.clear();
     }
 }

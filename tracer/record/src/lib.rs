@@ -62,6 +62,9 @@ pub mod simulated;
 #[cfg(feature = "recorder")]
 #[doc(hidden)]
 pub mod stall;
+#[cfg(feature = "recorder")]
+#[doc(hidden)]
+pub mod stopwatch;
 #[cfg(feature = "tower")]
 pub mod tower;
 #[cfg(any(feature = "otel", feature = "recorder"))]

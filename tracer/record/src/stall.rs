@@ -1,11 +1,12 @@
 //! The span `raft.stall` of the Raft adapters, and a timer that fires late after a stall of the async
 //! runtime.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tracing::{Span, info_span};
 
 use crate::recorder::FlightRecorder;
+use crate::stopwatch::Stopwatch;
 
 /// The default for how late the timer must be: above one scheduler time slice plus the 1 ms
 /// resolution of Tokio's timers.
@@ -24,16 +25,26 @@ pub async fn record_stalls<F: Future>(
     threshold: Duration,
     sleep: impl Fn(Duration) -> F,
 ) {
+    record_stalls_on(Stopwatch::default(), store_id, threshold, sleep).await;
+}
+
+/// Like [`record_stalls`], on any clock.
+pub async fn record_stalls_on<F: Future>(
+    clock: Stopwatch,
+    store_id: i64,
+    threshold: Duration,
+    sleep: impl Fn(Duration) -> F,
+) {
     let interval = (threshold / 2).max(Duration::from_millis(1));
-    let mut next_marker = Instant::now();
+    let mut next_marker = clock.now();
     loop {
-        let start = Instant::now();
+        let start = clock.now();
         if start >= next_marker {
-            stall_span(store_id, Duration::ZERO);
+            record_stall(store_id, Duration::ZERO, FlightRecorder::current().as_ref());
             next_marker = start + MARKER_INTERVAL;
         }
         sleep(interval).await;
-        let stall = start.elapsed();
+        let stall = clock.now().saturating_duration_since(start);
         if stall.saturating_sub(interval) >= threshold {
             record_stall(store_id, stall, FlightRecorder::current().as_ref());
         }

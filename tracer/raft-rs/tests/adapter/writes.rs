@@ -45,3 +45,36 @@ fn a_write_without_a_quorum_times_out() {
     let errors: Vec<_> = commits.iter().map(|span| span.text("error.type")).collect();
     assert_eq!(errors, [Some("deadline_exceeded")]);
 }
+
+#[test]
+fn a_forwarded_write_has_the_steps_of_the_leader_and_its_voters() {
+    let (stores, mut group) = recording();
+    group.nodes[1].0.propose(Vec::new(), vec![7, 7]).unwrap();
+    group.write(1, &mut |_| true);
+
+    let [commit] = &spans(&stores, "raft.commit")[..] else { panic!("not one attempt") };
+    let steps = spans(&stores, "raft.step");
+    let of_kind = |kind| steps.iter().filter(move |step| step.text("message.type") == Some(kind));
+    assert_eq!(
+        ["proposal", "append", "append_response"].map(|kind| of_kind(kind).count()),
+        [1, 2, 2]
+    );
+    assert!(steps.iter().all(|step| step.trace_id == commit.trace_id));
+
+    let proposal = of_kind("proposal").next().unwrap();
+    for key in ["message.size_bytes", "raft.region_id", "raft.store_id"] {
+        assert_eq!(proposal.attribute(key), Some(&Value::Int(1)), "{key}");
+    }
+}
+
+#[test]
+fn a_large_append_is_kept_without_a_traced_write() {
+    let stores = Stores::new();
+    let mut group = Group::new(&stores, 1);
+    group.nodes[0].0.propose(Vec::new(), vec![0; 2 << 20]).unwrap();
+    group.settle(&mut |_| true);
+
+    let steps = spans(&stores, "raft.step");
+    let sizes: Vec<_> = steps.iter().map(|step| step.attribute("message.size_bytes")).collect();
+    assert_eq!(sizes, [Some(&Value::Int(2 << 20)); 2]);
+}

@@ -215,7 +215,7 @@ impl Builder {
         self
     }
 
-    /// Uses `time` instead of the system clock.
+    /// Uses `time` instead of the system clock, for timestamps, quotas and sampling rates.
     pub fn time(mut self, time: impl TimeSource) -> Self {
         self.clock = Some(Clock::Injected(Box::new(time)));
         self
@@ -261,14 +261,21 @@ impl Builder {
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
         let store = Store::new(self.bytes / 8 * 3);
-        let collector = Collector::new(store, resource, self.open_after, self.baseline_per_second);
+        let clock = self.clock.unwrap_or_else(Clock::detect);
+        let collector = Collector::new(
+            store,
+            resource,
+            self.open_after,
+            self.baseline_per_second,
+            clock.instant(),
+        );
         let shared = Arc::new_cyclic(|shared| Shared {
             recording: Recording {
                 number,
                 pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
                 collector_thread: CollectorThread::new(self.poll_every, shared.clone()),
                 unsalted_mixer: IdMixer::new(key, trace_high),
-                timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
+                timer: Timer::new(clock),
                 rules: self.rules,
                 limits: Limits::new(),
                 quotas: Quotas::new(quota),

@@ -62,6 +62,7 @@ impl Collector {
         resource: Resource,
         open_after: Option<Duration>,
         baseline_per_second: u32,
+        now: Instant,
     ) -> Self {
         Collector {
             store,
@@ -72,9 +73,9 @@ impl Collector {
             baseline_per_second,
             recent: RecentLatencies::default(),
             unchecked_since: Some(Instant::now()),
-            refilled: Instant::now(),
+            refilled: now,
             open_scanned: Instant::now(),
-            updated: Instant::now(),
+            updated: now,
             traces_at_update: 0,
             reported: Vec::new(),
         }
@@ -91,12 +92,13 @@ impl Collector {
 
     /// Refills quotas, updates thresholds if due, and collects kept traces.
     pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
-        let elapsed = self.refilled.elapsed();
-        self.refilled = Instant::now();
+        let now = recording.timer.clock.instant();
+        let elapsed = now.saturating_duration_since(self.refilled);
+        self.refilled = now;
         recording.quotas.refill(elapsed);
-        let since_update = self.updated.elapsed();
+        let since_update = now.saturating_duration_since(self.updated);
         if since_update >= UPDATE_INTERVAL {
-            self.updated = Instant::now();
+            self.updated = now;
             self.update(recording, since_update);
         }
         let mut traces = self.collect(recording);
