@@ -62,8 +62,8 @@ pub(crate) struct SlowArgs {
     /// Also show the time of all reads by wait state.
     #[arg(long)]
     totals: bool,
-    /// Estimate latency if a wait state or operation were faster. Examples: quorum=-2ms, "GET
-    /// /cart=-50%". May be repeated.
+    /// Estimate latency without a cause, or with a faster wait state or operation.
+    /// Examples: disk_sync, quorum=-2ms, "GET /cart=-50%". May be repeated.
     #[arg(long, value_name = "NAME=-TIME")]
     what_if: Vec<WhatIf>,
     /// Buffer for assembling traces, e.g. 200MiB. A trace whose spans are further apart in the

@@ -98,6 +98,7 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
 
     object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
     object["budgets"] = budgets(&report.budgets, top);
+    object["gaps"] = json!(report.gaps);
     object["scope"] = json!(report.scope);
     object["refused_options"] = json!(analysis.refused_options());
     object
@@ -214,6 +215,7 @@ fn with_diagnostics(mut object: Value, totals: &Totals) -> Value {
             "at_least_ns": clocks.interval.at_least_ns, "at_most_ns": clocks.interval.at_most_ns,
             "messages": clocks.interval.messages,
             "contradictory": clocks.ahead_ns.is_none(), "changed": clocks.has_moved,
+            "drift_ppm": totals.clocks.drift_ppm(clocks),
         })
     };
     let clocks: Vec<Value> = totals.clocks.pairs().iter().map(pair).collect();

@@ -9,6 +9,7 @@ use raftlens_tracer::analysis::details::{Capability, Coverage};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::{Document, DocumentOptions, Table, figures};
+use raftlens_tracer::text::caveats;
 use serde_json::json;
 
 use crate::input_options::InputOptions;
@@ -50,7 +51,7 @@ fn print_json(coverage: &Coverage, defects: &[Defect]) {
         })
     });
     output::pretty_json(
-        &json!({"reads": coverage.reads, "capabilities": rows.collect::<Vec<_>>(), "defects": defects}),
+        &json!({"reads": coverage.reads, "capabilities": rows.collect::<Vec<_>>(), "gaps": coverage.gaps, "defects": defects}),
     );
 }
 
@@ -96,9 +97,9 @@ fn print_text(
         report
             .note("apply waits, follower reads, elections and stalls appear only when they occur");
     }
+    caveats::gaps(&mut report, &coverage.gaps);
     if coverage.reads == 0 {
-        report
-            .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
+        report .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
     }
     output::document(&report);
 }

@@ -4,15 +4,18 @@
 //! waiting for. For any service that is a span on the critical path (`critical_path.rs`). A Raft store
 //! records the short steps between its waits, so there it is a wait state (`raft/`). A logged request
 //! gets the same wait states, and the records of one request in several sources are joined (`logs/`).
+//! What the stores and their links did meanwhile goes into one timeline for each (`timeline/`).
 //!
 //! Summing span durations would count parallel work twice and waits not at all. The segments of a
 //! request add up to its latency, so budgets add up too. They are facts, and name no cause.
 
+pub(crate) mod capabilities;
 pub mod critical_path;
 pub(crate) mod logs;
 pub(crate) mod raft;
 pub(crate) mod slack;
 pub(crate) mod stacks;
+pub(crate) mod timeline;
 pub mod what_if;
 
 use raftlens_model::{SpanId, TraceId};

@@ -5,7 +5,7 @@
 //! that everything else is unchanged. For a read, the change applies to its time in one wait state,
 //! which is exclusive of all others. For an operation, it applies to the self time on the critical
 //! path, and the gain of each span is capped where a concurrent sibling would become critical
-//! instead.
+//! instead. For a cause, it applies to the excess time of the requests that have it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,6 +14,7 @@ use raftlens_model::WaitState;
 use raftlens_model::duration::{parse_duration, write_duration};
 use raftlens_model::sketch::Sketch;
 
+use crate::results::cause::Cause;
 use crate::results::wait_labels::wait_label;
 
 /// A hypothetical change to the duration of a wait state or operation.
@@ -34,7 +35,9 @@ enum Change {
 
 /// The error for a string that is not a valid what-if change.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` is not a change: write NAME=-2ms, NAME=+500us or NAME=-50%")]
+#[error(
+    "`{0}` is not a change: write NAME=-2ms, NAME=+500us or NAME=-50%, or a cause such as disk_sync"
+)]
 pub struct WhatIfError(String);
 
 impl FromStr for WhatIf {
@@ -42,6 +45,10 @@ impl FromStr for WhatIf {
 
     fn from_str(text: &str) -> Result<Self, WhatIfError> {
         let error = || WhatIfError(text.to_owned());
+        if Cause::ALL.iter().any(|cause| cause.as_str() == text) {
+            return Ok(WhatIf { name: text.to_owned(), change: Change::Percent(-100.0) });
+        }
+
         // A name may contain an equals sign.
         let (name, change) = text.rsplit_once('=').ok_or_else(error)?;
         let (is_less, amount) = match (change.strip_prefix('-'), change.strip_prefix('+')) {
@@ -100,6 +107,20 @@ impl WhatIf {
     pub fn is_of(&self, name: &str) -> bool {
         let plain = |text: &str| text.replace(['_', '-'], " ").to_lowercase();
         self.name == name || plain(&self.name) == plain(name)
+    }
+
+    /// Returns the cause that the change names, unless a wait state has that name.
+    pub(crate) fn cause(&self) -> Option<Cause> {
+        Cause::ALL
+            .iter()
+            .copied()
+            .find(|cause| self.is_of(cause.as_str()))
+            .filter(|_| self.wait_state().is_none())
+    }
+
+    /// Whether the change is `-100%`.
+    pub(crate) fn is_removal(&self) -> bool {
+        self.change == Change::Percent(-100.0)
     }
 
     /// Returns the wait state that the change names, by its name in reports or in JSON.

@@ -7,13 +7,13 @@ use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 
 pub use super::one_trace::{Lead, MainRequest, RequestReasons, first_failure};
+pub use crate::account::capabilities::{Capability, Coverage};
 pub use crate::account::critical_path::{
     CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path,
 };
 pub use crate::account::raft::attribution::{
     Attribution, is_read, is_store_span, is_store_work, is_write,
 };
-pub use crate::account::raft::coverage::{Capability, Coverage};
 pub use crate::account::raft::facts::ThreadActivity;
 pub use crate::account::what_if::{Outcome, WhatIf};
 pub use crate::detect::logs::cluster::Logs;

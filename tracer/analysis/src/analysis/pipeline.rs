@@ -171,7 +171,8 @@ impl Pipeline {
         // The requests of stores come first, so that findings on their callers do not restate them.
         let mut judged: BTreeSet<TraceId> = found.joined.traces().collect();
         found.judge_rest_of_logs();
-        let (reads, writes) = (found.reads.finish(), found.writes.finish());
+        let (reads, writes) =
+            (found.reads.finish(&mut found.spans), found.writes.finish(&mut found.spans));
         judged.append(&mut reads.traces_with_specific_cause());
         judged.append(&mut writes.traces_with_specific_cause());
 

@@ -12,23 +12,26 @@ use raftlens_model::conventions::is_of_log;
 use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{SpanId, TraceId, TraceSet};
+use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId, TraceSet};
 
 use crate::account::logs::details::Details;
 use crate::account::logs::joined::{self, Joined, Record};
 use crate::account::logs::{ETCD, is_part};
-use crate::account::raft::attribution::{Attribution, attribute, is_store_work, reads_and_writes};
+use crate::account::raft::attribution::{
+    Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
+};
 use crate::analysis::options::{Options, Retain};
 use crate::detect::logs::incidents::incidents;
 use crate::detect::logs::tables::is_server_error;
+use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::request::Request;
 use crate::detect::services::analyzer::Attributes;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::paths::walked::{WalkedRequest, walk};
-use crate::detect::store::judge::ReadJudge;
+use crate::detect::store::judge::{Pending, ReadJudge};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::attributes::{AttributeIds, NewAttributes};
-use crate::prepare::clocks::{Clocks, Messages, Shifts};
+use crate::prepare::clocks::{Clocks, Shifts};
 use crate::prepare::defects::{self, Repair};
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
@@ -83,6 +86,8 @@ pub(crate) struct Rounds {
     pub(super) clocks: Clocks,
     pub(super) reads: ReadJudge,
     pub(super) writes: ReadJudge,
+    /// The timelines of the stores, which both judges use.
+    pub(super) spans: SpanContext,
     /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
     /// whole request.
     partial_requests: Vec<(Attribution, SpanId)>,
@@ -126,6 +131,7 @@ impl Rounds {
             clocks: Clocks::default(),
             reads,
             writes,
+            spans: SpanContext::default(),
             partial_requests: Vec::new(),
             joined: Joined::default(),
             paths,
@@ -196,8 +202,12 @@ impl Rounds {
         let (has_reads, has_writes) = (self.reads.totals.logged > 0, self.writes.totals.logged > 0);
         for (part, span) in mem::take(&mut self.partial_requests) {
             match is_write(&part) {
-                true if !has_writes => self.writes.add(part, span, None),
-                false if !has_reads => self.reads.add(part, span, None),
+                true if !has_writes => {
+                    self.writes.add(Pending::new(part, span, None), &mut self.spans)
+                }
+                false if !has_reads => {
+                    self.reads.add(Pending::new(part, span, None), &mut self.spans)
+                }
                 _ => {}
             }
         }
@@ -205,7 +215,7 @@ impl Rounds {
         // Logs without any request are judged by their events.
         if self.reads.totals.logged + self.writes.totals.logged == 0 {
             for incident in incidents(self.writes.logs()) {
-                self.writes.add_stand_in(incident);
+                self.writes.add_stand_in(incident, &mut self.spans);
             }
         }
     }
@@ -299,24 +309,18 @@ impl Rounds {
         assemblies: &[Assembly<'_, Part<'_>>],
         due: &[bool],
     ) -> Option<Shifts> {
-        let mut messages = Messages::default();
-        let collect = |assembly: &Assembly<'_, Part<'_>>| {
-            self.clocks
-                .collect_messages(&mut messages, assembly, |at| assembly.traces().is_among(due, at))
-        };
-        let nodes_of_parts: Vec<_> = assemblies.iter().map(collect).collect();
-        if !self.clocks.settle(&messages) {
-            return None;
-        }
+        let of_parts = self.clocks.observe_parts(assemblies, |part, at| part.is_among(due, at))?;
+
         let mut shifts = Shifts::none(due.len());
-        for (assembly, nodes) in assemblies.iter().zip(&nodes_of_parts) {
-            shifts.set(assembly.traces().spans, &self.clocks.shifts(assembly, nodes));
+        for (assembly, of_part) in assemblies.iter().zip(&of_parts) {
+            shifts.set(assembly.traces().spans, of_part);
         }
         Some(shifts)
     }
 
     fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
         let Round { due, threads, .. } = round;
+        self.spans.observe(assemblies);
         self.reads.observe(assemblies);
         if assemblies.iter().any(|assembly| {
             assembly.traces().views().any(crate::account::raft::attribution::is_write)
@@ -346,7 +350,7 @@ impl Rounds {
                 if self.mark_analyzed(set, root)
                     && let Some(read) = read
                 {
-                    self.add_read(set, root, read);
+                    self.add_read(assembly, root, read);
                 }
             }
             self.missing_carriers += missing_carriers(assembly, due);
@@ -412,9 +416,9 @@ impl Rounds {
         }
     }
 
-    fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
+    fn add_read(&mut self, assembly: &Assembly<'_, Part<'_>>, root: usize, read: Attribution) {
         self.has_store_requests = true;
-        let span = set.view(root).map(SpanView::span_id).unwrap_or_default();
+        let span = assembly.traces().view(root).map(SpanView::span_id).unwrap_or_default();
         if read.facts.logged.is_none() {
             let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));
             // Only failed reads show the election timeout, which the verdicts on writes need too.
@@ -422,7 +426,11 @@ impl Rounds {
                 self.writes.add_context(&read);
             }
             let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
-            return judge.add(read, span, stored_verdict);
+            let pending = Pending {
+                caller: caller(assembly, root),
+                ..Pending::new(read, span, stored_verdict)
+            };
+            return judge.add(pending, &mut self.spans);
         }
         let detail = self.log_details.take(read.trace_id);
         if self.reads.is_in_period(read.start_ns)
@@ -443,7 +451,7 @@ impl Rounds {
         let stored_verdict = self.stored_verdicts.remove(&(request.trace_id, span));
         match is_partial {
             true => self.partial_requests.push((request, span)),
-            false => judge.add(request, span, stored_verdict),
+            false => judge.add(Pending::new(request, span, stored_verdict), &mut self.spans),
         }
     }
 
@@ -535,4 +543,13 @@ fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
 /// Returns the outermost caller of a span.
 fn top(assembly: &Assembly<'_, Part<'_>>, span: usize) -> usize {
     std::iter::successors(Some(span), |at| assembly.parent(*at)).last().unwrap_or(span)
+}
+
+/// Returns the operation of the application's request around a read or write: its root span, if that
+/// serves a client or is in another process.
+fn caller(assembly: &Assembly<'_, Part<'_>>, request: usize) -> Option<ArcStr> {
+    let (own, root) =
+        (assembly.traces().view(request)?, assembly.traces().view(top(assembly, request))?);
+    let is_request = root.kind() == SpanKind::Server || root.resource() != own.resource();
+    (is_request && !is_store_span(root)).then(|| root.operation())
 }

@@ -66,8 +66,14 @@ impl Analysis {
         for what_if in &options.what_if {
             let is_operation =
                 totals.paths.operations().iter().any(|operation| what_if.is_of(&operation.name));
-            if !(is_operation || has_store && what_if.wait_state().is_some()) {
-                let what = if has_store { "wait state" } else { "operation on a critical path" };
+            if let Some(cause) = what_if.cause().filter(|_| has_store && !is_operation) {
+                let mut causes = totals.reads.causes.keys().chain(totals.writes.causes.keys());
+                if !causes.any(|found| found.cause == cause) {
+                    lines.push(format!("--what-if {}: no request has that cause", what_if.name));
+                }
+            } else if !(is_operation || has_store && what_if.wait_state().is_some()) {
+                let what =
+                    if has_store { "wait state or cause" } else { "operation on a critical path" };
                 lines.push(format!(
                     "--what-if {}: no such {what}; --verbose lists them",
                     what_if.name

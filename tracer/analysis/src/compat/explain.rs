@@ -7,6 +7,7 @@ pub use raftlens_model::{Happening, WaitState};
 
 pub use super::explainer::{Explained, Explainer, Settings};
 pub use super::verdict::judge;
+pub use crate::account::capabilities::{Capability, Coverage};
 pub use crate::account::critical_path::{
     self, CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path, whole_path,
 };
@@ -14,7 +15,6 @@ pub use crate::account::logs::Logged;
 pub use crate::account::raft::attribution::{
     self, Attribution, Share, attribute, is_store_work, reads, reads_and_writes,
 };
-pub use crate::account::raft::coverage::{Capability, Coverage};
 pub use crate::account::raft::engine::EngineUse;
 pub use crate::account::raft::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use crate::account::what_if::{self, Outcome, WhatIf, WhatIfError};

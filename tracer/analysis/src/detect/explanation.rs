@@ -4,7 +4,7 @@ use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::account::raft::facts::Facts;
-use crate::account::raft::node_activity::Activity;
+use crate::account::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -51,6 +51,8 @@ pub(crate) enum Subject {
     Region(i64),
     /// The name of a span that blocked a worker, or that was still open.
     Span(ArcStr),
+    /// Messages of a measured size that held up a link.
+    LargeMessages,
 }
 
 impl Explanation {

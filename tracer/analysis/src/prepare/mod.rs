@@ -17,6 +17,7 @@ pub(crate) mod inputs;
 pub(crate) mod mapping;
 pub(crate) mod names;
 pub(crate) mod period;
+pub(crate) mod processes;
 pub(crate) mod roles;
 pub(crate) mod stored;
 pub(crate) mod window;

@@ -103,6 +103,8 @@ pub(crate) enum MessageKind {
     ReadIndexResponse,
     Append,
     AppendResponse,
+    /// A write that a follower forwards to its leader.
+    Proposal,
 }
 
 impl MessageKind {
@@ -115,6 +117,7 @@ impl MessageKind {
             }
             "read_index" | "MsgReadIndex" => Some(MessageKind::ReadIndex),
             "read_index_response" | "MsgReadIndexResp" => Some(MessageKind::ReadIndexResponse),
+            "proposal" | "MsgPropose" | "MsgProp" => Some(MessageKind::Proposal),
             "append" | "MsgAppend" | "MsgApp" => Some(MessageKind::Append),
             "append_response" | "MsgAppendResponse" | "MsgAppResp" => {
                 Some(MessageKind::AppendResponse)

@@ -18,8 +18,11 @@ use crate::detect::request::{Class, Request};
 use crate::detect::totals::Totals;
 use crate::detect::{logs, store};
 use crate::results::budget::Population;
+use crate::results::confidence::Confidence;
 use crate::results::finding::Basis;
+use crate::results::gap::GapKind;
 use crate::results::report::{Report, Scope};
+use crate::stats::bursts::period_ns;
 
 /// Builds the report. `logged` has the findings in the logs and metrics of `totals`, if it has any.
 pub(crate) fn build(totals: &Totals, logged: Option<&LogReport>) -> Report {
@@ -28,11 +31,16 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LogReport>) -> Report {
         return report.clone();
     }
 
-    let findings = rank::rank([
+    let mut findings = rank::rank([
         store::findings::findings(reads, writes),
         logged.map(logs::findings::findings).unwrap_or_default(),
         paths.reasons().findings.clone(),
     ]);
+
+    for finding in &mut findings {
+        finding.period_ns = period_ns(&finding.windows_ns);
+        finding.estimate = finding.estimate.filter(|_| !paths.is_export);
+    }
 
     let mut budgets =
         vec![reads.budget(Population::Reads), writes.budget(Population::Writes), paths.budget()];
@@ -42,7 +50,19 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LogReport>) -> Report {
     }
 
     let is_selection = paths.is_export || budgets.iter().any(|budget| budget.is_tail_sampled);
-    Report { budgets, findings, scope: if is_selection { Scope::Selection } else { Scope::All } }
+    // An export leaves spans out on purpose, and stalls matter only where a cause is in doubt.
+    let is_in_doubt = findings
+        .iter()
+        .any(|finding| finding.is_on_store() && finding.confidence == Confidence::Possible);
+    let mut gaps = reads.gaps.clone();
+    gaps.retain(|gap| !paths.is_export && (is_in_doubt || gap.kind != GapKind::NoStalls));
+
+    Report {
+        budgets,
+        findings,
+        gaps,
+        scope: if is_selection { Scope::Selection } else { Scope::All },
+    }
 }
 
 /// Points each request at its findings. `requests` are sorted by trace.
@@ -62,9 +82,12 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
         }
     }
 
-    // The other findings list their traces.
-    for (index, finding) in
-        report.findings.iter().enumerate().filter(|(_, finding)| !finding.is_on_store())
+    // The other findings list their traces, and so does one that slows the application.
+    for (index, finding) in report
+        .findings
+        .iter()
+        .enumerate()
+        .filter(|(_, finding)| !finding.is_on_store() || !finding.callers.is_empty())
     {
         let traces: BTreeSet<&TraceId> = finding.requests.iter().chain(&finding.examples).collect();
         for trace in traces {
@@ -72,7 +95,9 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
             for request in
                 requests[first..].iter_mut().take_while(|request| request.trace_id == *trace)
             {
-                if request.population == Population::Requests {
+                if request.population == Population::Requests
+                    && (!finding.is_on_store() || request.class >= Class::Slow)
+                {
                     request.findings.push(index);
                 }
             }

@@ -125,6 +125,15 @@ impl Budget {
             if finding.is_counted() {
                 continue;
             }
+            if self.population == Population::Requests && !finding.callers.is_empty() {
+                let is_raft_wait = |row: &&mut BudgetRow| {
+                    row.component.operation.starts_with("raft.")
+                        && row.excess_ns > self.excess_ns / 20
+                };
+                self.rows.iter_mut().filter(is_raft_wait).for_each(|row| row.findings.push(index));
+                continue;
+            }
+
             let is_limit = finding.pattern == Some(Pattern::ConcurrencyLimit);
             let is_about = |row: &&mut BudgetRow| match row.wait_state {
                 Some(state) => finding

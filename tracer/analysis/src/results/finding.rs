@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::finding_json::{by_name, hexadecimal, label};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::estimate::Estimate;
 use crate::results::evidence::Evidence;
 use crate::results::place::Place;
 use crate::stats::significance::Counts;
@@ -38,8 +39,14 @@ pub struct Finding {
     pub at_fault: Vec<Place>,
     /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
     pub place: Option<String>,
-    /// The bursts of its requests or events, in nanoseconds since the Unix epoch.
+    /// The episodes of its requests or events, in nanoseconds since the Unix epoch.
     pub windows_ns: Vec<Range<u64>>,
+    /// The time from one episode to the next in nanoseconds, if they recur regularly.
+    pub period_ns: Option<u64>,
+    /// What a fix would gain, if the input has enough unselected requests to tell.
+    pub estimate: Option<Estimate>,
+    /// The root operations of the application's requests that a cause in a Raft store slows.
+    pub callers: Vec<String>,
     /// The lines of logs and metrics that support it. Exports do not store them.
     #[serde(skip_deserializing)]
     pub cited: Vec<Evidence>,
@@ -112,6 +119,9 @@ impl Finding {
             at_fault: Vec::new(),
             place: None,
             windows_ns: Vec::new(),
+            period_ns: None,
+            estimate: None,
+            callers: Vec::new(),
             cited: Vec::new(),
             basis: Basis::Traces,
             waits: Vec::new(),
@@ -564,6 +574,7 @@ impl Finding {
     pub(crate) fn redact(&mut self, redaction: Redaction) {
         let redact = |text: &mut String| *text = redaction.text(text).into_owned();
         self.at_fault.iter_mut().for_each(|place| place.redact(redaction));
+        self.callers.iter_mut().for_each(redact);
         let Finding { headline, component, evidence, table, parts, predicate, also, .. } = self;
         let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
         let operations = parts.iter_mut().map(|part| &mut part.operation);

@@ -112,3 +112,20 @@ impl From<PlaceJson> for Place {
         }
     }
 }
+
+/// Lists stores, as in `store 1` or `stores 3, 4 and 5`.
+pub(crate) fn list_stores(stores: &[i64]) -> String {
+    /// Maximum number of stores that are named: the largest usual Raft group.
+    const MAX_NAMED: usize = 7;
+
+    let mut names: Vec<String> = stores.iter().take(MAX_NAMED).map(i64::to_string).collect();
+    if stores.len() > MAX_NAMED {
+        names.push(format!("{} more", stores.len() - MAX_NAMED));
+    }
+
+    match &names[..] {
+        [] => "no store".to_owned(),
+        [only] => format!("store {only}"),
+        [first @ .., last] => format!("stores {} and {last}", first.join(", ")),
+    }
+}

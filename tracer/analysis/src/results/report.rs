@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::results::budget::{Budget, Population};
 use crate::results::finding::Finding;
+use crate::results::gap::Gap;
 
 /// The time budgets and the findings of an input.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -21,6 +22,8 @@ pub struct Report {
     pub findings: Vec<Finding>,
     /// Which part of the traffic the report describes.
     pub scope: Scope,
+    /// What the input lacks of the Raft stores in it.
+    pub gaps: Vec<Gap>,
 }
 
 impl Report {

@@ -110,6 +110,12 @@ pub trait SpanView<'a>: Copy {
         None
     }
 
+    /// The size of the Raft message that the span handled, in bytes.
+    #[doc(hidden)]
+    fn message_bytes(self) -> Option<u32> {
+        None
+    }
+
     /// The longest gap between the span's log events; `None` if it has none.
     fn longest_gap(self) -> Option<Gap> {
         None
@@ -211,6 +217,10 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn busy_percent(self) -> Option<u8> {
         recorded::busy_percent(self)
+    }
+
+    fn message_bytes(self) -> Option<u32> {
+        self.attribute(recorded::MESSAGE_BYTES).and_then(recorded::bytes)
     }
 
     fn failure(self) -> Option<ArcStr> {

@@ -1,4 +1,4 @@
-//! Attributes that a recorder adds to a span: why it was kept, and how long it was busy.
+//! Attributes that a recorder adds to a span: why it was kept, its busy time and its message size.
 
 use crate::{Span, Value};
 
@@ -9,6 +9,8 @@ pub const KEPT: &str = "raftlens.kept";
 pub const BUSY: &str = "busy_ns";
 /// The time in which it was open but not entered, in nanoseconds.
 const IDLE: &str = "idle_ns";
+/// The size of the entries or the snapshot in a Raft message, in bytes.
+pub const MESSAGE_BYTES: &str = "message.size_bytes";
 
 /// Why the flight recorder kept a trace. Neither flag is set for errors and linked traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,4 +39,9 @@ pub fn busy_percent(span: &Span) -> Option<u8> {
     };
     let (busy, idle) = (ns(BUSY)?, ns(IDLE)?);
     u8::try_from((busy * 100).checked_div(busy + idle)?).ok()
+}
+
+/// Parses the value of [`MESSAGE_BYTES`]. It saturates at 4 GiB.
+pub fn bytes(size: &Value) -> Option<u32> {
+    u32::try_from(size.as_int()?.min(u32::MAX.into())).ok()
 }

@@ -184,7 +184,7 @@ pub struct Facts {
     pub acks: Vec<Ack>,
     /// When the leader handled each ReadIndex request of the follower for this read.
     pub questions_ns: Vec<u64>,
-    /// The leader that handled a follower's ReadIndex request.
+    /// The leader that handled a follower's ReadIndex request or forwarded proposal.
     pub leader: Option<i64>,
     /// The read index.
     pub read_index: Option<i64>,
@@ -228,7 +228,9 @@ impl Facts {
         let lease = stages.inspect.or(stages.lease_of_leader);
         let state = text(lease, Key::LeaseState);
         let reject = text(Some(root), Key::RejectReason);
-        let requests = || stages.steps_of(MessageKind::ReadIndex);
+        let forwarded =
+            if stages.is_write { MessageKind::Proposal } else { MessageKind::ReadIndex };
+        let requests = || stages.steps_of(forwarded);
         let hops = requests().chain(stages.steps_of(MessageKind::ReadIndexResponse));
         let applied = stages.apply_reads.map(|(_, span)| span);
         let engine = EngineUse::from_span(root);

@@ -1,11 +1,9 @@
 //! Divides the time of a traced Raft read or write among its wait states.
 
 pub mod attribution;
-pub(crate) mod coverage;
 pub(crate) mod engine;
 pub(crate) mod errors;
 pub mod facts;
-pub(crate) mod node_activity;
+pub(crate) mod route;
 pub(crate) mod sampling;
 pub(crate) mod stages;
-pub(crate) mod transits;

@@ -29,7 +29,7 @@ impl Selection {
 }
 
 /// Iterates over `span` and its ancestors, nearest first.
-pub(super) fn ancestors<S: SpanSet>(
+pub(crate) fn ancestors<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     span: usize,
 ) -> impl Iterator<Item = usize> {

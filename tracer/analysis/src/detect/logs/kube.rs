@@ -79,7 +79,11 @@ fn find_cause(
     let (is_storage, has_steps) = (state == Some(WaitState::Agreement), request.shares.len() > 1);
     let end_ns = request.start_ns.saturating_add(request.duration_ns);
     if logs.covers_etcd(request.start_ns, end_ns) && (is_storage || !has_steps) {
-        return verdict::find_cause(request, logged, logs);
+        // Without an event that explains it, it waited for what etcd's own requests did.
+        let own = verdict::find_cause(request, logged, logs);
+        let of_store =
+            logs.summary.of_store(request).filter(|_| own.confidence == Confidence::Possible);
+        return of_store.map_or(own, |found| Diagnosis { help: Vec::new(), ..found.clone() });
     }
     if let Some(objects) = objects {
         Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))

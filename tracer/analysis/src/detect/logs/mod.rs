@@ -38,7 +38,7 @@ pub(crate) mod tikv_metrics;
 pub(crate) mod verdict;
 pub(crate) mod waits_of_node;
 
-use crate::account::logs::{HASHICORP, KUBERNETES, Logged};
+use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
@@ -70,6 +70,11 @@ fn complete(diagnosis: Diagnosis, request: &Attribution, logged: &Logged) -> Dia
     steps::cite_waits(diagnosis, request, logged).with_advice(&logged.store, version)
 }
 
+/// Whether a request is from the log of a store's client, and so is judged after the store's own.
+pub(super) fn is_of_caller(request: &Attribution) -> bool {
+    request.facts.logged.as_ref().is_some_and(|logged| *logged.store == *KUBERNETES)
+}
+
 impl Logs {
     /// Diagnoses a request; `None` unless it is from a log.
     pub fn diagnose(&self, request: &Attribution) -> Option<Diagnosis> {
@@ -91,6 +96,9 @@ impl Logs {
             diagnosis = complete(diagnosis, request, logged);
         }
         let explanation = diagnosis.to_explanation(&request.facts);
+        if *logged.store == *ETCD {
+            self.summary.add_of_store(request, &diagnosis);
+        }
 
         let detail = self.details.take(request.trace_id).unwrap_or_default();
         self.summary.add(request, logged, detail, diagnosis);

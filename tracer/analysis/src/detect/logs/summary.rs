@@ -91,6 +91,8 @@ pub(super) struct CauseTotals {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Summary {
     pub(super) causes: BTreeMap<Cause, CauseTotals>,
+    /// When the store's own requests had each cause, and its surest diagnosis.
+    of_store: BTreeMap<Cause, (Bursts, Diagnosis)>,
     pub(super) failed: u64,
     /// The durations of the requests that are part of the ordinary latency tail.
     pub(super) ordinary: BTreeMap<RecordKind, Sketch>,
@@ -103,6 +105,34 @@ pub(super) struct Summary {
 }
 
 impl Summary {
+    /// Notes the diagnosis of a request in the store's own log.
+    pub(super) fn add_of_store(&mut self, request: &Attribution, diagnosis: &Diagnosis) {
+        if diagnosis.is_ordinary() || diagnosis.cause.is_coarse() {
+            return;
+        }
+
+        let (bursts, surest) = self
+            .of_store
+            .entry(diagnosis.cause)
+            .or_insert_with(|| (Bursts::default(), diagnosis.clone()));
+        bursts.add(request.start_ns..request.end_ns());
+        if diagnosis.confidence > surest.confidence {
+            surest.clone_from(diagnosis);
+        }
+    }
+
+    /// Returns the diagnosis of the store's own requests that overlap a caller's request the most.
+    pub(super) fn of_store(&self, request: &Attribution) -> Option<&Diagnosis> {
+        let wait = request.start_ns..request.end_ns();
+        let overlaps =
+            self.of_store.values().map(|(bursts, diagnosis)| (bursts.overlap_ns(&wait), diagnosis));
+        let (ns, diagnosis) =
+            overlaps.max_by_key(|(ns, diagnosis)| diagnosis.confidence.discount(*ns))?;
+
+        // The store does not log the time that a large response takes to reach its caller.
+        (ns > request.duration_ns / 10).then_some(diagnosis)
+    }
+
     /// Returns whether a request would become the example of its cause.
     pub(super) fn is_slowest(&self, request: &Attribution, cause: Cause) -> bool {
         self.causes

@@ -25,6 +25,7 @@ use super::incidents;
 use super::node_log::NodeLog;
 use crate::account::logs::{EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
+use crate::detect::logs::waits_of_node::Waits;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
@@ -265,11 +266,29 @@ impl Case<'_> {
                 "pass the log of the leader: it would show a slow disk or a stall".to_owned()
             }
         };
-        self.by_prior().cite(late).note(note)
+        self.by_wait().cite(late).note(note)
     }
 
-    /// Returns the usual cause of the request's wait.
-    fn by_prior(&self) -> Diagnosis {
+    /// Says that the request waited for a quorum, for a cause that etcd does not log.
+    fn unlogged_cause(&self) -> Diagnosis {
+        let node = self.name(self.node);
+        if self.logs.waits.classify(&self.node.name) == Waits::Variable {
+            return Diagnosis::possible(
+                Cause::DiskSync,
+                format!("the quorum waits of {node} vary widely, as behind a slow disk"),
+            )
+            .note(UNLOGGED_FSYNCS)
+            .or([Cause::QuorumNetwork, Cause::RuntimeStall]);
+        }
+
+        let summary = format!("{node} waited for a quorum: disk, CPU or network");
+        Diagnosis::possible(Cause::QuorumSlow, summary)
+            .note("etcd logs an fsync only above 1 s; pass the members' /metrics to decide")
+            .or([Cause::DiskSync, Cause::QuorumNetwork, Cause::RuntimeStall])
+    }
+
+    /// Says where the request waited, and which causes remain.
+    fn by_wait(&self) -> Diagnosis {
         let node = self.name(self.node);
         let has_fast_disk = self.has_fast_disk(self.node);
         let others = [Cause::QuorumNetwork, Cause::RuntimeStall];
@@ -288,8 +307,7 @@ impl Case<'_> {
         } else if self.waits_for_quorum()
             || self.is_mostly(&[WaitState::Unattributed]) && !has_fast_disk
         {
-            let summary = format!("{node} waited for a quorum, most often because of a slow disk");
-            Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS).or(others)
+            self.unlogged_cause()
         } else {
             Diagnosis::possible(Cause::Unknown, "the log does not show where the time went")
         }

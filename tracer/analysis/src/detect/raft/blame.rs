@@ -1,28 +1,89 @@
 //! The result of a rule: a cause, the place at fault, and the sentence that says so.
 
-use crate::detect::explanation::Subject;
+use super::evidence::on_store;
+use crate::account::raft::facts::Facts;
+use crate::account::timeline::store::Activity;
+use crate::detect::explanation::{Subject, confidence};
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 
 /// What one rule concludes. Requests are grouped by its typed fields; the sentence is only printed.
+#[derive(Clone)]
 pub(crate) struct Blame {
     pub(super) cause: Cause,
     pub(super) at_fault: Option<Place>,
     pub(super) subject: Option<Subject>,
     pub(super) sentence: String,
+    pub(super) confidence: Confidence,
+    /// Other voters that were late for the same cause.
+    pub(super) also_at_fault: Vec<Place>,
+    pub(super) evidence: Vec<String>,
+    /// Advice that is more specific than that of the cause.
+    pub(super) help: Option<&'static str>,
+    /// The activity that held up the request.
+    pub(super) blocker: Option<Activity>,
+    /// Whether it stands for time without spans, whose normal value is unknown.
+    pub(super) is_remainder: bool,
 }
 
 impl Blame {
     /// A cause without a place.
     pub(super) fn new(cause: Cause, sentence: impl Into<String>) -> Blame {
-        Blame { cause, at_fault: None, subject: None, sentence: sentence.into() }
+        Blame {
+            cause,
+            at_fault: None,
+            subject: None,
+            sentence: sentence.into(),
+            confidence: confidence(cause),
+            also_at_fault: Vec::new(),
+            evidence: Vec::new(),
+            help: None,
+            blocker: None,
+            is_remainder: false,
+        }
     }
 
-    /// A slow link from the first store to the second.
-    pub(super) fn network_delay(link: (i64, i64)) -> Blame {
-        let (from, to) = link;
-        let sentence = format!("network delay store {from} -> store {to}");
-        Blame::new(Cause::QuorumNetwork, sentence).on_link(link)
+    pub(super) fn slow_fsync(store: impl Into<Option<i64>>) -> Blame {
+        let store = store.into();
+        Blame::new(Cause::DiskSync, format!("slow Raft log fsync{}", on_store(store))).on(store)
+    }
+
+    pub(super) fn apply_lag(facts: &Facts) -> Blame {
+        let is_replica = facts.asked_leader()
+            || facts.role.is_none()
+                && facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica"));
+        let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
+        Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
+    }
+
+    /// Whether both have one cause, place and subject.
+    pub(super) fn is_same(&self, other: &Blame) -> bool {
+        (self.cause, &self.at_fault, &self.subject)
+            == (other.cause, &other.at_fault, &other.subject)
+    }
+
+    /// Also blames the store of `other`, if that has the same cause.
+    pub(super) fn share_with(&mut self, other: &Blame) {
+        if let Some(place @ Place::Store(_)) = &other.at_fault
+            && other.cause == self.cause
+            && other.at_fault != self.at_fault
+        {
+            self.also_at_fault.push(place.clone());
+        }
+    }
+
+    pub(super) fn at_most(self, limit: Confidence) -> Blame {
+        Blame { confidence: self.confidence.min(limit), ..self }
+    }
+
+    pub(super) fn citing(mut self, line: impl Into<String>) -> Blame {
+        self.evidence.push(line.into());
+        self
+    }
+
+    pub(super) fn advising(self, help: &'static str) -> Blame {
+        Blame { help: Some(help), ..self }
     }
 
     /// Blames a store, if its ID is known.

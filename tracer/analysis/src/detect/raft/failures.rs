@@ -8,8 +8,9 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::{is_timeout, known_error};
 use crate::detect::explanation::Subject;
 use crate::detect::raft::evidence::{on_store, store_or, the_leader};
-use crate::detect::raft::quorum::{SLOW_RATIO, mailbox_cause};
+use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::surroundings::Leaders;
+use crate::detect::raft::threads::mailbox_cause;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::results::cause::Cause;
 

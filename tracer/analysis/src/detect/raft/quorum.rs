@@ -1,194 +1,264 @@
-//! The verdicts on a long quorum wait and on a long mailbox wait.
-
-use std::ops::Range;
+//! Follows a wait for a quorum to the voters that deviated.
+//!
+//! The ack that completes a quorum need not be the one at fault. If a near voter is late, a far one
+//! completes it in its normal time, and the difference is charged to the near one. If the completing
+//! voter was late itself, so were all that had not acked yet, and those with the same cause share it.
 
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
+use super::ledger::{Charge, Ledger};
+use super::verdict::ReadBaseline;
+use super::waits::Wait;
+use super::{network, threads};
 use crate::account::raft::attribution::Attribution;
-use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
-use crate::detect::explanation::Subject;
-use crate::detect::raft::evidence::{on_store, store_or};
-use crate::detect::raft::verdict::ReadBaseline;
-use crate::detect::raft::write::replication_cause;
+use crate::account::raft::facts::Ack;
+use crate::account::raft::route::Transit;
+use crate::account::timeline::store::ActivityKind;
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::place::Place;
+use crate::stats::periods::{Period, length};
 
 /// A wait above this multiple of the median is slow, as whole reads are by default.
 pub(super) const SLOW_RATIO: u64 = 3;
 
-/// Explains a mailbox wait by what the Raft thread did during it.
-pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
-    let Some(wait) = wait else {
-        return Blame::new(Cause::PollerBusy, "not taken from the Raft mailbox in time");
-    };
-    let on = on_store(wait.store);
-    let blame = match (wait.largest().0, wait.region) {
-        (ThreadActivity::Disk, _) => {
-            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}"))
-        }
-        (ThreadActivity::Poller, Some(region)) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
-                .about(Subject::Region(region))
-        }
-        (ThreadActivity::Poller, None) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
-        }
-        (ThreadActivity::Nobody, _) if wait.with_sender => Blame::new(
-            Cause::ReadIndexLate,
-            format!("ReadIndex sent late{on} (no known leader, or a retry)"),
-        ),
-        (ThreadActivity::Nobody, _) => {
-            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
-        }
-        (ThreadActivity::Unknown, _) => {
-            Blame::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
-        }
-    };
-    blame.on(wait.store)
+/// Returns the times at which an ack can have ended `wait`: in its second half, and not after its end,
+/// give or take 5%. Any other ack is from a voter that the quorum did not depend on.
+pub(super) fn ack_window(wait: &Period) -> Period {
+    wait.start + length(wait) / 2..wait.end.saturating_add(length(wait) / 20 + 1)
 }
 
-/// Whether an ack at `at_ns` can have ended `wait`: it came in the second half, and not after the
-/// end, give or take 5%. Any other ack is from a voter that the quorum did not depend on.
-pub(super) fn ends_wait(at_ns: u64, wait: &Range<u64>) -> bool {
-    ack_window(wait).contains(&at_ns)
-}
+/// Returns the ack that ended a `wait` of a request, if it was recorded.
+pub(super) fn completing_ack<'a>(request: &'a Attribution, wait: &Period) -> Option<&'a Ack> {
+    let acks = || request.facts.acks.iter().filter(|ack| ack_window(wait).contains(&ack.at_ns));
 
-/// Returns the times at which an ack can have ended `wait`.
-pub(super) fn ack_window(wait: &Range<u64>) -> Range<u64> {
-    let length = wait.end.saturating_sub(wait.start);
-    wait.start + length / 2..wait.end.saturating_add(length / 20 + 1)
-}
-
-/// Returns the ack that completed the read's quorum, if it was recorded.
-pub(super) fn completing_ack(read: &Attribution) -> Option<&Ack> {
-    let wait = read.longest_interval(WaitState::Quorum)?;
-    let acks = || read.facts.acks.iter().filter(|ack| ends_wait(ack.at_ns, &wait));
     // A quorum of five needs a second ack, and that of a learner does not count.
-    let last_tenth_ns = wait.end - (wait.end - wait.start) / 10;
+    let last_tenth_ns = wait.end - length(wait) / 10;
     acks().find(|ack| ack.at_ns >= last_tenth_ns).or_else(|| acks().next())
 }
 
-/// Returns the voter that completed the read's quorum, from its own trace or a concurrent one.
-pub(super) fn completing_voter(read: &Attribution, context: &ReadBaseline) -> Option<i64> {
-    completing_ack(read).map(|ack| ack.store).or_else(|| {
-        let wait = read.longest_interval(WaitState::Quorum)?;
-        context.around.voter_that_ended(read.facts.leader.or(read.facts.store)?, &wait)
+/// Explains a quorum wait that the read should not have needed.
+pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Option<Blame> {
+    let (reject, lease) = (read.facts.reject.as_deref(), read.facts.lease.as_deref());
+    let wait_ns = read.in_state_ns(WaitState::Quorum);
+    let is_slow =
+        context.quorum_ns.is_some_and(|p50_ns| wait_ns > p50_ns.saturating_mul(SLOW_RATIO));
+
+    if !is_slow && (reject == Some("suspect") || lease == Some("suspect")) {
+        return Some(Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
+    }
+    if !is_slow && matches!(reject, Some("lease_expire" | "no_lease")) {
+        return Some(Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex"));
+    }
+    (reject == Some("applied_term")).then(|| {
+        Blame::new(Cause::NewLeader, "the new leader had not yet applied an entry of its term")
     })
 }
 
-/// Explains a quorum wait: either the quorum was slow, or the read should have needed none.
-pub(super) fn quorum_cause(read: &Attribution, context: &ReadBaseline) -> Blame {
-    let facts = &read.facts;
-    let wait_ns = read.in_state_ns(WaitState::Quorum);
-    let is_slow = context.quorum_ns.is_some_and(|p50| wait_ns > p50.saturating_mul(SLOW_RATIO));
-    let reject = facts.reject.as_deref();
-    if !is_slow {
-        if reject == Some("suspect") || facts.lease.as_deref() == Some("suspect") {
-            return Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex");
-        }
-        if matches!(reject, Some("lease_expire" | "no_lease")) {
-            return Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex");
-        }
-    }
-    if reject == Some("applied_term") {
-        let sentence = "the new leader had not yet applied an entry of its term";
-        return Blame::new(Cause::NewLeader, sentence);
-    }
-    let ack = completing_ack(read);
-    match ack.and_then(|ack| Some((ack, ack.asked_ns?))) {
-        Some((ack, asked_ns)) => round_trip_cause(read, ack, asked_ns),
-        None => untraced_round_cause(read, ack, context),
-    }
+/// One round of heartbeats or appends.
+struct Round {
+    leader: i64,
+    period: Period,
 }
 
-/// Explains a round whose heartbeats are not in the read's trace, such as a lease renewal that it
-/// joined, from concurrent traces.
-fn untraced_round_cause(read: &Attribution, ack: Option<&Ack>, context: &ReadBaseline) -> Blame {
-    let facts = &read.facts;
-    let wait = read.longest_interval(WaitState::Quorum).unwrap_or_default();
-    let is_long = |queued: &MailboxWait| queued.wait_ns > (wait.end - wait.start) / 2;
-    if let Some(queued) = ack.and_then(|ack| ack.at_leader).filter(is_long) {
-        return mailbox_cause(Some(&queued));
-    }
-    let (leader, voter) = (facts.leader.or(facts.store), completing_voter(read, context));
-    if let Some((leader, voter)) = leader.zip(voter) {
-        if let Some(link) = context.around.slow_link_between(leader, voter, &wait) {
-            return Blame::network_delay(link);
+impl Wait<'_> {
+    /// Charges a wait for a quorum, which may include the way to the leader and back.
+    pub(super) fn charge_quorum(&self, ledger: &mut Ledger) {
+        let request = self.request;
+        let leader = self.timelines.leader_of(request);
+        if leader.is_none()
+            && let Some(ack) =
+                completing_ack(request, &self.period).filter(|ack| ack.asked_ns.is_some())
+        {
+            return self.charge_without_leader(ack, ledger);
         }
-        let typical_ns = context.typical_ns(read, WaitState::Quorum);
-        let transits = &context.around.spans.transits;
-        if let Some((link, _)) = transits.slow_link(leader, voter, &wait, typical_ns) {
-            return Blame::network_delay(link);
-        }
-        if context.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
-            let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
-            return Blame::new(Cause::QuorumNetwork, sentence).on_link((leader, voter));
-        }
-    }
-    let sentence = match voter {
-        _ if facts.is_traced_write() => {
-            return replication_cause(read, WaitState::Quorum, context);
-        }
-        Some(voter) => format!("slow quorum, completed by store {voter}"),
-        None if facts.asked_leader() => {
-            format!("slow ReadIndex on {} (link or quorum)", store_or(facts.store, "a follower"))
-        }
-        None => format!("slow quorum{} (voter not recorded)", on_store(leader)),
-    };
-    Blame::new(Cause::QuorumSlow, sentence).naming(voter.or(facts.store))
-}
+        let (Some(leader), Some(start_ns)) = (leader, request.round_start_ns()) else {
+            return self.charge_untraced(leader, None, ledger);
+        };
 
-/// Finds the longest leg of a heartbeat or append round trip. The voter handled the message at `asked_ns`.
-fn round_trip_cause(read: &Attribution, ack: &Ack, asked_ns: u64) -> Blame {
-    let started_ns =
-        read.longest_interval(WaitState::Quorum).map_or(read.start_ns, |wait| wait.start);
-    let voter = ack.store;
-    let message = if read.facts.is_traced_write() { "append" } else { "heartbeat" };
-    let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
-    let minus =
-        |total: u64, first, second| total.saturating_sub(ns(first)).saturating_sub(ns(second));
-    let outbound = minus(asked_ns.saturating_sub(started_ns), ack.kept_by_leader, ack.at_voter);
-    let inbound = minus(ack.at_ns.saturating_sub(asked_ns), ack.kept_by_voter, ack.at_leader);
-    let on_voter = ns(ack.at_voter).saturating_add(ns(ack.kept_by_voter));
-    let on_leader = ns(ack.kept_by_leader).saturating_add(ns(ack.at_leader));
-    let longest = outbound.max(inbound).max(on_voter).max(on_leader);
-    let longer = |first: Option<MailboxWait>, second| {
-        first.into_iter().chain(second).max_by_key(|wait: &MailboxWait| wait.wait_ns)
-    };
-    if longest == on_leader && on_leader > 0 {
-        return match mailbox_cause(longer(ack.kept_by_leader, ack.at_leader).as_ref()) {
-            // That cause applies only to a follower's request.
-            Blame { cause: Cause::ReadIndexLate, .. } => {
-                Blame::new(Cause::QuorumSlow, format!("the leader sent its {message} late"))
-            }
-            other => other,
+        // The fsyncs of a write divide its round into several waits.
+        let last = request.shares.iter().rfind(|share| share.state == self.state);
+        let mut round =
+            Round { leader, period: start_ns..last.map_or(0, |share| share.to_ns).max(start_ns) };
+        let is_answered = request.in_state_ns(WaitState::LeaderAnswer) > 0;
+        let Some(follower) = request.facts.store.filter(|store| *store != leader && !is_answered)
+        else {
+            return self.charge_round(&round, ledger);
         };
-    }
-    if longest == on_voter && on_voter > 0 {
-        return match longer(ack.at_voter, ack.kept_by_voter).map(|wait| wait.largest().0) {
-            Some(ThreadActivity::Disk) => {
-                Blame::new(Cause::DiskSync, format!("slow Raft log fsync on store {voter}"))
-                    .on(voter)
-            }
-            _ => {
-                Blame::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack"))
-                    .on(voter)
-            }
-        };
-    }
-    if longest == inbound && ack.at_leader.is_none() && ack.kept_by_voter.is_none() {
-        // Without queueing times, the voter's thread and the return link are indistinguishable.
-        return Blame::new(Cause::QuorumVoter, format!("late {message} ack from store {voter}"))
-            .on(voter);
+
+        let period = self.period.start..start_ns;
+        self.charge_transit(
+            &Transit {
+                link: (follower, leader),
+                period,
+                has_send_time: false,
+                has_arrival_time: false,
+            },
+            ledger,
+        );
+
+        let majority =
+            self.timelines.links.followers(leader, request.facts.region).count().div_ceil(2);
+        if let Some(ack) = request.first_acks(start_ns).nth(majority.saturating_sub(1)) {
+            round.period.end = round.period.end.min(ack.at_ns);
+        }
+        self.during(&round.period).charge_round(&round, ledger);
+
+        // The way back has no span.
+        let back = self.during(&(round.period.end..u64::MAX));
+        back.charge_untraced(Some(leader), Some(follower), ledger);
     }
 
-    match read.facts.leader.or(read.facts.store) {
-        Some(leader) if longest == outbound => Blame::network_delay((leader, voter)),
-        Some(leader) => Blame::network_delay((voter, leader)),
-        None => {
-            let direction = if longest == outbound { "to" } else { "from" };
-            Blame::new(Cause::QuorumNetwork, format!("network delay {direction} store {voter}"))
-                .on(voter)
+    /// Charges the round trip of a request without `raft.store_id`, whose links have no timeline.
+    fn charge_without_leader(&self, ack: &Ack, ledger: &mut Ledger) {
+        let mut rest_ns = length(&self.period);
+        for queued in ack.stays() {
+            ledger.add(
+                threads::recorded_cause(self, Some(queued)),
+                self.state,
+                queued.wait_ns.min(rest_ns),
+            );
+            rest_ns = rest_ns.saturating_sub(queued.wait_ns);
         }
+        self.charge_store(ack.store, &self.period, &mut rest_ns, ledger);
+
+        let late = Blame::new(
+            Cause::QuorumVoter,
+            format!("late ack from store {} (link or voter)", ack.store),
+        );
+        ledger.add(late.on(ack.store).at_most(Confidence::Possible), self.state, rest_ns);
+    }
+
+    fn charge_round(&self, round: &Round, ledger: &mut Ledger) {
+        let Some(ack) = completing_ack(self.request, &round.period) else {
+            let voter = self.context.around.voter_that_ended(round.leader, &round.period);
+            return self.charge_untraced(Some(round.leader), voter, ledger);
+        };
+
+        let mut own = Ledger::default();
+        let detour = self.detour(round, ack);
+        let rest = self.during(
+            &(self.period.start.saturating_add(detour.as_ref().map_or(0, |charge| charge.ns))
+                ..u64::MAX),
+        );
+        if ack.asked_ns.is_some() { self } else { &rest }.charge_ack(round, ack, &mut own);
+
+        // All late members of the majority are at fault.
+        let on_voter = own
+            .charges
+            .iter_mut()
+            .filter(|charge| charge.blame.at_fault == Some(Place::Store(ack.store)));
+        if let Some(main) = on_voter.max_by_key(|charge| charge.ns) {
+            for other in
+                self.late_voters(round, ack).filter_map(|voter| self.lateness(round, voter))
+            {
+                main.blame.share_with(&other.blame);
+            }
+        }
+
+        ledger.append(own);
+        if let Some(Charge { blame, state, ns }) = detour {
+            ledger.add(blame, state, ns);
+        }
+    }
+
+    /// Charges the round trip of one ack.
+    fn charge_ack(&self, round: &Round, ack: &Ack, ledger: &mut Ledger) {
+        let Some(legs) = ack.legs(round.leader, round.period.start) else {
+            let arrived_ns = ack.at_ns.saturating_sub(ack.at_leader.map_or(0, |wait| wait.wait_ns));
+            self.charge_queue(&(arrived_ns..ack.at_ns), ack.at_leader.as_ref(), ledger);
+            return self.during(&(0..arrived_ns)).charge_untraced(
+                Some(round.leader),
+                Some(ack.store),
+                ledger,
+            );
+        };
+
+        for leg in legs {
+            let in_transit = &leg.transit.period;
+            self.charge_queue(
+                &(leg.period.start..in_transit.start.min(leg.period.end)),
+                leg.on_sender.as_ref(),
+                ledger,
+            );
+            self.charge_transit(&leg.transit, ledger);
+            self.charge_queue(&(in_transit.end..leg.period.end), leg.in_mailbox.as_ref(), ledger);
+        }
+    }
+
+    /// Iterates over the other voters that had not acked in the first half of the round.
+    fn late_voters(&self, round: &Round, completing: &Ack) -> impl Iterator<Item = i64> {
+        let followers = self.timelines.links.followers(round.leader, self.request.facts.region);
+        followers.filter(move |voter| {
+            let ack = self.request.first_acks(round.period.start).find(|ack| ack.store == *voter);
+            *voter != completing.store
+                && ack.is_none_or(|ack| ack.at_ns >= ack_window(&round.period).start)
+        })
+    }
+
+    /// Returns the main cause of a late voter.
+    fn lateness(&self, round: &Round, voter: i64) -> Option<Charge> {
+        let ack = self
+            .request
+            .first_acks(round.period.start)
+            .find(|ack| ack.store == voter && ack.asked_ns.is_some());
+        let Some(ack) = ack else {
+            return self.delay_of(Some(round.leader), voter, length(&self.period));
+        };
+
+        let mut ledger = Ledger::default();
+        self.charge_ack(round, ack, &mut ledger);
+        ledger.largest().filter(|charge| charge.ns > length(&self.period) / 4)
+    }
+
+    /// Returns the time that a far voter added by completing the quorum, and why no nearer one did.
+    fn detour(&self, round: &Round, completing: &Ack) -> Option<Charge> {
+        let links = &self.timelines.links;
+        let rtt_ns = |voter| self.normal(links.normal_rtt_ns(round.leader, voter));
+        let usual_ns = links.normal_quorum_ns(round.leader, self.request.facts.region)?;
+        let ns = rtt_ns(completing.store).min(length(&self.period)).saturating_sub(usual_ns);
+        if ns < length(&self.period) / 10 || !self.matters(ns) {
+            return None;
+        }
+
+        let near: Vec<i64> = self
+            .late_voters(round, completing)
+            .filter(|voter| rtt_ns(*voter) <= usual_ns)
+            .collect();
+
+        // The leader is the nearest voter of a write.
+        let own = self
+            .timelines
+            .store(round.leader)
+            .and_then(|timeline| timeline.outlasting(&self.period));
+        if let Some(fsync) = own.filter(|found| found.kind == ActivityKind::Persist)
+            && near.is_empty()
+            && self.request.facts.is_write()
+        {
+            return Some(Charge {
+                blame: threads::activity_cause(self, fsync),
+                state: self.state,
+                ns,
+            });
+        }
+
+        let mut causes = near.iter().filter_map(|voter| self.lateness(round, *voter));
+        let mut blame = match (causes.next(), *near.first()?) {
+            (Some(charge), _) => charge.blame,
+            (None, voter) if self.lacks_fsyncs(voter, &self.period) => {
+                threads::unobserved(self, voter, &self.period, network::ANY_CAUSE)
+            }
+            (None, voter) => {
+                let sentence =
+                    format!("no timely ack from store {voter}, which usually completes the quorum");
+                Blame::new(Cause::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
+            }
+        };
+        causes.for_each(|other| blame.share_with(&other.blame));
+
+        let line =
+            format!("a farther voter, store {}, completed the quorum instead", completing.store);
+        Some(Charge { blame: blame.citing(line), state: self.state, ns })
     }
 }

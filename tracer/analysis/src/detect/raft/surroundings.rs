@@ -8,30 +8,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
-use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::errors::known_error;
-use crate::account::raft::facts::{Ack, MailboxWait};
-use crate::account::raft::node_activity::NodeActivity;
 use crate::account::raft::sampling::Selection;
-use crate::account::raft::transits::{MIN_SLOW_TRANSIT_NS, Transits};
+use crate::account::timeline::Timelines;
+use crate::account::timeline::write::split_write;
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::waits_of_node::WaitsOfNodes;
 use crate::detect::raft::quorum::{ack_window, completing_ack};
-use crate::detect::raft::write::split_write;
-use crate::prepare::roles::{Role, neutral_role};
+use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
+use crate::stats::periods::length;
 
-/// A stall that only a fine-grained detector records, in nanoseconds: twice the adapters' threshold.
-const SHORT_STALL_NS: u64 = 10_000_000;
+/// Minimum quorum wait whose last ack is retained, in nanoseconds: the minimum latency of a slow read.
+const MIN_SLOW_QUORUM_NS: u64 = 1_000_000;
 /// Maximum number of selections retained: more than the requests of one window.
 const MAX_SELECTIONS: usize = 1 << 18;
-/// Maximum number of entries retained per link, region or leader.
+/// Maximum number of entries retained per region.
 const MAX_RETAINED: usize = 100_000;
-/// Maximum number of heartbeat RPCs compared with one wait.
-const MAX_COMPARED: usize = 1_000;
 /// Part of the error message of a read whose leader stepped down.
 const STEPPED_DOWN: &str = "leader or term changed";
 
@@ -55,8 +52,7 @@ pub struct Surroundings {
     leaders: BTreeMap<i64, Vec<(u64, i64)>>,
     /// By region: the longest wait of a read until its leader stepped down, in nanoseconds.
     stepped_down: BTreeMap<i64, u64>,
-    /// By sender and receiver: the transit intervals of slow messages.
-    links: BTreeMap<(i64, i64), Vec<Range<u64>>>,
+
     /// The acks that completed a slow quorum: leader, time and voter.
     completing_acks: BTreeSet<(i64, u64, i64)>,
     /// By region and follower: the end of each read, and whether it hit a snapshot install; sorted.
@@ -73,44 +69,30 @@ pub struct Surroundings {
 /// The context from spans outside the reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SpanContext {
-    pub(super) activity: NodeActivity,
-    /// Slow `raft.heartbeat` RPCs: end, start, leader and voter.
-    heartbeat_rpcs: BTreeSet<(u64, u64, i64, i64)>,
+    pub(crate) timelines: Timelines,
     /// The selection of each tail-sampled read and write, by end time and trace.
     selections: BTreeMap<(u64, TraceId), Selection>,
-    /// Collected only around writes; without them, the reads have all messages.
-    pub(super) transits: Transits,
 }
 
 impl SpanContext {
     /// Adds the spans in `parts`, which must share their resources and cover one time range.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
-        let (mut has_raft_spans, mut has_writes) = (false, false);
+        let mut has_raft_spans = false;
         for assembly in parts {
             for (at, span) in assembly.traces().views().enumerate() {
                 let role = Role::from_span(span);
                 has_raft_spans |= role.is_some();
-                match role {
-                    Some(Role::Read | Role::Write) => {
-                        has_writes |= role == Some(Role::Write);
-                        let selection = Selection::new(assembly, at);
-                        let key = (span.end_ns().max(span.start_ns()), span.trace_id());
-                        self.selections.extend(selection.map(|selection| (key, selection)));
-                    }
-                    Some(Role::Heartbeat) => self.add_heartbeat_rpc(span),
-                    _ => {}
+                if matches!(role, Some(Role::Read | Role::Write)) {
+                    let selection = Selection::new(assembly, at);
+                    let key = (span.end_ns().max(span.start_ns()), span.trace_id());
+                    self.selections.extend(selection.map(|selection| (key, selection)));
                 }
             }
         }
         if has_raft_spans {
-            self.activity.observe(parts);
+            self.timelines.observe(parts);
         }
-        for assembly in parts.iter().filter(|_| has_writes) {
-            let spans = assembly.traces().views().enumerate();
-            for (at, _) in spans.filter(|(_, span)| neutral_role(span.name()) == Some(Role::Step)) {
-                self.transits.add_step(assembly, at);
-            }
-        }
+
         while self.selections.len() > MAX_SELECTIONS {
             self.selections.pop_first();
         }
@@ -119,43 +101,9 @@ impl SpanContext {
     /// Splits the waits of a traced write by the spans of its store; see `write.rs`.
     pub(crate) fn split_write(&self, mut request: Attribution) -> Attribution {
         if request.facts.is_traced_write() {
-            split_write(&mut request, self);
+            split_write(&mut request, &self.timelines);
         }
         request
-    }
-
-    /// Whether a stall that explains a wait of `wait_ns` would have been recorded: the input has one
-    /// that short or shorter than any fault, or the store accounts for the time of its Raft threads.
-    pub(super) fn detects_stalls(&self, read: &Attribution, wait_ns: u64) -> bool {
-        read.facts.stay.is_some_and(|wait| wait.poller_ns.is_some())
-            || self
-                .activity
-                .shortest_stall_ns
-                .is_some_and(|stall_ns| stall_ns <= wait_ns.max(SHORT_STALL_NS))
-    }
-
-    fn add_heartbeat_rpc<'a>(&mut self, span: impl SpanView<'a>) {
-        if let Some((leader, voter)) = span.number(Key::Store).zip(span.number(Key::MessageFrom))
-            && span.duration_ns() >= MIN_SLOW_TRANSIT_NS
-            && !span.has(Key::ErrorType)
-        {
-            self.heartbeat_rpcs.insert((span.end_ns(), span.start_ns(), leader, voter));
-            if self.heartbeat_rpcs.len() > MAX_RETAINED {
-                self.heartbeat_rpcs.pop_first();
-            }
-        }
-    }
-
-    /// Returns the voter whose heartbeat RPC covers most of `wait` and ended closest to its end, within
-    /// 20%. The RPC may predate the read: a leader sends the next heartbeat only after it.
-    pub(super) fn slow_heartbeat_voter(&self, leader: i64, wait: &Range<u64>) -> Option<i64> {
-        let length = wait.end.saturating_sub(wait.start);
-        let ends = (wait.end - length / 5, 0, 0, 0)..(wait.end.saturating_add(1), 0, 0, 0);
-        let mut rpcs = self.heartbeat_rpcs.range(ends).rev().take(MAX_COMPARED);
-        let (.., voter) = rpcs.find(|(end, start, from, _)| {
-            *from == leader && end - start.max(&wait.start) > length / 2
-        })?;
-        Some(*voter)
     }
 
     /// Returns how a read was selected, if the input is tail-sampled.
@@ -171,10 +119,14 @@ impl SpanContext {
     /// Extends a read back to the client's call, if its request waited in the socket of a blocked
     /// node. The node's own spans start only after that wait.
     pub(crate) fn with_socket_wait(&self, read: &Attribution) -> Option<Attribution> {
-        let sent_ns = self.activity.sent_ns(read.trace_id, read.start_ns)?;
+        let sent_ns = self.timelines.sent_ns(read)?;
         let waited_ns = read.start_ns.checked_sub(sent_ns)?;
-        self.activity
-            .explain(&(sent_ns..read.start_ns), |store| Some(store) == read.facts.store)?;
+        if self.timelines.store(read.facts.store?)?.occupied_ns(&(sent_ns..read.start_ns))
+            <= waited_ns / 2
+        {
+            return None;
+        }
+
         let mut extended = read.clone();
         let share = Share { state: WaitState::Queue, from_ns: sent_ns, to_ns: read.start_ns };
         extended.shares.insert(0, share);
@@ -188,7 +140,12 @@ impl Surroundings {
     /// Collects the context from `reads`.
     pub fn from_reads<'a>(reads: impl IntoIterator<Item = &'a Attribution>) -> Surroundings {
         let mut found = Surroundings::default();
-        reads.into_iter().for_each(|read| found.add(read));
+        for read in reads {
+            found.add(read);
+            found.spans.timelines.add_request(read);
+        }
+
+        found.spans.timelines.settle();
         found.sorted()
     }
 
@@ -213,10 +170,11 @@ impl Surroundings {
             self.add_to_region(region, read);
         }
         let Some(leader) = facts.leader.or(facts.store) else { return };
-        let round_ns = read.quorum_from_ns().unwrap_or(read.start_ns);
-        facts.acks.iter().for_each(|ack| self.add_ack(leader, ack, round_ns));
-        if read.in_state_ns(WaitState::Quorum) >= MIN_SLOW_TRANSIT_NS {
-            let ack = completing_ack(read);
+        if let Some(wait) = read
+            .longest_interval(WaitState::Quorum)
+            .filter(|wait| length(wait) >= MIN_SLOW_QUORUM_NS)
+        {
+            let ack = completing_ack(read, &wait);
             self.completing_acks.extend(ack.map(|ack| (leader, ack.at_ns, ack.store)));
         }
     }
@@ -257,24 +215,6 @@ impl Surroundings {
         }
     }
 
-    fn add_ack(&mut self, leader: i64, ack: &Ack, round_ns: u64) {
-        let Some(asked_ns) = ack.asked_ns else { return };
-        let ns = |wait: Option<MailboxWait>| wait.map_or(0, |wait| wait.wait_ns);
-        let sent = round_ns.saturating_add(ns(ack.kept_by_leader));
-        self.add_transit((leader, ack.store), sent..asked_ns.saturating_sub(ns(ack.at_voter)));
-        let sent = asked_ns.saturating_add(ns(ack.kept_by_voter));
-        self.add_transit((ack.store, leader), sent..ack.at_ns.saturating_sub(ns(ack.at_leader)));
-    }
-
-    fn add_transit(&mut self, link: (i64, i64), transit: Range<u64>) {
-        let transits = self.links.entry(link).or_default();
-        if transit.end.saturating_sub(transit.start) >= MIN_SLOW_TRANSIT_NS
-            && transits.len() < MAX_RETAINED
-        {
-            transits.push(transit);
-        }
-    }
-
     /// Returns the leaders of `region` around `at_ns`.
     pub fn leaders(&self, region: i64, at_ns: u64) -> Leaders {
         let served = self.leaders.get(&region).map_or(&[][..], |served| served);
@@ -298,31 +238,15 @@ impl Surroundings {
     /// Whether a concurrent message on the link from `link.0` to `link.1` was in transit for at least
     /// half as long as `span_ns`.
     pub fn is_slow_link(&self, link: (i64, i64), span_ns: Range<u64>) -> bool {
-        let half = span_ns.end.saturating_sub(span_ns.start) / 2;
-        let is_similar = |other: &Range<u64>| {
-            other.start < span_ns.end
-                && span_ns.start < other.end
-                && other.end - other.start >= half
-        };
-        self.links.get(&link).is_some_and(|transits| transits.iter().any(is_similar))
+        let link = self.spans.timelines.links.get(link);
+        link.is_some_and(|link| link.has_transit(&span_ns, length(&span_ns) / 2))
     }
 
     /// Returns a link from or to `store` that was slow during `span_ns`.
     pub fn slow_link_at(&self, store: i64, span_ns: &Range<u64>) -> Option<(i64, i64)> {
-        let links = self.links.keys().filter(|(from, to)| *from == store || *to == store);
-        links.copied().find(|link| self.is_slow_link(*link, span_ns.clone()))
-    }
-
-    /// Returns the direction in which the link between two stores was slow during `wait`.
-    pub(super) fn slow_link_between(
-        &self,
-        leader: i64,
-        voter: i64,
-        wait: &Range<u64>,
-    ) -> Option<(i64, i64)> {
-        [(leader, voter), (voter, leader)]
-            .into_iter()
-            .find(|link| self.is_slow_link(*link, wait.clone()))
+        let mut links =
+            self.spans.timelines.links.ids().filter(|(from, to)| *from == store || *to == store);
+        links.find(|link| self.is_slow_link(*link, span_ns.clone()))
     }
 
     /// Returns the voter whose ack, in another trace, ended a quorum wait on `leader`.
@@ -331,7 +255,7 @@ impl Surroundings {
         let mut acks =
             self.completing_acks.range((leader, start, i64::MIN)..(leader, end, i64::MIN));
         let voter = acks.next_back().map(|(.., voter)| *voter);
-        voter.or_else(|| self.spans.slow_heartbeat_voter(leader, wait))
+        voter.or_else(|| self.spans.timelines.links.voter_by_rpc(leader, wait))
     }
 
     /// Whether the next read on a follower after `at_ns` waited for a snapshot.

@@ -1,6 +1,6 @@
 //! The verdict on a read or write: its cause in one sentence, with evidence.
 //!
-//! The dominant wait state says where to look, and the spans recorded there say why. Every cause
+//! The waits say where to look, and the timelines there say why (`waits.rs`). Every cause
 //! rests on recorded evidence; without any, the verdict is [`Cause::Unknown`]. A lost message leaves
 //! no span, so it is indistinguishable from a late one.
 
@@ -12,22 +12,22 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::view::SpanSet;
 
 use super::blame::Blame;
-use crate::account::raft::attribution::Attribution;
+use super::ledger::{Charge, Ledger};
+use super::quorum::needless_quorum;
+use super::threads::mailbox_cause;
+use super::waits::{Reference, Wait, follow, is_followed};
+use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::errors::{is_timeout, known_error};
 use crate::account::raft::facts::{Facts, ReadKind};
-use crate::account::raft::node_activity::{Activity, ActivityKind};
-use crate::detect::explanation::{Explanation, Subject, confidence, label};
+use crate::detect::explanation::{Explanation, Subject, label};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::engine::engine_cause;
-use crate::detect::raft::evidence::{add_facts, on_store, store_or, the_leader, time_in_state};
+use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, was_slow};
-use crate::detect::raft::quorum::{completing_voter, mailbox_cause, quorum_cause};
 use crate::detect::raft::surroundings::Surroundings;
-use crate::detect::raft::write::{
-    FollowerDelay, dominant_state, follower_delay, replication_cause,
-};
 use crate::results::cause::Cause;
 use crate::stats::median;
+use crate::stats::periods::length;
 
 /// The baseline and context that the reads of one input are judged against.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -48,7 +48,7 @@ impl ReadBaseline {
     pub fn from_reads(reads: &[Attribution]) -> ReadBaseline {
         let mut baseline = BaselineBuilder::default();
         reads.iter().for_each(|read| baseline.add(read));
-        baseline.build()
+        ReadBaseline { around: Surroundings::from_reads(reads), ..baseline.build() }
     }
 
     /// Adds the events in the nodes' logs.
@@ -62,6 +62,7 @@ impl ReadBaseline {
     #[must_use]
     pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> ReadBaseline {
         self.around.spans.observe(std::slice::from_ref(assembly));
+        self.around.spans.timelines.settle();
         self
     }
 
@@ -136,9 +137,9 @@ impl BaselineBuilder {
 /// [complete](ReadBaseline::complete).
 pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
-    let dominant =
-        if facts.is_traced_write() { dominant_state(read, context) } else { read.largest() };
-    let (state, wait_ns) = dominant.map_or((None, 0), |(state, ns)| (Some(state), ns));
+    let main = main_charge(read, context);
+    let state = main.as_ref().map(|charge| charge.state);
+    let wait_ns = state.map_or(0, |state| read.in_state_ns(state));
 
     // The first evidence is where the time went, and how the request ended.
     let mut evidence = Vec::from_iter(state.map(|state| time_in_state(read, state, wait_ns)));
@@ -148,24 +149,21 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
     }
 
-    // Measured work on a node says more than an error, and an error more than a wait.
-    let activity = state.and_then(|state| blocking_activity(read, state, context));
-    let mut blame = match (activity, error, state, &facts.waits_in) {
+    // Measured work on a store says more than a timeout, and an error more than a wait.
+    let blame = main.map_or_else(unknown, |charge| charge.blame);
+    let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
+    let mut blame = match (error, state, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
             Blame::new(Cause::Refused, CANCELLED)
         }
-        (Some(activity), ..) => activity_cause(read, activity, &mut evidence),
-        (_, Some(error), ..) => failure_cause(read, error, context),
-        (.., Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
-        (.., Some(state), _) => state_cause(read, state, context),
-        (.., None, None) => unknown(),
+        _ if blame.blocker.is_some() && !is_rejected => blame,
+        (Some(error), ..) => failure_cause(read, error, context),
+        (_, Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
+        _ => blame,
     };
 
     let cause = blame.cause;
-    if cause == Cause::QuorumNetwork && !context.around.spans.detects_stalls(read, wait_ns) {
-        blame.sentence.push_str(", or CPU starvation");
-        evidence.push("no raft.stall spans: a starved process looks like a slow link".to_owned());
-    }
+    evidence.append(&mut blame.evidence);
     add_facts(facts, &mut evidence);
     if cause == Cause::Unknown {
         evidence.clear();
@@ -174,100 +172,80 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
     Explanation {
         cause,
         label: label(cause, facts),
-        confidence: confidence(cause),
-        at_fault: Vec::from_iter(blame.at_fault),
+        confidence: blame.confidence,
+        at_fault: blame.at_fault.into_iter().chain(blame.also_at_fault).collect(),
         wait_state: state,
         wait_ns,
         headline: blame.sentence,
         evidence,
         cited: Vec::new(),
-        help: facts.next_step(cause),
+        help: blame.help.unwrap_or_else(|| facts.next_step(cause)),
         subject: blame.subject,
-        blocker: activity.cloned(),
+        blocker: blame.blocker,
     }
 }
 
-/// Finds an activity, on a node that the read depended on, that explains its time in `state`.
-fn blocking_activity<'a>(
-    read: &Attribution,
-    state: WaitState,
-    context: &'a ReadBaseline,
-) -> Option<&'a Activity> {
-    let facts = &read.facts;
-    let is_rejected = |error| !is_timeout(facts.error_type.as_deref(), error);
-    if facts.error.as_deref().is_some_and(is_rejected) && !facts.is_cancelled() {
-        return None;
+/// Returns the cause with the most time above what is normal.
+fn main_charge(read: &Attribution, context: &ReadBaseline) -> Option<Charge> {
+    let (state, ns) = read.largest()?;
+    if state == WaitState::Quorum
+        && let Some(blame) = needless_quorum(read, context)
+    {
+        return Some(Charge { blame, state, ns });
     }
-    let wait = read.longest_interval(state)?;
-    let is_own = |store| Some(store) == facts.store;
-    let is_own_or_leader = |store| is_own(store) || Some(store) == facts.leader;
-    let activity = &context.around.spans.activity;
-    match state {
-        WaitState::Quorum | WaitState::Agreement => {
-            let typical_ns = context.typical_ns(read, state);
-            activity.explain_excess(&wait, typical_ns, is_own_or_leader).or_else(|| {
-                match (completing_voter(read, context), facts.store) {
-                    (None, Some(leader)) if facts.is_traced_write() => {
-                        match follower_delay(leader, &wait, typical_ns, &context.around.spans)? {
-                            FollowerDelay::Activity(activity) => Some(activity),
-                            FollowerDelay::Link(_) => None,
-                        }
-                    }
-                    (voter, _) => activity.explain_excess(&wait, typical_ns, |store| {
-                        voter.is_none_or(|voter| voter == store)
-                    }),
-                }
-            })
-        }
-        WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
-            activity.explain(&wait, is_own_or_leader)
-        }
-        // Whatever span the state machine runs in, the verdict is apply lag, unless the disk
-        // delayed the entries.
-        WaitState::ApplyLag => {
-            activity.explain(&wait, is_own).filter(|found| found.kind == ActivityKind::Persist)
-        }
-        WaitState::EngineRead
-        | WaitState::EngineSnapshot
-        | WaitState::Backoff
-        | WaitState::Applying => None,
-        _ => activity.explain(&wait, is_own),
-    }
-}
 
-fn activity_cause(read: &Attribution, activity: &Activity, evidence: &mut Vec<String>) -> Blame {
-    let (store, length) = (activity.store, write_duration(activity.length_ns()));
-    let (cause, sentence, line) = match &activity.kind {
-        ActivityKind::Persist => (
-            Cause::DiskSync,
-            format!("slow Raft log fsync on store {store}"),
-            format!("raft.persist on store {store} took {length} during the wait"),
-        ),
-        ActivityKind::Apply => (
-            match read.facts.store == Some(store) {
-                true => apply_lag(&read.facts).cause,
-                false => Cause::QuorumVoter,
-            },
-            format!("slow apply blocked the Raft thread on store {store}"),
-            format!("raft.apply took {length}; store {store} handled no Raft message meanwhile"),
-        ),
-        ActivityKind::Blocked(span) => (
-            Cause::RuntimeStall,
-            format!("worker on store {store} blocked by `{span}`"),
-            format!("`{span}` ran for {length}; store {store} handled no Raft message meanwhile"),
-        ),
-        ActivityKind::Stall => (
-            Cause::RuntimeStall,
-            format!("store {store} stalled (blocked worker, GC pause or CPU starvation)"),
-            format!("store {store} handled no Raft message for {length}"),
-        ),
+    let largest = |reference| {
+        let mut ledger = follow(read, context, reference);
+        for (state, ns) in read
+            .by_state()
+            .filter(|(state, ns)| *ns > read.duration_ns / 10 && !is_followed(*state))
+        {
+            ledger.add(local_cause(read, state, context), state, ns);
+        }
+        ledger.largest()
     };
-    evidence.push(line);
 
-    let blame = Blame::new(cause, sentence).on(store);
-    match &activity.kind {
-        ActivityKind::Blocked(span) => blame.about(Subject::Span(span.clone())),
-        _ => blame,
+    // Under a low threshold, a request is slow in which nothing deviated.
+    let deviation = largest(Reference::Normal).filter(|charge| charge.ns > read.duration_ns / 6);
+    deviation
+        .or_else(|| largest(Reference::Zero))
+        .or_else(|| Some(Charge { blame: unknown(), state, ns }))
+}
+
+/// Explains a state that is no wait for Raft, unless the Raft thread of its store was blocked then.
+fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
+    use WaitState::{Applying, Backoff, EngineRead, EngineSnapshot};
+
+    let period = read.longest_interval(state).unwrap_or_default();
+    let wait = Wait::new(read, context, &Share { state, from_ns: period.start, to_ns: period.end });
+    let Some(store) = read
+        .facts
+        .store
+        .filter(|_| !matches!(state, EngineRead | EngineSnapshot | Backoff | Applying))
+    else {
+        return state_cause(read, state);
+    };
+
+    let (mut ledger, mut rest_ns) = (Ledger::default(), length(&period));
+    wait.charge_store(store, &period, &mut rest_ns, &mut ledger);
+
+    // A follower cannot apply an entry before the leader has told it of the commit.
+    let is_starved = state == WaitState::ApplyLag && wait.timelines.applied_little(store, &period);
+    if is_starved
+        && let Some(leader) = wait.timelines.leader_of(read).filter(|leader| *leader != store)
+    {
+        wait.charge_store(leader, &period, &mut rest_ns, &mut ledger);
+        wait.charge_links(leader, store, &mut rest_ns, &mut ledger);
+    }
+
+    // Otherwise, whatever span the state machine runs in, only the disk overrides apply lag.
+    let blocked = ledger.largest().filter(|charge| charge.ns > length(&period) / 2);
+    match blocked {
+        Some(Charge { blame, .. }) if is_starved || blame.cause == Cause::DiskSync => blame,
+        Some(Charge { blame, .. }) if state != WaitState::ApplyLag && blame.blocker.is_some() => {
+            blame
+        }
+        _ => state_cause(read, state),
     }
 }
 
@@ -289,50 +267,7 @@ fn unknown() -> Blame {
     Blame::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
-/// Explains a late ReadIndex message between a follower and its leader: either the link was slow for
-/// all messages, or this one was lost or delayed.
-fn hop_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
-    let facts = &read.facts;
-    let is_request = state == WaitState::AskLeader;
-    if let (Some(follower), Some(leader), Some(wait)) =
-        (facts.store, facts.leader, read.longest_interval(state))
-    {
-        let link = if is_request { (follower, leader) } else { (leader, follower) };
-        if context.around.is_slow_link(link, wait) {
-            return Blame::network_delay(link);
-        }
-    }
-    let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
-    let sentence = match (is_request, facts.questions_ns.len()) {
-        (true, 0) if context.around.may_lack_steps(read) => {
-            return Blame::new(
-                Cause::QuorumSlow,
-                format!("slow ReadIndex on {follower} (link or quorum)"),
-            )
-            .naming(facts.store);
-        }
-        (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
-        (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
-        (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
-        (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
-    };
-    let link =
-        if is_request { facts.store.zip(facts.leader) } else { facts.leader.zip(facts.store) };
-    match link {
-        Some(link) => Blame::new(Cause::ReadIndexLate, sentence).on_link(link),
-        None => Blame::new(Cause::ReadIndexLate, sentence).naming(facts.store),
-    }
-}
-
-fn apply_lag(facts: &Facts) -> Blame {
-    let is_replica = facts.asked_leader()
-        || facts.role.is_none()
-            && facts.mode.as_deref().is_some_and(|mode| mode.starts_with("replica"));
-    let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
-    Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
-}
-
-fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
+fn state_cause(read: &Attribution, state: WaitState) -> Blame {
     let facts = &read.facts;
     let on = on_store(facts.store);
     match state {
@@ -340,20 +275,15 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
         }
         WaitState::EngineRead => engine_cause(read),
-        WaitState::Mailbox => mailbox_cause(facts.stay.as_ref()),
-        WaitState::HopMailbox => {
-            mailbox_cause(facts.hop_stays.iter().max_by_key(|wait| wait.wait_ns))
-        }
         WaitState::PollBatch => {
             Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
                 .on(facts.store)
         }
-        WaitState::AskLeader | WaitState::LeaderAnswer => hop_cause(read, state, context),
-        WaitState::Quorum => quorum_cause(read, context),
+
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>
         {
-            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}")).on(facts.store)
+            Blame::slow_fsync(facts.store)
         }
         // The entry was applied, and the result waited for the Raft thread.
         WaitState::ApplyLag
@@ -365,11 +295,7 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         {
             mailbox_cause(facts.hop_stays.last())
         }
-        WaitState::ApplyLag | WaitState::Applying => apply_lag(facts),
-        WaitState::RaftLog => {
-            Blame::new(Cause::DiskSync, format!("slow Raft log fsync{on}")).on(facts.store)
-        }
-        WaitState::Agreement => replication_cause(read, state, context),
+        WaitState::ApplyLag | WaitState::Applying => Blame::apply_lag(facts),
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
             Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
@@ -396,14 +322,7 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
                 None => unknown(),
             }
         }
-        // Only logs yield these states, and `logged` judges their requests.
-        WaitState::Queue
-        | WaitState::AsyncSnapshot
-        | WaitState::Lock
-        | WaitState::Timestamp
-        | WaitState::Planning
-        | WaitState::Admission
-        | WaitState::Client
-        | WaitState::Unattributed => unknown(),
+        // The other states are followed to a timeline, or only logs yield them.
+        _ => unknown(),
     }
 }

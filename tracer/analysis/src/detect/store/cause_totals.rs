@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{TraceId, WaitState};
+use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use crate::account::raft::attribution::Attribution;
 use crate::detect::explanation::{Explanation, Subject};
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::bursts::Bursts;
 
@@ -50,12 +51,18 @@ pub(crate) struct CauseTotals {
     pub(crate) max_ns: u64,
     pub(crate) traces: Vec<TraceId>,
     pub(crate) tail: TailTest,
-    /// Facts about the component at fault, from all of its spans.
-    pub(crate) evidence: Vec<String>,
+    /// Facts about the component at fault on each store, from all of its spans.
+    pub(crate) evidence: BTreeMap<i64, String>,
+    /// The number of requests by the root operation of the application's request around them.
+    pub(crate) callers: BTreeMap<ArcStr, u64>,
+    /// The excess time by the confidence of the verdict, in nanoseconds.
+    confidences: BTreeMap<Confidence, u64>,
     /// The dominant waits of the requests that only their latency made slow.
     pub(crate) intervals: BTreeMap<WaitState, Vec<Range<u64>>>,
     pub(crate) bursts: Bursts,
-    places: BTreeMap<(Vec<Place>, Option<Subject>), PlaceTotals>,
+    places: BTreeMap<(Option<Place>, Option<Subject>), PlaceTotals>,
+    /// The excess time for which each place is at fault, alone or with others, in nanoseconds.
+    blamed: BTreeMap<Place, u64>,
     /// The time in the longest wait states of each request, in nanoseconds.
     waits: BTreeMap<(WaitState, WaitSite), u64>,
 }
@@ -65,7 +72,7 @@ pub(crate) struct CauseTotals {
 pub(crate) struct PlaceTotals {
     pub(crate) count: u64,
     pub(crate) excess_ns: u64,
-    /// The request with the longest dominant wait, and its explanation.
+    /// The request with the surest verdict and the longest dominant wait, and its explanation.
     pub(crate) example: TraceId,
     pub(crate) explanation: Explanation,
 }
@@ -94,12 +101,25 @@ impl CauseTotals {
             }
         }
 
+        add_to(&mut self.confidences, explanation.confidence, excess_ns);
         self.bursts.add(read.start_ns..read.end_ns());
         self.add_to_place(read.trace_id, explanation, excess_ns);
     }
 
+    pub(super) fn add_caller(&mut self, caller: &ArcStr, requests: u64) {
+        if self.callers.len() < MAX_KINDS || self.callers.contains_key(caller) {
+            add_to(&mut self.callers, caller.clone(), requests);
+        }
+    }
+
     fn add_to_place(&mut self, trace: TraceId, explanation: &Explanation, excess_ns: u64) {
-        let key = (explanation.at_fault.clone(), explanation.subject.clone());
+        for place in &explanation.at_fault {
+            if self.blamed.len() < MAX_KINDS || self.blamed.contains_key(place) {
+                add_to(&mut self.blamed, place.clone(), excess_ns);
+            }
+        }
+
+        let key = (explanation.at_fault.first().cloned(), explanation.subject.clone());
         if self.places.len() >= MAX_KINDS && !self.places.contains_key(&key) {
             return;
         }
@@ -112,7 +132,10 @@ impl CauseTotals {
         });
         totals.count += 1;
         totals.excess_ns = totals.excess_ns.saturating_add(excess_ns);
-        if (explanation.wait_ns, trace) > (totals.explanation.wait_ns, totals.example) {
+        let best = &totals.explanation;
+        if (explanation.confidence, explanation.wait_ns, trace)
+            > (best.confidence, best.wait_ns, totals.example)
+        {
             totals.example = trace;
             totals.explanation.clone_from(explanation);
         }
@@ -128,8 +151,11 @@ impl CauseTotals {
         match slowdown {
             Slowdown::Tail => {}
             Slowdown::Certain => self.tail.decide(),
-            Slowdown::Automatic(threshold_ns) => {
-                self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
+            // CPU scheduling cannot imitate the size of a message.
+            _ if explanation.subject == Some(Subject::LargeMessages) => self.tail.decide(),
+            Slowdown::Automatic { threshold_ns, distance_ns } => {
+                let latency_ns = read.duration_ns.saturating_sub(distance_ns);
+                self.tail.add(explanation.cause, latency_ns, Some(threshold_ns - distance_ns));
                 let Some(state) = explanation.wait_state else { return };
                 let intervals = self.intervals.entry(state).or_default();
                 intervals.extend(
@@ -146,9 +172,14 @@ impl CauseTotals {
         self.excess_ns = self.excess_ns.saturating_add(other.excess_ns);
         self.max_ns = self.max_ns.max(other.max_ns);
         self.traces.extend(&other.traces);
-        if self.evidence.is_empty() {
-            self.evidence.clone_from(&other.evidence);
-        }
+        self.evidence.extend(other.evidence.clone());
+        other.callers.iter().for_each(|(caller, requests)| self.add_caller(caller, *requests));
+        other
+            .confidences
+            .iter()
+            .for_each(|(confidence, ns)| add_to(&mut self.confidences, *confidence, *ns));
+        other.blamed.iter().for_each(|(place, ns)| add_to(&mut self.blamed, place.clone(), *ns));
+
         for (wait, ns) in &other.waits {
             let total = self.waits.entry(wait.clone()).or_default();
             *total = total.saturating_add(*ns);
@@ -175,19 +206,36 @@ impl CauseTotals {
         all
     }
 
-    /// Returns the places that are at fault for much of the excess time, the worst first.
+    /// Returns the places that are at fault for much of the excess time, or for some of it with a
+    /// component that is slow by itself; the worst first.
     pub(crate) fn at_fault(&self) -> Vec<Place> {
-        let places = self.places();
-        let least_ns = places.first().map_or(0, |main| main.excess_ns / MIN_WAIT_FRACTION);
+        let main = self.places().first().and_then(|main| main.explanation.at_fault.first());
+        let least_ns = self.places().first().map_or(0, |main| main.excess_ns / MIN_WAIT_FRACTION);
 
-        let mut at_fault = Vec::new();
-        let major = places.iter().filter(|totals| totals.excess_ns >= least_ns);
-        for place in major.flat_map(|totals| &totals.explanation.at_fault) {
-            if !at_fault.contains(place) {
-                at_fault.push(place.clone());
+        let mut blamed: Vec<_> = self.blamed.iter().collect();
+        blamed.retain(|(place, ns)| {
+            let is_slow = place.store_id().is_some_and(|store| self.evidence.contains_key(&store));
+            **ns >= least_ns || is_slow && **ns >= least_ns / MIN_WAIT_FRACTION
+        });
+        blamed.order_by_key(|(place, ns)| Reverse((Some(*place) == main, **ns)));
+        blamed.into_iter().map(|(place, _)| place.clone()).collect()
+    }
+
+    /// Returns the stores that any request blames.
+    pub(super) fn blamed_stores(&self) -> Vec<i64> {
+        self.blamed.keys().filter_map(Place::store_id).collect()
+    }
+
+    /// Returns the highest confidence that holds for a quarter of the excess time.
+    pub(crate) fn confidence(&self) -> Confidence {
+        let mut sum_ns = 0_u64;
+        for (confidence, ns) in self.confidences.iter().rev() {
+            sum_ns = sum_ns.saturating_add(*ns);
+            if sum_ns >= self.excess_ns / 4 {
+                return *confidence;
             }
         }
-        at_fault
+        Confidence::Possible
     }
 
     /// Returns the wait states and places in which the cause costs time, the longest first.
@@ -198,4 +246,9 @@ impl CauseTotals {
         all.retain(|(_, ns)| **ns >= least_ns);
         all.into_iter().map(|((state, place), _)| (*state, place.to_string())).collect()
     }
+}
+
+fn add_to<K: Ord>(sums: &mut BTreeMap<K, u64>, key: K, value: u64) {
+    let sum = sums.entry(key).or_default();
+    *sum = sum.saturating_add(value);
 }

@@ -16,6 +16,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
+use crate::account::timeline::store::LONG_NS;
 use crate::results::cause::Cause;
 use crate::stats::significance::ln_binomial_tail;
 use crate::tuning::TUNING;
@@ -109,8 +110,8 @@ impl StoreSpans {
     }
 
     /// Describes each store whose fsyncs have a second mode, or are slow compared with those of the
-    /// other stores or of the baseline.
-    pub(crate) fn slow_fsyncs(&self, baseline: Option<&StoreSpans>) -> Vec<String> {
+    /// other stores or of the baseline, or for any disk.
+    pub(crate) fn slow_fsyncs(&self, baseline: Option<&StoreSpans>) -> BTreeMap<i64, String> {
         let median_ns = |spans: &StoreSpans, except: Option<i64>| {
             let stores = spans.fsyncs.iter().filter(|(store, _)| Some(**store) != except);
             let mut medians: Vec<u64> =
@@ -122,16 +123,19 @@ impl StoreSpans {
         let slow = self.fsyncs.iter().filter_map(|(store, all)| {
             let references = [all.quantile_ns(0.5), median_ns(self, Some(*store)), before_ns];
             let normal_ns = references.into_iter().flatten().min()?;
-            let threshold_ns = threshold_ns(normal_ns);
-            let beyond = |ns: u64| all.count_above(ns - 1);
+            if normal_ns >= LONG_NS && before_ns.is_none() {
+let [p50, limit] = [all.quantile_ns(0.5)?, LONG_NS].map(write_duration);
+return Some((*store, format!("fsyncs on store {store} take {p50} (p50); even the p99 should be below {limit}")));
+}
+
+let threshold_ns = threshold_ns(normal_ns); let beyond = |ns: u64| all.count_above(ns - 1);
             has_second_mode((threshold_ns, TUNING.min_store_wait_ns), beyond(threshold_ns), beyond).then(|| {
                 let limit_ns = threshold_ns.max(TUNING.min_store_wait_ns);
                 let [limit, max, normal] = [limit_ns, all.most_ns(), normal_ns].map(write_duration);
                 let (slow, count) = (beyond(limit_ns), all.count());
-                format!(
-                    "{slow} of {count} fsyncs on store {store} took {limit} to {max}; the normal \
-                     time is {normal}"
-                )
+                let line = format!( "{slow} of {count} fsyncs on store {store} took {limit} to {max}; the normal \
+                     time is {normal}" );
+(*store, line)
             })
         });
         slow.collect()
@@ -183,12 +187,13 @@ mod tests {
                 let all = spans.fsyncs.entry(store).or_default();
                 durations.iter().for_each(|(ns, count)| all.add_many(*ns, *count));
             }
-            spans.slow_fsyncs(None)
+            Vec::from_iter(spans.slow_fsyncs(None).into_values())
         };
         let (fast, slow) = ((MS / 10, 100), (20 * MS, 100));
         let [found] = &slow_stores([&[fast], &[fast, (50 * MS, 5)], &[fast]])[..] else { panic!() };
         assert!(found.starts_with("5 of 105 fsyncs on store 2"), "{found}");
         assert_eq!(slow_stores([&[slow], &[fast], &[fast]]).len(), 1);
-        assert!(slow_stores([&[slow], &[slow], &[slow]]).is_empty(), "that is their normal time");
+        assert_eq!(slow_stores([&[slow], &[slow], &[slow]]).len(), 3);
+        assert!(slow_stores([&[(5 * MS, 100)]; 3]).is_empty(), "that is their normal time");
     }
 }

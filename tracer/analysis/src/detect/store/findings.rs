@@ -7,19 +7,25 @@ use std::collections::BTreeMap;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
+use super::placement;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals, PlaceTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::estimate::Estimate;
 use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
+use crate::results::place::{Place, list_stores};
 use crate::results::wait_labels::wait_label;
+use crate::stats::periods;
 use crate::stats::regression_gate::WorseThan;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
 /// Maximum number of further verdicts in the evidence, and of examples.
 const MAX_LISTED: usize = 2;
+/// A cause with this share of the excess time comes before unexplained waits for the same store.
+const MIN_NAMED_SHARE: f64 = 0.15;
 
 /// Returns the findings by descending excess time.
 pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> {
@@ -36,19 +42,57 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         .into_iter()
         .filter_map(|(cause, parts)| finding(cause, parts, excess_ns))
         .collect();
+
+    // Where sampled spans show a cause for some waits for a store, the others are probably alike.
+    let specific = findings.iter().filter(|finding| {
+        finding.confidence > Confidence::Possible && finding.share >= MIN_NAMED_SHARE
+    });
+    let named: Vec<Place> =
+        specific.flat_map(|finding| &finding.at_fault).flat_map(Place::ends).cloned().collect();
+
     // A verdict that only says that spans are missing explains less than any other. Many stores
     // trace their reads in full and their writes as one span.
     findings.order_by_key(|finding| {
         let coarse = finding.cause.filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
         let excess_ns = finding.excess_ns - of_writes.map_or(0, |totals| totals.excess_ns);
-        (finding.cause == Some(Cause::Unknown), Reverse((excess_ns, finding.affected)))
+        let is_vaguer =
+            coarse.is_some() && finding.at_fault.first().is_some_and(|place| named.contains(place));
+        let time_ns = finding.confidence.discount(excess_ns);
+        (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((time_ns, finding.affected)))
     });
+    doubt_symptoms(&mut findings);
+    findings.extend(placement::finding(reads));
+
     if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
         findings.extend(regression(reads, Population::Reads));
         findings.extend(regression(writes, Population::Writes));
     }
     findings
+}
+
+/// Weakens each inferred finding that is small beside the first one, on a store of it and within its
+/// episodes. A fault leaves queues and untraced work behind, which a few verdicts mistake for another.
+fn doubt_symptoms(findings: &mut [Finding]) {
+    let Some((first, others)) = findings.split_first_mut() else { return };
+    let stores: Vec<&Place> = first.at_fault.iter().flat_map(Place::ends).collect();
+
+    for finding in others.iter_mut().filter(|finding| finding.confidence < Confidence::Confirmed) {
+        let is_concurrent = finding
+            .windows_ns
+            .iter()
+            .all(|window| !periods::touching(&first.windows_ns, window).is_empty());
+        let is_nearby =
+            finding.at_fault.iter().flat_map(Place::ends).any(|place| stores.contains(&place));
+        if is_concurrent && is_nearby && finding.excess_ns < first.excess_ns / 10 {
+            finding.confidence = Confidence::Possible;
+            finding.estimate = None;
+            finding.evidence.insert(
+                1,
+                format!("it occurs only during {}, and may be a symptom of that", first.label),
+            );
+        }
+    }
 }
 
 /// The reads or the writes that have one cause.
@@ -61,23 +105,25 @@ struct Affected<'a> {
 fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
+
+    // The estimate is for reads, unless only writes would gain a tenth.
+    let estimates = parts.iter().filter_map(|part| estimate(key.cause, part.all));
+    let estimate = estimates.min_by_key(|found| found.p99_without_ns > found.p99_ns / 10 * 9);
     parts.order_by_key(|part| Reverse(part.totals.excess_ns));
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
 
-    // One of several places is named only with the number of requests that had it.
     let places = totals.places();
     let (main, others) = places.split_first()?;
-    let headline = match others {
-        [] => main.explanation.headline.clone(),
-        _ => with_count(main, totals.count),
-    };
+    let headline = headline(&totals, main);
     let others = others
         .iter()
         .take(MAX_LISTED)
         .map(|place| format!("also {}", with_count(place, totals.count)));
 
-    let mut finding = Finding::from_cause(key.cause, headline, main.explanation.confidence);
+    let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
+    finding.estimate = estimate;
+    finding.callers = callers(&totals);
     finding.label = key.label;
     finding.at_fault = totals.at_fault();
     finding.windows_ns = totals.bursts.windows_ns();
@@ -113,13 +159,82 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     let failed =
         if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
     finding.evidence = vec![format!("{counted}{failed}; max {}", write_duration(totals.max_ns))];
-    finding.evidence.extend(totals.evidence.iter().cloned());
-    finding.evidence.extend(others);
-    finding.evidence.extend(main.explanation.evidence.iter().cloned());
+    finding.evidence.extend(
+        finding
+            .at_fault
+            .iter()
+            .filter_map(|place| totals.evidence.get(&place.store_id()?).cloned()),
+    );
+    if is_shared(&totals, main) {
+        finding.evidence.extend(main.explanation.evidence.iter().cloned().chain(others));
+    } else {
+        finding.evidence.extend(others.chain(main.explanation.evidence.iter().cloned()));
+    }
     finding.help = vec![main.explanation.help.to_owned()];
     finding.examples = places.iter().take(MAX_LISTED).map(|place| place.example).collect();
     finding.requests = totals.traces;
     Some(finding)
+}
+
+/// Whether several stores have the same fault, so that one headline names them all.
+fn is_shared(totals: &CauseTotals, main: &PlaceTotals) -> bool {
+    let is_alike = match main.explanation.cause {
+        Cause::DiskSync | Cause::QuorumVoter => true,
+        Cause::RuntimeStall => {
+            main.explanation.blocker.is_some() && main.explanation.subject.is_none()
+        }
+        _ => false,
+    };
+    is_alike && totals.at_fault().len() > 1
+}
+
+/// Names the cause, its places, and the application's request that it slows.
+fn headline(totals: &CauseTotals, main: &PlaceTotals) -> String {
+    let mut stores: Vec<i64> = totals.at_fault().iter().filter_map(Place::store_id).collect();
+    stores.sort_unstable();
+    let names = list_stores(&stores);
+
+    // One of several places is named only with the number of requests that had it.
+    let is_shared = is_shared(totals, main);
+    let cause = match main.explanation.cause {
+        Cause::DiskSync if is_shared => format!("slow Raft log fsync on {names}"),
+        Cause::QuorumVoter if is_shared => format!("{names} slow to ack"),
+        Cause::RuntimeStall if is_shared => {
+            format!("{names} stalled (blocked worker, GC pause or CPU starvation)")
+        }
+        _ if main.count == totals.count => main.explanation.headline.clone(),
+        _ => with_count(main, totals.count),
+    };
+
+    match &callers(totals)[..] {
+        [] => cause,
+        [caller] => format!("{cause}, which slows {caller}"),
+        [caller, others @ ..] => format!(
+            "{cause}, which slows {caller} and {}",
+            count(others.len() as u64, "other operation")
+        ),
+    }
+}
+
+/// Returns the root operations around the requests of a cause, the most frequent first.
+fn callers(totals: &CauseTotals) -> Vec<String> {
+    let mut callers: Vec<_> = totals.callers.iter().collect();
+    callers.order_by_key(|(_, requests)| Reverse(**requests));
+    callers.into_iter().map(|(caller, _)| caller.to_string()).collect()
+}
+
+/// Estimates the p99 without a cause, unless the input favours slow requests.
+fn estimate(cause: Cause, totals: &ReadTotals) -> Option<Estimate> {
+    if totals.is_tail_sampled || totals.logged > 0 {
+        return None;
+    }
+
+    let p99_ns = totals.durations().quantile_ns(0.99)?;
+    Some(Estimate {
+        population: if totals.are_writes { Population::Writes } else { Population::Reads },
+        p99_ns,
+        p99_without_ns: totals.gains.without(cause)?.quantile_ns(0.99)?.min(p99_ns),
+    })
 }
 
 fn with_count(place: &PlaceTotals, all: u64) -> String {

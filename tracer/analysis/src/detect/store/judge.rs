@@ -15,18 +15,22 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::ops::Range;
 
-use raftlens_model::SpanId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
+use raftlens_model::{ArcStr, SpanId};
 
+use super::gains::Sample;
+use super::norms::Norm;
 use crate::account::logs::EVENT;
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{RETRIED, ReadKind};
 use crate::account::raft::sampling::Selection;
+use crate::account::timeline::store::LONG_NS;
 use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
+use crate::detect::logs::is_of_caller;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
 use crate::detect::request::{Class, InStore, Request};
@@ -58,16 +62,30 @@ pub(crate) struct ReadJudge {
     baseline: BaselineBuilder,
     context: Option<ReadBaseline>,
     kinds: BTreeMap<ReadKind, KindLatencies>,
-    spans: SpanContext,
 }
 
 /// A read that waits for its block to be judged.
 #[derive(Debug)]
-struct Pending {
-    read: Attribution,
-    span: SpanId,
+pub(crate) struct Pending {
+    pub(crate) read: Attribution,
+    pub(crate) span: SpanId,
     /// The verdict that an export stored with it.
-    stored: Option<Box<StoredVerdict>>,
+    pub(crate) stored: Option<Box<StoredVerdict>>,
+    /// The root operation of the application's request that it is part of.
+    pub(crate) caller: Option<ArcStr>,
+}
+
+impl Pending {
+    pub(crate) fn new(read: Attribution, span: SpanId, stored: Option<StoredVerdict>) -> Pending {
+        Pending { read, span, stored: stored.map(Box::new), caller: None }
+    }
+}
+
+/// What is collected over one block, for tests that need its reads in time order.
+#[derive(Default)]
+struct BlockResults {
+    runs: Runs,
+    samples: Vec<Sample>,
 }
 
 /// The latencies of one kind of read.
@@ -106,7 +124,6 @@ impl ReadJudge {
             baseline: BaselineBuilder::default(),
             context: None,
             kinds: BTreeMap::new(),
-            spans: SpanContext::default(),
         }
     }
 
@@ -120,9 +137,8 @@ impl ReadJudge {
         &mut self.totals.logs
     }
 
-    /// Adds the context from the spans of a round. Call it before adding the round's reads.
+    /// Adds the fsyncs of a round to the totals.
     pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
-        self.spans.observe(parts);
         self.totals.store_spans.observe(parts, &self.period_ns);
     }
 
@@ -152,17 +168,18 @@ impl ReadJudge {
         self.baseline.add_context(request);
     }
 
-    /// Adds a read, with the id of its span and the verdict that was stored with it, if any.
-    pub(crate) fn add(&mut self, read: Attribution, span: SpanId, stored: Option<StoredVerdict>) {
-        if !self.is_in_period(read.start_ns) {
-            return self.add_outside_period(&read);
+    /// Adds a read. `spans` has observed its round, and is shared with the other judge.
+    pub(crate) fn add(&mut self, pending: Pending, spans: &mut SpanContext) {
+        if !self.is_in_period(pending.read.start_ns) {
+            return self.add_outside_period(&pending.read, spans);
         }
 
-        let read = self.spans.split_write(read);
-        let selection = self.spans.selection(&read);
+        spans.timelines.add_request(&pending.read);
+        let read = spans.split_write(pending.read);
+        let selection = spans.selection(&read);
         self.totals.is_tail_sampled |= selection.is_some();
         let latencies = self.kinds.entry(read.facts.asked).or_default();
-        let extended = self.spans.with_socket_wait(&read);
+        let extended = spans.with_socket_wait(&read);
         // A read that waited in the socket was slow, although its own process could not see that.
         let is_slow = selection.is_some_and(|selection| selection.is_slow || extended.is_some());
         let read = extended.unwrap_or(read);
@@ -172,26 +189,26 @@ impl ReadJudge {
         }
         self.totals.add(&read);
         latencies.all.add(read.duration_ns);
-        if is_representative(&self.spans, &read) {
+        if is_representative(spans, &read) {
             latencies.representative.add(read.duration_ns);
             self.baseline.add(&read);
         } else {
             self.baseline.add_context(&read);
         }
-        self.push(Pending { read, span, stored: stored.map(Box::new) });
+        self.push(Pending { read, ..pending }, spans);
     }
 
     /// Adds an event or a metrics dump that is judged like a request, but is not counted as one.
-    pub(crate) fn add_stand_in(&mut self, event: Attribution) {
+    pub(crate) fn add_stand_in(&mut self, event: Attribution, spans: &mut SpanContext) {
         self.baseline.add_context(&event);
-        self.push(Pending { read: event, span: SpanId::default(), stored: None });
+        self.push(Pending::new(event, SpanId::default(), None), spans);
     }
 
-    fn add_outside_period(&mut self, read: &Attribution) {
-        if read.start_ns < self.period_ns.start && is_representative(&self.spans, read) {
+    fn add_outside_period(&mut self, read: &Attribution, spans: &mut SpanContext) {
+        if read.start_ns < self.period_ns.start && is_representative(spans, read) {
             self.kinds.entry(read.facts.asked).or_default().earlier.add(read.duration_ns);
         }
-        self.spans.forget(read);
+        spans.forget(read);
 
         // Only the context near the period matters, and all of it would take unbounded memory.
         let distance_ns = self
@@ -200,29 +217,32 @@ impl ReadJudge {
             .saturating_sub(read.start_ns)
             .max(read.start_ns.saturating_sub(self.period_ns.end));
         if distance_ns <= BURST_GAP_NS {
+            spans.timelines.add_request(read);
             self.baseline.add_context(read);
         }
     }
 
-    fn push(&mut self, pending: Pending) {
+    fn push(&mut self, pending: Pending, spans: &mut SpanContext) {
         self.block_bytes += bytes_of(&pending.read);
         self.block.push(pending);
         if self.block_bytes >= BLOCK_BYTES {
-            self.judge_block();
+            self.judge_block(spans);
         }
     }
 
     /// Judges the remaining reads.
-    pub(crate) fn finish(mut self) -> ReadTotals {
-        self.judge_block();
+    pub(crate) fn finish(mut self, spans: &mut SpanContext) -> ReadTotals {
+        self.judge_block(spans);
+        self.totals.gaps = spans.timelines.gaps();
         self.totals.finish();
         self.totals
     }
 
     /// Judges and clears the block.
-    fn judge_block(&mut self) {
+    fn judge_block(&mut self, spans: &mut SpanContext) {
         let mut block = mem::take(&mut self.block);
-        self.set_limits(&block);
+        self.set_limits(&block, spans);
+        spans.timelines.settle();
 
         // A short last block keeps the previous medians, but has its own context.
         let baseline = mem::take(&mut self.baseline);
@@ -237,26 +257,44 @@ impl ReadJudge {
         // The context borrows the logs and the spans for this block.
         self.totals.logs.settle();
         context.around.take_logs(mem::take(&mut self.totals.logs));
-        context.around.spans = mem::take(&mut self.spans);
+        context.around.spans = mem::take(spans);
 
-        let mut runs = Runs::default();
-        for pending in block.drain(..) {
-            self.judge(pending, &mut context, &mut runs);
+        if self.threshold_ns.is_none() {
+            let limits = &self.totals.limits;
+            let reads = block
+                .iter()
+                .filter(|pending| {
+                    pending.stored.as_ref().is_none_or(|stored| stored.is_tail.is_none())
+                })
+                .map(|pending| &pending.read);
+            self.totals.norms.update(reads, &context, |kind| {
+                limits.get(&kind).map_or(MIN_NS, |limit| limit.last_ns)
+            });
         }
-        self.totals.add_runs(runs);
+
+        // A caller's wait for the store gets the cause of the store's own requests.
+        let callers: Vec<Pending> =
+            block.extract_if(.., |pending| is_of_caller(&pending.read)).collect();
+        let mut results = BlockResults::default();
+        for pending in block.drain(..).chain(callers) {
+            self.judge(pending, &mut context, &mut results);
+        }
+        self.totals.add_runs(results.runs);
+        self.totals.gains.add(&results.samples);
 
         self.totals.logs = mem::take(&mut context.around.logs);
-        self.spans = mem::take(&mut context.around.spans);
+        *spans = mem::take(&mut context.around.spans);
         self.context = Some(context);
         // Reuse the allocation.
         self.block = block;
     }
 
     /// Classifies, explains and counts one read.
-    fn judge(&mut self, pending: Pending, context: &mut ReadBaseline, runs: &mut Runs) {
+    fn judge(&mut self, pending: Pending, context: &mut ReadBaseline, results: &mut BlockResults) {
         let read = &pending.read;
         let selection = context.around.spans.selection(read);
-        let is_slow = self.is_slow(&pending, selection);
+        let norm = self.norm(read, context);
+        let is_slow = self.is_slow(&pending, selection, norm);
         let class = self.class(&pending, is_slow, selection);
 
         let is_explained =
@@ -274,25 +312,30 @@ impl ReadJudge {
             return;
         }
 
-        // A run of one cause counts only among all reads, which neither an export nor a log has.
-        let mut run_cause = None;
-        match &explanation {
-            Some(explanation) if class >= Class::Slow => {
-                let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
-                let median_ns = median_ns.min(self.limit_ns(read) / SLOW);
-                self.totals.add_slow(
-                    read,
-                    explanation,
-                    median_ns,
-                    self.slowdown(&pending, selection),
-                );
+        let verdict = explanation.as_ref().filter(|_| class >= Class::Slow);
+        let excess_ns = read.duration_ns.saturating_sub(norm.typical_ns);
+        match verdict {
+            Some(explanation) => {
+                let slowdown = self.slowdown(&pending, selection, norm);
+                self.totals.add_slow(&pending, explanation, excess_ns, slowdown);
                 self.totals.add_to_group(read, explanation);
-                run_cause = self.stored_tail(&pending).is_none().then_some(explanation.cause);
             }
-            _ => self.totals.add_normal(read),
+            None => self.totals.add_normal(read),
         }
+        if verdict.is_none() && read.duration_ns >= LONG_NS {
+            self.totals.placement.add(read, &context.around.spans.timelines);
+        }
+
+        // A run of one cause counts only among all reads, which neither an export nor a log has.
+        let cause = verdict.map(|explanation| explanation.cause);
+        self.totals.add_outcomes(read, cause, excess_ns);
         if read.facts.logged.is_none() {
-            runs.add(read, run_cause);
+            results.runs.add(read, cause.filter(|_| self.stored_tail(&pending).is_none()));
+            results.samples.push(Sample {
+                period: read.start_ns..read.end_ns(),
+                cause,
+                typical_ns: norm.typical_ns,
+            });
         }
 
         if self.totals.keeps_requests {
@@ -319,7 +362,25 @@ impl ReadJudge {
         limits.map(|limit| limit.last_ns).min().or(self.threshold_ns).unwrap_or(MIN_NS)
     }
 
-    fn is_slow(&self, pending: &Pending, selection: Option<Selection>) -> bool {
+    /// Returns the normal latency of a read: that of its series if it has one, or else of its kind.
+    fn norm(&self, read: &Attribution, context: &ReadBaseline) -> Norm {
+        let threshold_ns = self.limit_ns(read);
+        let median_ns = context.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
+        let of_kind =
+            Norm { typical_ns: median_ns.min(threshold_ns / SLOW), distance_ns: 0, threshold_ns };
+
+        let own = self.totals.norms.of(read, context);
+
+        // A baseline shows whether a long round trip is really distance.
+        let reference = match &self.totals.baseline {
+            _ if self.threshold_ns.is_some() || is_retried(read) => of_kind,
+            Some(baseline) => baseline.norms.of(read, context).unwrap_or(of_kind),
+            None => return own.unwrap_or(of_kind),
+        };
+        own.filter(|own| own.threshold_ns < reference.threshold_ns).unwrap_or(reference)
+    }
+
+    fn is_slow(&self, pending: &Pending, selection: Option<Selection>, norm: Norm) -> bool {
         if let Some(stored) = &pending.stored
             && self.is_automatic()
             && !is_from_recorder(stored, selection)
@@ -330,7 +391,7 @@ impl ReadJudge {
         // A store logs a request because it was slow.
         let read = &pending.read;
         read.facts.logged.is_some() && self.threshold_ns.is_none()
-            || read.duration_ns >= self.limit_ns(read)
+            || read.duration_ns >= norm.threshold_ns
     }
 
     fn class(&self, pending: &Pending, is_slow: bool, selection: Option<Selection>) -> Class {
@@ -383,7 +444,7 @@ impl ReadJudge {
     }
 
     /// Returns whether a slow read can be part of the ordinary latency tail.
-    fn slowdown(&self, pending: &Pending, selection: Option<Selection>) -> Slowdown {
+    fn slowdown(&self, pending: &Pending, selection: Option<Selection>, norm: Norm) -> Slowdown {
         if let Some(is_tail) = self.stored_tail(pending) {
             return if is_tail { Slowdown::Tail } else { Slowdown::Certain };
         }
@@ -394,19 +455,19 @@ impl ReadJudge {
         let has_other_reason = read.facts.logged.is_some()
             || read.facts.error.is_some()
             || is_retried(read)
-            || selection.is_some_and(|selection| selection.is_slow);
+            || selection.is_some_and(|selection| selection.is_slow) && norm.distance_ns == 0;
         if has_tail && !has_other_reason {
-            Slowdown::Automatic(self.limit_ns(read))
+            Slowdown::Automatic { threshold_ns: norm.threshold_ns, distance_ns: norm.distance_ns }
         } else {
             Slowdown::Certain
         }
     }
 
     /// Updates the slow threshold of each kind of read.
-    fn set_limits(&mut self, block: &[Pending]) {
+    fn set_limits(&mut self, block: &[Pending], spans: &SpanContext) {
         let reads = block.iter().map(|pending| &pending.read);
         let exact = match self.totals.limits.is_empty() {
-            true => exact_medians(reads.filter(|read| is_representative(&self.spans, read))),
+            true => exact_medians(reads.filter(|read| is_representative(spans, read))),
             false => BTreeMap::new(),
         };
 
@@ -435,7 +496,7 @@ fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
 }
 
 /// Returns the automatic threshold for a median latency, both in nanoseconds.
-fn automatic_threshold_ns(median: u64) -> u64 {
+pub(super) fn automatic_threshold_ns(median: u64) -> u64 {
     median.saturating_mul(SLOW).max(MIN_NS)
 }
 

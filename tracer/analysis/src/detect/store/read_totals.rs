@@ -8,6 +8,10 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
+use super::gains::Gains;
+use super::judge::Pending;
+use super::norms::Norms;
+use super::placement::{self, Placement};
 use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
@@ -23,6 +27,7 @@ use crate::detect::store::tail::{Runs, Slowdown};
 use crate::detect::store::wait_totals::WaitTotals;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
+use crate::results::gap::Gap;
 use crate::results::verdict::Verdict;
 use crate::stats::regression_gate::{Outcomes, WorseThan};
 
@@ -130,6 +135,11 @@ pub struct ReadTotals {
     time_range_ns: Option<(u64, u64)>,
     pub(crate) are_writes: bool,
     waits: WaitTotals,
+    pub(super) norms: Norms,
+    pub(super) gains: Gains,
+    pub(super) placement: Placement,
+    /// What the input lacks of the stores.
+    pub(crate) gaps: Vec<Gap>,
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,
@@ -154,6 +164,8 @@ pub(crate) struct BaselineTotals {
     states: Vec<Sketch>,
     waits: WaitTotals,
     store_spans: StoreSpans,
+    pub(super) norms: Norms,
+    pub(super) has_far_leader: bool,
     /// By cause: its excess time per read in nanoseconds, and whether it is a finding.
     pub(crate) causes: BTreeMap<CauseKey, (f64, bool)>,
 }
@@ -183,8 +195,23 @@ impl ReadTotals {
         {
             times.add(ns);
         }
+    }
+
+    /// Adds a judged read to the what-if results. A change of its cause applies to its `excess_ns`.
+    pub(super) fn add_outcomes(
+        &mut self,
+        read: &Attribution,
+        cause: Option<Cause>,
+        excess_ns: u64,
+    ) {
         for outcome in &mut self.outcomes {
-            let ns = outcome.what_if.wait_state().map_or(0, |state| read.in_state_ns(state));
+            let ns = match outcome.what_if.wait_state() {
+                Some(state) => read.in_state_ns(state),
+                None if cause.is_some_and(|cause| outcome.what_if.is_of(cause.as_str())) => {
+                    excess_ns
+                }
+                None => 0,
+            };
             outcome.add(read.duration_ns, outcome.what_if.change_ns(ns), ns > 0);
         }
     }
@@ -195,15 +222,15 @@ impl ReadTotals {
         self.waits.add(read, false);
     }
 
-    /// Adds a slow or failed read to its cause. `median_ns` is the typical latency of its kind in
-    /// nanoseconds.
-    pub(crate) fn add_slow(
+    /// Adds a slow or failed read to its cause. It took `excess_ns` nanoseconds longer than is normal.
+    pub(super) fn add_slow(
         &mut self,
-        read: &Attribution,
+        pending: &Pending,
         explanation: &Explanation,
-        median_ns: u64,
+        excess_ns: u64,
         slowdown: Slowdown,
     ) {
+        let read = &pending.read;
         self.slow.add(read);
         self.waits.add(read, true);
 
@@ -213,13 +240,11 @@ impl ReadTotals {
             is_logged: read.facts.logged.is_some(),
         };
         let cause = self.causes.entry(key).or_default();
-        cause.add(
-            read,
-            explanation,
-            read.duration_ns.saturating_sub(median_ns),
-            self.keeps_requests,
-        );
+        cause.add(read, explanation, excess_ns, self.keeps_requests);
         cause.test(read, explanation, slowdown);
+        if let Some(caller) = &pending.caller {
+            cause.add_caller(caller, 1);
+        }
     }
 
     /// Adds a slow or failed read to its group, or an event that stands in for one.
@@ -246,6 +271,8 @@ impl ReadTotals {
             if *cause == Cause::DiskSync {
                 let before = self.baseline.as_ref().map(|baseline| &baseline.store_spans);
                 totals.evidence = self.store_spans.slow_fsyncs(before);
+                let blamed = totals.blamed_stores();
+                totals.evidence.retain(|store, _| blamed.contains(store));
             }
             let is_slow = |(state, waits): (WaitState, _)| {
                 let all = self.states.get(state as usize);
@@ -264,6 +291,15 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
+
+        // Removing a cause gives the estimate of its finding.
+        for outcome in self.outcomes.iter_mut().filter(|outcome| outcome.what_if.is_removal()) {
+            if let Some(latencies) =
+                outcome.what_if.cause().and_then(|cause| self.gains.without(cause))
+            {
+                outcome.after.clone_from(latencies);
+            }
+        }
 
         if self.group_by == GroupBy::Cause {
             for (key, totals) in &self.causes {
@@ -308,6 +344,8 @@ impl ReadTotals {
             states: self.states.clone(),
             waits: self.waits.clone(),
             store_spans: self.store_spans.clone(),
+            norms: self.norms.clone(),
+            has_far_leader: placement::finding(self).is_some(),
             causes: self.causes.iter().map(per_read).collect(),
         })
     }

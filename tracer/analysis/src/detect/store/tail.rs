@@ -66,8 +66,8 @@ pub(crate) enum Slowdown {
     Certain,
     /// The analysis of its source found it to be part of the ordinary tail.
     Tail,
-    /// It reached the automatic threshold, in nanoseconds.
-    Automatic(u64),
+    /// It reached the automatic threshold. Its normal round trips are not part of any tail.
+    Automatic { threshold_ns: u64, distance_ns: u64 },
 }
 
 impl TailTest {

@@ -14,7 +14,7 @@ use raftlens_model::sorting::Order as _;
 /// Sentinel for "unbounded", small enough that sums do not overflow.
 const NONE: i64 = i64::MAX / 4;
 /// Tolerance in nanoseconds: each timestamp may have been truncated to microseconds.
-const RESOLUTION_NS: i64 = 1_000;
+pub(super) const RESOLUTION_NS: i64 = 1_000;
 
 /// The possible offsets of one node's clock from another's, in nanoseconds. Positive means ahead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,6 +167,11 @@ fn choose(least: i64, most: i64) -> i64 {
 }
 
 impl Interval {
+    /// Returns the offset to correct by, in nanoseconds.
+    pub(super) fn estimate_ns(&self) -> i64 {
+        choose(self.at_least_ns.unwrap_or(-NONE), self.at_most_ns.unwrap_or(NONE))
+    }
+
     /// Whether the interval is non-empty.
     pub fn is_possible(&self) -> bool {
         match (self.at_least_ns, self.at_most_ns) {

@@ -2,7 +2,8 @@
 //! was sent.
 //!
 //! A node is a store (`raft.store_id`), or else the host, instance or service of a span's resource.
-//! A span without a store id inherits the node of its parent if both are in the same process. These
+//! A process with one store has one clock for all of its spans. In a process with several, a span
+//! without a store id inherits the node of its parent. These
 //! relations between spans on different nodes count as messages:
 //!
 //! | relation | constraint |
@@ -16,12 +17,14 @@
 //!
 //! Across all traces, the constraints give an interval for the offset of each pair of clocks. The
 //! estimate is zero if the interval contains zero, and otherwise its midpoint, or its only bound if
-//! it is one-sided. Drift within an input is ignored, but if the interval would become empty and
-//! the newer messages alone are consistent, they replace the older ones. If no interval remains,
-//! the offset is unknown and spans are adjusted per trace, as in Jaeger: each node's spans shift
+//! it is one-sided. If the interval would become empty and the newer messages alone are consistent,
+//! they replace the older ones. If no interval remains, the clocks drift or were stepped (`drift.rs`).
+//! With too few messages for that, spans are adjusted per trace, as in Jaeger: each node's spans shift
 //! just enough not to start before their cause.
 
 mod bounds;
+mod drift;
+mod tree;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -31,6 +34,8 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{Resource, SpanKind, TraceId, TraceSet, find};
 
 use crate::prepare::clocks::bounds::Bounds;
+use crate::prepare::clocks::tree::{Samples, Tree};
+use crate::prepare::processes::Processes;
 
 pub use crate::prepare::clocks::bounds::Interval;
 
@@ -73,12 +78,15 @@ pub struct Clocks {
     moved: BTreeSet<(usize, usize)>,
     contradictory: Vec<(usize, usize)>,
     offsets: Vec<i64>,
+    /// Replaces `offsets` while those are contradictory.
+    tree: Option<Tree>,
     has_left_out: bool,
 }
 
 /// The messages of a span set, accumulated part by part.
 #[derive(Debug, Default)]
-pub(crate) struct Messages {
+struct Messages {
+    processes: Processes,
     newer: Bounds,
     lenient: Bounds,
     /// The node index of each store id.
@@ -88,7 +96,7 @@ pub(crate) struct Messages {
 }
 
 /// The node index of each span of a part.
-pub(crate) struct Nodes(Vec<usize>);
+struct Nodes(Vec<usize>);
 
 /// The skew correction of each span of a set, in nanoseconds.
 #[derive(Debug)]
@@ -102,14 +110,36 @@ impl Clocks {
         assembly: &Assembly<'_, S>,
         is_new: impl Fn(usize) -> bool,
     ) -> Option<Shifts> {
-        let mut messages = Messages::default();
-        let nodes = self.collect_messages(&mut messages, assembly, is_new);
-        self.settle(&messages).then(|| self.shifts(assembly, &nodes))
+        self.observe_parts(std::slice::from_ref(assembly), |_, at| is_new(at))?.pop()
+    }
+
+    /// Like [`observe`](Self::observe), for parts that share their resources.
+    pub(crate) fn observe_parts<S: SpanSet>(
+        &mut self,
+        parts: &[Assembly<'_, S>],
+        is_new: impl Fn(&S, usize) -> bool,
+    ) -> Option<Vec<Shifts>> {
+        let mut messages = Messages { processes: Processes::new(parts), ..Messages::default() };
+        let collect = |part: &Assembly<'_, S>| {
+            self.collect_messages(&mut messages, part, |at| is_new(part.traces(), at))
+        };
+        let nodes: Vec<Nodes> = parts.iter().map(collect).collect();
+        let earlier = self.tree.take();
+        if !self.settle(&messages) {
+            return None;
+        }
+
+        // A short last round keeps the tracks of the one before.
+
+        if !self.contradictory.is_empty() {
+            self.tree = Tree::fit(samples(parts, &nodes)).or(earlier);
+        }
+        Some(parts.iter().zip(&nodes).map(|(part, nodes)| self.shifts(part, nodes)).collect())
     }
 
     /// Collects the messages received by the spans of one part for which `is_new` holds. Returns
     /// the node of each span.
-    pub(crate) fn collect_messages<S: SpanSet>(
+    fn collect_messages<S: SpanSet>(
         &mut self,
         messages: &mut Messages,
         assembly: &Assembly<'_, S>,
@@ -133,7 +163,7 @@ impl Clocks {
     }
 
     /// Updates the estimates with the messages of all parts. Returns whether spans need shifting.
-    pub(crate) fn settle(&mut self, messages: &Messages) -> bool {
+    fn settle(&mut self, messages: &Messages) -> bool {
         if !messages.newer.is_empty() {
             self.bounds.merge(&messages.newer);
             self.moved.extend(self.lenient.merge(&messages.lenient));
@@ -160,6 +190,17 @@ impl Clocks {
     pub fn pairs(&self) -> Vec<ClockPair> {
         let offset = |node: usize| self.offsets.get(node).copied().unwrap_or(0);
         let name = |node: usize| self.names.get(node).cloned().unwrap_or_default();
+        if let Some(Tree(tracks)) = &self.tree {
+            let pairs = tracks.iter().map(|(node, (against, track))| ClockPair {
+                node: name(*node),
+                against: name(*against),
+                interval: track.first_interval(),
+                ahead_ns: Some(track.first_interval().estimate_ns()),
+                has_moved: track.has_moved(),
+            });
+            return pairs.collect();
+        }
+
         let pair = |(against, node): (usize, usize)| ClockPair {
             node: name(node),
             against: name(against),
@@ -169,6 +210,12 @@ impl Clocks {
             has_moved: self.moved.contains(&(against, node)),
         };
         self.used.pairs().into_iter().map(pair).collect()
+    }
+
+    /// Returns the rate at which the offset of a pair grows, in parts per million, if it does.
+    pub fn drift_ppm(&self, pair: &ClockPair) -> Option<f64> {
+        let (_, track) = self.tree.as_ref()?.0.get(self.ids.get(&pair.node)?)?;
+        (track.drift != 0.0).then_some(track.drift * 1e6)
     }
 
     /// Whether some nodes were skipped because the node limit was reached.
@@ -197,10 +244,11 @@ impl Clocks {
         messages: &mut Messages,
     ) -> Vec<usize> {
         let spans = assembly.traces();
-        let Messages { stores, resources, .. } = messages;
+        let Messages { stores, resources, processes, .. } = messages;
         let mut own: Vec<Option<usize>> = Vec::with_capacity(spans.count());
         for span in spans.views() {
-            own.push(span.number(Key::Store).map(|store| {
+            let store = span.number(Key::Store).or_else(|| processes.only_store(span.resource()));
+            own.push(store.map(|store| {
                 *stores.entry(store).or_insert_with(|| self.id(format!("store {store}")))
             }));
         }
@@ -234,8 +282,15 @@ impl Clocks {
     }
 
     /// Returns the corrections for a part whose messages have been collected.
-    pub(crate) fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &Nodes) -> Shifts {
+    fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &Nodes) -> Shifts {
         let Nodes(nodes) = nodes;
+        if let Some(tree) = &self.tree {
+            let spans = assembly.traces().views().zip(nodes);
+            return Shifts(
+                spans.map(|(span, node)| tree.shift_ns(*node, span.start_ns())).collect(),
+            );
+        }
+
         let offset = |node: &usize| self.offsets.get(*node).map_or(0, |offset| -offset);
         let mut shifts: Vec<i64> = nodes.iter().map(offset).collect();
         if !self.contradictory.is_empty() {
@@ -361,6 +416,27 @@ fn each_message<S: SpanSet>(
             take(hand_over.from, difference(callee.start_ns(), sender.start_ns()), None);
         }
     }
+}
+
+/// Collects the messages of all parts with their times.
+fn samples<S: SpanSet>(parts: &[Assembly<'_, S>], nodes: &[Nodes]) -> Samples {
+    let mut samples = Samples::default();
+    for (assembly, Nodes(nodes)) in parts.iter().zip(nodes) {
+        for (to, span) in assembly.traces().views().enumerate() {
+            each_message(assembly, nodes, to, |from, ns, response| {
+                samples.add(nodes[from], nodes[to], span.start_ns(), ns);
+                if let Some(Response { since_end_ns, .. }) = response {
+                    samples.add(
+                        nodes[to],
+                        nodes[from],
+                        span.end_ns().saturating_add_signed(since_end_ns),
+                        since_end_ns,
+                    );
+                }
+            });
+        }
+    }
+    samples
 }
 
 /// Returns `later - earlier` in nanoseconds, clamped so that sums do not overflow.

@@ -51,6 +51,8 @@ struct CompactSpan {
     has_failed: bool,
     sampling: Option<Sampling>,
     busy_percent: Option<u8>,
+    /// The size of its Raft message in bytes, or zero.
+    message_bytes: u32,
     /// A bit for each filter condition that it meets.
     matches: u16,
     /// The inverse of its sampling probability.
@@ -134,12 +136,13 @@ impl CompactSpans {
         let first_id = self.ids.len();
         let mut text_bytes = 0;
         let mut seen = 0_u64;
-        let (mut sampling, mut busy_percent) = (None, None);
+        let (mut sampling, mut busy_percent, mut message_bytes) = (None, None, 0);
         for Attribute { key: name, value } in &span.attributes {
             let Some(key) = self.keys.key(name) else {
                 match &**name {
                     recorded::KEPT => sampling = Sampling::parse(value),
                     recorded::BUSY => busy_percent = recorded::busy_percent(span),
+                    recorded::MESSAGE_BYTES => message_bytes = recorded::bytes(value).unwrap_or(0),
                     _ => {}
                 }
                 continue;
@@ -204,6 +207,7 @@ impl CompactSpans {
                 has_failed: span.has_failed(),
                 sampling,
                 busy_percent,
+                message_bytes,
                 matches: match self.filter.is_empty() {
                     true => 0,
                     false => self.filter.matches(span, self.resources.get(span.resource as usize)),
@@ -424,6 +428,10 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
 
     fn busy_percent(self) -> Option<u8> {
         self.record.busy_percent
+    }
+
+    fn message_bytes(self) -> Option<u32> {
+        Some(self.record.message_bytes).filter(|bytes| *bytes > 0)
     }
 
     fn longest_gap(self) -> Option<Gap> {

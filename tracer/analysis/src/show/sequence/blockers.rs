@@ -12,7 +12,7 @@ use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind, length
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
 use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
-use crate::account::raft::node_activity::{Activity, ActivityKind};
+use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::Explanation;
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
@@ -212,9 +212,15 @@ fn draw_activity(stores: &mut Stores<'_>, activity: &Activity) {
         ActivityKind::Persist => "fsync",
         ActivityKind::Apply => "apply",
         ActivityKind::Blocked(span) => span,
+        ActivityKind::Busy => "Raft thread busy",
         _ => "stall",
     };
-    let label = timed(name, &time_ns).with(["no Raft message was handled".to_owned()]);
+    let detail = if activity.kind == ActivityKind::Busy {
+        "with other requests"
+    } else {
+        "no Raft message was handled"
+    };
+    let label = timed(name, &time_ns).with([detail.to_owned()]);
     let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
     (bar.emphasis, bar.label) = (Emphasis::Finding, label);
 }

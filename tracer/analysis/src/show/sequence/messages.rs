@@ -42,6 +42,7 @@ impl Step {
     /// Without `message.from_store`, the sender follows from the kind of message.
     fn new(span: &Span, kind: Option<RaftMessage>, facts: &Facts) -> Option<Step> {
         let name = match kind {
+            Some(RaftMessage::Proposal) => "proposal",
             Some(RaftMessage::Heartbeat) => "heartbeat",
             Some(RaftMessage::Append) => "append",
             Some(RaftMessage::HeartbeatResponse | RaftMessage::AppendResponse) => "ack",
@@ -52,6 +53,7 @@ impl Step {
         // An append round confirms a write as a heartbeat round confirms a read.
         let kind = kind.map(|kind| match kind {
             RaftMessage::Append => RaftMessage::Heartbeat,
+            RaftMessage::Proposal => RaftMessage::ReadIndex,
             RaftMessage::AppendResponse => RaftMessage::HeartbeatResponse,
             kind => kind,
         });

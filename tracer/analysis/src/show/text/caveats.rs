@@ -1,21 +1,29 @@
-//! Caveats about the input of an analysis: clock skew, instrumentation defects and repairs.
+//! Caveats about the input of an analysis: gaps, clock skew, instrumentation defects and repairs.
 
 use raftlens_model::repair::Repairs;
 
 use crate::prepare::clocks::{ClockPair, Clocks};
 use crate::prepare::defects::Defect;
 use crate::results::figures::{count, duration};
+use crate::results::gap::Gap;
 use crate::show::document::Document;
 
 /// Maximum number of clock pairs listed.
 const MAX_PAIRS: usize = 10;
+
+/// Adds a note for each gap in the coverage of the stores.
+pub fn gaps(document: &mut Document, gaps: &[Gap]) {
+    for gap in gaps {
+        document.note(format!("{}; {}", gap.description, gap.help));
+    }
+}
 
 /// Adds a note for each pair of skewed clocks; pairs that may be in sync are omitted.
 pub fn clock_skew(document: &mut Document, clocks: &Clocks) {
     let mut pairs = clocks.pairs();
     pairs.retain(|pair| pair.ahead_ns != Some(0) || pair.has_moved);
     for pair in pairs.iter().take(MAX_PAIRS) {
-        document.note(format!("clock skew: {}", describe(pair)));
+        document.note(format!("clock skew: {}", describe(pair, clocks.drift_ppm(pair))));
     }
     if let more @ 1.. = pairs.len().saturating_sub(MAX_PAIRS) {
         document.note(format!("clock skew between {} of nodes", count(more, "more pair")));
@@ -25,11 +33,15 @@ pub fn clock_skew(document: &mut Document, clocks: &Clocks) {
     }
 }
 
-fn describe(pair: &ClockPair) -> String {
+fn describe(pair: &ClockPair, drift_ppm: Option<f64>) -> String {
     let ClockPair { node, against, interval, .. } = pair;
     let signed =
         |ns: i64| format!("{}{}", if ns < 0 { "-" } else { "" }, duration(ns.unsigned_abs()));
-    let drift = if pair.has_moved { "; it changed during the input" } else { "" };
+    let drift = match drift_ppm {
+        Some(ppm) => format!("; drift {ppm:+.0} ppm"),
+        None if pair.has_moved => "; it changed during the input".to_owned(),
+        None => String::new(),
+    };
     let Some(ahead_ns) = pair.ahead_ns else {
         return format!(
             "timestamps of {node} and {against} are inconsistent (a clock step?); each trace was \

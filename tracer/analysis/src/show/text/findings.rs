@@ -1,7 +1,7 @@
 //! Renders findings, one block each.
 
 use crate::analysis::details::Reasons;
-use crate::results::figures::{count, duration, percent};
+use crate::results::figures::{count, duration, percent, time_range};
 use crate::results::finding::{Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
@@ -52,7 +52,7 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
         findings.split_at(if document.is_verbose() { findings.len() } else { brief });
     for (rank, finding) in main.iter().enumerate() {
         match finding.cause {
-            Some(_) => cause_block(document, finding, rank == 0),
+            Some(_) => cause_block(document, finding, rank == 0, others.is_empty()),
             None => block(document, finding, rank == 0 || document.is_verbose()),
         }
     }
@@ -69,24 +69,47 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
     }
 }
 
-/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts.
-fn cause_block(document: &mut Document, finding: &Finding, is_first: bool) {
+/// Adds the block of a cause in a Raft store. Its first line of evidence has the counts, and
+/// the second is shown if the report `has_room`.
+fn cause_block(document: &mut Document, finding: &Finding, is_first: bool, has_room: bool) {
     document.finding(format!("cause[{}]", finding.label), &finding.headline);
     let mut evidence = finding.evidence.iter();
-    let size = format!("explains {} of excess latency", percent(finding.share));
+    let size = format!("explains {} of {}", percent(finding.share), finding.share_of);
     let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
     document.detail(parts.collect::<Vec<_>>().join("; "));
+    if is_first || document.is_verbose() {
+        when_and_gain(document, finding);
+    }
     if let Some(id) = finding.examples.first() {
         document.example("example", *id);
     }
-    for line in
-        evidence.take(if document.is_verbose() { usize::MAX } else { usize::from(is_first) })
-    {
+    for line in evidence.take(if document.is_verbose() {
+        usize::MAX
+    } else {
+        usize::from(is_first && has_room)
+    }) {
         document.item(line);
     }
     for help in &finding.help {
         document.help(help);
     }
+}
+
+/// Adds the episodes of a finding, and what a fix would gain.
+fn when_and_gain(document: &mut Document, finding: &Finding) {
+    let gain = finding.estimate.map(|estimate| format!("without this, {estimate}"));
+    let parts: Vec<String> = episodes(finding).into_iter().chain(gain).collect();
+    if !parts.is_empty() {
+        document.detail(parts.join("; "));
+    }
+}
+
+/// Describes when a finding occurred, as in `4 episodes every 7.00 s, 14:13:24-14:13:46 UTC`.
+pub(super) fn episodes(finding: &Finding) -> Option<String> {
+    let windows = &finding.windows_ns;
+    let time = time_range(windows.first()?.start, windows.last()?.end);
+    let every = finding.period_ns.map(|ns| format!(" every {}", duration(ns))).unwrap_or_default();
+    Some(format!("{}{every}, {time}", count(windows.len(), "episode")))
 }
 
 /// Returns the confidence, and with a baseline whether the finding is new.
@@ -109,6 +132,9 @@ fn block(document: &mut Document, finding: &Finding, has_table: bool) {
         .describe_counts()
         .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
     document.detail(format!("{}; {size}; {counts}", status(finding)));
+    if finding.period_ns.is_some() || document.is_verbose() {
+        when_and_gain(document, finding);
+    }
     for line in &finding.evidence {
         document.item(line);
     }

@@ -84,6 +84,7 @@ impl Text<'_> {
         }
 
         self.repairs(document);
+        caveats::gaps(document, &report.gaps);
         caveats::clock_skew(document, &self.analysis.totals().clocks);
         document.note(match report.scope {
             Scope::Source => {
@@ -272,7 +273,11 @@ impl Text<'_> {
             details::critical_path(document, paths, options.top);
         }
         details::renamed(document, paths);
-        details::what_if(document, paths.outcomes(), "request");
+        let outcomes = paths
+            .outcomes()
+            .iter()
+            .filter(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
+        details::what_if(document, &outcomes.cloned().collect::<Vec<_>>(), "request");
 
         document.blank();
         if found.iter().any(|finding| finding.is_current()) || reasons.explained_by_reads > 0 {

@@ -34,7 +34,7 @@ const CAUSES: &[(&str, Option<&str>)] = &[
     ("elastic.json", Some("disk_sync")),
     ("foreign-member.log", Some("foreign_member")),
     ("grafana.json", Some("disk_sync")),
-    ("health-deadline.log", Some("disk_sync")),
+    ("health-deadline.log", Some("quorum_slow")),
     ("heartbeats-only.log", Some("disk_sync")),
     ("inside-pd.log", Some("compaction")),
     ("journal-no-prefix.txt", Some("disk_sync")),
@@ -134,7 +134,7 @@ fn a_write_logged_in_several_lines_counts_once() {
 #[test]
 fn metrics_resolve_an_ambiguous_log() {
     let log = "waits-for-a-majority.log";
-    assert_eq!(cause(&explain(log)), Some("disk_sync"));
+    assert_eq!(cause(&explain(log)), Some("quorum_slow"));
     for (metrics, expected) in [
         ("metrics-slow-disk.txt", "disk_sync"),
         ("metrics-long-way.txt", "quorum_network"),

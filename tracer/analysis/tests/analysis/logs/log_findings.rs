@@ -290,7 +290,7 @@ fn etcd_verdicts_are_calibrated() {
         (&[(26.0, fsync), (28.0, fsync), (30.0, fsync)], &[read], "confirmed disk_sync"),
         // Only a log that covers the time is evidence by its silence.
         (&[end], &[read], "possible quorum_network or disk_sync or runtime_stall"),
-        (&[], &[read], "possible disk_sync or quorum_network or runtime_stall"),
+        (&[], &[read], "possible quorum_slow or disk_sync or quorum_network"),
         // Start-up and shutdown.
         (
             &[(1.0, lost_peer), end],

@@ -286,7 +286,14 @@ fn the_activity_of_the_completing_voter_replaces_the_link() {
         cluster.assert_verdict(cause, sentence);
         let mut cluster = Cluster::new().with_slow_quorum();
         cluster.background(span, 3, T - 50..T + 298);
-        cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+        if span == "raft.apply" {
+            // There were writes, so the input lacks their fsyncs.
+            let unobserved =
+                "waited for store 2, whose fsyncs are not in the input: disk, CPU or network";
+            cluster.assert_verdict(Cause::QuorumSlow, unobserved);
+        } else {
+            cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+        }
     }
 }
 

@@ -132,3 +132,12 @@ fn a_cancellation_is_named_unless_the_read_was_slow_by_then() {
         assert!(coverage.capabilities.iter().all(|row| row.name != "elections" || row.found == 0));
     }
 }
+
+#[test]
+fn fsyncs_on_their_own_thread_do_not_hide_a_slow_link() {
+    let mut cluster = Cluster::new().with_slow_quorum();
+    for ms in [0..60, 60..120, 120..180, T..T + 280] {
+        cluster.background("raft.persist", 2, ms);
+    }
+    cluster.assert_verdict(Cause::QuorumNetwork, super::SLOW_LINK);
+}

@@ -3,7 +3,7 @@
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
-use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
+use super::{Case, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
@@ -163,9 +163,7 @@ impl Case<'_> {
         let is_variable = self.logs.waits.classify(&self.node.name) == Waits::Variable;
         if (self.request.duration_ns < SILENT_DISK_NS || is_variable) && !self.has_fast_disk(leader)
         {
-            let summary = format!("{node} waited for a quorum, most often because of a slow disk");
-            let diagnosis = Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS);
-            return Some(diagnosis.or([Cause::QuorumNetwork, Cause::RuntimeStall]));
+            return Some(self.unlogged_cause());
         }
         Some(
             network_delay(&between)

@@ -5,8 +5,10 @@ use raftlens_model::view::{Key, SpanSet, SpanView};
 
 use crate::account::raft::attribution::{attribute, reads};
 use crate::account::raft::stages::Stages;
+use crate::account::timeline::Timelines;
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
+use crate::results::gap::{Gap, GapKind};
 
 /// One distinction that verdicts can make if the spans for it are recorded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +32,8 @@ pub struct Coverage {
     pub reads: usize,
     /// Every capability, supported or not, the most basic first.
     pub capabilities: Vec<Capability>,
+    /// The stores whose spans are missing or incomplete.
+    pub gaps: Vec<Gap>,
 }
 
 /// The counts behind [`Capability::found`].
@@ -159,6 +163,15 @@ impl Coverage {
                 counts.commits,
             ),
         ];
-        Coverage { reads: counts.reads, capabilities }
+
+        // A capability already says whether fsyncs and stalls are recorded at all.
+        let mut timelines = Timelines::default();
+        timelines.observe(std::slice::from_ref(assembly));
+        let mut gaps = timelines.gaps();
+        gaps.retain(|gap| {
+            gap.kind != GapKind::NoStalls && (gap.kind != GapKind::NoFsyncs || counts.disk > 0)
+        });
+
+        Coverage { reads: counts.reads, capabilities, gaps }
     }
 }

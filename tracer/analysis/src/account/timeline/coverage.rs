@@ -1,0 +1,262 @@
+//! What the input could have shown of each store.
+//!
+//! A sampled-out fsync and a fast fsync look the same, so the absence of a span is evidence only
+//! where spans of its kind are complete. Two things must be in a complete input, and measure that:
+//! an fsync during every committed write, and an empty `raft.stall` every ten seconds.
+
+use std::collections::BTreeMap;
+
+use raftlens_model::view::{Key, SpanView};
+
+use super::Timelines;
+use super::store::{LONG_NS, Timeline};
+use crate::prepare::roles::Role;
+use crate::results::gap::{Gap, GapKind};
+use crate::stats::periods::{self, Period, length, overlap, widened};
+
+/// The interval of the empty stalls in the span convention, in nanoseconds.
+const MARKER_INTERVAL_NS: u64 = 10_000_000_000;
+/// A store without a span for this long may be outside its recording, in nanoseconds: ten of the
+/// usual heartbeat intervals.
+const SILENCE_NS: u64 = 1_000_000_000;
+/// This many writes without an fsync can lie at the edges of a file or a window.
+const EDGE_WRITES: u64 = 2;
+
+/// How much of one kind of activity the input has for a store and a period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Observed {
+    /// All of it, or all that is long enough to matter.
+    Complete,
+    /// A part, regardless of its length.
+    Sampled,
+    /// None, although the store did such work.
+    Missing,
+    /// None, and nothing shows whether there was any.
+    Unknown,
+    /// The input has no span of the store at that time.
+    NoSpans,
+}
+
+/// The counts behind the coverage of one store.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Seen {
+    /// From its first span to its last.
+    period: Option<Period>,
+    /// The periods near any of its spans. The holes are lost exports, or downtime.
+    recorded: Vec<Period>,
+    /// Whether a flight recorder selected its spans.
+    is_dump: bool,
+    /// The shortest span that the recorder kept as slow, in nanoseconds.
+    min_kept_slow_ns: Option<u64>,
+    shortest_stall_ns: Option<u64>,
+    /// Whether a request does not say when the Raft thread took it, and whether one does.
+    has_untimed_request: bool,
+    has_timed_request: bool,
+    markers: u64,
+    writes: u64,
+    writes_with_fsync: u64,
+    /// The committed writes and the fsyncs of the current round.
+    new_writes: Vec<Period>,
+    new_fsyncs: Vec<Period>,
+}
+
+impl Seen {
+    pub(super) fn add<'a>(&mut self, span: impl SpanView<'a>, role: Role) {
+        let (start_ns, end_ns) = (span.start_ns(), span.end_ns().max(span.start_ns()));
+        let period = self.period.get_or_insert(start_ns..end_ns);
+        *period = period.start.min(start_ns)..period.end.max(end_ns);
+
+        let waited_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
+        let near = widened(&(start_ns.saturating_sub(waited_ns)..end_ns), SILENCE_NS);
+        match self.recorded.last_mut().filter(|last| overlap(last, &near) > 0) {
+            Some(last) => *last = last.start.min(near.start)..last.end.max(near.end),
+            None => self.recorded.push(near),
+        }
+
+        if let Some(sampling) = span.sampling() {
+            self.is_dump = true;
+            if sampling.is_slow {
+                lower(&mut self.min_kept_slow_ns, span.duration_ns());
+            }
+        }
+
+        match (role, span.nanoseconds(Key::Mailbox)) {
+            (Role::ReadIndex | Role::Commit, None) => self.has_untimed_request = true,
+            (Role::ReadIndex | Role::Commit, Some(_)) => self.has_timed_request = true,
+            (Role::Persist, _) => self.new_fsyncs.push(start_ns..end_ns),
+            (Role::Write, _) if !span.has_failed() && !span.has(Key::ErrorType) => {
+                self.new_writes.push(start_ns..end_ns)
+            }
+            (Role::Stall, Some(stall_ns)) => {
+                lower(&mut self.shortest_stall_ns, stall_ns);
+                self.markers += u64::from(stall_ns == 0);
+            }
+            _ => {}
+        }
+    }
+
+    /// Looks for an fsync during each new write. Its own may follow the commit, if an earlier one is slow.
+    pub(super) fn settle(&mut self, limit: usize) {
+        periods::merge(&mut self.recorded);
+        self.recorded.drain(..self.recorded.len().saturating_sub(limit));
+
+        let mut fsyncs = std::mem::take(&mut self.new_fsyncs);
+        periods::merge(&mut fsyncs);
+
+        for write in std::mem::take(&mut self.new_writes) {
+            self.writes += 1;
+            self.writes_with_fsync += u64::from(!periods::touching(&fsyncs, &write).is_empty());
+        }
+    }
+}
+
+fn lower(least: &mut Option<u64>, value: u64) {
+    *least = Some(least.map_or(value, |least| least.min(value)));
+}
+
+/// The same counts for all stores, which share their code and their sampler.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Totals {
+    has_fsyncs: bool,
+    has_writes: bool,
+    is_sampled: bool,
+    shortest_stall_ns: Option<u64>,
+}
+
+impl Totals {
+    pub(super) fn new(stores: &BTreeMap<i64, Timeline>) -> Totals {
+        let mut totals = Totals::default();
+        let (mut writes, mut found, mut markers, mut expected_markers) = (0, 0, 0, 0);
+
+        for Timeline { seen, fsync_lengths, apply_lengths, .. } in stores.values() {
+            totals.has_fsyncs |= fsync_lengths.count() > 0;
+            totals.has_writes |= seen.writes + apply_lengths.count() > 0;
+            if let Some(stall_ns) = seen.shortest_stall_ns {
+                lower(&mut totals.shortest_stall_ns, stall_ns);
+            }
+            if seen.is_dump {
+                continue;
+            }
+
+            writes += seen.writes;
+            found += seen.writes_with_fsync;
+            markers += seen.markers;
+            expected_markers += seen.period.as_ref().map_or(0, length) / MARKER_INTERVAL_NS;
+        }
+
+        let lacks_fsyncs = totals.has_fsyncs
+            && (writes - found > EDGE_WRITES.max(writes / 20) || found * 2 < writes);
+        let has_probes = totals.has_fsyncs && writes > EDGE_WRITES;
+        let lacks_markers = !has_probes && markers > 0 && markers * 3 < expected_markers * 2;
+        Totals { is_sampled: lacks_fsyncs || lacks_markers, ..totals }
+    }
+}
+
+impl Timelines {
+    /// Returns whether an fsync on `store` that explains `wait` would be in the input.
+    pub(crate) fn fsyncs_observed(&self, store: i64, wait: &Period) -> Observed {
+        let Some(timeline) = self.covering(store, wait) else { return Observed::NoSpans };
+        let Totals { has_fsyncs, has_writes, is_sampled, .. } = self.totals;
+
+        // A dump has only the fsyncs above the recorder's threshold.
+        if timeline.seen.is_dump && has_fsyncs {
+            let threshold_ns = timeline.seen.min_kept_slow_ns.unwrap_or(0).min(LONG_NS);
+            return if length(wait) >= threshold_ns {
+                Observed::Complete
+            } else {
+                Observed::Sampled
+            };
+        }
+
+        match timeline.fsync_lengths.count() {
+            _ if is_sampled && has_fsyncs => Observed::Sampled,
+            1.. => Observed::Complete,
+            0 if has_writes && !timeline.seen.is_dump => Observed::Missing,
+            0 => Observed::Unknown,
+        }
+    }
+
+    /// Returns whether a stall of `store` that explains `wait` would be in the input.
+    pub(crate) fn stalls_observed(&self, store: i64, wait: &Period) -> Observed {
+        match self.totals.shortest_stall_ns {
+            _ if self.covering(store, wait).is_none() => Observed::NoSpans,
+            _ if self.totals.is_sampled => Observed::Sampled,
+            Some(stall_ns) if stall_ns <= length(wait).max(LONG_NS) => Observed::Complete,
+            _ => Observed::Unknown,
+        }
+    }
+
+    /// Whether the Raft thread of `store` handled a request or a message at once during `period`. Its
+    /// mailbox is a FIFO queue, so nothing older was waiting there.
+    pub(crate) fn was_idle(&self, store: i64, period: &Period) -> bool {
+        let Some(timeline) = self.store(store).filter(|_| !self.has_rpcs) else { return false };
+        let next_ns = timeline
+            .prompt_ns
+            .get(timeline.prompt_ns.partition_point(|at_ns| *at_ns < period.start));
+
+        next_ns.is_some_and(|at_ns| *at_ns < period.end)
+            || self.links.has_prompt_message(store, period)
+    }
+
+    /// Whether the requests that the Raft thread of `store` handled during a stall would show.
+    pub(crate) fn shows_work(&self, store: i64) -> bool {
+        self.has_rpcs
+            || self.store(store).is_some_and(|Timeline { seen, .. }| {
+                seen.has_timed_request || !seen.has_untimed_request
+            })
+    }
+
+    /// Whether the applies of `store` are all in the input, and cover less than a third of `wait`.
+    pub(crate) fn applied_little(&self, store: i64, wait: &Period) -> bool {
+        let Some(timeline) =
+            self.store(store).filter(|timeline| timeline.apply_lengths.count() > 0)
+        else {
+            return false;
+        };
+        let applying_ns = timeline
+            .applies(wait)
+            .iter()
+            .map(|(apply, _)| overlap(apply, wait))
+            .fold(0, u64::saturating_add);
+
+        !self.totals.is_sampled && applying_ns < length(wait) / 3
+    }
+
+    /// Returns the timeline of a store, if its recording includes `wait`.
+    fn covering(&self, store: i64, wait: &Period) -> Option<&Timeline> {
+        let timeline = self.store(store)?;
+        (timeline.seen.is_dump || !periods::touching(&timeline.seen.recorded, wait).is_empty())
+            .then_some(timeline)
+    }
+
+    /// Lists what the input lacks.
+    pub(crate) fn gaps(&self) -> Vec<Gap> {
+        let mut gaps: BTreeMap<GapKind, Vec<i64>> = BTreeMap::new();
+        for sender in self.senders.iter().filter(|sender| !self.stores.contains_key(sender)) {
+            gaps.entry(GapKind::NoSpans).or_default().push(*sender);
+        }
+
+        let recorded_ns = |seen: &Seen| seen.recorded.iter().map(length).sum::<u64>();
+        let longest_ns = self.stores().map(|timeline| recorded_ns(&timeline.seen)).max();
+        for Timeline { store, seen, .. } in self.stores().filter(|_| !self.is_self_accounting) {
+            let Some(period) = seen.period.as_ref().filter(|_| !seen.is_dump) else { continue };
+            let mut add = |kind| gaps.entry(kind).or_default().push(*store);
+
+            if !self.totals.is_sampled
+                && recorded_ns(seen).saturating_add(SILENCE_NS) < longest_ns.unwrap_or(0) / 10 * 9
+            {
+                add(GapKind::ShortPeriod);
+            }
+            if self.totals.is_sampled {
+                add(GapKind::Sampled);
+            }
+            if self.fsyncs_observed(*store, period) == Observed::Missing {
+                add(GapKind::NoFsyncs);
+            }
+            if self.stalls_observed(*store, period) == Observed::Unknown {
+                add(GapKind::NoStalls);
+            }
+        }
+        gaps.into_iter().map(|(kind, stores)| Gap::new(kind, stores)).collect()
+    }
+}

@@ -1,0 +1,231 @@
+//! One timeline per Raft store and link: what it did, what is normal for it, and how much of that
+//! the input shows.
+//!
+//! From inside one trace, a blocked store looks like a slow link: a message is handled late in both
+//! cases. The two differ in the other spans of that store. So the spans of all traces are first
+//! sorted into timelines, and a verdict then looks up each wait in the timeline that it waited for.
+//!
+//! | part | file |
+//! |---|---|
+//! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
+//! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
+//! | what could have been seen | `coverage.rs` |
+//! | the request rate | `load.rs` |
+//!
+//! Clocks are corrected before, in `prepare/clocks/`. Timelines hold a bounded number of recent
+//! entries, and histograms of all.
+
+mod blockers;
+pub(crate) mod coverage;
+pub(crate) mod holdups;
+pub(crate) mod links;
+pub(crate) mod load;
+pub(crate) mod store;
+pub(crate) mod write;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{SpanKind, TraceId};
+
+use self::links::Links;
+use self::load::Load;
+use self::store::Timeline;
+use crate::account::raft::attribution::Attribution;
+use crate::prepare::processes::Processes;
+use crate::prepare::roles::{MessageKind, Role};
+
+/// Maximum number of stores with a timeline.
+const MAX_STORES: usize = 1_000;
+/// Maximum number of entries of one kind in all timelines: those of a block of reads and a window.
+const MAX_ENTRIES: usize = 1 << 19;
+/// Maximum number of entries in each map of requests or leaders.
+const MAX_KEYS: usize = 100_000;
+/// The binary logarithm of the resolution of leaders over time, in nanoseconds: 134 ms, below any
+/// election timeout.
+const LEADER_BUCKET_BITS: u32 = 27;
+
+/// The timelines of all stores and links.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Timelines {
+    stores: BTreeMap<i64, Timeline>,
+    pub(crate) links: Links,
+    pub(crate) load: Load,
+    /// The stores that messages came from, whether or not they have spans.
+    senders: BTreeSet<i64>,
+    /// The leader, by region and time bucket.
+    leaders: BTreeMap<(Option<i64>, u64), i64>,
+    /// When the client sent a request that was slow to reach its store, by trace and start.
+    sent_ns: BTreeMap<(TraceId, u64), u64>,
+    /// The store of each write without `raft.store_id`, from its process; by end time and trace.
+    write_stores: BTreeMap<(u64, TraceId), i64>,
+    /// Whether messages are RPCs. Other tasks than the Raft loop then record their steps.
+    has_rpcs: bool,
+    /// Whether the stores record what their Raft threads did during each wait, as `raftlens-core` does.
+    pub(crate) is_self_accounting: bool,
+    /// Whether a flight recorder kept some spans regardless of their latency.
+    pub(crate) has_baseline_samples: bool,
+    totals: coverage::Totals,
+}
+
+impl Timelines {
+    /// Adds the spans in `parts`, which must share their resources and cover one time range.
+    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+        let processes = Processes::new(parts);
+        let mut steps = Vec::new();
+
+        for assembly in parts {
+            for (at, span) in assembly.traces().views().enumerate() {
+                let Some(role) = Role::from_span(span) else { continue };
+                let store =
+                    span.number(Key::Store).or_else(|| processes.only_store(span.resource()));
+                let Some(store) = store else { continue };
+
+                self.add_span(span, role, store);
+                if role == Role::Step {
+                    self.add_step(assembly, at, store);
+                    steps.extend((!span.has(Key::Poller)).then_some((store, span)));
+                }
+            }
+        }
+
+        // Only now is it known whether the Raft loop itself handles messages.
+        for (store, step) in steps.into_iter().filter(|_| !self.has_rpcs) {
+            if let Some(timeline) = self.stores.get_mut(&store) {
+                timeline.add_handled(step.start_ns(), step.number(Key::Region));
+            }
+        }
+        blockers::infer(self, parts, &processes);
+
+        let limit = MAX_ENTRIES / self.stores.len().max(1);
+        self.stores.values_mut().for_each(|timeline| timeline.settle(limit));
+        self.totals = coverage::Totals::new(&self.stores);
+        while self.write_stores.len() > MAX_KEYS {
+            self.write_stores.pop_first();
+        }
+    }
+
+    fn add_span<'a>(&mut self, span: impl SpanView<'a>, role: Role, store: i64) {
+        self.is_self_accounting |= role == Role::Propose && span.has(Key::Poller);
+        self.has_baseline_samples |= span.sampling().is_some_and(|sampling| sampling.is_baseline);
+        self.has_rpcs |=
+            role == Role::Heartbeat || role == Role::Step && span.kind() == SpanKind::Server;
+
+        if role == Role::Write && !span.has(Key::Store) {
+            self.write_stores.insert((span.end_ns().max(span.start_ns()), span.trace_id()), store);
+        }
+        if role == Role::Heartbeat
+            && !span.has(Key::ErrorType)
+            && let Some(voter) = span.number(Key::MessageFrom)
+        {
+            self.links.add_rpc((store, voter), span.start_ns()..span.end_ns());
+        }
+        if self.stores.len() < MAX_STORES || self.stores.contains_key(&store) {
+            self.stores.entry(store).or_insert_with(|| Timeline::new(store)).add(span, role);
+        }
+    }
+
+    /// Adds what a handled message says about its sender and its link.
+    fn add_step<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, at: usize, store: i64) {
+        let Some(step) = assembly.traces().view(at) else { return };
+        let Some(sender) = step.number(Key::MessageFrom) else { return };
+
+        if self.senders.len() < MAX_STORES {
+            self.senders.insert(sender);
+        }
+        if matches!(
+            MessageKind::from_span(step),
+            Some(MessageKind::Heartbeat | MessageKind::Append)
+        ) {
+            self.add_leader(step.number(Key::Region), step.start_ns(), sender);
+        }
+        if let Some(bytes) = step.message_bytes() {
+            let arrived_ns =
+                step.start_ns().saturating_sub(step.nanoseconds(Key::Mailbox).unwrap_or(0));
+            self.links.add_size((sender, store), arrived_ns, bytes);
+        }
+
+        // A heartbeat RPC belongs to no request, so its two messages are taken from here.
+        let caller = assembly.parent(at).and_then(|parent| assembly.traces().view(parent));
+        if let Some(rpc) = caller.filter(|rpc| Role::from_span(*rpc) == Some(Role::Heartbeat)) {
+            self.links.add_rpc_message((sender, store), rpc.start_ns()..step.start_ns());
+            if !rpc.has(Key::ErrorType) {
+                self.links.add_rpc_message((store, sender), step.end_ns()..rpc.end_ns());
+            }
+        }
+    }
+
+    /// Adds the messages of a traced read or write. Call [`settle`](Self::settle) after the last.
+    pub(crate) fn add_request(&mut self, request: &Attribution) {
+        let facts = &request.facts;
+        if facts.logged.is_some() {
+            return;
+        }
+
+        self.is_self_accounting |= facts.stay.is_some_and(|wait| wait.poller_ns.is_some());
+        self.load.add(request.start_ns);
+        self.links.add_request(request, self.is_self_accounting);
+        if let (Some(store), Some("leader")) = (facts.store, facts.role.as_deref()) {
+            self.add_leader(facts.region, request.start_ns, store);
+        }
+    }
+
+    fn add_leader(&mut self, region: Option<i64>, at_ns: u64, leader: i64) {
+        let known = self.leaders.entry((region, at_ns >> LEADER_BUCKET_BITS)).or_insert(leader);
+        *known = leader.min(*known);
+
+        if self.leaders.len() > MAX_KEYS {
+            self.leaders.pop_first();
+        }
+    }
+
+    /// Prepares the requests so far for queries.
+    pub(crate) fn settle(&mut self) {
+        self.load.settle();
+        self.links.settle(&self.stores);
+    }
+
+    /// Returns the timeline of a store that has recorded a span.
+    pub(crate) fn store(&self, store: i64) -> Option<&Timeline> {
+        self.stores.get(&store)
+    }
+
+    /// Iterates over the stores that have recorded a span.
+    pub(crate) fn stores(&self) -> impl Iterator<Item = &Timeline> {
+        self.stores.values()
+    }
+
+    /// Returns the leader that a request needed, from its own trace or from those around it.
+    pub(crate) fn leader_of(&self, request: &Attribution) -> Option<i64> {
+        let facts = &request.facts;
+        if facts.leader.is_some() || facts.role.as_deref() == Some("leader") {
+            return facts.leader.or(facts.store);
+        }
+
+        let now = (facts.region, request.end_ns() >> LEADER_BUCKET_BITS);
+        let before = self.leaders.range((facts.region, 0)..=now).next_back();
+        let leader = before.map(|(_, leader)| *leader);
+        if facts.asked_leader() {
+            return leader.filter(|leader| Some(*leader) != facts.store);
+        }
+        leader.filter(|_| facts.acks.is_empty()).or(facts.store)
+    }
+
+    /// Returns when the client sent a request, if it was slow to reach its store.
+    pub(crate) fn sent_ns(&self, request: &Attribution) -> Option<u64> {
+        self.sent_ns.get(&(request.trace_id, request.start_ns)).copied()
+    }
+
+    /// Returns the store of the process that recorded `write`.
+    pub(crate) fn store_of(&self, write: &Attribution) -> Option<i64> {
+        self.write_stores.get(&(write.end_ns(), write.trace_id)).copied()
+    }
+}
+
+/// Sorts entries by time, removes those that two rounds both had, and keeps the latest `limit`.
+fn keep_latest<T: Ord>(entries: &mut Vec<T>, limit: usize) {
+    entries.sort_unstable();
+    entries.dedup();
+    entries.drain(..entries.len().saturating_sub(limit));
+}

@@ -1,0 +1,65 @@
+//! Adds up the time of one request by what it waited for.
+
+use std::cmp::Reverse;
+
+use raftlens_model::WaitState;
+
+use super::blame::Blame;
+use crate::results::cause::Cause;
+
+/// A part of a request's time above what is normal, and its cause.
+#[derive(Clone)]
+pub(super) struct Charge {
+    pub(super) blame: Blame,
+    pub(super) state: WaitState,
+    pub(super) ns: u64,
+}
+
+/// The charges of a request, or of one of its waits.
+#[derive(Default)]
+pub(super) struct Ledger {
+    pub(super) charges: Vec<Charge>,
+}
+
+impl Ledger {
+    /// Adds a charge, or its time to one with the same cause, place and wait state.
+    pub(super) fn add(&mut self, blame: Blame, state: WaitState, ns: u64) {
+        let known = self
+            .charges
+            .iter_mut()
+            .find(|charge| charge.state == state && charge.blame.is_same(&blame));
+        let Some(known) = known else {
+            return self.charges.push(Charge { blame, state, ns });
+        };
+
+        if (blame.confidence, ns) > (known.blame.confidence, known.ns) {
+            known.blame = blame;
+        }
+        known.ns = known.ns.saturating_add(ns);
+    }
+
+    pub(super) fn append(&mut self, other: Ledger) {
+        for Charge { blame, state, ns } in other.charges {
+            self.add(blame, state, ns);
+        }
+    }
+
+    /// Returns the nanoseconds of the charges that `is_counted` accepts.
+    pub(super) fn sum_ns(&self, is_counted: impl Fn(&Blame) -> bool) -> u64 {
+        let counted = self.charges.iter().filter(|charge| is_counted(&charge.blame));
+        counted.fold(0, |sum, charge| sum.saturating_add(charge.ns))
+    }
+
+    pub(super) fn cause_ns(&self, cause: Cause) -> u64 {
+        self.sum_ns(|blame| blame.cause == cause)
+    }
+
+    /// Returns the main place of the cause with the most time, and the time of that whole cause.
+    pub(super) fn largest(&self) -> Option<Charge> {
+        let main = self.charges.iter().min_by_key(|charge| {
+            let place_ns = self.sum_ns(|blame| blame.is_same(&charge.blame));
+            Reverse((self.cause_ns(charge.blame.cause), place_ns, charge.ns))
+        })?;
+        Some(Charge { ns: self.cause_ns(main.blame.cause), ..main.clone() })
+    }
+}

@@ -1,0 +1,174 @@
+//! Decides whether the network delayed a message. No span measures a link, so that is a cause by
+//! exclusion: both ends must have been observed, and idle.
+
+use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
+
+use super::blame::Blame;
+use super::evidence::{store_or, the_leader};
+use super::threads;
+use super::waits::{Reference, Wait};
+use crate::account::raft::attribution::Attribution;
+use crate::account::raft::route::{LinkId, Transit};
+use crate::account::timeline::coverage::Observed;
+use crate::account::timeline::holdups::Mechanism;
+use crate::detect::explanation::Subject;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::stats::periods::{Period, length, widened};
+
+/// Delays and sampled activities within this many nanoseconds belong to one episode.
+const EPISODE_NS: u64 = 2_000_000_000;
+const BULK_HELP: &str =
+    "limit the size of entries, or send heartbeats on a connection of their own";
+/// The causes that remain for a late message to or from an unobserved store.
+pub(super) const ANY_CAUSE: &str = "disk, CPU or network";
+
+/// One end of a link, during the delay of a message.
+struct End {
+    store: i64,
+    /// Whether the time of the message on this store was measured.
+    is_measured: bool,
+    /// Whether the store handled something else at once, at a time that rules it out.
+    was_idle: bool,
+}
+
+/// Explains the time in which a message was `overdue`, and that no activity accounts for.
+pub(super) fn by_exclusion(wait: &Wait<'_>, transit: &Transit, overdue: &Period) -> Blame {
+    let timelines = wait.timelines;
+    if wait.is_self_accounting() {
+        return link_cause(wait, transit.link, overdue);
+    }
+
+    // An idle receiver had not got the message yet, and an idle sender had sent it.
+    let ((sender, receiver), sent_ns, ns) = (transit.link, transit.period.start, length(overdue));
+    let ends = [
+        End {
+            store: receiver,
+            is_measured: transit.has_arrival_time,
+            was_idle: timelines
+                .was_idle(receiver, &(overdue.start + ns / 2..overdue.end - ns / 10)),
+        },
+        End {
+            store: sender,
+            is_measured: transit.has_send_time,
+            was_idle: timelines.was_idle(
+                sender,
+                &(sent_ns.saturating_add(ns / 10)..sent_ns.saturating_add(ns / 2)),
+            ),
+        },
+    ];
+    let suspects = || ends.iter().filter(|end| !end.was_idle);
+    let sees_stalls =
+        |end: &End| timelines.stalls_observed(end.store, overdue) == Observed::Complete;
+
+    // Complete stalls would show an fsync that blocked the thread.
+    let mut hidden = suspects().filter(|end| {
+        !end.is_measured && !sees_stalls(end) && wait.lacks_fsyncs(end.store, overdue)
+    });
+    if let Some(first) = hidden.clone().next() {
+        let inferred =
+            hidden.find_map(|end| threads::like_sampled(wait, end.store, overdue, EPISODE_NS));
+        return inferred
+            .unwrap_or_else(|| threads::unobserved(wait, first.store, overdue, ANY_CAUSE));
+    }
+
+    // A leader with one round in flight sends the next message only after it.
+    let blame = link_cause(wait, transit.link, overdue);
+    let round_ns = timelines.links.normal_quorum_ns(sender, wait.request.facts.region).unwrap_or(0);
+    if !transit.has_send_time && ns - ns / 5 <= round_ns {
+        return blame
+            .at_most(Confidence::Possible)
+            .citing("it may have waited for the previous round trip instead");
+    }
+
+    // A paused process reads no socket, so even a measured arrival does not rule that out.
+    if suspects().all(|end| sees_stalls(end) || end.store == sender && end.is_measured) {
+        return blame;
+    }
+    or_starvation(blame)
+}
+
+/// Weakens a verdict on a link, where stalls may be missing.
+pub(super) fn or_starvation(mut blame: Blame) -> Blame {
+    if blame.cause == Cause::QuorumNetwork {
+        blame.sentence.push_str(", or CPU starvation");
+    }
+    blame
+        .at_most(Confidence::Possible)
+        .citing("without all raft.stall spans, a starved process looks like a slow link")
+}
+
+/// Blames a link, and names the mechanism if its timeline shows one.
+fn link_cause(wait: &Wait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
+    let link = wait.timelines.links.get((from, to));
+    let on_link = |what: &str| {
+        Blame::new(Cause::QuorumNetwork, format!("{what} store {from} -> store {to}"))
+            .on_link((from, to))
+    };
+
+    if let Some(bytes @ 1..) = link.map(|link| link.large_bytes(overdue)) {
+        return on_link("large messages block the link")
+            .about(Subject::LargeMessages)
+            .citing(format!("{:.1} MB arrived on that link during the delay", bytes as f64 / 1e6))
+            .advising(BULK_HELP);
+    }
+    match link.and_then(|link| link.mechanism) {
+        Some(Mechanism::PacketLoss(count)) => {
+            return on_link("packet loss")
+                .citing(format!(
+                    "{count} times, a message took one TCP retransmission timeout (200 ms)"
+                ))
+                .advising(
+                    "check TCP retransmissions on those hosts (`ss -ti`), and drops on the path",
+                );
+        }
+        Some(Mechanism::LargeEntries(count)) => {
+            return on_link("appends block the link")
+                .citing(format!(
+                    "{count} times, messages queued behind an append, whose entries are probably large"
+                ))
+                .advising(BULK_HELP);
+        }
+        None => {}
+    }
+
+    // A ReadIndex message alone may have been lost or held back, while the link was fine.
+    let is_hop = matches!(wait.state, WaitState::AskLeader | WaitState::LeaderAnswer);
+    let reach_ns = if wait.is_self_accounting() { length(overdue) } else { EPISODE_NS };
+    let around = widened(overdue, reach_ns);
+    let is_alone =
+        link.is_none_or(|link| link.delays(&around, length(overdue) / 2).next().is_none());
+    let usual_ns = link.map_or(0, |link| link.normal_ns);
+    let is_usual = wait.reference == Reference::Zero && usual_ns > length(overdue) / 2;
+
+    if is_usual {
+        let line = format!(
+            "no message on that link was much faster than {}, so it may be distance",
+            write_duration(usual_ns)
+        );
+        return on_link("network delay").citing(line).at_most(Confidence::Possible);
+    }
+    if is_hop && is_alone {
+        return late_read_index(wait.request, wait.state);
+    }
+    on_link("network delay")
+}
+
+/// Describes a follower's ReadIndex request or response that was lost or late.
+pub(super) fn late_read_index(read: &Attribution, state: WaitState) -> Blame {
+    let (facts, is_request) = (&read.facts, state == WaitState::AskLeader);
+    let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
+    let sentence = match (is_request, facts.questions_ns.len()) {
+        (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
+        (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
+        (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
+        (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
+    };
+
+    let blame = Blame::new(Cause::ReadIndexLate, sentence);
+    match read.hop(state, 0..0) {
+        Some(transit) => blame.on_link(transit.link),
+        None => blame.naming(facts.store),
+    }
+}

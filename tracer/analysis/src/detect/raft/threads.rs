@@ -1,0 +1,225 @@
+//! Names the cause of a wait for the Raft thread of a store, or says what is missing to name it.
+
+use raftlens_model::WaitState;
+use raftlens_model::duration::write_duration;
+
+use super::blame::Blame;
+use super::evidence::on_store;
+use super::waits::Wait;
+use crate::account::raft::facts::{MailboxWait, ThreadActivity};
+use crate::account::timeline::coverage::Observed;
+use crate::account::timeline::store::{Activity, ActivityKind};
+use crate::detect::explanation::Subject;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::gap::GapKind;
+use crate::stats::periods::Period;
+
+/// A store that is known to have been blocked is compared with its sampled activities within this
+/// many nanoseconds: a minute, for faults that recur.
+const BLOCKED_REACH_NS: u64 = 60_000_000_000;
+
+/// Explains a mailbox wait by what the Raft thread did during it.
+pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
+    let Some(wait) = wait else {
+        return Blame::new(Cause::PollerBusy, "not taken from the Raft mailbox in time");
+    };
+    let on = on_store(wait.store);
+    let blame = match (wait.largest().0, wait.region) {
+        (ThreadActivity::Disk, _) => Blame::slow_fsync(wait.store),
+        (ThreadActivity::Poller, Some(region)) => {
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
+                .about(Subject::Region(region))
+        }
+        (ThreadActivity::Poller, None) => {
+            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with other regions"))
+        }
+        (ThreadActivity::Nobody, _) if wait.with_sender => Blame::new(
+            Cause::ReadIndexLate,
+            format!("ReadIndex sent late{on} (no known leader, or a retry)"),
+        ),
+        (ThreadActivity::Nobody, _) => {
+            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
+        }
+        (ThreadActivity::Unknown, _) => {
+            Blame::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
+                .at_most(Confidence::Possible)
+        }
+    };
+    blame.on(wait.store)
+}
+
+/// Explains a wait on a store that records what its Raft thread did meanwhile.
+pub(super) fn recorded_cause(wait: &Wait<'_>, recorded: Option<&MailboxWait>) -> Blame {
+    let blame = mailbox_cause(recorded);
+    if wait.state != WaitState::Quorum || blame.cause == Cause::DiskSync {
+        return blame;
+    }
+
+    match recorded.and_then(|recorded| recorded.store) {
+        Some(voter) if is_voter(wait, voter) => slow_voter(voter),
+        // That cause applies only to a follower's request.
+        _ if blame.cause == Cause::ReadIndexLate => {
+            let message = if wait.request.facts.is_write() { "append" } else { "heartbeat" };
+            Blame::new(Cause::QuorumSlow, format!("the leader sent its {message} late"))
+        }
+        _ => blame,
+    }
+}
+
+/// Whether a wait is for the ack of `store`.
+fn is_voter(wait: &Wait<'_>, store: i64) -> bool {
+    wait.state == WaitState::Quorum && wait.request.facts.acks.iter().any(|ack| ack.store == store)
+}
+
+fn slow_voter(voter: i64) -> Blame {
+    Blame::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack")).on(voter)
+}
+
+/// Explains a wait during an activity.
+pub(super) fn activity_cause(wait: &Wait<'_>, activity: &Activity) -> Blame {
+    let (store, period) = (activity.store, activity.period());
+
+    // A blocking fsync is a stall too.
+    if activity.kind == ActivityKind::Backlog
+        || activity.kind == ActivityKind::Stall && wait.lacks_fsyncs(store, &period)
+    {
+        return queued(wait, store, &period);
+    }
+    Blame { blocker: Some(activity.clone()), ..describe(wait, activity) }
+}
+
+fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
+    let (store, length) = (activity.store, write_duration(activity.length_ns()));
+    let facts = &wait.request.facts;
+
+    match &activity.kind {
+        ActivityKind::Persist => Blame::slow_fsync(store)
+            .citing(format!("raft.persist on store {store} took {length} during the wait")),
+        ActivityKind::Apply => {
+            let cause = if facts.store == Some(store) {
+                Blame::apply_lag(facts).cause
+            } else {
+                Cause::QuorumVoter
+            };
+            Blame::new(cause, format!("slow apply blocked the Raft thread on store {store}"))
+                .on(store)
+                .citing(format!(
+                    "raft.apply took {length}; store {store} handled no Raft message meanwhile"
+                ))
+        }
+        ActivityKind::Blocked(span) => {
+            Blame::new(Cause::RuntimeStall, format!("worker on store {store} blocked by `{span}`"))
+                .on(store)
+                .about(Subject::Span(span.clone()))
+                .citing(format!(
+                    "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
+                ))
+        }
+        ActivityKind::Busy => overloaded(wait, activity),
+        ActivityKind::Stall | ActivityKind::Backlog => {
+            let sentence =
+                format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
+            let blame = Blame::new(Cause::RuntimeStall, sentence)
+                .on(store)
+                .citing(format!("the Raft loop of store {store} was held up for {length}"));
+
+            match wait.timelines.fsyncs_observed(store, &activity.period()) {
+                Observed::Unknown => blame
+                    .at_most(Confidence::Possible)
+                    .citing("no raft.persist spans: a slow fsync looks like a stall"),
+                _ if !wait.timelines.shows_work(store) => {
+                    blame.at_most(Confidence::Possible).citing(
+                        "no wait.mailbox_ns on requests: a busy thread looks like a stalled one",
+                    )
+                }
+                _ => blame,
+            }
+        }
+    }
+}
+
+/// Explains a busy thread by the Raft group that occupied it, or by a rise in load.
+fn overloaded(wait: &Wait<'_>, activity: &Activity) -> Blame {
+    let (store, period) = (activity.store, activity.period());
+    let timeline = wait.timelines.store(store);
+    let handled = timeline.map_or(0, |timeline| timeline.handled_count(&period));
+    let busy = |reason: &str| {
+        let length = write_duration(activity.length_ns());
+        Blame::new(Cause::PollerBusy, format!("Raft thread on store {store} {reason}"))
+            .on(store)
+            .at_most(Confidence::Likely)
+            .citing(format!(
+                "it handled {handled} traced requests and messages in {length}, without a break"
+            ))
+    };
+
+    if let Some(region) = timeline.and_then(|timeline| timeline.hot_region(&period)) {
+        return busy(&format!("busy with region {region}"))
+            .about(Subject::Region(region))
+            .advising("split or move that region, or throttle its clients");
+    }
+
+    // A dump has more requests whenever they are slow.
+    let is_dump = wait.context.around.spans.selection(wait.request).is_some();
+    let blame = match wait.timelines.load.rise(&period).filter(|_| !is_dump) {
+        Some(rise) => busy(&format!(
+            "overloaded: load rose from {} to {} traced requests/s",
+            rise.usual, rise.peak
+        )),
+        None if wait.lacks_fsyncs(store, &period) => {
+            busy("overloaded").at_most(Confidence::Possible)
+        }
+        None => busy("overloaded"),
+    };
+    blame.advising(
+        "batch ReadIndex requests, spread the leaders over more threads or stores, or shed load",
+    )
+}
+
+/// Explains a wait in the queue of a store that no activity accounts for.
+pub(super) fn queued(wait: &Wait<'_>, store: i64, period: &Period) -> Blame {
+    if wait.lacks_fsyncs(store, period) {
+        let inferred = like_sampled(wait, store, period, BLOCKED_REACH_NS);
+        return inferred.unwrap_or_else(|| unobserved(wait, store, period, "disk or CPU"));
+    }
+
+    if is_voter(wait, store) {
+        return slow_voter(store).at_most(Confidence::Possible);
+    }
+    Blame::new(Cause::PollerBusy, format!("queued for the Raft thread on store {store}"))
+        .on(store)
+        .at_most(Confidence::Possible)
+}
+
+/// Explains a wait for a store with sampled spans by those that were kept within `reach_ns`.
+pub(super) fn like_sampled(
+    wait: &Wait<'_>,
+    store: i64,
+    period: &Period,
+    reach_ns: u64,
+) -> Option<Blame> {
+    if wait.timelines.fsyncs_observed(store, period) != Observed::Sampled {
+        return None;
+    }
+    let activity = wait.timelines.store(store)?.sampled_blocker(period, reach_ns)?;
+
+    let length = write_duration(activity.length_ns());
+    let line = format!(
+        "inferred: the spans of store {store} are sampled, and a nearby one shows this for {length}"
+    );
+    Some(Blame { evidence: vec![line], ..describe(wait, &activity) }.at_most(Confidence::Likely))
+}
+
+/// Says that a request waited for a store that the input does not show, and which causes remain.
+pub(super) fn unobserved(wait: &Wait<'_>, store: i64, period: &Period, causes: &str) -> Blame {
+    let (missing, gap) = match wait.timelines.fsyncs_observed(store, period) {
+        Observed::NoSpans => ("spans are not in the input", GapKind::NoSpans),
+        Observed::Sampled => ("fsyncs are sampled", GapKind::Sampled),
+        _ => ("fsyncs are not in the input", GapKind::NoFsyncs),
+    };
+
+    Blame::new(Cause::QuorumSlow, format!("waited for store {store}, whose {missing}: {causes}"))
+        .on(store)
+        .advising(gap.help())
+}

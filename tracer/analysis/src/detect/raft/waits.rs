@@ -1,0 +1,267 @@
+//! Follows each wait of a request to the timeline that it waited for.
+//!
+//! A request waits in mailboxes, and for messages that are themselves queued or in transit. Each such
+//! part is reduced by its normal time, and the rest is charged to what the store at either end was
+//! doing. The network gets only what is left, and only if both ends were observed and idle. The
+//! cause with the most time in all parts is the verdict.
+//!
+//! Judging the longest wait alone would be simpler. But one slow disk delays a follower read up to
+//! four times, each of which may be shorter than its normal round trip.
+
+use raftlens_model::WaitState;
+
+use super::blame::Blame;
+use super::ledger::Ledger;
+use super::verdict::ReadBaseline;
+use super::{network, threads};
+use crate::account::raft::attribution::{Attribution, Share};
+use crate::account::raft::facts::MailboxWait;
+use crate::account::raft::route::Transit;
+use crate::account::timeline::Timelines;
+use crate::account::timeline::coverage::Observed;
+use crate::account::timeline::store::{ActivityKind, LONG_NS};
+use crate::results::cause::Cause;
+use crate::stats::periods::{Period, intersection, length, overlap};
+
+/// A part of less than 1/N of a request is not followed.
+const MIN_PART_DIVISOR: u64 = 100;
+
+/// What a wait is compared with.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reference {
+    /// The normal time of each link and voter.
+    Normal,
+    /// Nothing, for a request that is slow although nothing deviated.
+    Zero,
+}
+
+/// One interval of a request, and the context in which it is followed.
+#[derive(Clone)]
+pub(super) struct Wait<'a> {
+    pub(super) request: &'a Attribution,
+    pub(super) context: &'a ReadBaseline,
+    pub(super) timelines: &'a Timelines,
+    pub(super) reference: Reference,
+    pub(super) state: WaitState,
+    pub(super) period: Period,
+}
+
+/// Whether a state is a wait for a Raft thread, a disk or a link.
+pub(super) fn is_followed(state: WaitState) -> bool {
+    use WaitState::{
+        Agreement, AskLeader, HopMailbox, LeaderAnswer, Mailbox, Queue, Quorum, RaftLog,
+    };
+    matches!(
+        state,
+        Queue | Mailbox | AskLeader | HopMailbox | Quorum | Agreement | RaftLog | LeaderAnswer
+    )
+}
+
+/// Charges the waits of a request for Raft threads, disks and links.
+pub(super) fn follow(
+    request: &Attribution,
+    context: &ReadBaseline,
+    reference: Reference,
+) -> Ledger {
+    let mut ledger = Ledger::default();
+    for share in request.shares.iter().filter(|share| is_followed(share.state)) {
+        let wait = Wait { reference, ..Wait::new(request, context, share) };
+        if wait.matters(length(&wait.period)) {
+            wait.charge(&mut ledger);
+        }
+    }
+    ledger
+}
+
+/// The parts of a request's latency that do not come and go, in nanoseconds.
+pub(crate) struct SteadyCost {
+    /// The normal round trips to the leader and to its quorum.
+    pub(crate) distance_ns: u64,
+    /// The time that a disk, a thread or a link was measured to add.
+    pub(crate) avoidable_ns: u64,
+}
+
+impl SteadyCost {
+    pub(crate) fn new(request: &Attribution, context: &ReadBaseline) -> SteadyCost {
+        let distance_ns = distance_ns(request, &context.around.spans.timelines);
+        let ledger = follow(request, context, Reference::Normal);
+
+        // Without pipelining, a message waits for the round trip before it.
+        let is_link =
+            |blame: &Blame| matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate);
+        let in_transit_ns =
+            Some(ledger.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
+        let on_stores_ns = ledger
+            .sum_ns(|blame| blame.at_fault.is_some() && !is_link(blame) && !blame.is_remainder);
+        let apply_ns =
+            request.in_state_ns(WaitState::ApplyLag) + request.in_state_ns(WaitState::Applying);
+
+        let parts_ns =
+            [in_transit_ns, on_stores_ns, apply_ns].into_iter().filter(|ns| *ns >= LONG_NS);
+        SteadyCost { distance_ns, avoidable_ns: parts_ns.fold(0, u64::saturating_add) }
+    }
+}
+
+/// Returns the normal time of the round trips that a request needed, in nanoseconds.
+fn distance_ns(request: &Attribution, timelines: &Timelines) -> u64 {
+    let (Some(store), Some(leader)) = (request.facts.store, timelines.leader_of(request)) else {
+        return 0;
+    };
+    let hop_ns = timelines.links.normal_rtt_ns(leader, store).unwrap_or(0);
+    let quorum_ns = timelines.links.normal_quorum_ns(leader, request.facts.region).unwrap_or(0);
+
+    hop_ns.saturating_add(quorum_ns).min(request.duration_ns)
+}
+
+impl<'a> Wait<'a> {
+    pub(super) fn new(
+        request: &'a Attribution,
+        context: &'a ReadBaseline,
+        share: &Share,
+    ) -> Wait<'a> {
+        let timelines = &context.around.spans.timelines;
+        let period = share.from_ns..share.to_ns;
+        Wait {
+            request,
+            context,
+            timelines,
+            reference: Reference::Normal,
+            state: share.state,
+            period,
+        }
+    }
+
+    /// Returns a part of this wait.
+    pub(super) fn during(&self, period: &Period) -> Wait<'a> {
+        Wait { period: intersection(&self.period, period), ..self.clone() }
+    }
+
+    pub(super) fn matters(&self, ns: u64) -> bool {
+        ns > self.request.duration_ns / MIN_PART_DIVISOR
+    }
+
+    /// Returns a normal time as far as it counts, in nanoseconds.
+    pub(super) fn normal(&self, ns: Option<u64>) -> u64 {
+        ns.filter(|_| self.reference == Reference::Normal).unwrap_or(0)
+    }
+
+    fn charge(&self, ledger: &mut Ledger) {
+        let (facts, ns) = (&self.request.facts, length(&self.period));
+        match self.state {
+            WaitState::RaftLog => ledger.add(Blame::slow_fsync(facts.store), self.state, ns),
+            WaitState::Quorum | WaitState::Agreement => self.charge_quorum(ledger),
+            WaitState::AskLeader | WaitState::LeaderAnswer => match self
+                .request
+                .hop(self.state, self.period.clone())
+            {
+                Some(transit) => self.charge_transit(&transit, ledger),
+                None if facts.questions_ns.is_empty()
+                    && self.context.around.may_lack_steps(self.request) =>
+                {
+                    self.charge_quorum(ledger)
+                }
+                None => {
+                    ledger.add(network::late_read_index(self.request, self.state), self.state, ns)
+                }
+            },
+            WaitState::HopMailbox => {
+                let recorded = facts.hop_stays.iter().min_by_key(|wait| wait.wait_ns.abs_diff(ns));
+                self.charge_queue(&self.period, recorded, ledger);
+            }
+            WaitState::Mailbox => self.charge_queue(&self.period, facts.stay.as_ref(), ledger),
+            _ => self.charge_queue(&self.period, None, ledger),
+        }
+    }
+
+    /// Charges the time in which the request or one of its messages was `queued` on a store.
+    pub(super) fn charge_queue(
+        &self,
+        queued: &Period,
+        recorded: Option<&MailboxWait>,
+        ledger: &mut Ledger,
+    ) {
+        let mut rest_ns = overlap(queued, &self.period);
+        if !self.matters(rest_ns) {
+            return;
+        }
+
+        let is_accounted = recorded
+            .map_or(self.is_self_accounting() && self.state != WaitState::Queue, |wait| {
+                wait.poller_ns.is_some()
+            });
+        let store = recorded.and_then(|wait| wait.store).or(self.request.facts.store);
+        let Some(store) = store.filter(|_| !is_accounted) else {
+            return ledger.add(threads::recorded_cause(self, recorded), self.state, rest_ns);
+        };
+
+        self.charge_store(store, queued, &mut rest_ns, ledger);
+        if self.matters(rest_ns) {
+            ledger.add(threads::queued(self, store, queued), self.state, rest_ns);
+        }
+    }
+
+    /// Charges up to `rest_ns` of a period to the activities of a store, and subtracts them.
+    pub(super) fn charge_store(
+        &self,
+        store: i64,
+        period: &Period,
+        rest_ns: &mut u64,
+        ledger: &mut Ledger,
+    ) {
+        let Some(timeline) = self.timelines.store(store) else { return };
+
+        for part in timeline.account(period, &mut vec![intersection(period, &self.period)]) {
+            // A read waits for no fsync on another thread, unless it plainly ended with one.
+            let activity = &part.activity;
+            let is_parallel = activity.kind == ActivityKind::Persist
+                && timeline.has_async_fsync
+                && activity.end_ns.abs_diff(period.end) > activity.length_ns() / 200;
+            if is_parallel && !self.request.facts.is_write() && self.state != WaitState::ApplyLag {
+                continue;
+            }
+
+            let ns = part.ns.min(*rest_ns);
+            *rest_ns -= ns;
+            if ns > 0 {
+                ledger.add(threads::activity_cause(self, &part.activity), self.state, ns);
+            }
+        }
+    }
+
+    /// Charges the time by which a message was late: to its receiver, its sender, or the link.
+    pub(super) fn charge_transit(&self, transit: &Transit, ledger: &mut Ledger) {
+        let ((sender, receiver), Period { start, end }) = (transit.link, transit.period.clone());
+        let normal_ns =
+            self.normal(self.timelines.links.get(transit.link).map(|link| link.normal_ns));
+
+        // Each end is looked up on its own clock, so an offset between them does not matter.
+        let overdue = start.saturating_add(normal_ns)..end;
+        let unsent = start..end.saturating_sub(normal_ns);
+        let mut rest_ns = overlap(&overdue, &self.period);
+        if !self.matters(rest_ns) {
+            return;
+        }
+
+        self.charge_store(receiver, &overdue, &mut rest_ns, ledger);
+        if !transit.has_send_time {
+            self.charge_store(sender, &unsent, &mut rest_ns, ledger);
+        }
+        if self.matters(rest_ns) {
+            ledger.add(network::by_exclusion(self, transit, &overdue), self.state, rest_ns);
+        }
+    }
+
+    /// Whether the stores record what their Raft threads did during each wait.
+    pub(super) fn is_self_accounting(&self) -> bool {
+        self.timelines.is_self_accounting
+            || self.request.facts.stay.is_some_and(|wait| wait.poller_ns.is_some())
+    }
+
+    /// Whether the input is known to lack fsyncs of a store in a period.
+    pub(super) fn lacks_fsyncs(&self, store: i64, period: &Period) -> bool {
+        let observed = self.timelines.fsyncs_observed(store, period);
+        !self.is_self_accounting()
+            && self.timelines.stores().next().is_some()
+            && matches!(observed, Observed::Sampled | Observed::Missing | Observed::NoSpans)
+    }
+}
