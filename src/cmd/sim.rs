@@ -22,10 +22,11 @@ use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
+use crate::sim::production::scenario::Choice;
 use crate::sim::search::{Found, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{
-    explain, injection, injection_in_stores, labels, parse, proof, questions, scripted,
+    explain, injection, injection_in_stores, labels, parse, production, proof, questions, scripted,
 };
 
 /// Arguments of `raftlens sim`.
@@ -89,6 +90,10 @@ pub(crate) struct SimArgs {
     /// supported.
     #[arg(long, requires = "plant", conflicts_with = "jobs", help_heading = help::FAULTS)]
     real: bool,
+    /// Inject into a raft-rs store under production conditions. They are random, none, or a
+    /// comma-separated list of five-voters, distance, skew, sampling, constant, load and dump.
+    #[arg(long, value_name = "LIST", requires = "plant", conflicts_with = "real", help_heading = help::FAULTS)]
+    conditions: Option<String>,
     /// Run this script instead of seeds. Its diagram and traces go to the output directory,
     /// out/script by default.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "faults", "time", "question"], help_heading = help::FAULTS)]
@@ -213,6 +218,9 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
         let recording = injection_in_stores::record()?;
         let run = |seed| injection_in_stores::run(seed, &plant, &recording);
         injection::write(&seeds, &directory, &run)?
+    } else if let Some(conditions) = &args.conditions {
+        let choice = Choice::parse(conditions, &plant).map_err(|error| Usage(error.to_string()))?;
+        injection::write(&seeds, &directory, &|seed| production::simulate(seed, &choice))?
     } else {
         injection::write(&seeds, &directory, &|seed| injection::simulate(seed, &plant))?
     };

@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError, mpsc};
-use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use raftlens_core::Tracer;
@@ -24,8 +23,8 @@ use crate::output;
 pub(crate) struct Run {
     pub(crate) planted: Vec<Planted>,
     pub(crate) traces: TraceSet,
-    /// Maximum message transit time, for a cluster of real stores.
-    pub(crate) real_way: Option<Duration>,
+    /// An object with further fields of its ground truth.
+    pub(crate) details: Value,
 }
 
 /// Runs a seed in a simulated cluster.
@@ -35,7 +34,7 @@ pub(crate) fn simulate(seed: u64, plant: &Plant) -> Result<Run> {
     let recorder = Recorder::with_level(move || time.now_ns(), RECORDED_NS, LevelFilter::INFO);
     let tracer = Tracer::new(RecordedPropagator);
     let planted = recorder.record(|| run_planted(seed, plant, tracer, watch))?;
-    Ok(Run { planted, traces: recorder.take("raftlens sim"), real_way: None })
+    Ok(Run { planted, traces: recorder.take("raftlens sim"), details: json!({}) })
 }
 
 /// The seeds to run, with concurrency, cancellation and progress reporting.
@@ -110,9 +109,8 @@ fn truth(seed: u64, run: &Run, name: &str) -> Value {
     let causes: Vec<_> = run.planted.iter().map(|fault| fault.ailment.as_str()).collect();
     let planted: Vec<_> = run.planted.iter().map(planted).collect();
     let mut truth = json!({ "trace": name, "seed": seed, "causes": causes, "planted": planted });
-    if let Some(way) = run.real_way {
-        truth["driver"] = json!("real");
-        truth["hop_ns"] = json!(way.as_nanos() as u64);
+    for (key, value) in run.details.as_object().into_iter().flatten() {
+        truth[key] = value.clone();
     }
     truth
 }

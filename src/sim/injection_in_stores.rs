@@ -57,7 +57,11 @@ pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
     let ran = run_planted_in_stores(seed, plant, data.path(), tracer, &mut on_start)?;
     let lost = memory.dropped();
     ensure!(lost == 0, "the limit of {SPANS_MAX} spans was exceeded by {lost}");
-    Ok(Run { planted: ran.planted, traces: memory.take(), real_way: Some(ran.longest_way) })
+    Ok(Run {
+        planted: ran.planted,
+        traces: memory.take(),
+        details: serde_json::json!({ "driver": "real", "hop_ns": ran.longest_way.as_nanos() as u64 }),
+    })
 }
 
 #[cfg(test)]

@@ -3,7 +3,8 @@
 //! `search` runs seeds and `summary` reports the results. `explain` replays a violation to record
 //! its trace, its log and a sequence diagram (`violation`, built with `picture`) with the offending
 //! edge in red. `injection` generates runs with injected faults, and `injection_in_stores` does so on
-//! real stores. `questions` draws scenarios that the read path charts leave open.
+//! real stores; `production` simulates a user's store for that. `questions` draws scenarios that the
+//! read path charts leave open.
 
 pub(crate) mod explain;
 pub(crate) mod injection;
@@ -11,6 +12,7 @@ pub(crate) mod injection_in_stores;
 pub(crate) mod labels;
 pub(crate) mod parse;
 pub(crate) mod picture;
+pub(crate) mod production;
 pub(crate) mod proof;
 mod propagation;
 pub(crate) mod questions;

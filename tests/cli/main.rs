@@ -17,6 +17,7 @@ mod json_fields;
 mod log_reports;
 mod pipes;
 mod precise;
+mod production;
 mod questions;
 mod reports;
 mod sequence;
