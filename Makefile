@@ -30,7 +30,7 @@ SEARCHES := mutants:: in_five_hundred_runs
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: test-graphviz test-hosts test-prost test-stores
+.PHONY: manual-charts test-graphviz test-hosts test-mdbook test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
@@ -47,8 +47,13 @@ test: setup
 test-graphviz: setup
 	@$(TEST_SCRIPT) .ci/graphviz
 
+## Build a book with chart recipes. Installs mdBook with micromamba where possible, and otherwise prints
+## SKIPPED.
+test-mdbook: setup
+	@$(TEST_SCRIPT) .ci/mdbook
+
 ## Run `test`, the long searches, and the tests of the packages outside the workspace.
-test-full: test loom test-graphviz test-hosts test-go test-openraft test-prost
+test-full: test loom test-graphviz test-mdbook test-hosts test-go test-openraft test-prost
 	$(TEST) --tests -- --include-ignored $(SEARCHES)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
@@ -85,10 +90,16 @@ loom: setup
 test-cli: setup
 	$(TEST) --test backends --no-run
 
-## Check the reference charts against the source and against a trace of the demo.
+## Check the charts against the source and against a trace of the demo.
 charts: test-cli
 	"$(RAFTLENS)" demo
 	"$(RAFTLENS)" check dot/ --source core/src --trace out/traces.otlp.jsonl
+	"$(RAFTLENS)" check README.md docs/
+
+## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores.
+manual-charts:
+	$(CARGO) run $(RELEASE) -- demo
+	$(CARGO) run $(RELEASE) -- draw README.md docs/
 
 ## Regenerate the SVG files of the reference charts.
 pictures: setup

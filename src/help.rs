@@ -25,6 +25,7 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
             ("draw", "traces.jaeger.json --heat p99 -o chart.svg"),
             ("view", "traces.otlp.jsonl"),
             ("check", "dot/ --source src --trace traces.otlp.jsonl"),
+            ("mdbook", "supports html"),
         ],
     ),
     (
@@ -42,12 +43,13 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
 ];
 
 /// Use cases of `draw` with their arguments, shown before its options.
-const DRAW_USE_CASES: [(&str, &str); 6] = [
+const DRAW_USE_CASES: [(&str, &str); 7] = [
     ("the calls of a request", "traces.json -o chart.svg"),
     ("module dependencies", "--source src -o parts.svg"),
     ("callers of a function", "--source src --to Lease::renew -o callers.svg"),
     ("callees of a function", "--source src --root main --depth 3 -o calls.svg"),
     ("paths between two", "--source src --root main --to Lease::renew -o paths.svg"),
+    ("the recipes in Markdown", "docs/"),
     ("a DOT file", "chart.dot -o chart.svg"),
 ];
 
@@ -118,10 +120,21 @@ fn short_subcommand(subcommand: Command) -> Command {
     let subcommand = subcommand.mut_args(short_option);
     let subcommand = subcommand.disable_help_flag(true).arg(help.help("Print help"));
     if draws {
-        // To fit one screen, hide the options common to all reports; the man page has them.
+        // To fit one screen, hide rare options and those common to all reports; the man page has them.
         let hide =
             |subcommand: Command, id| subcommand.mut_arg(id, |option| option.hide_short_help(true));
-        let subcommand = ["no_redact", "mask_sql", "raft_spans"].into_iter().fold(subcommand, hide);
+        let subcommand = [
+            "no_redact",
+            "mask_sql",
+            "raft_spans",
+            "json",
+            "include",
+            "aspect",
+            "scale",
+            "no_script",
+        ]
+        .into_iter()
+        .fold(subcommand, hide);
         return subcommand.help_template(format!(
             "{{about-with-newline}}\n{}{{usage-heading}} {{usage}}\n\n{{all-args}}",
             draw_use_cases()

@@ -16,6 +16,7 @@ mod byte_size;
 mod charts;
 mod cmd;
 mod demo;
+mod feature_args;
 mod help;
 mod input;
 mod input_names;
@@ -40,6 +41,8 @@ mod sim;
 mod slow;
 #[cfg(feature = "source")]
 mod source;
+#[cfg(feature = "source")]
+mod source_charts;
 mod suggest;
 
 mod trace_id;
@@ -80,13 +83,15 @@ enum Command {
     Demo(cmd::demo::DemoArgs),
     /// Compare two runs or two charts: added, removed, slower, faster.
     Diff(WithInput<cmd::diff::DiffArgs>),
-    /// Draw a call-flow chart from traces, Rust source or DOT.
+    /// Draw a call-flow chart from traces, Rust source, recipes or DOT.
     Draw(Box<WithInput<cmd::draw::DrawArgs>>),
     /// Show the cause and the span tree of one slow request.
     #[command(override_usage = "raftlens explain [OPTIONS] <INPUT>... [TRACE_ID]")]
     Explain(WithInput<cmd::explain::ExplainArgs>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
+    /// Draw the chart recipes of a book, as an mdBook preprocessor.
+    Mdbook(WithInput<cmd::mdbook::MdbookArgs>),
     /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
     Record(cmd::record::RecordArgs),
     /// Run deterministic cluster simulations with faults, and explain violations.
@@ -121,6 +126,7 @@ fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Draw(args) => args.run(cmd::draw::run),
         Command::Explain(args) => args.run(cmd::explain::run),
         Command::Man(args) => cmd::completions::man(&args, Cli::command()),
+        Command::Mdbook(args) => args.run(cmd::mdbook::run),
         Command::Record(args) => cmd::record::run(&args),
         Command::Sim(args) => cmd::sim::run(&args),
         Command::Slow(args) => args.run(cmd::slow::run),

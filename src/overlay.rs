@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_viz::{Chart, FlowGraph, Options};
 
+use crate::feature_args::FeatureArgs;
 use crate::input_names::source_name;
 use crate::input_options::InputOptions;
 use crate::{charts, input};
@@ -17,6 +18,7 @@ pub(crate) struct Inputs<'a> {
     pub(crate) source: &'a [PathBuf],
     /// A SCIP index that corrects the source's call graph.
     pub(crate) precise: Option<&'a Path>,
+    pub(crate) features: &'a FeatureArgs,
     /// The trace input.
     pub(crate) run: Option<&'a str>,
     /// Whether to list the parts of the source that could not be read.
@@ -38,7 +40,12 @@ pub(crate) fn merged(inputs: &Inputs<'_>, input_options: &InputOptions) -> Resul
     let documented = read_charts(inputs.charts)?;
     let source = match inputs.source {
         [] => None,
-        paths => Some(crate::source::read(paths, inputs.precise, inputs.verbose)?),
+        paths => Some(crate::source::read(
+            paths,
+            inputs.precise,
+            &inputs.features.selected(),
+            inputs.verbose,
+        )?),
     };
     let run = inputs.run.map(|run| read_trace(run, &documented, input_options)).transpose()?;
     let title = match (inputs.title, documented.as_slice()) {

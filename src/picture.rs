@@ -32,26 +32,26 @@ pub(crate) struct PictureArgs {
 pub(crate) struct AppearanceArgs {
     /// Layout engine.
     #[arg(long, default_value = "embedded", help_heading = help::APPEARANCE)]
-    layout: LayoutArg,
+    pub(crate) layout: LayoutArg,
     /// Direction of the edges, also as LR, TB, RL or BT. The default is whichever fits a screen
     /// better.
     #[arg(long, ignore_case = true, help_heading = help::APPEARANCE)]
-    direction: Option<DirectionArg>,
+    pub(crate) direction: Option<DirectionArg>,
     /// Target aspect ratio, such as 16:9 or 1.78.
     #[arg(long, value_name = "W:H|RATIO", value_parser = parse_aspect, help_heading = help::APPEARANCE)]
-    aspect: Option<f64>,
+    pub(crate) aspect: Option<f64>,
     /// Title of the chart.
     #[arg(long, help_heading = help::APPEARANCE)]
     pub(crate) title: Option<String>,
     /// URL template for links to the code, with {file} and {line}.
     #[arg(long, value_name = "TEMPLATE", help_heading = help::OUTPUT)]
-    source_url: Option<String>,
+    pub(crate) source_url: Option<String>,
     /// Write an SVG without the search and zoom script.
     #[arg(long, help_heading = help::OUTPUT)]
-    no_script: bool,
+    pub(crate) no_script: bool,
     /// Scale of a PNG (default 2) or PDF (default 1) relative to the SVG.
     #[arg(long, value_name = "FACTOR", help_heading = help::OUTPUT)]
-    scale: Option<f64>,
+    pub(crate) scale: Option<f64>,
 }
 
 /// The file format of a diagram.
@@ -78,7 +78,7 @@ pub(crate) enum LayoutArg {
 
 /// The rank direction, with the names that D2 and Graphviz use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum DirectionArg {
+pub(crate) enum DirectionArg {
     #[value(alias = "LR")]
     Right,
     #[value(aliases = ["TB", "TD"])]
@@ -87,6 +87,27 @@ enum DirectionArg {
     Left,
     #[value(alias = "BT")]
     Up,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum HeatArg {
+    None,
+    Count,
+    P50,
+    P99,
+    Share,
+}
+
+impl From<HeatArg> for Heat {
+    fn from(heat: HeatArg) -> Heat {
+        match heat {
+            HeatArg::None => Heat::None,
+            HeatArg::Count => Heat::Count,
+            HeatArg::P50 => Heat::P50,
+            HeatArg::P99 => Heat::P99,
+            HeatArg::Share => Heat::Share,
+        }
+    }
 }
 
 impl From<DirectionArg> for Direction {
@@ -173,6 +194,17 @@ impl PictureArgs {
         heat: Heat,
         previous: Option<Previous>,
     ) -> Result<()> {
+        output::write_and_report(output, &self.encode(output, graph, heat, previous)?)
+    }
+
+    /// Draws `graph` in the format of the file `output`.
+    pub(crate) fn encode(
+        &self,
+        output: &str,
+        graph: &FlowGraph,
+        heat: Heat,
+        previous: Option<Previous>,
+    ) -> Result<Vec<u8>> {
         let format = self.format_of(output)?;
         let options = DrawOptions {
             format: format.text(),
@@ -194,7 +226,7 @@ impl PictureArgs {
                 text.into_bytes()
             }
         };
-        output::write_and_report(output, &bytes)
+        Ok(bytes)
     }
 
     /// Like [`PictureArgs::check`], for a sequence diagram.
@@ -311,7 +343,7 @@ pub(crate) fn file_name(name: &str) -> String {
 }
 
 /// Parses `W:H` or a ratio. Beyond 1000:1 a diagram would be illegible.
-fn parse_aspect(text: &str) -> Result<f64, String> {
+pub(crate) fn parse_aspect(text: &str) -> Result<f64, String> {
     let number = |text: &str| text.trim().parse::<f64>().ok().filter(|value| *value > 0.0);
     let ratio = match text.split_once(':') {
         Some((width, height)) => number(width).zip(number(height)).map(|(w, h)| w / h),

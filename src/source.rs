@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::document::figures;
-use raftlens_viz::from_source::{ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel};
+use raftlens_viz::from_source::{
+    Features, ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel,
+};
 
 use crate::output::note;
 use crate::usage::Usage;
@@ -18,21 +20,27 @@ const MAX_LISTED: usize = 10;
 pub(crate) fn read(
     paths: &[PathBuf],
     precise: Option<&Path>,
+    features: &Features,
     verbose: bool,
 ) -> Result<SourceGraph> {
-    let graph = read_model(paths, precise)?.into_graph();
+    let graph = read_model(paths, precise, features)?.into_graph();
     report(&graph, verbose, None);
     Ok(graph)
 }
 
 /// Reads the source for a call-flow chart. The caller must [`report`] on it.
-pub(crate) fn read_model(paths: &[PathBuf], precise: Option<&Path>) -> Result<SourceModel> {
+pub(crate) fn read_model(
+    paths: &[PathBuf],
+    precise: Option<&Path>,
+    features: &Features,
+) -> Result<SourceModel> {
     // Read the index first, to fail fast on a wrong path.
     let index = precise.map(read_index).transpose()?;
-    let mut model = SourceModel::read(paths).map_err(|error| match error {
-        SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
-        other => other.into(),
-    })?;
+    let mut model =
+        SourceModel::read_with_features(paths, features).map_err(|error| match error {
+            SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
+            other => other.into(),
+        })?;
     if let Some((name, index)) = &index {
         correct(&mut model, name, index);
     }

@@ -27,6 +27,7 @@ macro_rules! subcommand {
 }
 
 subcommand!(check, CheckArgs, "source", crate::input_options::InputOptions);
+subcommand!(mdbook, MdbookArgs, "source", crate::input_options::InputOptions);
 subcommand!(record, RecordArgs, "net");
 subcommand!(sim, SimArgs, "sim");
 subcommand!(view, ViewArgs, "net", crate::input_options::InputOptions);

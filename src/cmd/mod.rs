@@ -8,6 +8,8 @@ pub(crate) mod demo;
 pub(crate) mod diff;
 pub(crate) mod draw;
 pub(crate) mod explain;
+#[cfg(feature = "source")]
+pub(crate) mod mdbook;
 #[cfg(feature = "net")]
 pub(crate) mod record;
 #[cfg(feature = "sim")]
@@ -17,14 +19,14 @@ pub(crate) mod slow;
 pub(crate) mod view;
 
 pub(crate) use crate::usage::Usage;
-#[cfg(not(feature = "source"))]
-pub(crate) use crate::without::check;
 #[cfg(not(feature = "net"))]
 pub(crate) use crate::without::record;
 #[cfg(not(feature = "sim"))]
 pub(crate) use crate::without::sim;
 #[cfg(not(feature = "net"))]
 pub(crate) use crate::without::view;
+#[cfg(not(feature = "source"))]
+pub(crate) use crate::without::{check, mdbook};
 
 /// Error text for options that need on-disk storage in a build without RocksDB.
 pub(crate) const NEEDS_ROCKSDB: &str =

@@ -18,6 +18,7 @@ mod log_reports;
 mod pipes;
 mod precise;
 mod questions;
+mod recipes;
 mod reports;
 mod sequence;
 mod shared_options;

@@ -1,6 +1,7 @@
 //! `raftlens check`: verifies charts against the source that they document and against a trace.
 
 mod raft_spans;
+mod recipes;
 
 use std::fs;
 use std::path::PathBuf;
@@ -14,27 +15,36 @@ use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
 use crate::cmd::Usage;
-use crate::cmd::draw::source_parts::PartArg;
+use crate::feature_args::FeatureArgs;
 use crate::input_names::source_name;
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::report::ReportArgs;
+use crate::source_charts::Loader;
+use crate::source_charts::page::{self, Page};
+use crate::source_charts::parts::PartArg;
 use crate::{charts, help, input, source};
+
+/// Rounds of fixes to a DOT file: names first, and then the edges that they reveal.
+const FIX_ROUNDS: usize = 2;
 
 /// Arguments of `raftlens check`.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// DOT charts, or directories of them (not searched recursively).
+    /// Recipes, Markdown files with recipes, DOT charts, or directories. Only recipes are searched
+    /// for recursively.
     #[arg(required_unless_present_any = ["deny_cycles", "trace"])]
     charts: Vec<PathBuf>,
-    /// The Rust source that they document: a crate, a directory of crates, or a file. May be
+    /// The Rust source of DOT charts: a crate, a directory of crates, or a file. May be
     /// repeated.
-    #[arg(long, required_unless_present = "trace", value_name = "PATH", help_heading = help::INPUT)]
+    #[arg(long,  value_name = "PATH", help_heading = help::INPUT)]
     source: Vec<PathBuf>,
     /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
     /// alone cannot.
     #[arg(long, value_name = "INDEX.scip", help_heading = help::INPUT)]
     precise: Option<PathBuf>,
+    #[command(flatten)]
+    features: FeatureArgs,
     /// A trace of a run; every edge that it took must be in the chart. Without charts: list the
     /// defects of its instrumentation, and the Raft verdicts that its spans support.
     #[arg(long, value_name = "INPUT", help_heading = help::INPUT)]
@@ -56,7 +66,7 @@ pub(crate) struct CheckArgs {
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
-    /// Fix names, files and edges of the charts in place.
+    /// Update the charts in place. A chart is changed only if it then passes.
     #[arg(long, alias = "write")]
     fix: bool,
 }
@@ -82,11 +92,22 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.deny_cycles) {
         return raft_spans::run(trace, input_options, (!is_json).then_some(report_options));
     }
-    if args.source.is_empty() {
-        return Err(Usage("--source is required to check charts or cycles".to_owned()).into());
+    let (paths, pages) = files(args)?;
+    let mut loader = Loader::new(input_options, args.report.verbose);
+    let mut recipes = Vec::new();
+    for page in pages {
+        recipes.extend(recipes::check(&mut loader, page, args.fix)?);
     }
-    let paths = files(&args.charts)?;
-    let source = source::read(&args.source, args.precise.as_deref(), args.report.verbose)?;
+
+    let source = match args.source.is_empty() {
+        true => Default::default(),
+        false => source::read(
+            &args.source,
+            args.precise.as_deref(),
+            &args.features.selected(),
+            args.report.verbose,
+        )?,
+    };
     let run = args.trace.as_deref().map(|trace| read_trace(trace, input_options)).transpose()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
     let mut outcomes = Vec::new();
@@ -99,10 +120,11 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
         let text = String::from_utf8(bytes).with_context(|| name.clone())?;
         outcomes.push(Outcome { path, text, chart, checked });
     }
-    let mut remaining = 0;
-    for outcome in &outcomes {
+
+    let mut remaining = recipes.iter().filter(|outcome| !outcome.passes()).count();
+    for outcome in outcomes.iter().filter(|outcome| !outcome.checked.faults.is_empty()) {
         remaining += match args.fix {
-            true => write_fixed(outcome)?,
+            true => write_fixed(outcome, |chart| check(chart, &source, run.as_ref(), options))?,
             false => outcome.checked.faults.len(),
         };
     }
@@ -114,12 +136,16 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     remaining += cycles.len();
     if is_json {
         let mut report = as_json(&outcomes);
+        if !recipes.is_empty() {
+            report["recipes"] = recipes.iter().map(recipes::Outcome::to_json).collect();
+        }
         if parts.is_some() {
             report["circles"] = json!(cycles);
         }
         output::pretty_json(&report);
     } else {
         let mut report = Document::new(report_options);
+        recipes.iter().for_each(|outcome| outcome.render(&mut report));
         render(&mut report, &outcomes, args.fix);
         for cycle in &cycles {
             report.line(format!("cycle: {cycle}"));
@@ -133,17 +159,37 @@ pub(crate) fn run(args: &CheckArgs, input_options: &InputOptions) -> Result<Exit
     Ok(if remaining == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Expands directories to the DOT files in them.
-fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>> {
-    let mut found = Vec::new();
-    for path in named {
-        if !path.is_dir() {
-            found.push(path.clone());
-            continue;
+/// Returns the DOT files and the files with recipes that the arguments name.
+fn files(args: &CheckArgs) -> Result<(Vec<PathBuf>, Vec<Page>)> {
+    let (mut dot_files, mut pages) = (Vec::new(), Vec::new());
+    for path in &args.charts {
+        let found = page::find(path)?;
+        match (path.is_dir(), found.is_empty()) {
+            (false, true) => dot_files.push(path.clone()),
+            (true, true) => dot_files.extend(charts::read_dir(path)?),
+            (true, false) => match charts::read_dir(path) {
+                Ok(_) if args.source.is_empty() => {
+                    note!("{}: its DOT files are checked only with --source", path.display())
+                }
+                beside => dot_files.extend(beside.unwrap_or_default()),
+            },
+            (false, false) => {}
         }
-        found.extend(charts::read_dir(path)?);
+        pages.extend(found);
     }
-    Ok(found)
+
+    let needs_source = !dot_files.is_empty() || args.deny_cycles.is_some();
+    let fault = match needs_source {
+        true if args.source.is_empty() => "--source is required to check DOT charts or cycles",
+        false if !args.source.is_empty() || args.trace.is_some() || args.precise.is_some() => {
+            "a recipe names its own source; omit --source, --precise and --trace"
+        }
+        false if pages.iter().all(|page| page.blocks.is_empty()) => {
+            "found no recipe; it is a code block that starts with ```raftlens"
+        }
+        _ => return Ok((dot_files, pages)),
+    };
+    Err(Usage(fault.to_owned()).into())
 }
 
 /// Reads a trace as a flow graph.
@@ -152,19 +198,27 @@ fn read_trace(trace: &str, input_options: &InputOptions) -> Result<FlowGraph> {
     FlowGraph::from_trace(&traces, &Options::default()).with_context(|| source_name(trace))
 }
 
-/// Writes the fixed chart and returns the number of remaining mismatches.
-fn write_fixed(outcome: &Outcome) -> Result<usize> {
-    if outcome.checked.faults.is_empty() {
-        return Ok(0);
+/// Fixes a chart, and writes it only if it then passes. Returns the number of remaining mismatches.
+fn write_fixed(outcome: &Outcome, recheck: impl Fn(&Chart) -> CheckReport) -> Result<usize> {
+    let Outcome { path, .. } = outcome;
+    let (mut text, mut chart, mut faults) =
+        (outcome.text.clone(), outcome.chart.clone(), outcome.checked.faults.clone());
+    for _ in 0..FIX_ROUNDS {
+        text = fix_chart(&text, &chart, &faults).text;
+        chart = Chart::from_dot(
+            text.as_bytes(),
+            &DotOptions { file: Some(path.clone()), ..DotOptions::default() },
+        )?;
+        faults = recheck(&chart).faults;
     }
-    let fixed = fix_chart(&outcome.text, &outcome.chart, &outcome.checked.faults);
-    if fixed.text != outcome.text {
-        output::write_file(&outcome.path, &fixed.text)?;
+
+    for mismatch in &faults {
+        note!("{}: left unchanged, because this needs a manual fix: {mismatch}", path.display());
     }
-    for mismatch in &fixed.left {
-        note!("{}: needs a manual fix: {mismatch}", outcome.path.display());
+    if faults.is_empty() {
+        output::write_file(path, &text)?;
     }
-    Ok(fixed.left.len())
+    Ok(faults.len())
 }
 
 fn render(report: &mut Document, outcomes: &[Outcome], is_fixed: bool) {

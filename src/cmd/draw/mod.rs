@@ -4,15 +4,15 @@ mod from_log;
 #[cfg_attr(not(feature = "source"), path = "without_source.rs")]
 mod from_source;
 mod operations;
-mod sequence;
 #[cfg(feature = "source")]
-pub(crate) mod source_parts;
+mod recipes;
+mod sequence;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
-use clap::{Args, ValueEnum};
+use clap::Args;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::{join, tell_nodes_apart};
@@ -23,15 +23,16 @@ use raftlens_viz::{
 };
 
 use crate::cmd::Usage;
+use crate::feature_args::FeatureArgs;
 use crate::input::read_all;
 use crate::input_names::{short_name, source_name, source_names, to_paste};
 use crate::input_options::InputOptions;
 use crate::output::note;
-use crate::picture::PictureArgs;
+use crate::picture::{HeatArg, PictureArgs};
 use crate::{charts, help, overlay, selection, trace_id};
 
 #[cfg(not(feature = "source"))]
-use from_source as source_parts;
+use from_source as recipes;
 
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const MAX_DOT_NODES: usize = 400;
@@ -39,7 +40,8 @@ const MAX_DOT_NODES: usize = 400;
 /// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
 pub(crate) struct DrawArgs {
-    /// Traces, logs or a backend URL, as for `raftlens slow`, or one DOT chart.
+    /// Traces, logs, a backend URL, one DOT chart, or chart recipes. Recipes are in TOML files, in
+    /// Markdown files, or in a directory of those.
     #[arg(required_unless_present_any = ["from", "source", "trace"], value_name = "INPUT")]
     inputs: Vec<String>,
     /// The input, given as an option.
@@ -55,7 +57,7 @@ pub(crate) struct DrawArgs {
     /// Maximum number of calls between the root and a node.
     #[arg(long, value_name = "CALLS", help_heading = help::IN_BOTH)]
     depth: Option<usize>,
-    /// Maximum number of nodes. The default is 40 for a trace, 35 for a source with --root or --to, otherwise 150. The rest is
+    /// Maximum number of nodes. The default is 40 for a trace, 25 for a source with --root or --to, otherwise 150. The rest is
     /// collapsed and counted. A DOT file is collapsed like a trace if it has over 400 nodes.
     #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
     max_nodes: Option<usize>,
@@ -63,6 +65,20 @@ pub(crate) struct DrawArgs {
     /// source: a function with its callees, or getters, conversions, logging, metrics, errors, test-doubles or wrappers.
     #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
     expand: Vec<String>,
+    /// Draw only these calls and the paths to them. Names are separated by commas, or the option is repeated.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "source", help_heading = help::IN_SOURCE)]
+    show: Vec<String>,
+    /// List the steps of the chart's functions as text instead.
+    #[arg(long, conflicts_with_all = ["output", "format", "sequence"], help_heading = help::IN_SOURCE)]
+    outline: bool,
+    /// Save this command as a recipe, FILE.toml. Without -o, its chart is written to FILE.svg.
+    #[arg(long, value_name = "FILE", requires = "source", conflicts_with_all = ["chart", "json", "previous", "outline"], help_heading = help::IN_SOURCE)]
+    save_recipe: Option<PathBuf>,
+    /// Maximum width of a call flow; 750 by default.
+    #[arg(long, value_name = "PIXELS", value_parser = clap::value_parser!(u32).range(320..=4_000), requires = "source", help_heading = help::IN_SOURCE)]
+    width: Option<u32>,
+    #[command(flatten)]
+    features: FeatureArgs,
     /// Do not draw this function, type or module; may be repeated.
     #[arg(long, value_name = "NAME", requires = "source", help_heading = help::IN_SOURCE)]
     hide: Vec<String>,
@@ -97,7 +113,7 @@ pub(crate) struct DrawArgs {
     /// Draw dependencies and cycles between modules, crates or files. Modules are the default for a
     /// source with too many functions for one chart.
     #[arg(long, value_name = "PART", requires = "source", conflicts_with_all = ["root", "chart"], help_heading = help::IN_SOURCE)]
-    by: Option<source_parts::PartArg>,
+    by: Option<from_source::PartArg>,
     /// With --by, print the dependencies as JSON instead.
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
@@ -119,27 +135,6 @@ pub(crate) struct DrawArgs {
     heat: Option<HeatArg>,
     #[command(flatten)]
     picture: PictureArgs,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum HeatArg {
-    None,
-    Count,
-    P50,
-    P99,
-    Share,
-}
-
-impl From<HeatArg> for Heat {
-    fn from(heat: HeatArg) -> Heat {
-        match heat {
-            HeatArg::None => Heat::None,
-            HeatArg::Count => Heat::Count,
-            HeatArg::P50 => Heat::P50,
-            HeatArg::P99 => Heat::P99,
-            HeatArg::Share => Heat::Share,
-        }
-    }
 }
 
 impl DrawArgs {
@@ -186,6 +181,10 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if !args.source.is_empty() {
         return from_source::draw(args, input_options);
     }
+    if let Some(code) = recipes::draw_pages(args, input_options)? {
+        return Ok(code);
+    }
+    ensure!(!args.outline, Usage("--outline: requires --source or a recipe".to_owned()));
     if args.trace.is_some() {
         let reason = "requires --source or --chart; to draw a trace alone, pass it as the input";
         return Err(Usage(format!("--trace: {reason}")).into());
@@ -361,6 +360,7 @@ fn draw_merged(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode
         charts: &args.chart,
         source: &args.source,
         precise: args.precise.as_deref(),
+        features: &args.features,
         run: args.trace.as_deref(),
         verbose: args.verbose,
         title: args.picture.appearance.title.as_deref(),

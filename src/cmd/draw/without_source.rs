@@ -18,3 +18,9 @@ pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
 pub(super) fn reject_chart_options(_: &DrawArgs, _: &str) -> Result<()> {
     Ok(())
 }
+
+/// Fails if the input is a recipe.
+pub(super) fn draw_pages(args: &DrawArgs, options: &InputOptions) -> Result<Option<ExitCode>> {
+    let is_page = [".toml", ".md"].iter().any(|extension| args.input().ends_with(extension));
+    is_page.then(|| draw(args, options)).transpose()
+}

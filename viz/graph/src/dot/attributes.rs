@@ -30,8 +30,15 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
         ("label", quoted(title)),
         ("tooltip", quoted(title)),
     ];
-    // Asks Graphviz to keep callees in source order.
-    attributes.extend(graph.annotations.is_call_tree.then(|| ("ordering", quoted("out"))));
+    if let Some(tree) = graph.annotations.call_tree {
+        attributes.extend([
+            // Asks Graphviz to keep callees in source order. It ignores the other attributes.
+            ("ordering", quoted("out")),
+            ("tree", quoted(if tree.is_inverted { "callers" } else { "callees" })),
+            ("tree_width", quoted(&tree.width.to_string())),
+            ("legend", quoted_lines(&graph.annotations.legend)),
+        ]);
+    }
     attributes
 }
 
@@ -58,14 +65,14 @@ pub(super) fn edge_defaults() -> Attributes {
 }
 
 /// A cluster with its title.
-pub(super) fn for_cluster(title: &str, path: &[String]) -> Attributes {
+pub(super) fn for_cluster(title: &str, path: &[String], is_group: bool) -> Attributes {
     let depth = path.len() - 1;
     vec![
         ("label", quoted(title)),
         ("tooltip", quoted(&path.join(" / "))),
         ("class", quoted("owner")),
         ("labeljust", quoted("l")),
-        ("style", quoted("rounded,filled")),
+        ("style", quoted(if is_group { "rounded,dashed,filled" } else { "rounded,filled" })),
         ("fontsize", quoted(&CLUSTER_SIZE.to_string())),
         ("fontcolor", quoted(style::SECONDARY_TEXT.light)),
         ("color", quoted(style::CLUSTER_LINE.light)),
@@ -87,10 +94,11 @@ pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) 
         NodeKind::Struct { .. } => ("struct", "record", "filled"),
         NodeKind::Case => ("case", "box", "rounded,dashed,filled"),
     };
+    let step = if graph.annotations.call_tree.is_some() { " step" } else { "" };
     let mut attributes = vec![
         ("id", quoted(&node.identity)),
         ("label", label(node)),
-        ("class", quoted(class)),
+        ("class", quoted(&format!("{class}{step}"))),
         ("shape", quoted(shape)),
         ("style", quoted(style)),
         ("color", quoted(appearance.stroke.light)),
@@ -98,8 +106,16 @@ pub(super) fn for_node(graph: &FlowGraph, id: NodeId, source_url: Option<&str>) 
         ("tooltip", quoted_lines(&describe::node_tooltip(node))),
     ];
     // Graphviz makes `URL` a link in its SVG, as our own SVG has it.
-    if let Some(link) = source_link(node, source_url) {
+    let has_line = node.line.is_some() && !graph.is_from_spans();
+    if let Some(link) = source_link(node, source_url.or(has_line.then_some("{file}#L{line}"))) {
         attributes.push(("URL", quoted(&link)));
+    }
+    if graph.annotations.call_tree.is_some() {
+        // Clusters reorder the statements, so each node states its position.
+        attributes.push(("sortv", quoted(&id.index().to_string())));
+        if matches!(node.kind, NodeKind::Struct { .. }) && node.note.is_some() {
+            attributes.push(("xlabel", quoted_lines(&describe::subtitle_lines(node))));
+        }
     }
     if graph.emphasis.finding_nodes.contains(&id) {
         accent(&mut attributes);

@@ -59,8 +59,11 @@ impl Writer<'_> {
         }
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
-            let attributes =
-                attributes::for_cluster(&self.graph.cluster_title(&clusters[*index]), path);
+            let attributes = attributes::for_cluster(
+                &self.graph.cluster_title(&clusters[*index]),
+                path,
+                self.graph.annotations.groups.contains(path),
+            );
             let inner = self.statements_in(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }
@@ -78,6 +81,9 @@ impl Writer<'_> {
             let mut attributes = attributes::for_edge(edge, (tail, head), shares[id.index()]);
             if self.graph.emphasis.finding_edges.contains(&id) {
                 attributes::accent(&mut attributes);
+            }
+            if self.graph.annotations.call_tree.is_some() {
+                attributes.extend(edge.via.as_deref().map(|via| ("via", escape::quoted(via))));
             }
             let head_label = self.graph.head_label(from, to, edge);
             attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));

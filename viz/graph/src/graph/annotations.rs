@@ -9,13 +9,16 @@ use crate::graph::emphasis::ReportSummary;
 pub struct Annotations {
     /// Titles of clusters, by path, that differ from the last name of the path.
     pub(crate) cluster_titles: HashMap<Vec<String>, String>,
+    /// Paths of the clusters that an author has added; they must not look like conditions.
+    pub(crate) groups: Vec<Vec<String>>,
     /// Specially styled nodes, by identity.
     pub marks: HashMap<String, Mark>,
     /// Edge head labels, by the identities of tail and head.
     pub(crate) head_labels: HashMap<(String, String), String>,
-    /// Whether each node's first incoming edge comes from its parent in a call tree, and siblings
-    /// must keep their order.
-    pub(crate) is_call_tree: bool,
+    /// Set if the graph is drawn as a call tree.
+    pub(crate) call_tree: Option<CallTree>,
+    /// What `check` later compares with the source; an SVG keeps it as metadata.
+    pub(crate) snapshot: Option<String>,
     /// Node separation in points, overriding the layout's default.
     pub(crate) node_gap: Option<f64>,
     /// Additional entries of the legend.
@@ -26,6 +29,28 @@ pub struct Annotations {
     pub report: Option<Box<ReportSummary>>,
     /// The total duration of the drawn requests, in nanoseconds; zero if it is not known.
     pub total_ns: u128,
+}
+
+/// A tree in which siblings keep their order. A node's first edge from an earlier node comes from its
+/// parent, and a cluster also encloses what lies below its nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct CallTree {
+    /// Maximum width of the picture, in points.
+    pub(crate) width: u32,
+    /// Whether edges point to the parent, as in a tree of callers.
+    pub(crate) is_inverted: bool,
+}
+
+impl CallTree {
+    /// Margin of the picture, indentation of a child, and padding of a frame, in points.
+    pub(crate) const MARGIN: f64 = 10.0;
+    pub(crate) const INDENT: f64 = 26.0;
+    pub(crate) const FRAME_PADDING: f64 = 6.0;
+
+    /// Returns the width without the margins, in points.
+    pub(crate) fn inner_width(self) -> f64 {
+        f64::from(self.width) - 2.0 * CallTree::MARGIN
+    }
 }
 
 /// A role that changes the style of a node.

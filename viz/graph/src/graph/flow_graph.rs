@@ -9,7 +9,7 @@ use std::collections::HashMap;
 
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 
-use crate::graph::annotations::Annotations;
+use crate::graph::annotations::{Annotations, CallTree};
 use crate::graph::authored::AuthoredGraph;
 pub use crate::graph::cluster::Cluster;
 pub(crate) use crate::graph::cluster::ClusterMembers;
@@ -113,20 +113,35 @@ impl FlowGraph {
         self.direction.or(self.authored.as_ref().map(|authored| authored.direction))
     }
 
-    /// Whether it is drawn as a call tree: from left to right, with siblings in their order.
-    pub(crate) fn is_call_tree(&self) -> bool {
-        self.annotations.is_call_tree
-            && self.direction().unwrap_or_default() == Direction::LeftRight
+    /// Returns how it is drawn as a call tree; none if it is not one, or another direction was set.
+    pub(crate) fn call_tree(&self) -> Option<CallTree> {
+        self.annotations
+            .call_tree
+            .filter(|_| self.direction().unwrap_or_default() == Direction::LeftRight)
+    }
+
+    /// Returns the parent of each node in a call tree, with the edge that joins them.
+    pub(crate) fn tree_parents(&self) -> Vec<Option<(NodeId, EdgeId)>> {
+        let is_inverted = self.annotations.call_tree.is_some_and(|tree| tree.is_inverted);
+        let mut parents = vec![None; self.node_count()];
+        for (id, from, to, _) in self.edges() {
+            let (parent, child) = if is_inverted { (to, from) } else { (from, to) };
+            if parent < child {
+                parents[child.index()].get_or_insert((parent, id));
+            }
+        }
+        parents
     }
 
     /// Returns, for each edge, whether it calls a node that a call tree draws below another caller.
     pub(crate) fn repeated_calls(&self) -> Vec<bool> {
-        let mut is_called = vec![false; self.node_count()];
-        let is_repeated = |(_, from, to, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| {
-            let is_first = from < to && !std::mem::replace(&mut is_called[to.index()], true);
-            self.annotations.is_call_tree && !is_first && edge.kind == EdgeKind::Call
-        };
-        self.edges().map(is_repeated).collect()
+        let is_tree = self.annotations.call_tree.is_some();
+        let mut repeated: Vec<bool> =
+            self.edges().map(|(.., edge)| is_tree && edge.kind == EdgeKind::Call).collect();
+        for (_, edge) in self.tree_parents().into_iter().flatten() {
+            repeated[edge.index()] = false;
+        }
+        repeated
     }
 
     /// Returns the head label of a call edge without authored attributes.

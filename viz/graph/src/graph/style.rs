@@ -27,14 +27,22 @@ const MEASUREMENT_SIZE: f64 = 10.5;
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.
 pub(crate) const HEADING_SIZE: f64 = 17.0;
+/// Smallest font size in a call tree, which is read unscaled in a column of text.
+pub(crate) const TREE_TEXT_SIZE: f64 = 11.0;
 
 /// Returns the font size of the notes and record fields of `graph`, in points.
 pub(crate) fn note_size(graph: &FlowGraph) -> f64 {
+    if graph.annotations.call_tree.is_some() {
+        return TREE_TEXT_SIZE;
+    }
     if graph.is_from_spans() { MEASUREMENT_SIZE } else { NOTE_SIZE }
 }
 
 /// Returns the font size of the edge labels of `graph`, in points.
 pub(crate) fn edge_label_size(graph: &FlowGraph) -> f64 {
+    if graph.annotations.call_tree.is_some() {
+        return TREE_TEXT_SIZE;
+    }
     if graph.is_from_spans() { MEASUREMENT_SIZE } else { EDGE_LABEL_SIZE }
 }
 

@@ -21,7 +21,6 @@ use thiserror::Error;
 
 use crate::graph::geometry;
 
-pub(crate) use call_tree::CallTree;
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;
 pub use fit::place_to_fit_viewport;

@@ -4,9 +4,7 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::layout::{
-    self, CallTree, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph,
-};
+use crate::layout::{self, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph};
 use crate::output::call_order;
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
 use crate::output::legible::place_on_screen;
@@ -27,12 +25,12 @@ pub enum DrawError {
 /// # Errors
 /// Fails if layout fails: `dot` is requested but missing, or the engine cannot handle the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
+    if let (Some(tree), Engine::Embedded, None) =
+        (graph.call_tree(), options.engine, &options.previous)
+    {
+        return draw_with(graph, options, &tree);
+    }
     match (options.engine, graph.reading) {
-        (Engine::Embedded, ChartKind::Flow)
-            if graph.is_call_tree() && options.previous.is_none() =>
-        {
-            draw_with(graph, options, &CallTree)
-        }
         // An authored chart, an explicit direction or a previous layout fixes the rank direction.
         (Engine::Embedded, ChartKind::Flow)
             if graph.direction().is_none() && options.previous.is_none() =>

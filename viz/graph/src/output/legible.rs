@@ -6,7 +6,7 @@ use crate::change::collapse::{CollapseOptions, DEFAULT_MAX_NODES, ExpandError};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
 use crate::layout::{
-    CallTree, Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
+    Direction, Embedded, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
 };
 use crate::output::measure::measure;
 use crate::output::svg::{self, SCREEN};
@@ -28,10 +28,10 @@ const NODE_LIMIT_PERCENTS: [usize; 7] = [90, 75, 62, 50, 40, 30, 22];
 pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
     let graph = &*graph.labelled();
     let mut scene = measure(graph);
-    let placed = match graph.direction() {
-        _ if graph.is_call_tree() => CallTree.place(&scene.sized)?,
-        Some(_) => Embedded.place(&scene.sized)?,
-        None => place_on_screen(graph, &mut scene.sized)?,
+    let placed = match (graph.call_tree(), graph.direction()) {
+        (Some(tree), _) => tree.place(&scene.sized)?,
+        (None, Some(_)) => Embedded.place(&scene.sized)?,
+        (None, None) => place_on_screen(graph, &mut scene.sized)?,
     };
     Ok(TITLE_SIZE * svg::size(graph, &placed).scale_to_fit(SCREEN))
 }

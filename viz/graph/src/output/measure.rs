@@ -36,8 +36,8 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
 /// Maximum line width in a node; longer titles wrap.
 const NODE_TEXT_WIDTH: f64 = 250.0;
-/// The same in a call tree, whose titles are qualified names and whose height is the limit.
-const TREE_TEXT_WIDTH: f64 = 340.0;
+/// The same in a call tree, whose texts were already fitted to their place.
+const TREE_TEXT_WIDTH: f64 = 700.0;
 /// The same in a swimlane layout, where several columns share the width.
 const LANE_TEXT_WIDTH: f64 = 176.0;
 /// Maximum width of a cluster title.
@@ -87,9 +87,11 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         edges: Vec::with_capacity(graph.edge_count()),
         end_labels: Vec::with_capacity(graph.edge_count()),
     };
+    let is_tree = graph.call_tree().is_some();
+    let [title_width, label_width] =
+        if is_tree { [TREE_TEXT_WIDTH; 2] } else { [CLUSTER_TITLE_WIDTH, NODE_TEXT_WIDTH] };
     for cluster in &clusters {
-        let title =
-            Line::truncated(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_TITLE_WIDTH);
+        let title = Line::truncated(&graph.cluster_title(cluster), CLUSTER_SIZE, title_width);
         // Reserve no title space for an untitled cluster.
         let height = if title.text.is_empty() { 0.0 } else { CLUSTER_LINE };
         let size = Size { width: title.max_width, height };
@@ -97,7 +99,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.clusters.push(title);
     }
     let max_width = match graph.reading {
-        ChartKind::Flow if graph.is_call_tree() => TREE_TEXT_WIDTH,
+        ChartKind::Flow if is_tree => TREE_TEXT_WIDTH,
         ChartKind::Flow => NODE_TEXT_WIDTH,
         ChartKind::Time => LANE_TEXT_WIDTH,
     };
@@ -126,6 +128,9 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.sized.boxes.push(SizedNode { cluster, ..sized });
         scene.nodes.push(text);
     }
+    if is_tree {
+        nest_subtrees(graph, &mut scene.sized);
+    }
     scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
     ports.resize_with(graph.node_count(), Ports::default);
@@ -133,7 +138,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     for (id, from, to, edge) in graph.edges() {
         let label = describe::distinct_edge_label(graph, id, to);
         let lines =
-            label.iter().map(|line| Line::truncated(line, label_size, NODE_TEXT_WIDTH)).collect();
+            label.iter().map(|line| Line::truncated(line, label_size, label_width)).collect();
         let (ends, lines) = end_labels::split(graph, (from, to), edge, lines);
         widen_ranks(&mut scene.sized.hints, &ends);
         scene.end_labels.push(ends);
@@ -144,6 +149,30 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.edges.push(lines);
     }
     scene
+}
+
+/// Puts the subtree of each node of a call tree into that node's cluster.
+fn nest_subtrees(graph: &FlowGraph, sized: &mut SizedGraph) {
+    let outermost: Vec<_> =
+        (0..sized.boxes.len()).map(|node| sized.clusters_of(node).pop()).collect();
+    for (node, parent) in graph.tree_parents().into_iter().enumerate() {
+        let inherited = parent.and_then(|(parent, _)| sized.boxes[parent.index()].cluster);
+        match outermost[node] {
+            None => sized.boxes[node].cluster = inherited,
+            Some(own) => sized.clusters[own].parent = inherited.filter(|outer| *outer < own),
+        }
+    }
+}
+
+impl Scene {
+    /// Returns the number of clusters around each cluster.
+    pub(crate) fn cluster_depths(&self) -> Vec<usize> {
+        let mut depths: Vec<usize> = Vec::new();
+        for cluster in &self.sized.clusters {
+            depths.push(cluster.parent.map_or(0, |parent| depths[parent] + 1));
+        }
+        depths
+    }
 }
 
 /// Widens a measured line to its width in bold type.

@@ -2,10 +2,7 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use crate::input::from_source::{CallKind, NameKind, SourceGraph};
-
-/// Minimum name similarity at which a function is considered renamed.
-const MIN_SIMILARITY: f64 = 0.75;
+use crate::input::from_source::{CallKind, NameKind, SourceGraph, UnresolvedReason};
 
 /// The source item that a node refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -18,7 +15,7 @@ pub(super) enum Item {
 
 /// A source, indexed by name.
 pub(super) struct SourceIndex<'s> {
-    source: &'s SourceGraph,
+    pub(super) source: &'s SourceGraph,
     by_name: HashMap<&'s str, Vec<Item>>,
     calls: Vec<Vec<(usize, usize)>>,
     mentions: Vec<Vec<usize>>,
@@ -151,6 +148,14 @@ impl<'s> SourceIndex<'s> {
         reach
     }
 
+    /// Whether a function calls a closure or a function pointer.
+    pub(super) fn calls_value(&self, function: usize) -> bool {
+        self.source
+            .unresolved
+            .iter()
+            .any(|call| call.from == function && call.why == UnresolvedReason::Value)
+    }
+
     /// Whether an external function with this name is called.
     pub(super) fn calls_external(&self, reach: &Reachable, name: &str) -> bool {
         reach.bodies.iter().any(|index| self.external[*index].contains(&name))
@@ -166,39 +171,6 @@ impl<'s> SourceIndex<'s> {
                 matches!(call.kind, CallKind::Direct | CallKind::Method | CallKind::Closure);
             (is_certain && !call.is_by_name).then(|| format!("{}:{}", call.file, call.line))
         })
-    }
-
-    /// Guesses the new name of `name`: the most similar function of the same type and file that no
-    /// other node refers to.
-    pub(super) fn guess_new_name(
-        &self,
-        name: &str,
-        file: Option<&str>,
-        others: &HashSet<&str>,
-    ) -> Option<(String, String)> {
-        let (owner_name, short_name) = name.rsplit_once("::").unwrap_or(("", name));
-        let mut best: Option<(f64, &str, &str)> = None;
-        let functions =
-            self.source.functions.iter().map(|function| (function.name.as_str(), &*function.file));
-        let names = self.source.names.iter().map(|item| (item.name.as_str(), &*item.file));
-        for (known, known_file) in functions.chain(names) {
-            let (known_owner, known_short_name) = known.rsplit_once("::").unwrap_or(("", known));
-            let is_near = known_owner == owner_name
-                || (known_short_name == short_name && !short_name.is_empty());
-            if !is_near || others.contains(known) {
-                continue;
-            }
-            let mut similarity = strsim::jaro_winkler(known_short_name, short_name);
-            if file.is_some_and(|file| is_same_file(known_file, file)) {
-                similarity += 0.1;
-            }
-            if similarity >= MIN_SIMILARITY
-                && best.is_none_or(|(best_similarity, ..)| similarity > best_similarity)
-            {
-                best = Some((similarity, known, known_file));
-            }
-        }
-        best.map(|(_, name, file)| (name.to_owned(), file.to_owned()))
     }
 }
 

@@ -90,8 +90,10 @@ fn replace_value(
     old: &str,
     new: &str,
 ) -> Option<(Range<usize>, String)> {
-    let quoted = format!("\"{old}\"");
-    let at = text[range.clone()].find(&quoted)? + range.start + 1;
+    // A link may continue with its line.
+    let found =
+        ['"', '#'].iter().find_map(|end| text[range.clone()].find(&format!("\"{old}{end}")));
+    let at = found? + range.start + 1;
     Some((at..at + old.len(), new.to_owned()))
 }
 
@@ -118,25 +120,67 @@ fn rename_node(
     let mut edits = Vec::new();
     match &node.code {
         Some(code) => edits.push(replace_value(text, range.clone(), code, new_name)?),
-        None => {
-            edits.push(replace_value(text, range.clone(), &node.id, new_name)?);
-            let short = |name: &str| name.rsplit("::").next().unwrap_or(name).to_owned();
-            if node.title == short(&node.id) {
-                edits.extend(replace_value(text, range.clone(), &node.title, &short(new_name)));
-            } else if node.title == node.id {
-                let label = format!("label=\"{}\"", node.id);
-                if let Some(at) = text[range.clone()].find(&label) {
-                    let at = at + range.start + "label=\"".len();
-                    edits.push((at..at + node.id.len(), new_name.to_owned()));
-                }
-            }
-        }
+        None => edits = rename_mentions(text, &range, node, new_name),
     }
-    let url = node.url.as_deref().unwrap_or("");
+    let url = node
+        .url
+        .as_deref()
+        .and_then(|url| url.split('#').next())
+        .filter(|url| !url.contains("://"))
+        .unwrap_or("");
     if !url.is_empty() && !super::code::is_same_file(file, url) {
         edits.extend(replace_value(text, range, url, &rebase_path(url, file)));
     }
     Some(edits)
+}
+
+/// Renames a node in its statement at `own`, in tooltips, and in its edges if they use that name.
+fn rename_mentions(
+    text: &str,
+    own: &Range<usize>,
+    node: &ChartNode,
+    new: &str,
+) -> Vec<(Range<usize>, String)> {
+    let old = super::code_name(node);
+    let tokens = tokens(text);
+    let mut edits = Vec::new();
+    for (at, (range, token)) in tokens.iter().enumerate() {
+        let Token::Name(value) = token else { continue };
+        let key = match &tokens[..at] {
+            [.., (_, Token::Name(key)), (_, Token::Punct('='))] => key.as_str(),
+            _ => "",
+        };
+        let is_key = matches!(tokens.get(at + 1), Some((_, Token::Punct('='))));
+        let is_own = own.contains(&range.start);
+
+        let names = match key {
+            "" if !is_key && *value == node.name => vec![(old, new)],
+            "id" if is_own => vec![(old, new)],
+            "label" if is_own => {
+                vec![(old, new), (super::last_segment(old), super::last_segment(new))]
+            }
+            "tooltip" if is_own || value.contains(" → ") => vec![(old, new)],
+            _ => continue,
+        };
+        let written = &text[range.clone()];
+        let Some((start, old, new)) =
+            names.iter().find_map(|(old, new)| Some((find_name(written, old)?, *old, *new)))
+        else {
+            continue;
+        };
+        let new = if written == old { dot_id(new) } else { new.to_owned() };
+        edits.push((range.start + start..range.start + start + old.len(), new));
+    }
+    edits
+}
+
+/// Returns the position of the first occurrence of `name` that is not part of a longer identifier.
+fn find_name(text: &str, name: &str) -> Option<usize> {
+    let is_word = |character: char| character.is_alphanumeric() || character == '_';
+    let mut starts = text.match_indices(name).map(|(start, _)| start);
+    starts.find(|start| {
+        !text[..*start].ends_with(is_word) && !text[start + name.len()..].starts_with(is_word)
+    })
 }
 
 /// Removes an edge's line, or only its statement if the line has other content.

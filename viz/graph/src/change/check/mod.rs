@@ -10,10 +10,11 @@
 //! Conversely, a direct call between two charted functions should appear as an edge, or as a path
 //! through branch and value nodes, and so should every call between two of its nodes that a run
 //! recorded. Calls resolved by name only, and calls made by a log statement or span, are not
-//! required.
+//! required, and neither is any call in a saved call tree, which is a selection.
 
 mod code;
 mod fix;
+mod rename;
 
 use std::collections::HashSet;
 use std::fmt;
@@ -25,7 +26,7 @@ pub use fix::Fixed as Mended;
 pub use fix::{Fixed, fix};
 
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
-use crate::input::chart::{Chart, ChartNode};
+use crate::input::chart::{Chart, ChartEdge, ChartNode};
 use crate::input::from_source::SourceGraph;
 use code::{Item, SourceIndex};
 
@@ -166,7 +167,11 @@ pub fn check(
         .map(|chart_node| source_index.find_in(code_name(chart_node), &chart_node.owner))
         .collect();
     for (index, chart_node) in chart.boxes.iter().enumerate() {
-        match check_node(&source_index, index, chart_node, &found[index], chart) {
+        match check_node(&source_index, index, chart_node, &found[index]) {
+            Some(Mismatch::NoCode { of, name, .. }) => {
+                let now = rename::find(chart, &source_index, of, &found, options.through);
+                report.faults.push(Mismatch::NoCode { of, name, now });
+            }
             Some(mismatch) => report.faults.push(mismatch),
             None => report.boxes += 1,
         }
@@ -183,7 +188,7 @@ pub fn check(
             }),
         }
     }
-    if options.complete {
+    if options.complete && !chart.boxes.iter().any(is_step) {
         report.faults.extend(undrawn_calls(chart, &source_index, &found));
     }
     report.faults.extend(run.map(|run| undrawn_traced_calls(chart, run)).unwrap_or_default());
@@ -192,7 +197,53 @@ pub fn check(
 
 /// Returns a node's name in the code.
 fn code_name(chart_node: &ChartNode) -> &str {
-    chart_node.code.as_deref().unwrap_or(&chart_node.id)
+    let name = chart_node.code.as_deref().unwrap_or(&chart_node.id);
+    // A call tree numbers the nodes that share a name.
+    name.split(" #").next().unwrap_or(name)
+}
+
+/// Whether a node is a step of a call tree, which draws a selection of the calls.
+fn is_step(chart_node: &ChartNode) -> bool {
+    chart_node.classes.iter().any(|class| class == "step")
+}
+
+/// Whether the code backs an edge of a call tree. It may run through the functions of a `via` note, or
+/// stand for a call in a closure that a function further up has passed down.
+fn is_step_backed(
+    chart: &Chart,
+    index: &SourceIndex<'_>,
+    edge: &ChartEdge,
+    found: &[Vec<Item>],
+) -> Option<bool> {
+    let head = &chart.boxes[edge.to];
+    if found[edge.to].is_empty() && !head.is_external() {
+        return None;
+    }
+    // A record may be built by a constructor, or only be passed on.
+    if head.kind != NodeKind::Function {
+        return None;
+    }
+
+    let mut tails = vec![edge.from];
+    while let Some(above) = chart
+        .arrows
+        .iter()
+        .find(|above| tails.last() == Some(&above.to) && !tails.contains(&above.from))
+    {
+        if !functions(&found[above.to]).iter().any(|function| index.calls_value(*function)) {
+            break;
+        }
+        tails.push(above.from);
+    }
+    let tails: Vec<usize> = tails.iter().flat_map(|tail| functions(&found[*tail])).collect();
+
+    let is_first = chart.arrows.iter().find(|other| other.to == edge.to) == Some(edge);
+    let max_hops = if is_first && !head.title.contains(" via ") { 0 } else { usize::MAX };
+    let reach = index.reach(&tails, max_hops, &HashSet::new());
+    Some(match head.is_external() {
+        true => index.calls_external(&reach, last_segment(code_name(head))),
+        false => found[edge.to].iter().any(|item| reach.contains(*item)),
+    })
 }
 
 fn last_segment(name: &str) -> &str {
@@ -212,17 +263,15 @@ fn check_node(
     index: usize,
     chart_node: &ChartNode,
     found: &[Item],
-    chart: &Chart,
 ) -> Option<Mismatch> {
-    if chart_node.is_external() {
+    let name = code_name(chart_node);
+    if chart_node.is_external() || name.ends_with("{closure}") || name.ends_with(" ?") {
         return None;
     }
     let url = chart_node.url.as_deref().map(|url| url.split('#').next().unwrap_or(url));
     let file = url.filter(|url| !url.is_empty() && !url.contains("://"));
     if found.is_empty() {
-        let others = chart.boxes.iter().map(code_name).collect();
-        let now = source_index.guess_new_name(code_name(chart_node), file, &others);
-        return Some(Mismatch::NoCode { of: index, name: chart_node.id.clone(), now });
+        return Some(Mismatch::NoCode { of: index, name: chart_node.id.clone(), now: None });
     }
     let file = file?;
     let is_present = found.iter().any(|item| code::is_same_file(source_index.file(*item), file));
@@ -249,6 +298,9 @@ fn is_backed_by_code(
     let is_call = edge.kind == EdgeKind::Call && from.kind == NodeKind::Function;
     if !is_call || tails.is_empty() {
         return None;
+    }
+    if is_step(to) {
+        return is_step_backed(chart, source_index, edge, found);
     }
     if to.is_external() {
         // An external type is used, not called.

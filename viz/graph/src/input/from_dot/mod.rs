@@ -1,6 +1,7 @@
 //! Converts a DOT document to a [`FlowGraph`]. Nodes and clusters are identified by name, and all
 //! authored style and routing attributes are preserved.
 
+mod call_tree;
 pub(crate) mod clusters;
 mod color;
 mod encoding;
@@ -61,7 +62,8 @@ impl FlowGraph {
     /// Fails if `bytes` is not valid DOT. The error has the file, line, column and expected input.
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {
         let source = source(bytes, options)?;
-        Ok(graph(&parse::document(&source)?))
+        let document = parse::document(&source)?;
+        Ok(call_tree::restore(&document, graph(&document)))
     }
 }
 

@@ -1,11 +1,11 @@
 //! Evaluates `cfg` attributes: code for tests and checking tools is excluded, and any other
 //! conditional code is read and marked with its condition.
 
-use std::collections::HashSet;
-
 use proc_macro2::{Ident, Span, TokenStream};
 use syn::punctuated::Punctuated;
 use syn::{Attribute, Expr, Item, Meta, Token};
+
+use super::features::EnabledFeatures;
 
 /// Index of a [`Condition`].
 pub(super) type ConditionId = usize;
@@ -33,14 +33,15 @@ const DEFAULT_TARGET: [&str; 8] = [
 ];
 
 impl Condition {
-    /// Evaluates `predicate` for a crate with these default features; `None` if it is invalid, or
+    /// Evaluates `predicate` for a crate with these features; `None` if it is invalid, or
     /// holds in every build that is read, as `not(test)` does.
-    pub(super) fn new(predicate: TokenStream, features: &HashSet<String>) -> Option<Condition> {
+    pub(super) fn new(predicate: TokenStream, features: &EnabledFeatures) -> Option<Condition> {
         let meta: Meta = syn::parse2(predicate).ok()?;
-        (evaluate(&meta, 0) != Some(true)).then(|| Condition::from_meta(&meta, features, 0))
+        (evaluate(&meta, features, 0) != Some(true))
+            .then(|| Condition::from_meta(&meta, features, 0))
     }
 
-    fn from_meta(meta: &Meta, features: &HashSet<String>, depth: usize) -> Condition {
+    fn from_meta(meta: &Meta, features: &EnabledFeatures, depth: usize) -> Condition {
         let name = meta.path().get_ident().map(Ident::to_string).unwrap_or_default();
         if let Meta::List(list) = meta {
             let parts = list.parse_args_with(Punctuated::<Meta, Token![,]>::parse_terminated);
@@ -59,7 +60,7 @@ impl Condition {
         let value = string_value(meta);
         let text = value.as_ref().map_or(name.clone(), |value| format!("{name} = {value:?}"));
         let is_default = match name.as_str() {
-            "feature" => value.is_some_and(|feature| features.contains(&feature)),
+            "feature" => value.is_some_and(|feature| features.names.contains(&feature)),
             "target_has_atomic" => true,
             _ => DEFAULT_TARGET.contains(&text.as_str()),
         };
@@ -92,14 +93,19 @@ pub(super) fn predicates(attributes: &[Attribute]) -> impl Iterator<Item = Token
 
 /// Returns `#[cfg(predicate)]`.
 pub(super) fn attribute(predicate: TokenStream) -> Attribute {
+    list_attribute("cfg", predicate)
+}
+
+/// Returns `#[name(tokens)]`.
+pub(super) fn list_attribute(name: &str, tokens: TokenStream) -> Attribute {
     Attribute {
         pound_token: Default::default(),
         style: syn::AttrStyle::Outer,
         bracket_token: Default::default(),
         meta: Meta::List(syn::MetaList {
-            path: Ident::new("cfg", Span::call_site()).into(),
+            path: Ident::new(name, Span::call_site()).into(),
             delimiter: syn::MacroDelimiter::Paren(Default::default()),
-            tokens: predicate,
+            tokens,
         }),
     }
 }
@@ -112,6 +118,11 @@ const TEST_ONLY_OPTIONS: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing",
 
 /// Whether the attributes exclude an item from a normal build.
 pub(super) fn is_excluded(attributes: &[Attribute]) -> bool {
+    is_excluded_with(attributes, &EnabledFeatures::default())
+}
+
+/// Whether the attributes exclude an item from a normal build with the selected features.
+pub(super) fn is_excluded_with(attributes: &[Attribute], features: &EnabledFeatures) -> bool {
     attributes.iter().any(|attribute| {
         let path = attribute.path();
         // `#[test]`, and those of frameworks: `#[tokio::test]`.
@@ -119,12 +130,14 @@ pub(super) fn is_excluded(attributes: &[Attribute]) -> bool {
             return true;
         }
         path.is_ident("cfg")
-            && attribute.parse_args::<Meta>().is_ok_and(|meta| evaluate(&meta, 0) == Some(false))
+            && attribute
+                .parse_args::<Meta>()
+                .is_ok_and(|meta| evaluate(&meta, features, 0) == Some(false))
     })
 }
 
 /// Evaluates a `cfg` predicate; `None` if it depends on the build.
-fn evaluate(meta: &Meta, depth: usize) -> Option<bool> {
+fn evaluate(meta: &Meta, features: &EnabledFeatures, depth: usize) -> Option<bool> {
     if depth > MAX_DEPTH {
         return None;
     }
@@ -135,16 +148,22 @@ fn evaluate(meta: &Meta, depth: usize) -> Option<bool> {
         Meta::List(list) => {
             let parser = Punctuated::<Meta, Token![,]>::parse_terminated;
             let parts = list.parse_args_with(parser).ok()?;
-            let mut parts = parts.iter().map(|part| evaluate(part, depth + 1));
-            if list.path.is_ident("not") {
-                parts.next()?.map(|is_true| !is_true)
-            } else if list.path.is_ident("all") {
-                parts.any(|part| part == Some(false)).then_some(false)
-            } else if list.path.is_ident("any") {
-                parts.all(|part| part == Some(false)).then_some(false)
-            } else {
-                None
+            let parts: Vec<_> =
+                parts.iter().map(|part| evaluate(part, features, depth + 1)).collect();
+            // One part with this value decides the result.
+            let decisive = match list.path.get_ident()?.to_string().as_str() {
+                "not" => return parts.first()?.map(|is_true| !is_true),
+                "all" => false,
+                "any" => true,
+                _ => return None,
+            };
+            if parts.contains(&Some(decisive)) {
+                return Some(decisive);
             }
+            (!parts.contains(&None)).then_some(!decisive)
+        }
+        Meta::NameValue(pair) if features.is_selected && pair.path.is_ident("feature") => {
+            Some(features.names.contains(&string_value(meta)?))
         }
         Meta::NameValue(_) => None,
     }

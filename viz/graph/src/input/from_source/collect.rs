@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::visit::{self, Visit};
 use syn::{Attribute, Ident, ImplItem, Item, TraitItem, UseTree};
@@ -28,8 +28,13 @@ struct ItemLocation {
 
 /// Builds the symbol tables of a source, with names only.
 pub(super) fn collect<'a>(files: &'a Files, skipped: &mut Vec<SkippedSource>) -> Tables<'a> {
-    let mut collector =
-        Collector { files, skipped, tables: Tables::default(), own_conditions: Vec::new() };
+    let mut collector = Collector {
+        files,
+        skipped,
+        tables: Tables::default(),
+        own_conditions: Vec::new(),
+        collected_files: HashSet::default(),
+    };
     for (manifest, file) in &files.crates {
         let module = collector.module(None, manifest.name.clone());
         collector.tables.manifests.insert(module, manifest);
@@ -49,6 +54,7 @@ struct Collector<'a, 'l> {
     tables: Tables<'a>,
     /// The conditions written on the item that is being defined.
     own_conditions: Vec<ConditionId>,
+    collected_files: HashSet<usize>,
 }
 
 pub(super) fn line(ident: &Ident) -> u32 {
@@ -91,11 +97,9 @@ impl<'a> Collector<'a, '_> {
         predicates: impl Iterator<Item = TokenStream>,
         outer: &ItemLocation,
     ) -> ItemLocation {
-        let manifest = self.tables.manifests[&self.tables.modules[outer.module].root];
+        let features = self.tables.features(outer.module);
         let mut location = outer.clone();
-        for condition in
-            predicates.filter_map(|predicate| Condition::new(predicate, &manifest.default_features))
-        {
+        for condition in predicates.filter_map(|predicate| Condition::new(predicate, features)) {
             let known = &mut self.tables.conditions;
             let id = known.iter().position(|other| *other == condition).unwrap_or(known.len());
             known.extend((id == known.len()).then_some(condition));
@@ -111,7 +115,8 @@ impl<'a> Collector<'a, '_> {
         items: impl Iterator<Item = (T, &'a [Attribute])>,
         outer: &ItemLocation,
     ) -> Vec<(T, ItemLocation)> {
-        let items = items.filter(|(_, attributes)| !cfg::is_excluded(attributes));
+        let features = self.tables.features(outer.module);
+        let items = items.filter(|(_, attributes)| !cfg::is_excluded_with(attributes, features));
         let items = items
             .map(|(item, attributes)| (item, self.under(cfg::predicates(attributes), outer)))
             .collect();
@@ -125,8 +130,10 @@ impl<'a> Collector<'a, '_> {
     ) -> Vec<(T, ItemLocation)> {
         let (mut default, other): (Vec<_>, Vec<_>) =
             items.into_iter().partition(|(_, location)| {
-                location.conditions[outer.conditions.len()..]
+                location
+                    .conditions
                     .iter()
+                    .skip(outer.conditions.len())
                     .all(|id| self.tables.conditions[*id].is_default)
             });
         default.extend(other);
@@ -182,14 +189,26 @@ impl<'a> Collector<'a, '_> {
             files.modules.get(&module_key(outer.file, item)).filter(|_| item.content.is_none());
         for (file, predicate) in backing.into_iter().flatten() {
             let syntax = &files.files[*file].syntax;
-            if !cfg::is_excluded(&syntax.attrs) {
-                let predicates =
-                    predicate.clone().into_iter().chain(cfg::predicates(&syntax.attrs));
-                bodies.push((
-                    &syntax.items,
-                    ItemLocation { file: *file, ..self.under(predicates, outer) },
-                ));
+            let features = self.tables.features(outer.module);
+            let selector = predicate.clone().map(cfg::attribute);
+            if cfg::is_excluded_with(&syntax.attrs, features)
+                || cfg::is_excluded_with(selector.as_slice(), features)
+                || !self.collected_files.insert(*file)
+            {
+                continue;
             }
+
+            // A module that several `cfg` alternatives declare depends on none of their conditions.
+            let mut outer = outer.clone();
+            if files.declared_repeatedly.contains(file) {
+                let own = std::mem::take(&mut self.own_conditions);
+                outer.conditions.truncate(outer.conditions.len() - own.len());
+            }
+            let predicates = predicate.clone().into_iter().chain(cfg::predicates(&syntax.attrs));
+            bodies.push((
+                &syntax.items,
+                ItemLocation { file: *file, ..self.under(predicates, &outer) },
+            ));
         }
         for (items, location) in self.default_first(bodies, outer) {
             let module = self.module(Some(outer.module), item.ident.to_string());
@@ -286,7 +305,17 @@ impl<'a> Collector<'a, '_> {
                 self.define(location.module, projection, Def::Type(index));
             }
         }
-        self.define(location.module, name, Def::Type(index));
+        self.define(location.module, name.clone(), Def::Type(index));
+
+        // Of two `cfg` alternatives, an alias is the fallback for the type that has the code.
+        let Tables { modules, types, .. } = &mut self.tables;
+        if let Some(defs) = modules[location.module].names.get_mut(&name)
+            && let Some(Def::Type(first)) = defs.first()
+            && matches!(types[*first].syntax, TypeSyntax::Alias(_))
+            && !matches!(syntax, TypeSyntax::Alias(_))
+        {
+            defs.rotate_right(1);
+        }
     }
 
     fn trait_def(&mut self, item: &'a syn::ItemTrait, location: &ItemLocation) {

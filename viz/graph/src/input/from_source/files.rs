@@ -1,7 +1,7 @@
 //! Source file discovery: from the given paths to crates, and from `lib.rs` through each `mod` to
 //! its file.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use syn::{Item, ItemMod};
 use raftlens_model::sorting::Order as _;
 
 use super::cfg;
+use super::features::{self, Features};
 use super::manifest::Manifest;
 use super::{SkippedSource, SourceError};
 use super::{item_macros, parse};
@@ -48,6 +49,8 @@ pub(super) struct Files {
     pub(super) crates: Vec<(Manifest, usize)>,
     /// The files of each module, with the predicate of `#[cfg_attr(predicate, path = "..")]`.
     pub(super) modules: HashMap<ModuleKey, Vec<(usize, Option<TokenStream>)>>,
+    /// The files of the modules that are declared more than once, under different conditions.
+    pub(super) declared_repeatedly: HashSet<usize>,
     pub(super) skipped: Vec<SkippedSource>,
     pub(super) lines: usize,
     /// Number of modules that each file backs.
@@ -59,13 +62,15 @@ struct PendingModule {
     path: PathBuf,
     /// The directory of its submodule files.
     dir: PathBuf,
-    key: Option<(ModuleKey, Option<TokenStream>)>,
+    /// Its declarations, each with its `cfg_attr` predicate.
+    keys: Vec<(ModuleKey, Option<TokenStream>)>,
     depth: usize,
 }
 
 impl Files {
-    pub(super) fn read(paths: &[PathBuf]) -> Result<Files, SourceError> {
+    pub(super) fn read(paths: &[PathBuf], selection: &Features) -> Result<Files, SourceError> {
         let mut all = Files::default();
+        let mut known_roots = HashSet::new();
         for path in paths {
             let mut roots = Vec::new();
             let io = |error| SourceError::Io { path: path.clone(), error };
@@ -78,9 +83,17 @@ impl Files {
             }
             roots.order();
             for root in roots {
-                all.read_crate(&root);
+                if known_roots.insert(fs::canonicalize(&root).unwrap_or_else(|_| root.clone())) {
+                    all.read_crate(&root);
+                }
             }
         }
+
+        let mut manifests: Vec<_> = all.crates.iter_mut().map(|(manifest, _)| manifest).collect();
+        features::resolve(&mut manifests, selection).map_err(|error| SourceError::Io {
+            path: paths.first().cloned().unwrap_or_default(),
+            error: std::io::Error::new(std::io::ErrorKind::InvalidInput, error),
+        })?;
         item_macros::expand(&mut all);
         Ok(all)
     }
@@ -88,10 +101,14 @@ impl Files {
     fn read_crate(&mut self, root: &Path) {
         let first = self.files.len();
         let dir = root.parent().unwrap_or(Path::new("")).to_owned();
-        let mut stack = vec![PendingModule { path: root.to_owned(), dir, key: None, depth: 0 }];
+        let mut stack =
+            vec![PendingModule { path: root.to_owned(), dir, keys: Vec::new(), depth: 0 }];
         while let Some(next) = stack.pop() {
             let Some(index) = self.read_file(&next.path) else { continue };
-            if let Some((key, predicate)) = next.key {
+            if next.keys.len() > 1 {
+                self.declared_repeatedly.insert(index);
+            }
+            for (key, predicate) in next.keys {
                 self.modules.entry(key).or_default().push((index, predicate));
             }
             let mut found = Vec::new();
@@ -102,14 +119,22 @@ impl Files {
                 // A `#[path]` is relative to the file itself where no inline module is around it.
                 let base = next.path.parent().filter(|_| inline_modules.is_empty()).unwrap_or(&dir);
                 for candidate in module_files(item, &dir, base) {
-                    found.push((module_key(index, item), item.ident.to_string(), candidate));
+                    let name = [inline_modules, &[item.ident.to_string()]].concat().join("::");
+                    found.push((module_key(index, item), name, candidate));
                 }
             });
+            let mut positions: HashMap<(String, PathBuf), usize> = HashMap::new();
             for (key, name, (path, dir, predicate)) in found.into_iter().rev() {
+                if let Some(position) = positions.get(&(name.clone(), path.clone())) {
+                    stack[*position].keys.push((key, predicate));
+                    continue;
+                }
+
                 let exists = path.is_file();
                 if exists && next.depth < MAX_DEPTH && self.try_add_module(&path) {
-                    let key = Some((key, predicate));
-                    stack.push(PendingModule { path, dir, key, depth: next.depth + 1 });
+                    positions.insert((name, path.clone()), stack.len());
+                    let keys = vec![(key, predicate)];
+                    stack.push(PendingModule { path, dir, keys, depth: next.depth + 1 });
                     continue;
                 }
                 self.skipped.push(SkippedSource {

@@ -14,6 +14,8 @@ use super::cfg;
 use super::files::Files;
 use super::macro_rules::{Invocation, Rules};
 
+/// Name of the attribute that [`marker`] returns.
+const MARKER: &str = "inlined_from";
 /// Maximum nesting of invocations; rustc's default `recursion_limit`.
 const MAX_DEPTH: usize = 128;
 /// Tokens that one written invocation may expand to, and all of them together. The first is enough
@@ -30,7 +32,10 @@ pub(super) fn inline_declarations(items: &mut Vec<Item>) {
             Item::Macro(call)
                 if call.ident.is_none() && has_declaration(call.mac.tokens.clone()) =>
             {
-                if let Some(inner) = wrapped_items(&call.mac) {
+                if let Some(mut inner) = wrapped_items(&call.mac) {
+                    for attributes in inner.iter_mut().filter_map(Item::attributes) {
+                        attributes.push(marker(call));
+                    }
                     stack.extend(with_conditions(inner, &call.attrs).into_iter().rev());
                     continue;
                 }
@@ -40,6 +45,17 @@ pub(super) fn inline_declarations(items: &mut Vec<Item>) {
         }
         items.push(item);
     }
+}
+
+/// Returns an attribute that names the macros from which an item was inlined: `call` and those around it.
+fn marker(call: &ItemMacro) -> Attribute {
+    let own = call.mac.path.segments.last().map(|last| TokenTree::from(last.ident.clone()));
+    cfg::list_attribute(MARKER, marked_macros(&call.attrs).into_iter().chain(own).collect())
+}
+
+fn marked_macros(attributes: &[Attribute]) -> Vec<TokenTree> {
+    let lists = attributes.iter().filter_map(|attribute| attribute.meta.require_list().ok());
+    lists.filter(|list| list.path.is_ident(MARKER)).flat_map(|list| list.tokens.clone()).collect()
 }
 
 /// Whether `tokens` contain `mod x;` or `macro_rules`.
@@ -251,7 +267,26 @@ struct Expander<'a> {
 }
 
 impl Expander<'_> {
+    /// Gives an inlined item the conditions of its macros, which are those that they put on a probe.
+    fn restore_conditions(&mut self, attributes: &mut Vec<Attribute>) {
+        for name in marked_macros(attributes) {
+            let arguments: TokenStream = "! { fn probe() {} }".parse().unwrap_or_default();
+            let Ok(call) = syn::parse2(std::iter::once(name).chain(arguments).collect()) else {
+                continue;
+            };
+            self.budget = INVOCATION_BUDGET.min(self.total_budget);
+            if let Some([Item::Fn(probe)]) = self.expansion::<Item>(&call).as_deref() {
+                attributes.extend(cfg::predicates(&probe.attrs).map(cfg::attribute));
+            }
+        }
+    }
+
     fn expand<T: Member>(&mut self, items: &mut Vec<T>, depth: usize) {
+        if depth == 0 {
+            for attributes in items.iter_mut().filter_map(T::attributes) {
+                self.restore_conditions(attributes);
+            }
+        }
         if items.iter().all(|item| item.invocation().is_none()) {
             return items.iter_mut().for_each(|item| item.expand_members(self, depth));
         }

@@ -1,4 +1,4 @@
-//! Reads what name resolution needs from `Cargo.toml`: the crate's name, its default features and
+//! Reads what name resolution needs from `Cargo.toml`: the crate's name, its features and
 //! its renamed dependencies.
 
 use std::collections::{HashMap, HashSet};
@@ -7,6 +7,8 @@ use std::path::Path;
 
 use toml::{Table, Value};
 
+use super::features::EnabledFeatures;
+
 /// The facts about one crate.
 #[derive(Debug, Default)]
 pub(super) struct Manifest {
@@ -14,8 +16,14 @@ pub(super) struct Manifest {
     pub(super) name: String,
     /// The package name, with `_` for `-`.
     pub(super) package: Option<String>,
-    /// The features that `default` enables, transitively.
-    pub(super) default_features: HashSet<String>,
+    /// Whether the crate has a `Cargo.toml`.
+    pub(super) exists: bool,
+    /// The declared features and optional dependencies, each with what it enables.
+    pub(super) features: HashMap<String, Vec<String>>,
+    pub(super) enabled: EnabledFeatures,
+    pub(super) dependencies: HashSet<String>,
+    /// The features that it always enables in its dependencies, as `dependency?/feature`.
+    pub(super) dependency_features: Vec<String>,
     /// The package of each dependency that is declared with `package = ".."`.
     pub(super) renames: HashMap<String, String>,
 }
@@ -47,12 +55,48 @@ impl Manifest {
 
     fn new(dir: &Path, table: &Table) -> Manifest {
         let name = |section: &str| Some(identifier(table.get(section)?.get("name")?.as_str()?));
-        Manifest {
+        let mut manifest = Manifest {
             name: name("lib").or(name("package")).unwrap_or_default(),
             package: name("package"),
-            default_features: default_features(table),
-            renames: renames(dir, table),
+            exists: true,
+            ..Manifest::default()
+        };
+        for (feature, implied) in
+            table.get("features").and_then(Value::as_table).into_iter().flatten()
+        {
+            manifest
+                .features
+                .insert(feature.clone(), strings(implied).map(str::to_owned).collect());
         }
+
+        let workspace = dir.ancestors().find_map(|dir| read_table(dir)?.remove("workspace"));
+        let inherited = workspace.as_ref().and_then(|workspace| workspace.get("dependencies"));
+        let targets =
+            table.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
+        let sections =
+            targets.map(|target| target.get("dependencies")).chain([table.get("dependencies")]);
+        for (name, own) in sections.filter_map(|section| section?.as_table()).flatten() {
+            let shared = own.get("workspace").and_then(|_| inherited?.get(name));
+            manifest.add_dependency(name, own, shared);
+        }
+        manifest
+    }
+
+    /// Adds a dependency from its own declaration and the one that it inherits from the workspace.
+    fn add_dependency(&mut self, name: &str, own: &Value, shared: Option<&Value>) {
+        self.dependencies.insert(name.to_owned());
+        if let Some(package) = shared.unwrap_or(own).get("package").and_then(Value::as_str) {
+            self.renames.insert(identifier(name), identifier(package));
+        }
+
+        if own.get("optional").and_then(Value::as_bool) == Some(true) {
+            self.features.entry(name.to_owned()).or_default();
+            return;
+        }
+        let lists =
+            shared.into_iter().chain([own]).filter_map(|declaration| declaration.get("features"));
+        self.dependency_features
+            .extend(lists.flat_map(strings).map(|feature| format!("{name}?/{feature}")));
     }
 }
 
@@ -64,31 +108,6 @@ fn read_table(dir: &Path) -> Option<Table> {
     fs::read_to_string(dir.join("Cargo.toml")).ok()?.parse().ok()
 }
 
-fn default_features(table: &Table) -> HashSet<String> {
-    let mut enabled = HashSet::new();
-    let mut stack = vec!["default"];
-    while let Some(entry) = stack.pop() {
-        // `serde/std` enables the optional dependency `serde` too.
-        let feature = entry.split('/').next().unwrap_or(entry);
-        if enabled.insert(feature.to_owned()) {
-            let implied = table.get("features").and_then(|all| all.get(feature)?.as_array());
-            stack.extend(implied.into_iter().flatten().filter_map(Value::as_str));
-        }
-    }
-    enabled
-}
-
-fn renames(dir: &Path, table: &Table) -> HashMap<String, String> {
-    let workspace = dir.ancestors().find_map(|dir| read_table(dir)?.remove("workspace"));
-    let targets = table.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
-    let sections =
-        targets.map(|target| target.get("dependencies")).chain([table.get("dependencies")]);
-    let rename = |(name, dependency): (&String, &Value)| {
-        let declaration = match dependency.get("workspace") {
-            Some(_) => workspace.as_ref()?.get("dependencies")?.get(name)?,
-            None => dependency,
-        };
-        Some((identifier(name), identifier(declaration.get("package")?.as_str()?)))
-    };
-    sections.filter_map(|section| section?.as_table()).flatten().filter_map(rename).collect()
+fn strings(array: &Value) -> impl Iterator<Item = &str> {
+    array.as_array().into_iter().flatten().filter_map(Value::as_str)
 }

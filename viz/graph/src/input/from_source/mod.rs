@@ -34,14 +34,17 @@
 //!   and dereferences.
 //! - A function stored in a field or passed as a value is recorded there, not where it is called.
 //! - Code under every `cfg` condition is read, except that for tests. A call goes to each
-//!   alternative, but types are those of the default features on 64-bit Linux.
+//!   alternative, but types are those of the default features on 64-bit Linux. [`Features`] selects
+//!   one build.
 
+mod aliases;
 mod alternatives;
 mod call_flow;
 mod cfg;
 mod collect;
 mod cycles;
 mod declare;
+mod features;
 mod files;
 mod flow;
 mod item_macros;
@@ -56,6 +59,8 @@ mod parse;
 mod parts;
 mod precise;
 mod read;
+#[doc(hidden)]
+pub mod recipe;
 mod resolve;
 mod signatures;
 mod std_names;
@@ -73,6 +78,7 @@ use thiserror::Error;
 #[doc(hidden)]
 pub use self::UnresolvedReason as WhyUnresolved;
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel};
+pub use features::Features;
 pub use flow::{callers_graph, flow_graph};
 #[doc(hidden)]
 pub use parts::Cycle as Circle;
@@ -334,7 +340,7 @@ impl SourceGraph {
     /// Fails if a path cannot be opened or contains no Rust. A file that fails to parse is not an
     /// error; it is listed in [`SourceGraph::left_out`].
     pub fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
-        read::read(paths).map(|(graph, _)| graph)
+        read::read(paths, &Features::default()).map(|(graph, _)| graph)
     }
 }
 

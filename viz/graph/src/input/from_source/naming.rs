@@ -187,10 +187,9 @@ pub(super) fn is_plain_std(owner: &str) -> bool {
         "slice",
         "convert",
     ];
-    let is_number =
-        owner.strip_prefix(['u', 'i', 'f']).is_some_and(|bits| bits.parse::<u8>().is_ok());
+
     NAMES.contains(&owner)
-        || is_number
+        || is_number_type(owner)
         || owner.starts_with("Atomic")
         || super::std_types::is_known(owner)
         || super::lookup::is_wrapper(owner)
@@ -218,6 +217,49 @@ pub(super) fn is_storage(owner: Option<&str>, function: &str) -> bool {
 /// Whether a method of this name adds to a collection.
 pub(super) fn is_insertion(method: &str) -> bool {
     method.split('_').any(|word| matches!(word, "push" | "insert" | "extend" | "append" | "put"))
+}
+
+/// Whether a foreign method takes a lock.
+pub(super) fn is_lock(owner: Option<&str>, method: &str) -> bool {
+    match method.strip_prefix("try_").unwrap_or(method) {
+        "lock" | "lock_owned" | "blocking_lock" => true,
+        "read" | "write" | "upgradable_read" => owner.is_some_and(|owner| owner.ends_with("Lock")),
+        _ => false,
+    }
+}
+
+/// Whether a foreign function of this name blocks, or wakes a thread or a task.
+pub(super) fn is_scheduling(function: &str) -> bool {
+    matches!(function, "sleep" | "park" | "unpark" | "poll" | "wake" | "notify_one" | "notify_all")
+}
+
+/// Whether a method of this name adds to a collection or takes from it.
+pub(super) fn is_mutation(method: &str) -> bool {
+    is_insertion(method)
+        || matches!(
+            method.split('_').next(),
+            Some("remove" | "pop" | "truncate" | "update" | "shutdown")
+        )
+}
+
+/// Whether a function of this name encodes, decodes or hashes, as `serialize` and `put_u32` do.
+pub(super) fn is_encoding(function: &str) -> bool {
+    const WORDS: [&str; 9] = [
+        "encode",
+        "decode",
+        "serialize",
+        "deserialize",
+        "checksum",
+        "hash",
+        "hasher",
+        "digest",
+        "varint",
+    ];
+    has_word(function, &WORDS) || function.split('_').skip(1).any(is_number_type)
+}
+
+fn is_number_type(name: &str) -> bool {
+    matches!(name.strip_prefix(['u', 'i', 'f']), Some("8" | "16" | "32" | "64" | "128"))
 }
 
 #[cfg(test)]

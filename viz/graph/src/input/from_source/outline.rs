@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use super::aliases::Alias;
 use super::cfg::{Condition, ConditionId};
 
 /// Index in [`SourceGraph::names`](super::SourceGraph::names): a type, a variant or a field.
@@ -22,6 +23,8 @@ pub(super) struct Outlines {
     pub(super) channel_items: BTreeSet<NameId>,
     /// The `cfg` conditions that steps and outlines refer to.
     pub(super) conditions: Vec<Condition>,
+    /// The paths under which `use` declarations and type definitions make items available.
+    pub(super) aliases: Vec<Alias>,
     /// Source text by file, for comments and conditions.
     pub(super) texts: HashMap<Arc<str>, String>,
 }
@@ -60,6 +63,8 @@ pub(super) struct Outline {
     pub(super) self_type: Option<NameId>,
     /// The type of the first parameter after `self`.
     pub(super) first_input: Option<NameId>,
+    /// The text from after the function's name to the end of its body.
+    pub(super) definition: TextRange,
     /// The innermost `cfg` condition of the function.
     pub(super) condition: Option<ConditionId>,
     /// Whether the body has an `.await`.
@@ -91,7 +96,7 @@ impl Outline {
     }
 }
 
-/// A branch, a closure or an async block.
+/// A branch, a loop, a closure or an async block.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Block {
     pub(super) parent: usize,
@@ -125,6 +130,8 @@ pub(super) enum BlockKind {
     Else(TextRange),
     /// If this pattern matches.
     Arm(TextRange),
+    /// Repeatedly, in the loop with this header.
+    Loop(TextRange),
     /// When the function that receives the closure calls it.
     Closure,
     /// Later: the closure is boxed or stored.
@@ -151,7 +158,7 @@ pub(super) struct StepContext {
     pub(super) passes_input: bool,
     /// The receiver is `self` or one of its fields.
     pub(super) is_on_self: bool,
-    /// It is an argument of a logging, formatting or assertion macro.
+    /// It is an argument of a logging or formatting macro, or the message of an assertion.
     pub(super) is_logging: bool,
     /// It updates a metric, or computes the value for one.
     pub(super) is_metric: bool,

@@ -14,16 +14,19 @@ use super::signatures::add_data_types;
 use super::tables::{Owner, Tables};
 use super::ty::Ty;
 use super::walk::{self, Collected};
-use super::{SourceError, SourceGraph};
+use super::{Features, SourceError, SourceGraph};
 
 /// Stack size of the analysis thread. Only the pages in use are committed.
 const STACK_BYTES: usize = 1 << 30;
 
-pub(super) fn read(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
-    let paths = paths.to_vec();
+pub(super) fn read(
+    paths: &[PathBuf],
+    features: &Features,
+) -> Result<(SourceGraph, Outlines), SourceError> {
+    let (paths, features) = (paths.to_vec(), features.clone());
     let first = paths.first().cloned().unwrap_or_default();
     let thread = std::thread::Builder::new().name("source".to_owned()).stack_size(STACK_BYTES);
-    let handle = thread.spawn(move || analyze(&paths));
+    let handle = thread.spawn(move || analyze(&paths, &features));
     match handle.map(std::thread::JoinHandle::join) {
         Ok(Ok(result)) => result,
         Ok(Err(_)) => {
@@ -34,8 +37,8 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceE
     }
 }
 
-fn analyze(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
-    let mut files = Files::read(paths)?;
+fn analyze(paths: &[PathBuf], features: &Features) -> Result<(SourceGraph, Outlines), SourceError> {
+    let mut files = Files::read(paths, features)?;
     let mut skipped = std::mem::take(&mut files.skipped);
     let mut tables = collect(&files, &mut skipped);
     declare(&mut tables);
@@ -46,6 +49,7 @@ fn analyze(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
     for index in 0..tables.functions.len() {
         walk::function(&tables, index, &mut collected);
     }
+    collected.outlines.aliases = super::aliases::collect(&tables);
     add_data_types(&tables, &mut collected.outlines);
     let (graph, mut outlines) = graph(tables, collected, skipped, files.lines);
     outlines.texts = files.files.into_iter().map(|file| (file.path, file.text)).collect();

@@ -89,6 +89,12 @@ pub(super) fn signature(
         constructs: local(&function.output)
             .filter(|id| !function.has_self && Some(*id) == self_type),
         self_type,
+        definition: function.body.map_or_else(TextRange::default, |body| {
+            TextRange::new(
+                function.signature.ident.span().end(),
+                body.brace_token.span.close().end(),
+            )
+        }),
         condition: function.conditions.last().copied(),
         first_input: function.inputs.first().and_then(local),
         is_predicate: matches!(output_name, "bool" | "Option"),

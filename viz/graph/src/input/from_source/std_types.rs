@@ -36,7 +36,7 @@ fn kind(name: &str) -> Kind {
         "Iterator" | "Peekable" | "Enumerate" | "Range" | "RangeInclusive" | "Chars" | "Iter"
         | "IterMut" | "IntoIter" | "Drain" => Kind::Iterator,
         "Mutex" | "RwLock" => Kind::Lock,
-        "RefCell" | "Cell" | "OnceLock" | "OnceCell" => Kind::Cell,
+        "RefCell" | "Cell" | "UnsafeCell" | "OnceLock" | "OnceCell" => Kind::Cell,
         "Future" | "JoinHandle" => Kind::Future,
         _ => Kind::Other,
     }
@@ -104,6 +104,22 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
             ("AsRef" | "AsMut" | "Borrow" | "Into", "as_ref" | "as_mut" | "borrow" | "into") => {
                 return receiver.argument(0);
             }
+            ("BufWriter" | "LineWriter", "into_inner") => {
+                return Ty::foreign("Result", [receiver.argument(0), Ty::opaque()]);
+            }
+            // An adapter such as `BufWriter<File>` returns what it wraps, never itself.
+            (_, "get_ref" | "get_mut" | "into_inner")
+                if kind(name) == Kind::Other
+                    && !super::lookup::is_wrapper(name)
+                    && !matches!(&**name, "?" | "OccupiedEntry") =>
+            {
+                return match &parts[..] {
+                    [inner] if args.is_empty() => inner.clone(),
+                    _ => Ty::Foreign("?".into(), parts.clone()),
+                };
+            }
+            ("Pin", "get_ref" | "get_unchecked_mut") => return receiver.argument(0),
+            ("AtomicPtr", "load" | "swap") | ("NonNull", "as_ptr") => return receiver.argument(0),
             ("OccupiedEntry", "get_mut") => return receiver.argument(1),
             ("Box" | "Arc" | "Rc", "as_ref" | "as_mut" | "deref" | "deref_mut") => {
                 return receiver.argument(0);
@@ -182,7 +198,7 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         },
         Kind::Cell => match method {
             "take" | "replace" | "get_or_init" => Some(receiver.argument(0)),
-            "get" if &**name == "Cell" => Some(receiver.argument(0)),
+            "get" if matches!(&**name, "Cell" | "UnsafeCell") => Some(receiver.argument(0)),
             "get" => Some(Ty::option(receiver.argument(0))),
             _ => None,
         },
@@ -436,7 +452,8 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
         ("Arc" | "Rc", "try_unwrap") => Ty::foreign("Result", [first().argument(0), first()]),
         ("Pin", "new_unchecked") => Ty::foreign(name, [first()]),
         (
-            "Arc" | "Rc" | "Box" | "Pin" | "Some" | "Mutex" | "RwLock" | "RefCell" | "Cell" | "Cow",
+            "Arc" | "Rc" | "Box" | "Pin" | "Some" | "Mutex" | "RwLock" | "RefCell" | "Cell"
+            | "UnsafeCell" | "Cow",
             _,
         ) if matches!(function, "new" | "from" | "pin" | "leak" | "into_inner" | "new_cyclic") => {
             match (name, function) {

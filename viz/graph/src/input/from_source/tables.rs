@@ -7,6 +7,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::alternatives::Alternative;
 use super::cfg::{Condition, ConditionId};
+use super::features::EnabledFeatures;
 use super::macro_rules::Rules;
 use super::manifest::Manifest;
 use super::ty::{TraitRef, Ty};
@@ -207,4 +208,11 @@ pub(super) struct Tables<'a> {
     pub(super) names: Vec<Name>,
     /// The public form of each function, by index.
     pub(super) public_functions: Vec<Function>,
+}
+
+impl<'a> Tables<'a> {
+    /// Returns the features of the crate that `module` belongs to.
+    pub(super) fn features(&self, module: usize) -> &'a EnabledFeatures {
+        &self.manifests[&self.modules[module].root].enabled
+    }
 }

@@ -221,9 +221,8 @@ fn rounded_path(points: &[Point], shaft: &[Point]) -> String {
 
 /// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
-    let (clusters, _) = graph.clusters();
     let mut occupied: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
-    let depths: Vec<usize> = clusters.iter().map(|cluster| cluster.path.len() - 1).collect();
+    let depths = scene.cluster_depths();
     for (id, from, to, edge) in graph.edges() {
         if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;

@@ -27,6 +27,8 @@ const CAPTION_STYLE: TextStyle =
 struct Entry {
     sample: Sample,
     caption: Line,
+    /// Font size of the caption, in points.
+    size: f64,
 }
 
 enum Sample {
@@ -57,7 +59,11 @@ impl Legend {
     pub(super) fn new(graph: &FlowGraph, shading: &Shading, width: f64) -> Legend {
         let mut rows: Vec<Vec<Entry>> = Vec::new();
         let mut used = f64::INFINITY;
-        for entry in entries(graph, shading) {
+        for mut entry in entries(graph, shading) {
+            if graph.annotations.call_tree.is_some() {
+                entry.size = style::TREE_TEXT_SIZE;
+                entry.caption = Line::truncated(&entry.caption.text, entry.size, width);
+            }
             let entry_width = entry.width();
             if used + entry_width > width {
                 rows.push(Vec::new());
@@ -103,7 +109,7 @@ impl Legend {
 impl Entry {
     /// Measures the caption, so that rows can be wrapped before drawing.
     fn new(sample: Sample, caption: &str) -> Entry {
-        Entry { sample, caption: Line::new(caption, SIZE) }
+        Entry { sample, caption: Line::new(caption, SIZE), size: SIZE }
     }
 
     /// Returns the sample's width, including the gap to its caption.
@@ -196,7 +202,7 @@ impl Entry {
             Sample::None => {}
         }
         let at = Point { x: corner.x + self.sample_width(), y: middle + BASELINE };
-        out.text(CAPTION_STYLE, &self.caption, at);
+        out.text(TextStyle { size: self.size, ..CAPTION_STYLE }, &self.caption, at);
     }
 }
 

@@ -18,7 +18,7 @@ mod stylesheet;
 use raftlens_model::sorting::Order as _;
 
 use crate::graph::describe;
-use crate::graph::flow_graph::{ChartKind, FlowGraph};
+use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowGraph};
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::NotExecuted;
@@ -27,7 +27,7 @@ use crate::graph::text::Line;
 use crate::graph::units;
 use crate::layout::{Direction, Placed, Point, Rect, Size};
 use crate::output::draw_options::DrawOptions;
-use crate::output::measure::{CLUSTER_LINE, Scene};
+use crate::output::measure::{CLUSTER_LINE, Scene, embolden};
 use ids::Ids;
 use markup::{Markup, TextStyle, number};
 use page_layout::PageLayout;
@@ -119,6 +119,9 @@ fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f6
     out.element("title", &[("id", "chart-title")], &describe::truncate(title));
     let summary = summary(graph, scene.sized.hints.direction);
     out.element("desc", &[("id", "chart-desc")], &summary);
+    if let Some(snapshot) = &graph.annotations.snapshot {
+        out.element("metadata", &[("class", "raftlens-snapshot")], snapshot);
+    }
     out.raw(&stylesheet::css(graph));
 }
 
@@ -157,9 +160,10 @@ fn clusters<'a>(
     placed: &Placed,
 ) -> Vec<(usize, &'a Line, Point)> {
     let mut crossed = Vec::new();
+    let depths = scene.cluster_depths();
     let (clusters, _) = graph.clusters();
     for (index, (cluster, rect)) in clusters.iter().zip(&placed.clusters).enumerate() {
-        let depth = cluster.path.len() - 1;
+        let depth = depths[index];
         let authored =
             graph.authored.as_ref().and_then(|authored| authored.clusters.get(&cluster.path));
         if authored.is_some_and(|authored| authored.look.is_invisible) {
@@ -174,6 +178,19 @@ fn clusters<'a>(
         let title = &scene.clusters[index];
         let (at, is_free) = title_position(rect, title.width, placed);
         match authored.map(|authored| &authored.look) {
+            None if graph.annotations.groups.contains(&cluster.path) => {
+                let [fill, stroke] = appearance;
+                let border = format!(
+                    "stroke:{};stroke-dasharray:5 3",
+                    style::edge_color(EdgeKind::Call).light
+                );
+                out.rect("ground", rect, 8.0, &[fill, stroke, ("style", &border)]);
+                let mut title = title.clone();
+                embolden(&mut title);
+                out.open("g", &[("font-weight", "bold")]);
+                out.text(CLUSTER_TITLE_STYLE, &title, at);
+                out.close("g");
+            }
             None => {
                 out.rect("ground", rect, 8.0, &appearance);
                 match is_free {

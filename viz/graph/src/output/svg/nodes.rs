@@ -13,6 +13,7 @@ use crate::graph::flow_graph::{ChartKind, FlowGraph, FlowNode, NodeId, NodeKind,
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
+use crate::graph::text::Line;
 use crate::layout::{Placed, Point, Rect};
 use crate::output::measure::{
     FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE, header_height,
@@ -146,8 +147,8 @@ fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &
         let position = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];
             match graph.reading {
-                ChartKind::Flow => (rect.x, rect.y),
-                ChartKind::Time => (rect.y, rect.x),
+                ChartKind::Flow if graph.call_tree().is_none() => (rect.x, rect.y),
+                ChartKind::Flow | ChartKind::Time => (rect.y, rect.x),
             }
         };
         let (one, other) = (position(one), position(other));
@@ -243,10 +244,13 @@ fn texts(
     if is_finding {
         out.open("g", &[("font-weight", "bold")]);
     }
-    let middle = rect.center().x;
+    // A call tree is read down its left edges, like an outline.
+    let is_tree = graph.call_tree().is_some();
+    let middle =
+        |line: &Line| if is_tree { rect.x + PAD_X + line.width / 2.0 } else { rect.center().x };
     let mut y = rect.y + PAD_Y;
     for line in &text.title {
-        let baseline = Point { x: middle, y: y + TITLE_LINE * 0.78 };
+        let baseline = Point { x: middle(line), y: y + TITLE_LINE * 0.78 };
         out.centered(if is_finding { accent } else { TITLE_STYLE }, line, baseline);
         y += TITLE_LINE;
     }
@@ -254,7 +258,7 @@ fn texts(
         out.close("g");
     }
     for note in &text.notes {
-        let baseline = Point { x: middle, y: y + NOTE_LINE * 0.78 };
+        let baseline = Point { x: middle(note), y: y + NOTE_LINE * 0.78 };
         let is_failed = failures::is_failure_line(&note.text, failures);
         let style = if is_failed { FAILED_STYLE } else { NOTE_STYLE };
         out.centered(TextStyle { size, ..style }, note, baseline);

@@ -3,6 +3,7 @@
 use super::Shading;
 use super::legend::{self, Legend};
 use super::markup::{Markup, TextStyle};
+use crate::graph::annotations::CallTree;
 use crate::graph::distribution::Distribution;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::style::{HEADING_SIZE, SECONDARY_TEXT, TEXT};
@@ -70,6 +71,9 @@ pub(super) struct PageLayout {
 
 impl PageLayout {
     pub(super) fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
+        if let Some(tree) = graph.call_tree() {
+            return PageLayout::column(graph, placed, shading, tree);
+        }
         if !graph.is_report() {
             return PageLayout::plain(graph, placed, shading);
         }
@@ -79,6 +83,28 @@ impl PageLayout {
         }
         let beside = PageLayout::report(graph, placed, shading, true);
         if screen_scale(beside.size) > screen_scale(below.size) { beside } else { below }
+    }
+
+    /// Lays out a call tree, whose title and legend wrap at its width.
+    fn column(graph: &FlowGraph, placed: &Placed, shading: &Shading, tree: CallTree) -> PageLayout {
+        let (margin, limit) = (CallTree::MARGIN, tree.inner_width().max(placed.size.width));
+        let mut heading = wrap(&graph.title, HEADING_SIZE, limit, 3);
+        heading.retain(|line| !line.text.is_empty());
+        let legend = Legend::new(graph, shading, limit);
+
+        let widths = heading.iter().map(|line| line.max_width).chain([legend.width()]);
+        let inner = widths.fold(placed.size.width, f64::max).min(limit);
+        let top = margin + heading_height(&heading);
+        let bottom = top + placed.size.height;
+        PageLayout {
+            size: Size { width: inner + 2.0 * margin, height: bottom + legend.height() + margin },
+            heading,
+            subtitle: Vec::new(),
+            legend,
+            legend_at: Point { x: margin, y: bottom },
+            graph_at: Point { x: margin, y: top },
+            plot: None,
+        }
     }
 
     fn plain(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
@@ -193,13 +219,14 @@ impl PageLayout {
 
     /// Writes the title and the subtitle.
     pub(super) fn write_heading(&self, out: &mut Markup, graph: &FlowGraph) {
-        let mut y = MARGIN + HEADING_SIZE - HEADING_LINE;
+        let margin = if graph.call_tree().is_some() { CallTree::MARGIN } else { MARGIN };
+        let mut y = margin + HEADING_SIZE - HEADING_LINE;
         if graph.is_report() {
             out.open("g", &[("font-weight", "bold")]);
         }
         for line in &self.heading {
             y += HEADING_LINE;
-            out.text(HEADING_STYLE, line, Point { x: MARGIN, y });
+            out.text(HEADING_STYLE, line, Point { x: margin, y });
         }
         if graph.is_report() {
             out.close("g");

@@ -3,14 +3,16 @@
 //! Each unresolved call is assumed to reach every function that it could name. If the target is out of
 //! reach even then, there is no path.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
+use super::names::Pattern;
 use super::program::{Node, Program};
 use super::search::{dijkstra, successors};
 use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, Step, StepKind};
+use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
+use crate::input::from_source::std_names::is_std;
 
 /// Path cost of an unresolved call; more than any chain of resolved ones, so that paths with a single
 /// gap come first.
@@ -27,10 +29,12 @@ struct Candidates<'a, 'm> {
     receivers: Vec<Node>,
     /// Functions that run when their task is woken or notified.
     sleepers: Vec<Node>,
+    /// By type, the methods that the compiler or another crate may call, such as `drop` and `next`.
+    implicit: HashMap<NameId, Vec<Node>>,
 }
 
 /// Describes the unresolved calls below `roots` that could lead to `targets`, nearest first.
-pub(super) fn nearest(program: &Program<'_>, roots: &[usize], targets: &[usize]) -> Vec<String> {
+pub(super) fn nearest(program: &Program<'_>, roots: &[usize], target: &Pattern<'_>) -> Vec<String> {
     let candidates = Candidates::new(program);
     let roots: Vec<Node> = roots.iter().copied().map(Node::Function).collect();
     let next = |node: &Node| {
@@ -47,7 +51,8 @@ pub(super) fn nearest(program: &Program<'_>, roots: &[usize], targets: &[usize])
             .into_iter()
             .for_each(|(to, cost)| before.entry(to).or_default().push((node.clone(), cost)));
     }
-    let ends: Vec<Node> = forward.keys().filter(|node| node.is_one_of(targets)).cloned().collect();
+    let ends: Vec<Node> =
+        forward.keys().filter(|node| target.is_target(program, node)).cloned().collect();
     let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut found: Vec<(u32, String)> = Vec::new();
     for (node, reached) in forward.iter().filter(|(_, reached)| reached.cost < GAP_COST) {
@@ -55,15 +60,16 @@ pub(super) fn nearest(program: &Program<'_>, roots: &[usize], targets: &[usize])
             let rest = callees.iter().filter_map(|callee| Some(backward.get(callee)?.cost)).min();
             let caller = &program.model.graph.functions[function];
             let describe = |rest| {
-                let callee = program.written_callee(function, step);
+                let callee = match step.kind {
+                    StepKind::Build(id) => format!(
+                        "`drop` or another implicit call on a {}",
+                        program.model.graph.names[id].name
+                    ),
+                    _ => format!("`{}`", program.written_callee(function, step)),
+                };
                 (
                     reached.cost + rest,
-                    format!(
-                        "`{callee}` in {} ({}:{})",
-                        caller.typed_name(),
-                        caller.file,
-                        step.line
-                    ),
+                    format!("{callee} in {} ({}:{})", caller.typed_name(), caller.file, step.line),
                 )
             };
             found.extend(rest.map(describe));
@@ -71,15 +77,40 @@ pub(super) fn nearest(program: &Program<'_>, roots: &[usize], targets: &[usize])
     }
     found.order();
     found.dedup();
+
+    // A call into a file that could not be read looks like one into another crate.
+    let model = program.model;
+    let unread = model
+        .graph
+        .left_out
+        .iter()
+        .filter(|skipped| !model.outlines.texts.contains_key(&skipped.file));
+    found.extend(unread.map(|skipped| {
+        (GAP_COST, format!("any call in {}, which could not be read", skipped.file))
+    }));
     found.into_iter().take(MAX_GAPS).map(|(_, text)| text).collect()
 }
 
 impl<'a, 'm> Candidates<'a, 'm> {
     fn new(program: &'a Program<'m>) -> Candidates<'a, 'm> {
-        let mut found =
-            Candidates { program, values: Vec::new(), receivers: Vec::new(), sleepers: Vec::new() };
+        let mut found = Candidates {
+            program,
+            values: Vec::new(),
+            receivers: Vec::new(),
+            sleepers: Vec::new(),
+            implicit: HashMap::new(),
+        };
+        let graph = &program.model.graph;
+        let own_names: HashSet<&String> = graph.names.iter().map(|item| &item.name).collect();
         for (index, outline) in program.model.outlines.functions.iter().enumerate() {
             found.receivers.extend(outline.has_receiver.then_some(Node::Function(index)));
+            let is_foreign = graph.functions[index]
+                .of_trait
+                .as_ref()
+                .is_some_and(|name| !own_names.contains(name));
+            if let Some(id) = outline.self_type.filter(|_| is_foreign) {
+                found.implicit.entry(id).or_default().push(Node::Function(index));
+            }
             let is_poll =
                 program.model.graph.functions[index].of_trait.as_deref() == Some("Future");
             let waits = |step: &Step| matches!(&step.kind, StepKind::Boundary(call) if call.name == "notified" || call.owner.as_deref() == Some("Condvar"));
@@ -114,6 +145,7 @@ impl<'a, 'm> Candidates<'a, 'm> {
         };
         let callees = |step: &Step| match &step.kind {
             StepKind::Invoke => self.values.clone(),
+            StepKind::Build(id) => self.implicit.get(id).cloned().unwrap_or_default(),
             StepKind::Boundary(boundary) => {
                 let is_channel = boundary.owner.as_deref().is_some_and(naming::is_channel);
                 if is_channel && naming::is_send(&boundary.name) && !follows_message(step) {
@@ -128,7 +160,9 @@ impl<'a, 'm> Candidates<'a, 'm> {
                 // The source may implement the trait of another crate that is called here.
                 let may_run = |callee: &&usize| {
                     boundary.is_unresolved
-                        || (boundary.owner.is_some()
+// A value that comes from another crate may have a type of the source.
+|| (boundary.is_method && boundary.owner.is_none() && !is_std(&boundary.name))
+|| (boundary.owner.is_some()
                             && functions[**callee].of_trait == boundary.owner)
                 };
                 let named = self.program.relevance.named(&boundary.name).iter();

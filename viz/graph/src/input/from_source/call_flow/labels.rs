@@ -35,7 +35,10 @@ pub(super) fn candidates(
     } else {
         labels.push(name.clone());
     }
-    labels.push(format!("{name} (line {line})"));
+    // The frames tell apart the places that return one variant.
+    if !matches!(node, Node::Returned(..)) {
+        labels.push(format!("{name} (line {line})"));
+    }
     labels
 }
 
@@ -55,6 +58,7 @@ pub(super) fn choose(candidates: &[Vec<String>]) -> Vec<String> {
                 [labels[levels[node]].as_str()][..]
             {
                 [_] => labels[levels[node]].clone(),
+                _ if labels.len() == 1 => labels[0].clone(),
                 several => {
                     format!("{} #{}", labels[0], several.partition_point(|other| *other <= node))
                 }

@@ -54,7 +54,7 @@ impl FlowGraph {
         }
         let measured = self.nodes().filter(|(_, node)| node.calls > 0).count();
         if measured > 0 {
-            self.annotations.legend.push("n× · p50 / p99: from the trace".to_owned());
+            self.annotations.legend.push("times: from the trace".to_owned());
         }
         measured
     }

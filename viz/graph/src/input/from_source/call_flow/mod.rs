@@ -7,33 +7,39 @@
 //!                 `-- hand_offs: who receives a message, who invokes a stored callback
 //! ```
 
+mod branches;
 mod comments;
+mod error;
 mod gaps;
 mod hand_offs;
 mod labels;
 mod measured;
+mod names;
+mod options;
 mod program;
 mod relevance;
 mod render;
 mod search;
 mod select;
+pub(super) mod snapshot;
+mod text_outline;
 mod work;
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
-use thiserror::Error;
-
 use super::outline::{Outlines, Step, StepContext, StepKind};
-use super::{CallKind, CorrectionCounts, ScipIndex, SourceError, SourceGraph, flow, read};
+use super::{
+    CallKind, CorrectionCounts, Features, ScipIndex, SourceError, SourceGraph, aliases, read,
+};
 use crate::graph::flow_graph::FlowGraph;
-use program::{Node, Program};
+use crate::input::from_trace::similar_names;
+pub use error::CallFlowError;
+pub(super) use options::StatedEdge;
+pub use options::{CallFlowOptions, Notes};
+use program::Program;
 use relevance::Noise;
-use select::Selection;
-
-/// Default node limit: about what fits a page of a design document at a legible size.
-const MAX_NODES: usize = 35;
 
 /// A [`SourceGraph`] together with the branches, closures and comments that a chart needs.
 ///
@@ -51,57 +57,6 @@ const MAX_NODES: usize = 35;
 pub struct SourceModel {
     graph: SourceGraph,
     outlines: Outlines,
-}
-
-/// Options of [`SourceModel::call_flow`]. At least one of `root` and `to` must be set.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct CallFlowOptions {
-    /// Title of the chart.
-    pub title: String,
-    /// The function that the chart starts at.
-    pub root: Option<String>,
-    /// The function that the chart leads to; it is highlighted. Without `root`, its callers are drawn.
-    pub to: Option<String>,
-    /// Maximum number of nodes; 35 by default.
-    pub max_nodes: usize,
-    /// Maximum number of edges from `root`, or to `to`. Ignored if both are set.
-    pub max_depth: Option<usize>,
-    /// The amount of comments that the nodes show.
-    pub notes: Notes,
-    /// Functions, types or modules that are not drawn.
-    pub hide: Vec<String>,
-    /// Functions whose callees are all drawn, or kinds of calls that are not collapsed: `getters`,
-    /// `conversions`, `logging`, `metrics`, `errors`, `test-doubles` or `wrappers`.
-    pub expand: Vec<String>,
-}
-
-impl Default for CallFlowOptions {
-    fn default() -> Self {
-        CallFlowOptions {
-            title: String::new(),
-            root: None,
-            to: None,
-            max_nodes: MAX_NODES,
-            max_depth: None,
-            notes: Notes::default(),
-            hide: Vec::new(),
-            expand: Vec::new(),
-        }
-    }
-}
-
-/// The amount of the source's comments that a node shows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Notes {
-    /// None.
-    Off,
-    /// The first sentence of the doc comment, or else of the comment above the call.
-    #[default]
-    Short,
-    /// The first paragraph of both, and the fields of every record.
-    Full,
 }
 
 /// A call-flow chart, and what it omits.
@@ -122,7 +77,7 @@ pub struct Collapsed {
     pub getters: usize,
     /// Conversions and simple constructors.
     pub conversions: usize,
-    /// Calls in logging, formatting and assertion macros.
+    /// Calls in logging and formatting macros, and in the messages of assertions.
     pub logging: usize,
     /// Calls that update metrics.
     pub metrics: usize,
@@ -148,7 +103,7 @@ impl Collapsed {
             Some(Noise::Metric) => &mut self.metrics,
             Some(Noise::Error) => &mut self.errors,
             Some(Noise::TestDouble) => &mut self.test_doubles,
-            Some(Noise::Hidden) => &mut self.hidden,
+            Some(Noise::Plumbing) => return,
             None => &mut self.others,
         } += 1;
     }
@@ -174,59 +129,24 @@ impl fmt::Display for Collapsed {
     }
 }
 
-/// Why there is no call-flow chart.
-#[derive(Debug, Error)]
-#[non_exhaustive]
-pub enum CallFlowError {
-    /// No function has the name of the root or the target.
-    #[error(transparent)]
-    Source(#[from] SourceError),
-    /// Neither a root nor a target was given.
-    #[error("a call-flow chart needs a root or a target function")]
-    NoStart,
-    /// No chain of calls and hand-offs connects the root with the target.
-    #[error("no path of calls or hand-offs leads from {root} to {to}")]
-    NoPath {
-        /// The root.
-        root: String,
-        /// The target.
-        to: String,
-    },
-    /// No resolved calls connect the root with the target, but unresolved ones could.
-    #[error("cannot tell whether {root} reaches {to}: a path could run through a call that was not resolved: {}", gaps.join("; "))]
-    UnresolvedPath {
-        /// The root.
-        root: String,
-        /// The target.
-        to: String,
-        /// The nearest of these calls, each with its caller, file and line.
-        gaps: Vec<String>,
-    },
-    /// A name to hide matches nothing.
-    #[error("cannot hide {name:?}: the source has no such function, type or module; similar names: {}", near.join(", "))]
-    NothingToHide {
-        /// The name.
-        name: String,
-        /// Similar names, best first.
-        near: Vec<String>,
-    },
-    /// A function to expand is not part of the flow.
-    #[error(
-        "cannot expand {name:?}: it is not reachable from the root; use it as the root instead"
-    )]
-    NothingToExpand {
-        /// The name.
-        name: String,
-    },
-}
-
 impl SourceModel {
     /// Reads the Rust source in `paths`, as [`SourceGraph::read`] does.
     ///
     /// # Errors
     /// When a path cannot be opened or holds no Rust.
     pub fn read(paths: &[PathBuf]) -> Result<SourceModel, SourceError> {
-        read::read(paths).map(|(graph, outlines)| SourceModel { graph, outlines })
+        SourceModel::read_with_features(paths, &Features::default())
+    }
+
+    /// Reads the code that a build with `features` has.
+    ///
+    /// # Errors
+    /// As for [`SourceModel::read`], and when no crate has one of the features.
+    pub fn read_with_features(
+        paths: &[PathBuf],
+        features: &Features,
+    ) -> Result<SourceModel, SourceError> {
+        read::read(paths, features).map(|(graph, outlines)| SourceModel { graph, outlines })
     }
 
     /// Returns the call graph.
@@ -320,7 +240,10 @@ impl SourceModel {
     /// # Errors
     /// When a name in `options` matches nothing, or no path leads from the root to the target.
     pub fn call_flow(&self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
-        self.chart(options, None)
+        let program = Program::new(self, options);
+        let selection = select::select(&program, options)?;
+        let graph = render::render(&program, &selection, options)?;
+        Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
 
     /// As [`SourceModel::call_flow`], but omits short notes, and then the lowest-ranked nodes, so that
@@ -333,80 +256,48 @@ impl SourceModel {
         options: &CallFlowOptions,
         fits: impl Fn(&FlowGraph) -> bool,
     ) -> Result<CallFlow, CallFlowError> {
-        self.chart(options, Some(&fits))
-    }
-
-    fn chart(
-        &self,
-        options: &CallFlowOptions,
-        accepts: Option<&dyn Fn(&FlowGraph) -> bool>,
-    ) -> Result<CallFlow, CallFlowError> {
-        let find = |name: &Option<String>| {
-            name.as_deref()
-                .map(|name| {
-                    flow::require_functions(&self.graph, name)
-                        .map(|found| self.with_implementations(found))
-                })
-                .transpose()
-        };
-        let (roots, targets) = (find(&options.root)?, find(&options.to)?);
-        let program = Program::new(self, options)?;
-        let is_legible = |selection: &Selection, noted: Option<&BTreeSet<Node>>| {
-            accepts
-                .is_none_or(|accepts| accepts(&render::render(&program, selection, options, noted)))
-        };
-        let no_notes = BTreeSet::new();
-        let required_notes = (options.notes == Notes::Short).then_some(&no_notes);
-        let fits = |selection: &Selection| is_legible(selection, required_notes);
-        let selection = match (roots, targets) {
-            (Some(roots), None) => {
-                select::callees(&program, &program.without_copies(&roots), options, &fits)?
-            }
-            (None, Some(targets)) => largest_fitting(options, &fits, |options| {
-                Ok(select::callers(&program, &targets, options))
-            })?,
-            (Some(roots), Some(targets)) => largest_fitting(options, &fits, |options| {
-                select::paths(&program, &roots, &targets, options).ok_or_else(|| {
-                    let [root, to] =
-                        [&options.root, &options.to].map(|name| name.clone().unwrap_or_default());
-                    match gaps::nearest(&program, &roots, &targets) {
-                        gaps if gaps.is_empty() => CallFlowError::NoPath { root, to },
-                        gaps => CallFlowError::UnresolvedPath { root, to, gaps },
-                    }
-                })
-            })?,
-            (None, None) => return Err(CallFlowError::NoStart),
-        };
-        // Notes take the space that is left, in the order of rank.
-        let noted = required_notes.filter(|_| !is_legible(&selection, None)).map(|_| {
-            let mut noted = BTreeSet::new();
-            for node in selection.nodes.iter().map(|(node, _)| node.displayed_as()) {
-                if noted.insert(node.clone()) && !is_legible(&selection, Some(&noted)) {
-                    noted.remove(&node);
-                }
-            }
-            noted
-        });
-        let graph = render::render(&program, &selection, options, noted.as_ref());
-        Ok(CallFlow { graph, collapsed: selection.collapsed })
-    }
-}
-
-/// Repeats `select` with a fifth fewer nodes until the result fits or stops shrinking.
-fn largest_fitting(
-    options: &CallFlowOptions,
-    fits: &dyn Fn(&Selection) -> bool,
-    select: impl Fn(&CallFlowOptions) -> Result<Selection, CallFlowError>,
-) -> Result<Selection, CallFlowError> {
-    let (mut options, mut selection) = (options.clone(), select(options)?);
-    while !fits(&selection) {
-        options.max_nodes = selection.displayed.len() * 4 / 5;
-        match select(&options)? {
-            smaller if smaller.displayed.len() < selection.displayed.len() => selection = smaller,
-            _ => break,
+        let (mut options, mut chart) = (options.clone(), self.call_flow(options)?);
+        if options.notes == Notes::Short && !fits(&chart.graph) {
+            options.notes = Notes::Off;
+            chart = self.call_flow(&options)?;
         }
+
+        while !fits(&chart.graph) {
+            options.max_nodes = chart.graph.node_count() * 9 / 10;
+            let smaller = self.call_flow(&options)?;
+            if smaller.graph.node_count() >= chart.graph.node_count() {
+                break;
+            }
+            chart = smaller;
+        }
+        Ok(chart)
     }
-    Ok(selection)
+
+    /// Returns the functions that a typed name means.
+    pub(super) fn find_functions(&self, name: &str) -> Vec<usize> {
+        aliases::find_functions(&self.graph, &self.outlines, name)
+    }
+
+    fn require_functions(&self, name: &str) -> Result<Vec<usize>, SourceError> {
+        Some(self.find_functions(name))
+            .filter(|found| !found.is_empty())
+            .ok_or_else(|| self.not_found(name))
+    }
+
+    fn not_found(&self, name: &str) -> SourceError {
+        let known = self.graph.functions.iter().map(|function| function.name.as_str());
+        SourceError::RootNotFound { root: name.to_owned(), near: similar_names(name, known) }
+    }
+
+    /// Returns the paths at which the functions that `name` means are defined.
+    #[doc(hidden)]
+    pub fn definitions(&self, name: &str) -> BTreeSet<String> {
+        let functions =
+            self.find_functions(name).into_iter().map(|index| &self.graph.functions[index]);
+        functions
+            .map(|function| format!("{}::{}", function.module, function.typed_name()))
+            .collect()
+    }
 }
 
 #[cfg(test)]

@@ -7,12 +7,12 @@ use std::rc::Rc;
 
 use super::comments::SourceText;
 use super::hand_offs::{HandOffs, Site};
+use super::names::last_segment;
 use super::relevance::{Noise, Rating, Relevance};
-use super::{CallFlowError, CallFlowOptions, SourceModel};
+use super::{CallFlowOptions, SourceModel};
 use crate::input::from_source::cfg::ConditionId;
 use crate::input::from_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
-use crate::input::from_source::{UnresolvedReason, flow, naming};
-use crate::input::from_trace::similar_names;
+use crate::input::from_source::{UnresolvedReason, naming};
 
 /// The name under which [`CallFlowOptions::expand`] restores wrappers.
 pub(super) const WRAPPERS: &str = "wrappers";
@@ -37,10 +37,21 @@ pub(super) enum Node {
     Data(NameId),
     /// A variant that is returned from this block.
     Returned(Site, NameId),
-    /// A function outside the source: its owner, if known, and its name.
-    Boundary(Option<String>, String),
+    /// A function outside the source: one node for all its calls.
+    Boundary(External),
     /// A call that could not be resolved: its caller, and the callee as written.
     Gap(usize, String),
+}
+
+/// A function outside the source.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(super) struct External {
+    /// Its type, trait or module, if known.
+    pub(super) owner: Option<String>,
+    pub(super) name: String,
+    /// The field or variable that it is called on, where the owner is unknown or says little: two
+    /// mutexes are two nodes.
+    pub(super) receiver: Option<String>,
 }
 
 impl Node {
@@ -59,11 +70,6 @@ impl Node {
             Node::Handler(site) | Node::Callback(site) => Some(*site),
             Node::Data(_) | Node::Returned(..) | Node::Boundary(..) | Node::Gap(..) => None,
         }
-    }
-
-    /// Whether it is drawn as one of `functions`.
-    pub(super) fn is_one_of(&self, functions: &[usize]) -> bool {
-        matches!(self.displayed_as(), Node::Function(function) if functions.contains(&function))
     }
 }
 
@@ -85,6 +91,8 @@ pub(super) enum Relation {
     Receive,
     /// From a function to a stored callback that it may invoke; inferred.
     Invoke,
+    /// An author says so; the source does not show it.
+    Stated,
 }
 
 /// An edge, with the step that causes it.
@@ -105,7 +113,7 @@ pub(super) struct Edge {
 }
 
 impl Edge {
-    fn new(to: Node, kind: Relation, (weight, noise): Rating) -> Edge {
+    pub(super) fn new(to: Node, kind: Relation, (weight, noise): Rating) -> Edge {
         Edge { to, kind, step: None, weight, noise, condition: None, via: Vec::new() }
     }
 }
@@ -115,7 +123,8 @@ pub(super) struct Program<'a> {
     pub(super) model: &'a SourceModel,
     pub(super) relevance: Relevance<'a>,
     hand_offs: HandOffs,
-    hidden: &'a [String],
+    /// The names of the plumbing that has edges; `None` for all.
+    pub(super) restored: Option<Vec<&'a str>>,
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
     /// The functions that are drawn even if they are wrappers; `None` for all.
@@ -126,44 +135,22 @@ pub(super) struct Program<'a> {
 }
 
 impl<'a> Program<'a> {
-    pub(super) fn new(
-        model: &'a SourceModel,
-        options: &'a CallFlowOptions,
-    ) -> Result<Program<'a>, CallFlowError> {
-        let program = Program {
+    pub(super) fn new(model: &'a SourceModel, options: &'a CallFlowOptions) -> Program<'a> {
+        let collapses_wrappers =
+            options.is_draft() && !options.expand.iter().any(|name| name == WRAPPERS);
+        Program {
             model,
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
-            hidden: &options.hide,
+            restored: Some(options.required_names().map(last_segment).collect()),
             shown: options.expand.iter().filter_map(|name| Noise::from_name(name)).collect(),
-            kept_wrappers: (options.to.is_none()
-                && !options.expand.iter().any(|name| name == WRAPPERS))
-            .then(|| {
-                options
-                    .expand
-                    .iter()
-                    .flat_map(|name| flow::find_functions(&model.graph, name))
-                    .collect()
+            kept_wrappers: collapses_wrappers.then(|| {
+                options.required_names().flat_map(|name| model.find_functions(name)).collect()
             }),
             texts: RefCell::default(),
             direct_edges: RefCell::default(),
             edges: RefCell::default(),
-        };
-        for name in &options.hide {
-            let functions = || (0..model.graph.functions.len()).map(Node::Function);
-            let is_reached = |node: Node| {
-                program.edges(&node).iter().any(|edge| program.matches(&edge.to, name))
-            };
-            if !functions().any(|node| program.matches(&node, name)) && !functions().any(is_reached)
-            {
-                let known = model.graph.functions.iter().map(|function| function.name.as_str());
-                return Err(CallFlowError::NothingToHide {
-                    name: name.clone(),
-                    near: similar_names(name, known),
-                });
-            }
         }
-        Ok(program)
     }
 
     pub(super) fn outline(&self, function: usize) -> &'a Outline {
@@ -189,20 +176,10 @@ impl<'a> Program<'a> {
                 format!("{}::{{closure}}", graph.functions[*function].name)
             }
             Node::Data(id) | Node::Returned(_, id) => graph.names[*id].name.clone(),
-            Node::Boundary(Some(owner), name) => format!("{owner}::{name}"),
-            Node::Boundary(None, name) => name.clone(),
+            Node::Boundary(External { owner: Some(owner), name, .. }) => format!("{owner}::{name}"),
+            Node::Boundary(External { name, .. }) => name.clone(),
             Node::Gap(_, callee) => format!("{callee} ?"),
         }
-    }
-
-    /// Whether `pattern` is a run of whole segments in the node's path.
-    fn matches(&self, node: &Node, pattern: &str) -> bool {
-        let module =
-            node.body().map_or("", |(function, _)| &self.model.graph.functions[function].module);
-        let plain =
-            node.body().map(|(function, _)| self.model.graph.functions[function].name.clone());
-        let mut names = plain.into_iter().chain([self.name(node)]);
-        names.any(|name| format!("::{module}::{name}::").contains(&format!("::{pattern}::")))
     }
 
     /// Returns a condition as it is written: `cfg(unix)`.
@@ -281,8 +258,7 @@ impl<'a> Program<'a> {
     /// with the same name or an extension of it, as from `get` to `get_with_options`.
     fn wrapped_by(&self, wrapper: usize) -> Option<usize> {
         let edges = self.direct_edges(&Node::Function(wrapper));
-        let mut relevant =
-            edges.iter().filter(|edge| edge.noise.is_none_or(|noise| noise == Noise::Hidden));
+        let mut relevant = edges.iter().filter(|edge| edge.noise.is_none());
         let only = relevant.next().filter(|only| {
             only.kind == Relation::Call && only.noise.is_none() && only.condition.is_none()
         })?;
@@ -295,7 +271,7 @@ impl<'a> Program<'a> {
         .then_some(*callee)
     }
 
-    fn direct_edges(&self, node: &Node) -> Rc<[Edge]> {
+    pub(super) fn direct_edges(&self, node: &Node) -> Rc<[Edge]> {
         if let Some(known) = self.direct_edges.borrow().get(node) {
             return Rc::clone(known);
         }
@@ -306,9 +282,6 @@ impl<'a> Program<'a> {
         };
         for edge in &mut edges {
             edge.noise = edge.noise.filter(|noise| !self.shown.contains(noise));
-            if self.hidden.iter().any(|pattern| self.matches(&edge.to, pattern)) {
-                edge.noise = Some(Noise::Hidden);
-            }
         }
         let edges: Rc<[Edge]> = edges.into();
         self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
@@ -358,7 +331,7 @@ impl<'a> Program<'a> {
         edges
     }
 
-    fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {
+    pub(super) fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {
         let edge = Edge::new;
         let gap = |rating| {
             edge(Node::Gap(function, self.written_callee(function, step)), Relation::Call, rating)
@@ -389,11 +362,23 @@ impl<'a> Program<'a> {
                 vec![gap(relevance.gap(&boundary.name))]
             }
             StepKind::Boundary(boundary) => {
-                let node = || Node::Boundary(boundary.owner.clone(), boundary.name.clone());
-                Relevance::boundary(boundary, step)
-                    .map(|rating| edge(node(), Relation::Call, rating))
-                    .into_iter()
-                    .collect()
+                let rating = Relevance::boundary(boundary, step);
+                let is_restored =
+                    self.restored.as_ref().is_none_or(|names| names.contains(&&*boundary.name));
+                if rating.1 == Some(Noise::Plumbing) && !is_restored {
+                    return Vec::new();
+                }
+
+                let (owner, name) = (boundary.owner.clone(), boundary.name.clone());
+                let receiver = boundary
+                    .receiver
+                    .clone()
+                    .filter(|_| owner.as_deref().is_none_or(naming::is_plain_std));
+                vec![edge(
+                    Node::Boundary(External { owner, name, receiver }),
+                    Relation::Call,
+                    rating,
+                )]
             }
             StepKind::Build(id) => {
                 let Some(data) = self.model.outlines.data.get(id) else { return Vec::new() };

@@ -54,7 +54,8 @@ pub(super) enum Noise {
     Metric,
     Error,
     TestDouble,
-    Hidden,
+    /// `clone`, `unwrap` and the like, which are not even counted.
+    Plumbing,
 }
 
 impl Noise {
@@ -206,9 +207,15 @@ impl<'a> Relevance<'a> {
         (if is_local { RECORD } else { DATA }, noise)
     }
 
-    /// Rates a call that leaves the source; none for plumbing such as `clone` and `unwrap`.
-    pub(super) fn boundary(boundary: &Boundary, step: &Step) -> Option<Rating> {
-        let name = boundary.name.as_str();
+    /// Rates a call that leaves the source.
+    pub(super) fn boundary(boundary: &Boundary, step: &Step) -> Rating {
+        let (owner, name) = (boundary.owner.as_deref(), boundary.name.as_str());
+        let is_dependency = owner.is_some_and(|owner| !naming::is_plain_std(owner));
+        let changes_state = naming::is_mutation(name) && (is_dependency || step.context.is_on_self);
+        if naming::is_lock(owner, name) || naming::is_scheduling(name) || changes_state {
+            return (EFFECT, None);
+        }
+
         let is_boilerplate = name.starts_with(char::is_uppercase)
             || name.starts_with("__")
             || name == "poll_fn"
@@ -216,11 +223,11 @@ impl<'a> Relevance<'a> {
             || (!boundary.has_arguments && boundary.receiver.as_ref().is_some_and(|receiver| receiver.starts_with(char::is_uppercase)))
             || name.split('_').any(|word| word == "spawn")
             || boundary.owner.as_deref().is_some_and(naming::is_plain_std)
-            || (is_std(name) && !naming::is_io(name))
+            || (is_std(name) && !naming::is_io(name) && !(is_dependency && name == "get"))
             // A method at the end of a chain of foreign calls is a builder or an adapter.
             || (boundary.is_method && boundary.owner.is_none() && boundary.receiver.is_none() && !step.context.is_on_self);
         if is_boilerplate {
-            return None;
+            return (BOUNDARY, Some(Noise::Plumbing));
         }
         let noise = if boundary.owner.as_deref().is_some_and(naming::is_logger) {
             Some(Noise::Logging)
@@ -233,7 +240,7 @@ impl<'a> Relevance<'a> {
         } else {
             naming::is_accessor(name, boundary.has_arguments).then_some(Noise::Getter)
         };
-        Some((if work::effect(boundary, step) > 0.0 { EFFECT } else { BOUNDARY }, noise))
+        (if work::effect(boundary, step) > 0.0 { EFFECT } else { BOUNDARY }, noise)
     }
 
     /// Returns the weight of an inferred edge that is one of `candidates`.
@@ -244,8 +251,12 @@ impl<'a> Relevance<'a> {
     /// Returns the factor for the place of a step, which lies in `blocks`.
     pub(super) fn context_weight(outline: &Outline, step: &Step, blocks: &[usize]) -> f64 {
         let blocks = || blocks.iter().map(|block| &outline.blocks[*block]);
-        let is_branch =
-            |kind| !matches!(kind, BlockKind::Inline | BlockKind::Closure | BlockKind::Spawn);
+        let is_branch = |kind| {
+            !matches!(
+                kind,
+                BlockKind::Inline | BlockKind::Closure | BlockKind::Spawn | BlockKind::Loop(_)
+            )
+        };
         let branches = blocks().filter(|block| is_branch(block.kind)).count();
         let error_path = if blocks().any(|block| block.is_error_path) { ERROR_PATH } else { 1.0 };
         let relation = match (step.context.passes_input, step.context.is_on_self) {

@@ -8,18 +8,17 @@ use super::relevance::Noise;
 
 /// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
 pub(super) const CALL_COST: u32 = 2;
-const INFERRED_COST: u32 = 5;
+pub(super) const INFERRED_COST: u32 = 5;
 const NOISE_COST: u32 = 20;
 
 /// Returns the nodes that `node` leads to, with the cost of each edge.
 pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
     let cost = |edge: &Edge| match (edge.noise, edge.kind) {
-        (Some(Noise::Hidden), _) => None,
-        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => Some(NOISE_COST),
-        (_, Relation::Receive | Relation::ByName) => Some(INFERRED_COST),
-        _ => Some(CALL_COST),
+        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => NOISE_COST,
+        (_, Relation::Receive | Relation::ByName) => INFERRED_COST,
+        _ => CALL_COST,
     };
-    program.edges(node).iter().filter_map(|edge| Some((edge.to.clone(), cost(edge)?))).collect()
+    program.edges(node).iter().map(|edge| (edge.to.clone(), cost(edge))).collect()
 }
 
 /// Returns the reversed edges of `nodes`.
@@ -48,14 +47,31 @@ pub(super) fn dijkstra(
     starts: &[Node],
     next: impl Fn(&Node) -> Vec<(Node, u32)>,
 ) -> BTreeMap<Node, Reached> {
+    dijkstra_until(starts, &next, &|_| false)
+}
+
+/// Searches no further than the nearest nodes for which `is_goal` holds.
+pub(super) fn dijkstra_until(
+    starts: &[Node],
+    next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
+    is_goal: &dyn Fn(&Node) -> bool,
+) -> BTreeMap<Node, Reached> {
+    let mut max_cost = u32::MAX;
     let start =
         |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
     let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();
     let mut reached = BTreeMap::new();
     while let Some(Reverse((found, node))) = queue.pop() {
+        if found.cost > max_cost {
+            break;
+        }
         if reached.contains_key(&node) {
             continue;
         }
+        if is_goal(&node) {
+            max_cost = found.cost;
+        }
+
         for (to, cost) in next(&node).into_iter().filter(|(to, _)| !reached.contains_key(to)) {
             let previous = Some(node.clone());
             queue.push(Reverse((

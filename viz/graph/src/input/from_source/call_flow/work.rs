@@ -48,15 +48,16 @@ pub(super) struct Work<'a> {
 /// Returns the strength of the effect of a call that leaves the source.
 pub(super) fn effect(boundary: &Boundary, step: &Step) -> f64 {
     let (owner, name) = (boundary.owner.as_deref(), boundary.name.as_str());
-    if matches!(owner, Some("Mutex" | "RwLock")) {
+    if naming::is_lock(owner, name) {
         LOCK
     } else if naming::is_io(name)
         && !boundary.is_unresolved
         && !owner.is_some_and(naming::is_plain_std)
         || naming::is_storage(owner, name)
+        || naming::is_scheduling(name)
     {
         IO
-    } else if step.context.is_on_self && naming::is_insertion(name) {
+    } else if step.context.is_on_self && naming::is_mutation(name) {
         MUTATION
     } else {
         0.0
@@ -93,8 +94,8 @@ impl<'a> Work<'a> {
                 !outlines[*to].has_accessor_shape && outlines[*to].constructs.is_none()
             }
             StepKind::Boundary(boundary) => {
-                (boundary.has_arguments || !boundary.is_method)
-                    && matches!(Relevance::boundary(boundary, step), Some((_, None)))
+                (boundary.has_arguments || !boundary.is_method || effect(boundary, step) > 0.0)
+                    && Relevance::boundary(boundary, step).1.is_none()
             }
             StepKind::Invoke | StepKind::InvokeParameter | StepKind::Send(_) => true,
             StepKind::Build(_) | StepKind::Closure(_) | StepKind::Retracted => false,

@@ -1,13 +1,13 @@
-//! `if` and `match`: their types, and the blocks that they add to the outline.
+//! `if`, `match` and loops: their types, and the blocks that they add to the outline.
 
-use proc_macro2::LineColumn;
+use proc_macro2::{LineColumn, Span};
 use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
 
 use super::pattern::merge_types;
 use super::{Walker, line};
+use crate::input::from_source::NameKind;
 use crate::input::from_source::outline::{Block, BlockKind, NameId, TextRange};
 use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{NameKind, cfg};
 
 impl Walker<'_, '_> {
     /// Walks an `if`; `is_else_if` says that it continues another one.
@@ -24,10 +24,10 @@ impl Walker<'_, '_> {
             let mentions = walker.collected.mentions.len();
             walker.condition(&expr.cond);
             let block = Block {
-                kind: match (pattern.is_some_and(only_unwraps), is_else_if) {
-                    (true, _) => BlockKind::Inline,
-                    (false, true) => BlockKind::ElseIf(condition),
-                    (false, false) => BlockKind::If(condition),
+                kind: if is_else_if {
+                    BlockKind::ElseIf(condition)
+                } else {
+                    BlockKind::If(condition)
                 },
                 line: line(expr.if_token.span),
                 variants: pattern.map(|_| walker.variants_since(mentions)).unwrap_or_default(),
@@ -69,7 +69,7 @@ impl Walker<'_, '_> {
             let closing = body.map(|body| body.brace_token.span.close());
             previous_end =
                 arm.comma.as_ref().map(|comma| comma.spans[0]).or(closing).map(|end| end.end());
-            if cfg::is_excluded(&arm.attrs) {
+            if self.is_excluded(&arm.attrs) {
                 continue;
             }
             let block = Block {
@@ -93,6 +93,25 @@ impl Walker<'_, '_> {
             result = branch_type(result, Some(ty));
         }
         result
+    }
+
+    /// Walks the body of the loop that starts with `keyword`.
+    pub(super) fn loop_body(&mut self, keyword: Span, body: &syn::Block) {
+        let header = TextRange::new(keyword.start(), body.brace_token.span.open().start());
+        let block =
+            Block { kind: BlockKind::Loop(header), line: line(keyword), ..Block::default() };
+        self.in_block(block, |walker| walker.block(body));
+    }
+
+    /// Walks the `else` block of a `let`.
+    pub(super) fn let_else(&mut self, local: &syn::Local, keyword: Span, otherwise: &Expr) {
+        let block = Block {
+            kind: BlockKind::Else(TextRange::new(local.let_token.span.start(), keyword.start())),
+            line: line(keyword),
+            returns_early: matches!(otherwise, Expr::Block(body) if ends_with_return(&body.block)),
+            ..Block::default()
+        };
+        self.in_block(block, |walker| walker.expr(otherwise));
     }
 
     /// Binds the pattern of the arm whose block is open, and records the variants that it matches.
@@ -133,7 +152,7 @@ fn matches_error(pattern: &Pat) -> bool {
     }
 }
 
-/// Whether a pattern only takes a value out of `Ok` or `Some`, which is not worth a frame.
+/// Whether a pattern only takes a value out of `Ok`. Such an arm is the success path, as after `?`.
 fn only_unwraps(pattern: &Pat) -> bool {
     fn only_binds(pattern: &Pat) -> bool {
         match pattern {
@@ -144,7 +163,7 @@ fn only_unwraps(pattern: &Pat) -> bool {
         }
     }
     matches!(pattern, Pat::TupleStruct(wrapper)
-        if (wrapper.path.is_ident("Ok") || wrapper.path.is_ident("Some")) && wrapper.elems.iter().all(only_binds))
+        if wrapper.path.is_ident("Ok") && wrapper.elems.iter().all(only_binds))
 }
 
 fn ends_with_return(block: &syn::Block) -> bool {

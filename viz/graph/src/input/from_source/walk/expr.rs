@@ -9,7 +9,6 @@ use super::{MAX_DEPTH, Walker, line, path_line};
 use crate::input::from_source::CallKind;
 use crate::input::from_source::cfg;
 use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::lower::segments;
 use crate::input::from_source::outline::BlockKind;
 use crate::input::from_source::std_types;
 use crate::input::from_source::ty::{Signature, Substitutions, Ty, unify};
@@ -25,7 +24,7 @@ impl Walker<'_, '_> {
         for statement in statements {
             let pending = self.recorder.closures.len();
             let attributes = cfg::statement_attributes(statement);
-            if cfg::is_excluded(attributes) {
+            if self.is_excluded(attributes) {
                 continue;
             }
             last = self.under_conditions(attributes, |walker| walker.statement(statement));
@@ -43,7 +42,9 @@ impl Walker<'_, '_> {
                 let mut found = Ty::Unknown;
                 if let Some(init) = &local.init {
                     found = self.expr(&init.expr);
-                    init.diverge.iter().for_each(|(_, otherwise)| drop(self.expr(otherwise)));
+                    if let Some((keyword, otherwise)) = &init.diverge {
+                        self.let_else(local, keyword.span, otherwise);
+                    }
                 }
                 let bound = self.variables.len();
                 self.bind(&local.pat, &found);
@@ -132,7 +133,7 @@ impl Walker<'_, '_> {
             Expr::Match(expr) => self.match_expr(expr),
             Expr::While(expr) => self.scoped(|walker| {
                 walker.condition(&expr.cond);
-                walker.block(&expr.body);
+                walker.loop_body(expr.while_token.span, &expr.body);
                 Ty::opaque()
             }),
             Expr::ForLoop(expr) => {
@@ -140,12 +141,12 @@ impl Walker<'_, '_> {
                 let item = self.iterated(&def, line(expr.for_token.span));
                 self.scoped(|walker| {
                     walker.bind(&expr.pat, &item);
-                    walker.block(&expr.body);
+                    walker.loop_body(expr.for_token.span, &expr.body);
                 });
                 Ty::opaque()
             }
             Expr::Loop(expr) => {
-                self.block(&expr.body);
+                self.loop_body(expr.loop_token.span, &expr.body);
                 Ty::Unknown
             }
             Expr::Assign(expr) => {
@@ -327,7 +328,7 @@ impl Walker<'_, '_> {
     }
 
     fn struct_value(&mut self, expr: &syn::ExprStruct) -> Ty {
-        let names = segments(&expr.path);
+        let names = self.segments(&expr.path);
         let found = self.struct_or_variant(&names, path_line(&expr.path));
         // The variant, if the path names one; otherwise the struct itself.
         let variant = found.as_ref().zip(names.last()).and_then(|((index, _), last)| {

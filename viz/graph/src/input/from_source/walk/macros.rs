@@ -29,6 +29,11 @@ impl Walker<'_, '_> {
         let names = segments(&call.path);
         let at = path_line(&call.path);
         let name = names.last().map(String::as_str).unwrap_or_default();
+        if self.assertion(name, call) {
+            self.record_external(&format!("{name}!"), at);
+            return Ty::opaque();
+        }
+
         let was_logging = self.recorder.context.is_logging;
         self.recorder.context.is_logging |= naming::is_diagnostic_macro(name);
         let expanded = match self.tables.resolve(self.module, &names, Namespace::Macro) {
@@ -40,6 +45,26 @@ impl Walker<'_, '_> {
         let ty = expanded.unwrap_or_else(|| self.macro_arguments(call, &names, at));
         self.recorder.context.is_logging = was_logging;
         ty
+    }
+
+    /// Walks an assertion, whose operands run in every build and whose message is logging. Returns
+    /// whether the macro is one.
+    fn assertion(&mut self, name: &str, call: &Macro) -> bool {
+        let operands = match name {
+            "assert_eq" | "assert_ne" => 2,
+            _ if name == "assert" || name.starts_with("assert_") => 1,
+            _ => return false,
+        };
+        let parser = Punctuated::<Expr, Token![,]>::parse_terminated;
+        let Ok(arguments) = parser.parse2(call.tokens.clone()) else { return false };
+
+        let was_logging = self.recorder.context.is_logging;
+        for (position, argument) in arguments.iter().enumerate() {
+            self.recorder.context.is_logging |= position >= operands;
+            self.expr(argument);
+        }
+        self.recorder.context.is_logging = was_logging;
+        true
     }
 
     fn macro_arguments(&mut self, call: &Macro, names: &[String], at: u32) -> Ty {

@@ -98,6 +98,20 @@ impl Walker<'_, '_> {
         self.tables.functions[index].inputs.iter().map(input).collect()
     }
 
+    /// Returns the name of the type that has an external method. A type of the source only inherits
+    /// it, from a trait or through `Deref`, and so does not lend it its name.
+    fn method_owner(&self, receiver: &Ty) -> Option<String> {
+        match self.unwrap_wrappers(receiver) {
+            local @ Ty::Local(..) => {
+                match self.unwrap_wrappers(&self.tables.assoc(&local, "Target", 0)) {
+                    target @ Ty::Foreign(..) => self.owner_name(&target),
+                    _ => None,
+                }
+            }
+            _ => self.owner_name(receiver),
+        }
+    }
+
     fn external_method(
         &mut self,
         call: &ExprMethodCall,
@@ -114,7 +128,7 @@ impl Walker<'_, '_> {
             _ => std_types::closure_inputs(&outer, name, at),
         });
         self.record_external(name, line(call.method.span()));
-        self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
+        self.boundary_step(self.method_owner(receiver), name, line(call.method.span()), false);
         // Infer a list's element type from what is inserted.
         if let Expr::Path(path) = &*call.receiver
             && let Some(variable) = path.path.get_ident()

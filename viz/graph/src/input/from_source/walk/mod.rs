@@ -129,6 +129,20 @@ impl<'t> Walker<'t, '_> {
         Scope { module: self.module, self_ty: self.self_ty.as_ref(), generics: self.generics }
     }
 
+    /// Returns the segments of a path. In the impl of one of several `cfg` alternatives of a type, its
+    /// name becomes `Self`, because it would resolve to the first alternative.
+    fn segments(&self, path: &syn::Path) -> Vec<String> {
+        let mut names = super::lower::segments(path);
+        if let (Some(Ty::Local(index, _)), Some(first)) = (&self.self_ty, names.first_mut()) {
+            let own = &self.tables.types[*index];
+            let definitions = &self.tables.modules[own.module].names;
+            if *own.name == **first && definitions.get(&own.name).is_some_and(|all| all.len() > 1) {
+                *first = "Self".to_owned();
+            }
+        }
+        names
+    }
+
     fn variable(&self, name: &str) -> Option<&Ty> {
         self.variables.iter().rev().find(|(known, _)| &**known == name).map(|(_, ty)| ty)
     }
@@ -136,6 +150,11 @@ impl<'t> Walker<'t, '_> {
     /// Returns the call site whose callee is named at `span`.
     fn call_info(&self, span: Span, kind: CallKind) -> CallInfo {
         CallInfo { line: line(span), kind, is_expanded: self.is_expanded(span) }
+    }
+
+    /// Whether code with these attributes is for tests, or needs features that were not selected.
+    fn is_excluded(&self, attributes: &[syn::Attribute]) -> bool {
+        cfg::is_excluded_with(attributes, self.tables.features(self.module))
     }
 
     /// Runs `inner` under the `cfg` conditions among `attributes`.
@@ -146,8 +165,8 @@ impl<'t> Walker<'t, '_> {
     ) -> T {
         let (count, outer) = (self.conditions.len(), self.recorder.context.condition);
         for predicate in cfg::predicates(attributes) {
-            let manifest = self.tables.manifests[&self.tables.modules[self.module].root];
-            let Some(condition) = Condition::new(predicate, &manifest.default_features) else {
+            let Some(condition) = Condition::new(predicate, self.tables.features(self.module))
+            else {
                 continue;
             };
             let known = &mut self.collected.outlines.conditions;

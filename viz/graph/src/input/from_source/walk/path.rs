@@ -8,7 +8,6 @@ use super::{Walker, path_span};
 use crate::input::from_source::CallKind;
 use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::lookup::MethodResolution;
-use crate::input::from_source::lower::segments;
 use crate::input::from_source::tables::{Def, Namespace};
 use crate::input::from_source::ty::{Signature, Substitutions, Ty};
 
@@ -36,7 +35,7 @@ pub(super) enum PathTarget {
 impl Walker<'_, '_> {
     /// Resolves a path in an expression.
     pub(super) fn resolve_path(&self, expr: &ExprPath) -> PathTarget {
-        let names = segments(&expr.path);
+        let names = self.segments(&expr.path);
         let Some(last) = names.last().cloned() else { return PathTarget::Unresolved };
         if let Some(owner) = &expr.qself {
             let ty = self.tables.lower(&owner.ty, self.scope());
@@ -88,7 +87,8 @@ impl Walker<'_, '_> {
             Some((Def::Trait(index), [name])) => PathTarget::TraitMember(index, name.clone()),
             Some((Def::Foreign(name), rest)) => match rest {
                 [] => PathTarget::External(None, name.to_string()),
-                [.., last] => PathTarget::External(Some(name.to_string()), last.clone()),
+                [last] => PathTarget::External(Some(name.to_string()), last.clone()),
+                [.., owner, last] => PathTarget::External(Some(owner.clone()), last.clone()),
             },
             _ => {
                 let is_relative = matches!(names[0].as_str(), "crate" | "self" | "super");

@@ -4,7 +4,6 @@ use syn::{Member, Pat};
 
 use super::{Walker, line, path_line};
 use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::lower::segments;
 use crate::input::from_source::std_types;
 use crate::input::from_source::tables::{Def, Fields, Namespace};
 use crate::input::from_source::ty::{Substitutions, Ty};
@@ -126,7 +125,7 @@ impl Walker<'_, '_> {
 
     /// The fields of the struct or variant that a pattern names, as those of a value of type `ty`.
     fn fields_of_path(&mut self, path: &syn::Path, ty: &Ty, at: u32) -> Option<Fields> {
-        let names = segments(path);
+        let names = self.segments(path);
         let last = names.last()?.clone();
         let Some((owner, fields)) = self.struct_or_variant(&names, at) else {
             let (name, payload) = ("0".into(), std_types::variant_payload(ty, &last)?);

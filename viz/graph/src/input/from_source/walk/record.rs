@@ -140,6 +140,7 @@ impl Walker<'_, '_> {
         let is_imported =
             || self.tables.resolve(self.module, &[name.to_owned()], Namespace::Value).is_some();
         if owner.is_some() || is_imported() {
+            self.record_external(name, line);
             let boundary = Boundary { owner, name: name.to_owned(), ..Boundary::default() };
             self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
         }
@@ -179,6 +180,7 @@ impl Walker<'_, '_> {
             | BlockKind::ElseIf(text)
             | BlockKind::Else(text)
             | BlockKind::Arm(text)
+            | BlockKind::Loop(text)
                 if text.start >= text.end =>
             {
                 BlockKind::Inline

@@ -1,38 +1,54 @@
-//! Turns a selection into a [`FlowGraph`]: callees in source order, in clusters for their branches, with
-//! notes from the comments.
+//! Turns a selection into a [`FlowGraph`]: callees in the order of execution, in frames for their
+//! branches, with notes from the comments and from the author.
 
+mod authored;
 mod nodes;
 mod placement;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
-use super::comments::{Comment, SourceText, else_title, without_self};
-use super::labels;
+use super::comments::{Comment, SourceText};
+use super::hand_offs::Site;
 use super::program::{Edge, Node, Program, Relation};
 use super::select::Selection;
-use super::{CallFlowOptions, Collapsed, Notes};
-use crate::graph::annotations::Mark;
+use super::{CallFlowError, CallFlowOptions, Collapsed, labels};
+use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId};
-use crate::graph::style::{CLUSTER_SIZE, EDGE_LABEL_SIZE};
+use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
 use crate::graph::text::{Line, wrap};
-use crate::input::from_source::outline::BlockKind;
+use authored::Authored;
 
-/// Width of the title of a branch, in points of the widest font.
-const CONDITION_WIDTH: f64 = 320.0;
-/// Width of a condition on an edge, in points.
-const EDGE_CONDITION_WIDTH: f64 = 130.0;
-/// A child node with its call site.
+/// Most and least width of a condition, in points of the widest font.
+const MAX_TEXT_WIDTH: f64 = 560.0;
+const MIN_TEXT_WIDTH: f64 = 160.0;
+/// Width that texts leave for the padding of a node and for a few edges beside the tree, in points.
+const RESERVED_WIDTH: f64 = 80.0;
+/// Width of the label of an edge beside the tree, in points, and most lines of any label.
+const SIDE_LABEL_WIDTH: f64 = 150.0;
+const LABEL_LINES: usize = 8;
+
+/// A frame around consecutive siblings.
+#[derive(Clone, PartialEq)]
+enum Frame {
+    Branch(Site),
+    /// An author's group: its title, and a number that is unique in the chart.
+    Group(String, usize),
+}
+
+/// A node with its call site.
 struct Child {
     node: Node,
     /// The branches around all of its calls, outermost first.
-    branches: Vec<usize>,
+    branches: Vec<Site>,
+    /// The frames that are drawn around it, outermost first.
+    frames: Vec<Frame>,
     /// The function that makes these calls; for a closure's calls, not the node's parent.
     caller: Option<usize>,
     /// The first of these calls; none for a root.
     edge: Option<Edge>,
-    /// Position among the parent's steps.
-    position: Option<usize>,
+    /// Its position among its siblings: that of each of its branches, and then its own.
+    position: Vec<usize>,
     /// Labels of the edge besides those of its kind.
     labels: Vec<String>,
     /// The comment above that call.
@@ -40,6 +56,19 @@ struct Child {
 }
 
 impl Child {
+    fn new(node: Node) -> Child {
+        Child {
+            node,
+            branches: Vec::new(),
+            frames: Vec::new(),
+            caller: None,
+            edge: None,
+            position: vec![usize::MAX],
+            labels: Vec::new(),
+            comment: None,
+        }
+    }
+
     fn step(&self) -> Option<usize> {
         self.edge.as_ref()?.step
     }
@@ -48,9 +77,9 @@ impl Child {
 struct Renderer<'a, 'm> {
     program: &'a Program<'m>,
     selection: &'a Selection,
-    notes: Notes,
-    /// The nodes that may have a note; `None` for all.
-    noted: Option<&'a BTreeSet<Node>>,
+    options: &'a CallFlowOptions,
+    authored: Authored<'a>,
+    tree: CallTree,
     graph: FlowGraph,
     /// The edges of all selected nodes, by source node.
     edges: HashMap<Node, Vec<Edge>>,
@@ -58,76 +87,55 @@ struct Renderer<'a, 'm> {
     identities: HashSet<String>,
     /// The candidate labels of each node of the graph, and the suffix of its label.
     labels: Vec<(Vec<String>, String)>,
-    /// Tails and heads of the calls in closures that are drawn below the function that runs them.
+    /// The calls in closures, by the function that runs them, until that one is drawn.
+    closure_calls: HashMap<Node, Vec<Child>>,
+    /// Tails and heads of these calls.
     moved: HashSet<(Node, Node)>,
 }
 
-/// Draws `selection`; `noted` limits the nodes that have a note.
+/// Draws `selection`. It fails if a note, a group or an edge of the author names no single node.
 pub(super) fn render(
     program: &Program<'_>,
     selection: &Selection,
     options: &CallFlowOptions,
-    noted: Option<&BTreeSet<Node>>,
-) -> FlowGraph {
-    let mut renderer = Renderer { noted, ..Renderer::new(program, selection, options) };
-    let mut children: HashMap<Node, Vec<Node>> = HashMap::new();
-    let mut stack: Vec<(Child, Option<Node>)> = Vec::new();
-    let mut placed = HashSet::new();
-    for (node, parent) in
-        selection.nodes.iter().filter(|(node, _)| placed.insert(node.displayed_as()))
-    {
-        match parent {
-            Some(parent) => {
-                children.entry(parent.displayed_as()).or_default().push(node.displayed_as())
-            }
-            None => {
-                let root = Child {
-                    node: node.displayed_as(),
-                    branches: Vec::new(),
-                    caller: None,
-                    edge: None,
-                    position: None,
-                    labels: Vec::new(),
-                    comment: None,
-                };
-                stack.push((root, None));
-            }
-        }
-    }
-    // Depth first, so that the node order is the order of the source.
-    stack.reverse();
-    let mut order = Vec::new();
-    let mut closure_calls: HashMap<Node, Vec<Child>> = HashMap::new();
-    while let Some((child, parent)) = stack.pop() {
-        renderer.add_node(&child, parent.as_ref());
-        let own = children.remove(&child.node).unwrap_or_default();
-        let below = renderer.children(&child.node, own, &mut closure_calls);
-        stack.extend(below.into_iter().rev().map(|below| (below, Some(child.node.clone()))));
-        order.push(child.node);
-    }
+) -> Result<FlowGraph, CallFlowError> {
+    let mut renderer = Renderer::new(program, selection, options)?;
+    let order = renderer.add_tree();
     order.iter().for_each(|node| renderer.add_other_edges(node));
-    let (candidates, suffixes): (Vec<_>, Vec<_>) =
-        std::mem::take(&mut renderer.labels).into_iter().unzip();
+
+    let Renderer { mut graph, labels, node_ids, tree, .. } = renderer;
+    let (candidates, suffixes): (Vec<_>, Vec<_>) = labels.into_iter().unzip();
     for ((node, label), suffix) in order.iter().zip(labels::choose(&candidates)).zip(suffixes) {
-        renderer.graph.node_mut(renderer.node_ids[node]).title = label + &suffix;
+        graph.node_mut(node_ids[node]).title = label + &suffix;
     }
-    let annotations = &mut renderer.graph.annotations;
+
+    let legend = &mut graph.annotations.legend;
     if order.iter().any(|node| matches!(node, Node::Gap(..))) {
-        annotations.legend.push("?: unresolved call (see --precise)".to_owned());
+        legend.push("?: unresolved call (see --precise)".to_owned());
     }
-    annotations.is_call_tree = selection.targets.is_empty();
-    if selection.collapsed != Collapsed::default() {
-        annotations.legend.push(format!("not drawn: {}", selection.collapsed));
+    if !options.edges.is_empty() {
+        legend.push("stated: by the author, not found in the source".to_owned());
     }
-    renderer.graph
+    if options.show.is_empty() && selection.collapsed != Collapsed::default() {
+        let lines = wrap(
+            &format!("not drawn: {}", selection.collapsed),
+            TREE_TEXT_SIZE,
+            tree.inner_width(),
+            LABEL_LINES,
+        );
+        legend.extend(lines.into_iter().map(|line| line.text));
+    }
+    graph.annotations.call_tree = Some(tree);
+    Ok(graph)
 }
 
 impl<'a, 'm> Renderer<'a, 'm> {
     fn new(
         program: &'a Program<'m>,
         selection: &'a Selection,
-        options: &CallFlowOptions,
-    ) -> Renderer<'a, 'm> {
+        options: &'a CallFlowOptions,
+    ) -> Result<Renderer<'a, 'm>, CallFlowError> {
+        let authored = Authored::new(program, selection, options)?;
         let mut edges: HashMap<Node, Vec<Edge>> = HashMap::new();
         for (node, _) in &selection.nodes {
             edges
@@ -135,20 +143,24 @@ impl<'a, 'm> Renderer<'a, 'm> {
                 .or_default()
                 .extend(program.edges(node).iter().cloned());
         }
-        let graph = FlowGraph::new(options.title.clone());
-        let (indices, identities) = Default::default();
-        Renderer {
+        for (tail, edge) in selection.bridges.iter().cloned().chain(authored.edges()) {
+            edges.entry(tail.displayed_as()).or_default().push(edge);
+        }
+
+        Ok(Renderer {
             program,
             selection,
-            notes: options.notes,
-            graph,
+            options,
+            authored,
+            tree: CallTree { width: options.width, is_inverted: options.root.is_none() },
+            graph: FlowGraph::new(options.title.clone()),
             edges,
-            node_ids: indices,
-            identities,
-            noted: None,
+            node_ids: HashMap::new(),
+            identities: HashSet::new(),
             labels: Vec::new(),
+            closure_calls: HashMap::new(),
             moved: HashSet::new(),
-        }
+        })
     }
 
     fn text(&self, file: &'m str) -> Rc<SourceText<'m>> {
@@ -159,110 +171,173 @@ impl<'a, 'm> Renderer<'a, 'm> {
         &self.program.model.graph.functions[function].file
     }
 
-    /// Returns the condition of a branch of `function`.
-    fn condition(&self, function: usize, block: usize) -> String {
-        let text = self.text(self.file(function));
-        let code = |range| without_self(&text.code(range));
-        match self.program.outline(function).blocks[block].kind {
-            BlockKind::If(range) => format!("if {}", code(range)),
-            BlockKind::ElseIf(range) => format!("else if {}", code(range)),
-            BlockKind::Else(range) => else_title(&code(range)),
-            BlockKind::Arm(range) => format!("{} =>", code(range)),
-            BlockKind::Spawn | BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => {
-                "spawned task".to_owned()
+    /// Adds the nodes with their tree edges, depth first, and returns them in that order.
+    fn add_tree(&mut self) -> Vec<Node> {
+        let mut children: HashMap<Option<Node>, Vec<Node>> = HashMap::new();
+        let mut placed = HashSet::new();
+        for (node, parent) in
+            self.selection.nodes.iter().filter(|(node, _)| placed.insert(node.displayed_as()))
+        {
+            children
+                .entry(parent.as_ref().map(Node::displayed_as))
+                .or_default()
+                .push(node.displayed_as());
+        }
+
+        let (mut order, mut stack) = (Vec::new(), Vec::new());
+        let mut parent = None;
+        let mut width = self.tree.inner_width() - RESERVED_WIDTH;
+        loop {
+            let below =
+                self.children(parent.as_ref(), children.remove(&parent).unwrap_or_default());
+            // Texts get the width that is left if every level is indented; a chain is not.
+            let is_chain = matches!(&below[..], [only] if only.frames.is_empty());
+            for child in below.into_iter().rev() {
+                let frames = 2.0 * CallTree::FRAME_PADDING * child.frames.len() as f64;
+                let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
+                stack.push((child, parent.clone(), width - indent - frames));
             }
+
+            let Some((child, above, left)) = stack.pop() else { return order };
+            self.add_node(&child, above.as_ref(), left.clamp(MIN_TEXT_WIDTH, MAX_TEXT_WIDTH));
+            order.push(child.node.clone());
+            (parent, width) = (Some(child.node), left);
         }
     }
 
-    /// Returns the cluster path of the nested branches of `function`, and records their titles.
-    fn cluster_path(&mut self, function: usize, branches: &[usize]) -> Vec<String> {
+    /// Returns the cluster path of nested frames below `parent`, and records their titles.
+    fn cluster_path(&mut self, frames: &[Frame], parent: Option<&Node>, width: f64) -> Vec<String> {
+        let parent = parent.map_or(0, |parent| self.node_ids[parent].index());
         let mut path = Vec::new();
-        for index in branches {
-            let block = &self.program.outline(function).blocks[*index];
-            let condition = self.condition(function, *index);
-            let suffix = if block.returns_early { " · returns" } else { "" };
-            let max_width = CONDITION_WIDTH - Line::new(suffix, CLUSTER_SIZE).max_width;
-            let title =
-                format!("{}{suffix}", Line::truncated(&condition, CLUSTER_SIZE, max_width).text);
-            // The numbers keep equal conditions apart; the tooltip shows the whole condition.
-            path.push(format!("{condition} (line {}, block {function}.{index})", block.line));
-            self.graph.annotations.cluster_titles.insert(path.clone(), title);
+        for frame in frames {
+            // The numbers keep equal titles apart; the tooltip shows the whole condition.
+            let (title, suffix) = match frame {
+                Frame::Group(title, number) => {
+                    path.push(format!("{title} (group {number})"));
+                    self.graph.annotations.groups.push(path.clone());
+                    (title.clone(), "")
+                }
+                Frame::Branch(site) => {
+                    let block = &self.program.outline(site.0).blocks[site.1];
+                    let condition = self.program.condition(*site);
+                    path.push(format!(
+                        "{condition} (line {}, block {parent}.{})",
+                        block.line, site.1
+                    ));
+                    (condition, if block.returns_early { " · returns" } else { "" })
+                }
+            };
+            let title = Line::truncated(
+                &title,
+                CLUSTER_SIZE,
+                width - Line::new(suffix, CLUSTER_SIZE).max_width,
+            );
+            self.graph.annotations.cluster_titles.insert(path.clone(), title.text + suffix);
         }
         path
     }
 
-    fn add_node(&mut self, child: &Child, parent: Option<&Node>) {
-        let caller = child.caller;
-        let step = caller
+    /// Adds a node whose texts may be `width` points wide, and the edge from its parent.
+    fn add_node(&mut self, child: &Child, parent: Option<&Node>, width: f64) {
+        let step = child
+            .caller
             .zip(child.step())
             .map(|(caller, step)| &self.program.outline(caller).steps[step]);
-        let mut flow_node = self.describe(&child.node, caller, step);
+        let mut flow_node = self.describe(&child.node, child.caller, step);
         let beside = parent.and_then(Node::body).map(|(function, _)| function);
         let (name, line) = (std::mem::take(&mut flow_node.title), flow_node.line.unwrap_or(0));
         let suffix = self.omitted_suffix(&child.node);
         self.labels
             .push((labels::candidates(self.program, &child.node, beside, name, line), suffix));
+
         flow_node.identity = self.unique_identity(&child.node);
-        flow_node.owner =
-            caller.map(|caller| self.cluster_path(caller, &child.branches)).unwrap_or_default();
-        flow_node.note = self.note(child, &flow_node, step);
+        flow_node.owner = self.cluster_path(&child.frames, parent, width);
+        let has_side_label = self.edges[&child.node].iter().any(|edge| {
+            matches!(edge.kind, Relation::Stated | Relation::Invoke) && self.is_drawn(edge)
+        });
+        let note_width =
+            if has_side_label { MIN_TEXT_WIDTH.max(width - SIDE_LABEL_WIDTH) } else { width };
+        flow_node.note = self.note(child, &flow_node, step, note_width);
         let mark = match &child.node {
-            Node::Boundary(..) => Some(Mark::External),
-            Node::Function(function) if self.selection.targets.contains(function) => {
-                Some(Mark::Target)
-            }
+            Node::Boundary(_) => Some(Mark::External),
+            node @ Node::Function(_) if self.selection.targets.contains(node) => Some(Mark::Target),
             _ => None,
         };
         self.graph.annotations.marks.extend(mark.map(|mark| (flow_node.identity.clone(), mark)));
-        let node_id = self.graph.add_node(flow_node);
-        self.node_ids.insert(child.node.clone(), node_id);
-        if let Some(parent) = parent {
-            let mut edge = child
-                .edge
-                .as_ref()
-                .map_or(FlowEdge::new(EdgeKind::Call), |edge| self.flow_edge(edge));
-            edge.words.extend(child.labels.iter().cloned());
-            self.graph.add_edge(self.node_ids[parent], node_id, edge);
+        self.node_ids.insert(child.node.clone(), self.graph.add_node(flow_node));
+
+        let Some(parent) = parent else { return };
+        if self.tree.is_inverted {
+            let call = self.edges[&child.node]
+                .iter()
+                .find(|edge| edge.to.displayed_as() == *parent)
+                .cloned();
+            call.inspect(|call| self.add_edge(&child.node, call, &[], width));
+        } else {
+            let stated = Edge::new(child.node.clone(), Relation::Stated, (1.0, None));
+            self.add_edge(parent, child.edge.as_ref().unwrap_or(&stated), &child.labels, width);
         }
     }
 
     /// Whether `edge` is drawn even if its head is drawn below another node.
     fn is_drawn(&self, edge: &Edge) -> bool {
-        // Two values of one struct have nothing else in common, unless it is a message.
-        let is_shared =
-            || !matches!(edge.to, Node::Data(_)) || !self.program.edges(&edge.to).is_empty();
-        // Noise counts only where it is the way to a target.
-        let is_relevant = edge.noise.is_none() || !self.selection.targets.is_empty();
-        self.selection.draws(edge) && is_relevant && is_shared()
+        if edge.kind == Relation::Stated || self.selection.targets.contains(&edge.to) {
+            return true;
+        }
+
+        // Two values of one struct have nothing else in common, unless it is a message. Neither have two
+        // variables of one name.
+        let is_shared = || match &edge.to {
+            Node::Data(_) => !self.program.edges(&edge.to).is_empty(),
+            Node::Boundary(external) => external.receiver.is_none(),
+            _ => true,
+        };
+        self.selection.selected.contains(&edge.to)
+            && (edge.noise.is_none() || self.tree.is_inverted)
+            && is_shared()
     }
 
     /// Adds the edges from `node` to nodes that are drawn under another parent.
     fn add_other_edges(&mut self, node: &Node) {
         let from = self.node_ids[node];
-        for edge in &self.edges[node] {
+        for edge in self.edges[node].clone() {
             let head = edge.to.displayed_as();
-            let Some(to) = self.node_ids.get(&head).copied().filter(|_| self.is_drawn(edge)) else {
+            let Some(to) = self.node_ids.get(&head).copied().filter(|_| self.is_drawn(&edge))
+            else {
                 continue;
             };
-            let is_new = self.graph.edges_between(from, to).next().is_none()
-                && !self.moved.contains(&(node.clone(), head));
-            if from != to && is_new {
-                let edge = self.flow_edge(edge);
-                self.graph.add_edge(from, to, edge);
+            let mut known = self.graph.edges_between(from, to).map(|id| &self.graph.edge(id).via);
+            let is_new = match edge.kind {
+                Relation::Stated => known.all(|via| *via != relation_edge(edge.kind).via),
+                _ => {
+                    from != to
+                        && known.next().is_none()
+                        && !self.moved.contains(&(node.clone(), head))
+                }
+            };
+            drop(known);
+            if is_new {
+                self.add_edge(node, &edge, &[], SIDE_LABEL_WIDTH);
             }
         }
     }
 
-    fn flow_edge(&self, edge: &Edge) -> FlowEdge {
+    /// Adds an edge, whose labels wrap at `width` points.
+    fn add_edge(&mut self, tail: &Node, edge: &Edge, labels: &[String], width: f64) {
+        let head = edge.to.displayed_as();
         let mut drawn = relation_edge(edge.kind);
-        let condition = edge.condition.map(|id| self.program.condition_label(id));
-        drawn.words.extend(
-            condition
-                .iter()
-                .flat_map(|text| wrap(text, EDGE_LABEL_SIZE, 1.5 * EDGE_CONDITION_WIDTH, 2))
-                .map(|line| line.text),
-        );
-        drawn
+        if let (Relation::Stated, Some(label)) = (edge.kind, self.authored.edge_label(tail, &head))
+        {
+            drawn.words = vec![format!("{label} (stated)")];
+        }
+        drawn.words.extend(edge.condition.map(|id| self.program.condition_label(id)));
+        drawn.words.extend_from_slice(labels);
+
+        if !drawn.words.is_empty() {
+            let lines = wrap(&drawn.words.join(" · "), TREE_TEXT_SIZE, width, LABEL_LINES);
+            drawn.words = lines.into_iter().map(|line| line.text).collect();
+        }
+        self.graph.add_edge(self.node_ids[tail], self.node_ids[&head], drawn);
     }
 }
 
@@ -273,8 +348,9 @@ fn relation_edge(kind: Relation) -> FlowEdge {
         Relation::ByName => (EdgeKind::Call, None, &["by name"]),
         Relation::Spawn => (EdgeKind::Data, Some("spawn"), &[]),
         Relation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
-        Relation::Receive => (EdgeKind::Data, Some("message"), &["message", "(inferred)"]),
-        Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes", "(inferred)"]),
+        Relation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
+        Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),
+        Relation::Stated => (EdgeKind::Data, Some("author"), &["stated"]),
     };
     let label = label.iter().map(|word| (*word).to_owned()).collect();
     FlowEdge { via: via.map(str::to_owned), words: label, ..FlowEdge::new(kind) }

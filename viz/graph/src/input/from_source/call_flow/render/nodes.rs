@@ -4,16 +4,15 @@ use std::collections::HashSet;
 
 use super::{Child, Renderer};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
-use crate::graph::style::NOTE_SIZE;
+use crate::graph::style::TREE_TEXT_SIZE;
 use crate::graph::text::wrap;
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{first_sentence, repeats_name};
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
 use crate::input::from_source::outline::{NameId, Step, StepKind};
 
-/// Width of a note, in points of the widest font. It must fit the text width of any node, or it would
-/// be wrapped a second time.
-const NOTE_WIDTH: f64 = 250.0;
+/// Maximum width of a note, in points of the widest font: about 65 characters.
+const NOTE_WIDTH: f64 = 380.0;
 /// Most lines of a short and of a full note.
 const SHORT_LINES: usize = 3;
 const FULL_LINES: usize = 10;
@@ -59,16 +58,7 @@ impl Renderer<'_, '_> {
             }
             Node::Gap(..) => FlowNode { title: name, ..at_call() },
             Node::Returned(..) => FlowNode { title: name, kind: NodeKind::Variable, ..at_call() },
-            Node::Boundary(owner, method) => {
-                let receiver = step.and_then(|step| match &step.kind {
-                    StepKind::Boundary(boundary) if owner.is_none() => boundary.receiver.as_ref(),
-                    _ => None,
-                });
-                FlowNode {
-                    title: receiver.map_or(name, |receiver| format!("{receiver}.{method}")),
-                    ..at_call()
-                }
-            }
+            Node::Boundary(_) => FlowNode { title: self.program.label(node), ..at_call() },
         }
     }
 
@@ -81,7 +71,7 @@ impl Renderer<'_, '_> {
         };
         let omitted: HashSet<&Node> =
             self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
-        if omitted.is_empty() || !self.selection.targets.is_empty() {
+        if omitted.is_empty() || !self.options.is_draft() {
             return String::new();
         }
         let legend = &mut self.graph.annotations.legend;
@@ -96,7 +86,10 @@ impl Renderer<'_, '_> {
     fn fields(&mut self, id: NameId) -> Vec<String> {
         let model = self.program.model;
         let data = &model.outlines.data;
-        if self.notes != Notes::Full && self.program.edges(&Node::Data(id)).is_empty() {
+        if self.options.notes != Notes::Full
+            && self.options.show.is_empty()
+            && self.program.edges(&Node::Data(id)).is_empty()
+        {
             return Vec::new();
         }
         let is_inlined = |payload: &NameId| {
@@ -105,7 +98,7 @@ impl Renderer<'_, '_> {
         };
         let id = data.get(&id).and_then(|data| data.payload).filter(is_inlined).unwrap_or(id);
         let ranges = data.get(&id).map_or(&[][..], |data| &data.fields);
-        let shown = match self.notes {
+        let shown = match self.options.notes {
             Notes::Off | Notes::Short if ranges.len() > SHORT_FIELDS => SHORT_FIELDS - 1,
             _ => ranges.len(),
         };
@@ -137,6 +130,7 @@ impl Renderer<'_, '_> {
         child: &Child,
         flow_node: &FlowNode,
         step: Option<&Step>,
+        width: f64,
     ) -> Option<String> {
         let (graph, node, at_call) =
             (&self.program.model.graph, &child.node, child.comment.as_ref());
@@ -161,11 +155,19 @@ impl Renderer<'_, '_> {
         let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
         let mut comments = comments.filter(|text| !repeats_name(text, &flow_node.identity));
         let wrapped = |text, lines| {
-            wrap(text, NOTE_SIZE, NOTE_WIDTH, lines).into_iter().map(|line| line.text)
+            wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines)
+                .into_iter()
+                .map(|line| line.text)
         };
-        let mut lines: Vec<String> = match self.notes {
+        let authored = self.authored.notes.get(node);
+        let mut lines: Vec<String> = match self.options.notes {
+            _ if authored.is_some() => authored
+                .into_iter()
+                .flat_map(|note| note.lines())
+                .flat_map(|text| wrapped(text, usize::MAX))
+                .collect(),
             Notes::Off => Vec::new(),
-            _ if self.noted.is_some_and(|noted| !noted.contains(node)) => Vec::new(),
+
             Notes::Short => comments
                 .next()
                 .into_iter()
@@ -173,11 +175,19 @@ impl Renderer<'_, '_> {
                 .collect(),
             Notes::Full => comments.flat_map(|text| wrapped(text, FULL_LINES)).collect(),
         };
-        if let Some(first) = via.first() {
-            let more =
-                if via.len() > 1 { format!(" and {} more", via.len() - 1) } else { String::new() };
-            let text = format!("via {}{more}", graph.functions[*first].typed_name());
-            lines.extend(wrap(&text, NOTE_SIZE, NOTE_WIDTH, 2).into_iter().map(|line| line.text));
+        if !via.is_empty() {
+            let names: Vec<String> =
+                via.iter().map(|function| graph.functions[*function].typed_name()).collect();
+            lines.extend(
+                wrap(
+                    &format!("via {}", names.join(", ")),
+                    TREE_TEXT_SIZE,
+                    width.min(NOTE_WIDTH),
+                    SHORT_LINES,
+                )
+                .into_iter()
+                .map(|line| line.text),
+            );
         }
         if matches!(node, Node::Function(function) if !graph.functions[*function].has_body) {
             lines.push("(no implementation in this source)".to_owned());

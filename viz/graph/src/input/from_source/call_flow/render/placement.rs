@@ -1,36 +1,117 @@
-//! Decides the order of a node's children, their branch clusters, and where the calls in a closure go.
+//! Decides the order of a node's children, their frames, and where the calls in a closure go.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use raftlens_model::sorting::Order as _;
 
-use super::{Child, EDGE_CONDITION_WIDTH, Renderer};
-use crate::graph::style::EDGE_LABEL_SIZE;
-use crate::graph::text::Line;
-use crate::input::from_source::call_flow::program::{Edge, Node};
-use crate::input::from_source::outline::{BlockKind, StepKind};
+use super::{Child, Frame, Renderer};
+use crate::input::from_source::call_flow::hand_offs::Site;
+use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
+use crate::input::from_source::outline::StepKind;
 
-/// Maximum nesting of branch clusters; the conditions of deeper branches are not shown.
-const MAX_BRANCH_DEPTH: usize = 3;
+/// Maximum nesting of the frames of one function; deeper conditions go on the edge.
+const MAX_FRAMES: usize = 4;
 
 impl Renderer<'_, '_> {
-    /// Places the children of `parent`: in source order, each in the branch clusters that all its calls
-    /// share. Those that are called in a closure go to `closure_calls`, under the function that runs it.
-    pub(super) fn children(
-        &mut self,
-        parent: &Node,
-        nodes: Vec<Node>,
-        closure_calls: &mut HashMap<Node, Vec<Child>>,
-    ) -> Vec<Child> {
+    /// Places the children of `parent`, or the roots.
+    pub(super) fn children(&mut self, parent: Option<&Node>, nodes: Vec<Node>) -> Vec<Child> {
+        let mut children = match parent {
+            Some(parent) if !self.tree.is_inverted => self.callees(parent, nodes),
+            _ => nodes.into_iter().map(Child::new).collect(),
+        };
+        self.authored.add_frames(parent, &mut children);
+        children
+    }
+
+    /// Places callees in the order of execution, each in the branches that all its calls share.
+    fn callees(&mut self, parent: &Node, nodes: Vec<Node>) -> Vec<Child> {
+        let ranks = parent
+            .body()
+            .map(|(function, _)| self.program.outline(function).execution_ranks())
+            .unwrap_or_default();
         let mut children: Vec<Child> =
-            nodes.iter().map(|node| self.child(parent, node.clone())).collect();
-        let Some((function, _)) = parent.body() else { return children };
-        let outline = self.program.outline(function);
-        children.order_by_key(Child::step);
-        // A comment belongs to the outermost call of its statement, which is evaluated last. The
-        // comment above a branch goes to its first node unless the condition has a node.
-        let text = self.text(self.file(function));
+            nodes.into_iter().map(|node| self.child(parent, node, &ranks)).collect();
+        if let Some((function, _)) = parent.body() {
+            self.assign_comments(function, &mut children);
+        }
+        children.order_by(|a, b| a.position.cmp(&b.position));
+
+        // A call moves only below an earlier sibling, so no cycle can form.
+        let mut placed = self.closure_calls.remove(parent).unwrap_or_default();
+        let mut earlier = Vec::new();
+        for mut child in children {
+            let runner = self.move_to_runner(parent, &mut child, &earlier);
+            earlier.push(child.node.clone());
+            match runner {
+                Some(runner) => self.closure_calls.entry(runner).or_default().push(child),
+                None => placed.push(child),
+            }
+        }
+        placed.order_by(|a, b| a.position.cmp(&b.position));
+
+        for index in 0..placed.len() {
+            let framed = self.framed_branches(parent, &placed, index);
+            let child = &mut placed[index];
+            child.frames = child.branches[..framed].iter().copied().map(Frame::Branch).collect();
+            child.labels.splice(
+                0..0,
+                child.branches[framed..].iter().map(|site| self.program.condition(*site)),
+            );
+        }
+        placed
+    }
+
+    fn child(&self, parent: &Node, node: Node, ranks: &[usize]) -> Child {
+        let mut calls: Vec<&Edge> =
+            self.edges[parent].iter().filter(|edge| edge.to.displayed_as() == node).collect();
+        let weakness = |edge: &Edge| (edge.kind == Relation::Stated, edge.noise.is_some());
+        let best = calls.iter().map(|edge| weakness(edge)).min();
+        calls.retain(|edge| Some(weakness(edge)) == best);
+        calls.order_by_key(|edge| edge.step.map(|step| ranks[step]));
+
+        let mut child =
+            Child { caller: parent.body().map(|(function, _)| function), ..Child::new(node) };
+        let Some(first) = calls.first() else { return child };
+        let condition =
+            first.condition.filter(|id| calls.iter().all(|other| other.condition == Some(*id)));
+        child.edge = Some(Edge { condition, ..(*first).clone() });
+        let Some((body, step)) = parent.body().zip(first.step) else { return child };
+
+        let mut places: Vec<Vec<Site>> =
+            calls.iter().filter_map(|edge| Some(self.program.branches(body, edge.step?))).collect();
+        places.dedup();
+        child.branches.clone_from(&places[0]);
+        while !places.iter().all(|place| place.starts_with(&child.branches)) {
+            child.branches.pop();
+        }
+
+        // Without a frame, a call must stand where it is unconditional, or say that it never is.
+        let mut steps = calls.iter().filter_map(|edge| edge.step);
+        let unconditional = steps.find(|step| self.program.branches(body, *step) == child.branches);
+        if unconditional.is_none() {
+            child.labels.push(format!("in {} branches", places.len()));
+        }
+        child.position = self.position(&child.branches, unconditional.unwrap_or(step), ranks);
+        child
+    }
+
+    /// Returns the sort key of a step in `branches`, which keeps the steps of a branch together.
+    fn position(&self, branches: &[Site], step: usize, ranks: &[usize]) -> Vec<usize> {
+        let start = |(function, block): &Site| {
+            ranks[self.program.outline(*function).blocks[*block].steps.clone()]
+                .iter()
+                .copied()
+                .min()
+        };
+        branches.iter().filter_map(start).chain([ranks[step]]).collect()
+    }
+
+    /// A comment belongs to the outermost call of its statement, which is evaluated last. The comment
+    /// above a branch goes to its first node unless the condition has a node.
+    fn assign_comments(&self, function: usize, children: &mut [Child]) {
+        let (outline, text) = (self.program.outline(function), self.text(self.file(function)));
         let mut used = HashSet::new();
+        children.order_by_key(Child::step);
         for child in children.iter_mut().rev() {
             let comment =
                 child.step().and_then(|step| text.statement_comment(outline.steps[step].line));
@@ -40,119 +121,58 @@ impl Renderer<'_, '_> {
             let comment = child
                 .branches
                 .last()
-                .and_then(|block| text.statement_comment(outline.blocks[*block].line));
+                .and_then(|(_, block)| text.statement_comment(outline.blocks[*block].line));
             child.comment = comment.filter(|comment| used.insert(comment.line));
         }
-        let mut placed = closure_calls.remove(parent).unwrap_or_default();
-        for mut child in children {
-            match self.closure_runner(parent, &child, &nodes) {
-                Some((runner, Some(position))) => {
-                    self.moved.insert((parent.clone(), child.node.clone()));
-                    child.labels.insert(0, "closure".to_owned());
-                    (child.position, child.branches) = (Some(position), Vec::new());
-                    closure_calls.entry(runner.to.clone()).or_default().push(child);
-                    continue;
-                }
-                Some((runner, None)) => child.position = runner.step,
-                None => {}
-            }
-            placed.push(child);
-        }
-        placed.order_by_key(|child| {
-            let branches =
-                child.branches.iter().map(|block| (outline.blocks[*block].steps.start, *block));
-            let position = child.position.map(|step| (step, usize::MAX));
-            (branches.chain(position).collect::<Vec<_>>(), child.position != child.step())
-        });
-        placed
     }
 
-    /// If `child` is called in a closure that `parent` passes to a function, returns the edge to that
-    /// function, and the step at which it runs the closure if it is one of `siblings` and does so itself.
-    fn closure_runner(
-        &self,
+    /// If `child` is called in a closure that one of `siblings` is passed and invokes, places it at that
+    /// invocation, and returns the sibling.
+    fn move_to_runner(
+        &mut self,
         parent: &Node,
-        child: &Child,
+        child: &mut Child,
         siblings: &[Node],
-    ) -> Option<(Edge, Option<usize>)> {
-        let (outline, step) = (self.program.outline(child.caller?), child.step()?);
-        let mut blocks =
-            outline.ancestors(outline.steps[step].block).map(|block| &outline.blocks[block]);
-        let (closure, runner) = blocks.find_map(|block| {
-            Some((block, block.passed_to.filter(|_| block.kind == BlockKind::Closure)?))
-        })?;
-        let is_runner = |edge: &&Edge| {
-            edge.step >= Some(closure.steps.end)
-                && (edge.to == Node::Function(runner) || edge.via.first() == Some(&runner))
-        };
-        let edge = self.edges[parent].iter().find(is_runner)?;
-        let steps = &self.program.outline(edge.to.body()?.0).steps;
-        let invocation =
-            steps.iter().position(|step| matches!(step.kind, StepKind::InvokeParameter));
-        // A runner that is itself called in a closure may be drawn below this child.
-        let is_below_parent = siblings.contains(&edge.to)
-            && edge.to != child.node
-            && self.child(parent, edge.to.clone()).step().is_some_and(|first| {
-                outline
-                    .ancestors(outline.steps[first].block)
-                    .all(|block| outline.blocks[block].passed_to.is_none())
-            });
-        Some((edge.clone(), invocation.filter(|_| is_below_parent)))
+    ) -> Option<Node> {
+        let outline = self.program.outline(child.caller?);
+        let (closure, function, invocation) =
+            outline.runners(child.step()?).into_iter().find_map(|runner| {
+                let edge = self.edges[parent]
+                    .iter()
+                    .find(|edge| edge.step == Some(runner.call) && siblings.contains(&edge.to))?;
+                let Node::Function(function) = edge.to else { return None };
+                let steps = &self.program.outline(function).steps;
+                Some((
+                    runner.closure,
+                    function,
+                    steps.iter().position(|step| matches!(step.kind, StepKind::InvokeParameter))?,
+                ))
+            })?;
+
+        let around = self.program.branches((function, 0), invocation);
+        let ranks = self.program.outline(function).execution_ranks();
+        child.position.splice(0..0, self.position(&around, invocation, &ranks));
+        child.branches.retain(|(_, block)| *block > closure);
+        child.branches.splice(0..0, around);
+        child.labels.insert(0, "closure".to_owned());
+        self.moved.insert((parent.clone(), child.node.clone()));
+        Some(Node::Function(function))
     }
 
-    fn child(&self, parent: &Node, node: Node) -> Child {
-        let mut calls: Vec<&Edge> =
-            self.edges[parent].iter().filter(|edge| edge.to.displayed_as() == node).collect();
-        if calls.iter().any(|edge| edge.noise.is_none()) {
-            calls.retain(|edge| edge.noise.is_none());
-        }
-        let mut edge = calls.iter().copied().min_by_key(|edge| edge.step).cloned();
-        if let Some(first) = &mut edge {
-            first.condition =
-                first.condition.filter(|id| calls.iter().all(|other| other.condition == Some(*id)));
-        }
-        let branches =
-            calls.iter().map(|edge| self.branches(parent, edge)).reduce(|mut shared, other| {
-                shared.truncate(shared.iter().zip(&other).take_while(|(a, b)| a == b).count());
-                shared
-            });
-        let (mut branches, mut labels) = (branches.unwrap_or_default(), Vec::new());
-        let caller = parent.body().map(|(function, _)| function);
-        // The condition of one caller does not hold for the others, so it goes on that caller's edge.
+    /// Returns how many branches of a child are frames. The condition of one caller does not hold for
+    /// the others, so a shared callee is only in those frames that its siblings need.
+    fn framed_branches(&self, parent: &Node, siblings: &[Child], index: usize) -> usize {
+        let Child { node, branches, .. } = &siblings[index];
         let has_other_caller = self.edges.iter().any(|(tail, edges)| {
             tail != parent
-                && *tail != node
-                && edges.iter().any(|edge| edge.to.displayed_as() == node && self.is_drawn(edge))
+                && tail != node
+                && !self.moved.contains(&(tail.clone(), node.clone()))
+                && edges.iter().any(|edge| edge.to.displayed_as() == *node && self.is_drawn(edge))
         });
-        if let (true, Some(caller), Some(innermost)) = (has_other_caller, caller, branches.last()) {
-            labels.push(edge_label(&self.condition(caller, *innermost)));
-            branches.clear();
-        }
-        let position = edge.as_ref().and_then(|edge| edge.step);
-        Child { node, branches, caller, edge, position, labels, comment: None }
-    }
-
-    /// Returns the branches between the body of `parent` and the step of `edge`, outermost first.
-    fn branches(&self, parent: &Node, edge: &Edge) -> Vec<usize> {
-        let (Some((function, body)), Some(step)) = (parent.body(), edge.step) else {
-            return Vec::new();
+        let is_needed = |site: &&Site| {
+            !has_other_caller
+                || siblings.iter().any(|other| other.node != *node && other.branches.contains(site))
         };
-        let outline = self.program.outline(function);
-        let blocks =
-            outline.ancestors(outline.steps[step].block).take_while(|block| *block != body);
-        let has_cluster = |block: &usize| {
-            !matches!(
-                outline.blocks[*block].kind,
-                BlockKind::Inline | BlockKind::Closure | BlockKind::Callback
-            )
-        };
-        let mut branches: Vec<usize> = blocks.filter(has_cluster).collect();
-        branches.reverse();
-        branches.truncate(MAX_BRANCH_DEPTH);
-        branches
+        branches.iter().take_while(is_needed).take(MAX_FRAMES).count()
     }
-}
-
-fn edge_label(condition: &str) -> String {
-    Line::truncated(condition, EDGE_LABEL_SIZE, EDGE_CONDITION_WIDTH).text
 }

@@ -1,16 +1,14 @@
 //! Dependency graph of modules, crates or files, for `raftlens draw --by` and
 //! `raftlens check --deny-cycles`.
 
-use std::process::ExitCode;
-
-use anyhow::Result;
 use clap::ValueEnum;
 use raftlens_tracer::document::figures;
-use raftlens_viz::fitted_font_size;
+use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{FlowOptions, PartKind, Parts, SourceGraph, flow_graph};
+use raftlens_viz::{FlowGraph, fitted_font_size};
 
-use super::from_source::{DEFAULT_MAX_NODES, MIN_FONT_SIZE};
-use super::{DrawArgs, write_chart};
+use super::call_graph::{DEFAULT_MAX_NODES, MIN_FONT_SIZE};
+
 use crate::output::note;
 use crate::source;
 
@@ -56,13 +54,17 @@ impl PartArg {
 
 /// The grouping selected by `--by`, or a default one if there are too many functions to draw, and
 /// the default title of its diagram.
-pub(super) fn select_parts(args: &DrawArgs, read: &SourceGraph) -> Option<(Parts, String)> {
-    let mut title = source::short_name(&args.source);
-    if let Some(by) = args.by {
-        return Some((read.parts(by.kind(args.depth)), title));
+pub(super) fn select_parts(
+    recipe: &Recipe,
+    by: Option<PartArg>,
+    read: &SourceGraph,
+) -> Option<(Parts, String)> {
+    let mut title = source::short_name(&recipe.source);
+    if let Some(by) = by {
+        return Some((read.parts(by.kind(recipe.depth)), title));
     }
     let functions = read.functions.len();
-    let is_chosen = args.root.is_some() || args.to.is_some() || args.max_nodes.is_some();
+    let is_chosen = recipe.root.is_some() || recipe.to.is_some() || recipe.max_nodes.is_some();
     let is_legible = || {
         let graph = flow_graph(read, &FlowOptions::default()).ok();
         graph
@@ -70,8 +72,8 @@ pub(super) fn select_parts(args: &DrawArgs, read: &SourceGraph) -> Option<(Parts
             .is_none_or(|size| size >= MIN_FONT_SIZE)
     };
     if is_chosen
-        || args.depth.is_some()
-        || (functions <= DEFAULT_MAX_NODES && (args.all_calls || is_legible()))
+        || recipe.depth.is_some()
+        || (functions <= DEFAULT_MAX_NODES && (recipe.all_calls || is_legible()))
     {
         return None;
     }
@@ -116,11 +118,7 @@ fn busiest_legible(parts: &Parts) -> Parts {
     }
 }
 
-pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Result<ExitCode> {
-    if args.json {
-        crate::output::json(serde_json::to_string_pretty(parts)?);
-        return Ok(ExitCode::SUCCESS);
-    }
+pub(super) fn graph(recipe: &Recipe, parts: &Parts, default_title: String) -> FlowGraph {
     for cycle in parts.circles.iter().rev().take(MAX_LISTED_CYCLES) {
         note!("cycle: {}", parts.describe(cycle));
     }
@@ -128,9 +126,9 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Res
         let cycles = figures::count(more, "more cycle");
         note!("{cycles} with fewer calls; raftlens check --deny-cycles lists all");
     }
-    let title = args.picture.appearance.title.clone().unwrap_or(default_title);
-    if parts.uses.len() <= MAX_DEPENDENCIES || args.max_nodes.is_some() {
-        return write_chart(args, &parts.flow_graph(title));
+    let title = recipe.title.clone().unwrap_or(default_title);
+    if parts.uses.len() <= MAX_DEPENDENCIES || recipe.max_nodes.is_some() {
+        return parts.flow_graph(title);
     }
     let reduced = parts.without_light_shortcuts();
     note!(
@@ -141,6 +139,6 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts, default_title: String) -> Res
         parts.parts.len()
     );
     let reduced_title = || format!("{title}: {} of {} edges", reduced.uses.len(), parts.uses.len());
-    let title = args.picture.appearance.title.clone().unwrap_or_else(reduced_title);
-    write_chart(args, &reduced.flow_graph(title))
+    let title = recipe.title.clone().unwrap_or_else(reduced_title);
+    reduced.flow_graph(title)
 }

@@ -1,8 +1,11 @@
 //! Call-flow charts of small programs.
 
+mod authoring;
+mod facts;
+
 use super::*;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::layout::{CallTree, Layout as _, layout_violations};
+use crate::layout::{Layout as _, layout_violations};
 use crate::{DrawOptions, Format, draw, fitted_font_size, sized};
 
 const BAKERY: &str = r#"
@@ -303,7 +306,7 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
         [chart(BAKERY, "Shop::take", ""), chart(&tangle, "f0", ""), chart(&tangle, "f13", "")]
     {
         let sized = sized(&graph);
-        let placed = CallTree.place(&sized).unwrap();
+        let placed = graph.call_tree().unwrap().place(&sized).unwrap();
         assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new());
         let tree = &sized.arrows[..sized.boxes.len() - 1];
         for (upper, lower) in tree.iter().flat_map(|a| tree.iter().map(move |b| (a, b))) {

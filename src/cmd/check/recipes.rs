@@ -1,0 +1,135 @@
+//! `raftlens check RECIPE`: tells an author what changed in the source since a chart was drawn.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, Result};
+use raftlens_tracer::document::{Document, figures};
+use raftlens_viz::from_source::recipe::{self, Change, ChangeKind};
+use serde_json::{Value, json};
+
+use crate::output::error_chain;
+use crate::source_charts::Loader;
+use crate::source_charts::page::Page;
+use crate::source_charts::published::{Chart, Files, read_snapshot};
+
+/// The result for one recipe.
+pub(super) struct Outcome {
+    /// `FILE:LINE` of the recipe.
+    place: String,
+    picture: Option<PathBuf>,
+    changes: Vec<Change>,
+    is_fixed: bool,
+}
+
+/// Checks the recipes of a page. With `fix`, it renames and redraws those that then pass, and leaves the
+/// others as they are.
+pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Result<Vec<Outcome>> {
+    let (mut outcomes, mut files) = (Vec::new(), Files::default());
+    for index in 0..page.blocks.len() {
+        let block = &page.blocks[index];
+        let mut outcome = Outcome {
+            place: page.place(block, 0),
+            picture: page.picture(block),
+            changes: Vec::new(),
+            is_fixed: false,
+        };
+        match outcome.compare(loader, &page, index, fix.then_some(&mut files)) {
+            Ok(renamed) => page = renamed,
+            Err(error) => outcome
+                .changes
+                .push(Change { kind: ChangeKind::Invalid, text: error_chain(&error) }),
+        }
+        outcomes.push(outcome);
+    }
+
+    if fix {
+        files.add_page(page);
+        files.write()?;
+    }
+    Ok(outcomes)
+}
+
+impl Outcome {
+    /// Lists the changes for recipe `index`, and adds its new picture to `fixed`. Returns the page with
+    /// the new names.
+    fn compare(
+        &mut self,
+        loader: &mut Loader<'_>,
+        page: &Page,
+        index: usize,
+        fixed: Option<&mut Files>,
+    ) -> Result<Page> {
+        let block = &page.blocks[index];
+        let model = loader
+            .model(&page.recipe(block)?)
+            .with_context(|| page.place_of_key(block, "source"))?;
+        let old = self
+            .picture
+            .as_deref()
+            .map(read_snapshot)
+            .transpose()
+            .with_context(|| self.place.clone())?
+            .flatten();
+        let (changes, renames) = old.as_ref().map(|old| old.changes(&model)).unwrap_or_default();
+        self.changes = changes;
+
+        let page = page.with_recipe(block, &recipe::renamed(&block.text, &renames));
+        let chart = Chart::new(loader, &page, &page.blocks[index])?;
+        if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {
+            let reason = match old {
+                None => Some("does not exist"),
+                Some(old) if old.looks_like(&chart.snapshot) => None,
+                Some(_) => Some("has other nodes, notes or labels than the recipe now gives"),
+            };
+            self.changes.extend(reason.map(|reason| Change {
+                kind: ChangeKind::Outdated,
+                text: format!("{} {reason}", picture.display()),
+            }));
+        }
+
+        if let Some(files) = fixed.filter(|_| !self.changes.is_empty()) {
+            files.add_picture(loader, chart, self.picture.clone(), None)?;
+            self.is_fixed = true;
+        }
+        Ok(page)
+    }
+
+    pub(super) fn passes(&self) -> bool {
+        self.changes.is_empty() || self.is_fixed
+    }
+
+    pub(super) fn render(&self, report: &mut Document) {
+        let place = &self.place;
+        for Change { kind, text } in &self.changes {
+            report.line(if *kind == ChangeKind::Invalid {
+                text.clone()
+            } else {
+                format!("{place}: {}: {text}", kind.name())
+            });
+        }
+
+        let changes = figures::count(self.changes.len(), "change");
+        let summary = match (self.changes.last(), &self.picture) {
+            (None, Some(picture)) => format!("{} matches the code", picture.display()),
+            (None, None) => "all names are in the code; `raftlens draw` adds a picture to compare its steps with".to_owned(),
+            (Some(last), _) if last.kind == ChangeKind::Invalid => "needs a manual fix".to_owned(),
+            (Some(_), _) if self.is_fixed => format!("redrawn after {changes}; review the text around it"),
+            (Some(_), _) => format!("{changes}; --fix updates the recipe and its picture"),
+        };
+        report.line(format!("{place}: {summary}"));
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        let changes: Vec<Value> = self
+            .changes
+            .iter()
+            .map(|change| json!({ "kind": change.kind.name(), "text": change.text }))
+            .collect();
+        json!({
+            "recipe": self.place,
+            "picture": self.picture.as_ref().map(|path| path.display().to_string()),
+            "changes": changes,
+            "fixed": self.is_fixed,
+        })
+    }
+}

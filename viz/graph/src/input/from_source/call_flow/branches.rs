@@ -1,0 +1,80 @@
+//! The conditions under which a step runs, and the order in which steps do.
+
+use raftlens_model::sorting::Order as _;
+
+use super::comments::{else_title, without_self};
+use super::hand_offs::Site;
+use super::program::Program;
+use crate::input::from_source::outline::{BlockKind, Outline, StepKind};
+
+impl Program<'_> {
+    /// Returns the condition of a branch, or the header of a loop.
+    pub(super) fn condition(&self, (function, block): Site) -> String {
+        let text = self.text(&self.model.graph.functions[function].file);
+        let code = |range| without_self(&text.code(range));
+        match self.outline(function).blocks[block].kind {
+            BlockKind::If(range) => format!("if {}", code(range)),
+            BlockKind::ElseIf(range) => format!("else if {}", code(range)),
+            BlockKind::Else(range) => else_title(&code(range)),
+            BlockKind::Arm(range) => format!("{} =>", code(range)),
+            BlockKind::Loop(range) => code(range),
+            BlockKind::Spawn | BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => {
+                "spawned task".to_owned()
+            }
+        }
+    }
+
+    /// Returns the branches and loops between a body and one of its steps, outermost first.
+    pub(super) fn branches(&self, (function, body): Site, step: usize) -> Vec<Site> {
+        let outline = self.outline(function);
+        let mut branches = Vec::new();
+        for block in outline.ancestors(outline.steps[step].block).take_while(|block| *block != body)
+        {
+            if !matches!(
+                outline.blocks[block].kind,
+                BlockKind::Inline | BlockKind::Closure | BlockKind::Callback
+            ) {
+                branches.push((function, block));
+            }
+        }
+        branches.reverse();
+        branches
+    }
+}
+
+/// A closure, and the call that it is passed to.
+#[derive(Clone, Copy)]
+pub(super) struct Runner {
+    pub(super) closure: usize,
+    pub(super) call: usize,
+}
+
+impl Outline {
+    /// Returns the closures around a step that are passed to a function of the source, innermost first.
+    pub(super) fn runners(&self, step: usize) -> Vec<Runner> {
+        let runner = |closure: usize| {
+            let block = &self.blocks[closure];
+            let callee = block.passed_to.filter(|_| block.kind == BlockKind::Closure)?;
+            let is_call = |at: &usize| matches!(self.steps[*at].kind, StepKind::Call { to, .. } if to == callee);
+            Some(Runner { closure, call: (block.steps.end..self.steps.len()).find(is_call)? })
+        };
+        self.ancestors(self.steps[step].block).filter_map(runner).collect()
+    }
+
+    /// Returns the rank of each step in the order of execution. A closure is evaluated before the call
+    /// that takes it, but runs after that call has begun.
+    pub(super) fn execution_ranks(&self) -> Vec<usize> {
+        let key = |step| {
+            self.runners(step).iter().rev().map(|runner| runner.call).chain([step]).collect()
+        };
+        let mut keys: Vec<(Vec<usize>, usize)> =
+            (0..self.steps.len()).map(|step| (key(step), step)).collect();
+        keys.order();
+
+        let mut ranks = vec![0; keys.len()];
+        for (rank, (_, step)) in keys.iter().enumerate() {
+            ranks[*step] = rank;
+        }
+        ranks
+    }
+}

@@ -1,0 +1,112 @@
+//! The reasons that a call-flow chart cannot be drawn.
+
+use thiserror::Error;
+
+use crate::input::from_source::SourceError;
+
+/// Why there is no call-flow chart.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum CallFlowError {
+    /// No function has the name of the root or the target.
+    #[error(transparent)]
+    Source(#[from] SourceError),
+    /// Neither a root nor a target was given.
+    #[error("a call-flow chart needs a root or a target function")]
+    NoStart,
+    /// No chain of calls and hand-offs connects the root with the target.
+    #[error("no path of calls or hand-offs leads from {root} to {to}")]
+    NoPath {
+        /// The root.
+        root: String,
+        /// The target.
+        to: String,
+    },
+    /// No resolved calls connect the root with the target, but unresolved ones could.
+    #[error("cannot tell whether {root} reaches {to}: a path could run through a call that was not resolved: {}", gaps.join("; "))]
+    UnresolvedPath {
+        /// The root.
+        root: String,
+        /// The target.
+        to: String,
+        /// The nearest of these calls, each with its caller, file and line.
+        gaps: Vec<String>,
+    },
+    /// A name to hide matches nothing.
+    #[error("cannot hide {name:?}: the source has no such function, type or module; similar names: {}", near.join(", "))]
+    NothingToHide {
+        /// The name.
+        name: String,
+        /// Similar names, best first.
+        near: Vec<String>,
+    },
+    /// A function to expand is not part of the flow.
+    #[error(
+        "cannot expand {name:?}: it is not reachable from the root; use it as the root instead"
+    )]
+    NothingToExpand {
+        /// The name.
+        name: String,
+    },
+
+    /// A name to show matches nothing.
+    #[error("nothing below the root is named {name:?}; similar names: {}", near.join(", "))]
+    NothingToShow {
+        /// The name.
+        name: String,
+        /// Similar names, best first.
+        near: Vec<String>,
+    },
+    /// A function to show exists, but no known call leads to it.
+    #[error(
+        "no resolved call leads from the root to {name:?}; remove it, or state the missing edge in a recipe: edges = [{{ from = \"..\", to = {name:?} }}]"
+    )]
+    NotReached {
+        /// The name.
+        name: String,
+    },
+    /// A note, a group or an edge names no node of the chart.
+    #[error("{name:?} is not in the chart; add it to `show` or `expand`, or use one of: {}", near.join(", "))]
+    NotDrawn {
+        /// The name.
+        name: String,
+        /// Similar names, best first.
+        near: Vec<String>,
+    },
+    /// A note, a group or an edge names several nodes of the chart.
+    #[error("{name:?} is ambiguous; use one of: {}", candidates.join(", "))]
+    Ambiguous {
+        /// The name.
+        name: String,
+        /// The nodes that it matches.
+        candidates: Vec<String>,
+    },
+    /// Two groups name the same node.
+    #[error("{name:?} is in two groups; remove it from one")]
+    InTwoGroups {
+        /// The name.
+        name: String,
+    },
+    /// Nodes to show were given for a chart of callers.
+    #[error("`show` selects among the callees of a root; name one with `root`")]
+    ShowWithoutRoot,
+}
+
+impl CallFlowError {
+    /// Returns the name in the options that is at fault.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match self {
+            Self::Source(SourceError::RootNotFound { root: name, .. })
+            | Self::NoPath { to: name, .. }
+            | Self::UnresolvedPath { to: name, .. }
+            | Self::NothingToHide { name, .. }
+            | Self::NothingToExpand { name }
+            | Self::NothingToShow { name, .. }
+            | Self::NotReached { name }
+            | Self::NotDrawn { name, .. }
+            | Self::Ambiguous { name, .. }
+            | Self::InTwoGroups { name } => Some(name),
+            Self::Source(_) | Self::NoStart | Self::ShowWithoutRoot => None,
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! Selects a first draft: the root's own steps, and then the most important calls below them.
+//!
+//! Importance flows down the calls as in personalised PageRank (Haveliwala, 2002), but along the single
+//! best path: a callee's score is its caller's score times the edge weight, damped by the caller's total
+//! outgoing weight. A thin wrapper thus passes on nearly all of its score, and a large dispatcher
+//! little. Nodes are taken best first, so the selection is a tree.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap, HashMap};
+
+use super::Selection;
+use crate::input::from_source::call_flow::CallFlowOptions;
+use crate::input::from_source::call_flow::program::{Edge, Node, Program, Relation};
+use crate::input::from_source::call_flow::relevance::Noise;
+use crate::input::from_source::naming;
+
+/// Exponent of the damping: 0 would favour depth without limit, 1 would be PageRank's even split.
+const DAMPING: f64 = 0.3;
+/// Largest share of its caller's score that a callee gets, so that chains of wrappers end.
+const MAX_SHARE: f64 = 0.97;
+/// Score of a node that is only on the way to a named one.
+const PATH_SCORE: f64 = 0.5;
+/// Where a function may invoke more stored closures than this, their callees are not drawn.
+const MAX_FOLLOWED_CALLBACKS: usize = 2;
+
+/// Candidates are taken by tier, from the last, and within a tier by score.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Tier {
+    Ranked,
+    RootStep,
+    Expanded,
+}
+
+#[derive(Clone)]
+struct Candidate {
+    node: Node,
+    parent: Option<Node>,
+    score: f64,
+    depth: usize,
+}
+
+struct Draft<'a, 'm> {
+    program: &'a Program<'m>,
+    max_depth: usize,
+    expanded: BTreeSet<Node>,
+    candidates: Vec<Candidate>,
+    /// Scores are positive, so their bits order them. Ties go to the earlier candidate.
+    queue: BinaryHeap<(Tier, u64, Reverse<usize>)>,
+}
+
+/// Adds the most important callees to `selection`, up to the node limit.
+pub(super) fn fill(program: &Program<'_>, selection: &mut Selection, options: &CallFlowOptions) {
+    let mut draft = Draft {
+        program,
+        max_depth: options.max_depth.unwrap_or(usize::MAX),
+        expanded: options.expanded_names().flat_map(|name| selection.named[name].clone()).collect(),
+        candidates: Vec::new(),
+        queue: BinaryHeap::new(),
+    };
+
+    let mut depths: HashMap<&Node, usize> = HashMap::new();
+    for (node, parent) in &selection.nodes {
+        let depth = parent.as_ref().map_or(0, |parent| depths[parent] + 1);
+        depths.insert(node, depth);
+        // A root that calls nothing but getters would otherwise stand alone.
+        if depth == 0 && program.edges(node).iter().all(|edge| edge.noise.is_some()) {
+            draft.expanded.insert(node.clone());
+        }
+        let score = if depth == 0 || draft.expanded.contains(node) { 1.0 } else { PATH_SCORE };
+        draft.offer_callees(&Candidate {
+            node: node.clone(),
+            parent: parent.clone(),
+            score,
+            depth,
+        });
+    }
+
+    while selection.displayed.len() < options.max_nodes
+        && let Some((.., Reverse(best))) = draft.queue.pop()
+    {
+        let best = draft.candidates[best].clone();
+        if selection.add(&best.node, best.parent.as_ref()) && !draft.stays_closed(&best) {
+            draft.offer_callees(&best);
+        }
+    }
+}
+
+impl Draft<'_, '_> {
+    fn offer_callees(&mut self, caller: &Candidate) {
+        let is_expanded = self.expanded.contains(&caller.node);
+        if caller.depth >= self.max_depth && !is_expanded {
+            return;
+        }
+
+        let edges = self.program.edges(&caller.node);
+        let callees = strongest(edges.iter().filter(|edge| match edge.noise {
+            None => is_expanded || caller.depth == 0 || !is_detail(&edge.to),
+            Some(Noise::Logging) => false,
+            Some(_) => is_expanded && !matches!(edge.to, Node::Boundary(_)),
+        }));
+        let total: f64 = callees.iter().map(|edge| edge.weight).sum();
+        let share = total.powf(-DAMPING).min(MAX_SHARE);
+
+        for edge in callees {
+            let tier = match caller.depth {
+                _ if is_expanded => Tier::Expanded,
+                0 if self.is_on_success_path(&caller.node, edge) => Tier::RootStep,
+                _ => Tier::Ranked,
+            };
+            let score = caller.score * edge.weight * share;
+            self.queue.push((tier, score.to_bits(), Reverse(self.candidates.len())));
+            self.candidates.push(Candidate {
+                node: edge.to.clone(),
+                parent: Some(caller.node.clone()),
+                score,
+                depth: caller.depth + 1,
+            });
+        }
+    }
+
+    fn is_on_success_path(&self, caller: &Node, edge: &Edge) -> bool {
+        let Some(((function, _), step)) = caller.body().zip(edge.step) else { return true };
+        let outline = self.program.outline(function);
+        edge.kind != Relation::Invoke
+            && !outline
+                .ancestors(outline.steps[step].block)
+                .any(|block| outline.blocks[block].is_error_path)
+    }
+
+    /// Whether a node is drawn without its callees.
+    fn stays_closed(&self, candidate: &Candidate) -> bool {
+        let Some(parent) = &candidate.parent else { return false };
+        // Encoding is a detail, unless the chart is about it.
+        let encodes = |node: &Node| matches!(node, Node::Function(index) if naming::is_encoding(self.program.model.graph.functions[*index].short_name()));
+        if encodes(&candidate.node) && !encodes(parent) {
+            return true;
+        }
+
+        // What lies behind one of many possible callbacks is speculation.
+        let edges = self.program.edges(parent);
+        let invoked: Vec<&Edge> =
+            edges.iter().filter(|edge| edge.kind == Relation::Invoke).collect();
+        invoked.len() > MAX_FOLLOWED_CALLBACKS
+            && invoked.iter().any(|edge| edge.to == candidate.node)
+    }
+}
+
+/// Whether a call is how a function does its job: its locks, its collections and its encoding.
+fn is_detail(node: &Node) -> bool {
+    let Node::Boundary(external) = node else { return false };
+    let (owner, name) = (external.owner.as_deref(), &external.name);
+    naming::is_lock(owner, name)
+        || naming::is_encoding(name)
+        || owner.is_some_and(naming::is_encoding)
+        || (naming::is_mutation(name) && owner.is_some_and(naming::is_plain_std))
+}
+
+/// Returns the edge with the largest weight to each callee, in the order of the first calls.
+fn strongest<'e>(edges: impl Iterator<Item = &'e Edge>) -> Vec<&'e Edge> {
+    let mut best: Vec<&Edge> = Vec::new();
+    let mut positions: HashMap<&Node, usize> = HashMap::new();
+    for edge in edges {
+        let position = *positions.entry(&edge.to).or_insert(best.len());
+        match best.get_mut(position) {
+            None => best.push(edge),
+            Some(known) if edge.weight > known.weight => *known = edge,
+            Some(_) => {}
+        }
+    }
+    best
+}

@@ -1,0 +1,90 @@
+//! Selects the paths from a root to a target, or the callers of a target, with Dijkstra's algorithm.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::sorting::Order as _;
+
+use super::Selection;
+use crate::input::from_source::call_flow::CallFlowOptions;
+use crate::input::from_source::call_flow::names::Pattern;
+use crate::input::from_source::call_flow::program::{Node, Program};
+use crate::input::from_source::call_flow::search::{
+    CALL_COST, dijkstra, path_to, predecessors, successors,
+};
+
+/// Paths that cost at most this much more than the cheapest one are drawn too: two more calls.
+const PATH_SLACK: u32 = 2 * CALL_COST;
+
+/// Selects the cheapest path from `roots` to `targets`, whatever its length, and then those that cost
+/// little more. Returns none if there is no path.
+pub(super) fn paths(
+    program: &Program<'_>,
+    roots: &[usize],
+    target: &Pattern<'_>,
+    options: &CallFlowOptions,
+) -> Option<Selection> {
+    let nodes =
+        |functions: &[usize]| functions.iter().copied().map(Node::Function).collect::<Vec<_>>();
+    let is_target = |node: &Node| target.is_target(program, node);
+    let forward = dijkstra(&nodes(roots), |node| {
+        if is_target(node) { Vec::new() } else { successors(program, node) }
+    });
+    let ends: Vec<Node> = forward.keys().filter(|node| is_target(node)).cloned().collect();
+    let before = predecessors(program, forward.keys().filter(|node| !is_target(node)));
+    let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let mut through: Vec<(u32, &Node)> =
+        backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
+    through.order();
+    let cheapest = through.first()?.0;
+    let mut selection = Selection::default();
+    for (_, node) in through.iter().take_while(|(cost, _)| *cost <= cheapest + PATH_SLACK) {
+        let mut path = path_to(&forward, node);
+        path.extend(path_to(&backward, node).into_iter().rev().skip(1));
+        let added =
+            path.iter().filter(|node| !selection.displayed.contains(&node.displayed_as())).count();
+        let is_simple = path.iter().map(|node| node.displayed_as()).collect::<BTreeSet<_>>().len()
+            == path.len();
+        if selection.nodes.is_empty()
+            || (is_simple && selection.displayed.len() + added <= options.max_nodes)
+        {
+            for (index, node) in path.iter().enumerate() {
+                selection.add(node, index.checked_sub(1).map(|previous| path[previous]));
+            }
+        }
+    }
+    let on_paths: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    selection.collapsed.others = on_paths.len() - selection.displayed.len();
+    Some(selection)
+}
+
+/// Selects the nearest callers of `targets`.
+pub(super) fn callers(
+    program: &Program<'_>,
+    target: &Pattern<'_>,
+    options: &CallFlowOptions,
+) -> Selection {
+    let functions: Vec<Node> =
+        (0..program.model.graph.functions.len()).map(Node::Function).collect();
+    let all = dijkstra(&functions, |node| successors(program, node));
+    let before = predecessors(program, all.keys());
+    let is_target = |node: &&Node| target.is_target(program, node);
+    let ends: Vec<Node> = all.keys().filter(is_target).cloned().collect();
+    let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let mut nearest: Vec<(u32, &Node)> =
+        backward.iter().map(|(node, found)| (found.cost, node)).collect();
+    nearest.order();
+    let mut selection = Selection::default();
+    for (_, node) in nearest {
+        let fits = selection.displayed.len() < options.max_nodes.max(1)
+            || selection.displayed.contains(&node.displayed_as());
+        let found = &backward[node];
+        let is_connected =
+            found.previous.as_ref().is_none_or(|callee| selection.selected.contains(callee));
+        if fits && is_connected && options.max_depth.is_none_or(|limit| found.depth <= limit) {
+            selection.add(node, found.previous.as_ref());
+        }
+    }
+    let all_callers: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    selection.collapsed.others = all_callers.len() - selection.displayed.len();
+    selection
+}

@@ -1,0 +1,127 @@
+//! An author's control over a chart: showing, hiding, the outline, the width and saving as DOT.
+
+use super::*;
+
+fn strings(names: &[&str]) -> Vec<String> {
+    names.iter().map(|name| (*name).to_owned()).collect()
+}
+
+/// Returns a source in which each of 60 documented functions calls three others.
+fn tangle() -> SourceModel {
+    let function = |at: usize| {
+        let [a, b, c] = [2, 3, 7].map(|factor| (at * factor + 1) % 60);
+        format!(
+            "/// Does the work of stage {at}, which takes more than one line to describe in a note.\nfn stage_{at}(x: u8) {{ stage_{a}(x); while x > {at} {{ stage_{b}(x); if x == 9 {{ stage_{c}(x) }} }} }}\n"
+        )
+    };
+    model(&(0..60).map(function).collect::<String>())
+}
+
+#[test]
+fn hiding_a_node_never_adds_another() {
+    let model = tangle();
+    for options in [options("stage_1", ""), options("stage_1", "stage_43"), options("", "stage_1")]
+    {
+        let whole = model.call_flow(&options).unwrap().graph;
+        for hidden in &names(&whole)[1..] {
+            let rest = model
+                .call_flow(&CallFlowOptions { hide: strings(&[hidden]), ..options.clone() })
+                .unwrap()
+                .graph;
+            assert!(
+                names(&rest).iter().all(|name| name != hidden && names(&whole).contains(name)),
+                "{hidden}"
+            );
+        }
+    }
+}
+
+#[test]
+fn show_restores_any_call_and_runs_through_hidden_ones() {
+    let options = CallFlowOptions {
+        show: strings(&["brown", "clone", "price", "describe"]),
+        hide: strings(&["bake"]),
+        ..options("Shop::take", "")
+    };
+    let graph = model(BAKERY).call_flow(&options).unwrap().graph;
+    assert_eq!(
+        names(&graph),
+        ["Shop::take", "describe", "Shop::price", "u32::clone", "Job::Bake", "work", "brown"]
+    );
+    assert_eq!(node(&graph, "brown").note.as_deref(), Some("via bake"));
+}
+
+#[test]
+fn the_steps_of_the_root_come_first_and_encoding_stays_closed() {
+    let model = model("fn put(x: u8) { encode_row(x); save(x); count(); }
+        fn encode_row(x: u8) { pad(x) } fn pad(x: u8) {} fn save(x: u8) { std::fs::write(x) } fn count() -> u8 { 1 }");
+    let drawn = |max_nodes| {
+        model.call_flow(&CallFlowOptions { max_nodes, ..options("put", "") }).unwrap().graph
+    };
+    assert_eq!(names(&drawn(4)), ["put", "encode_row", "save", "count"]);
+    assert_eq!(names(&drawn(25)), ["put", "encode_row", "save", "fs::write", "count"]);
+}
+
+#[test]
+fn the_outline_lists_what_the_chart_omits() {
+    let model =
+        model("fn a(x: bool) { b(); if x { c() } } fn b() {}\n/// Cuts. Twice.\nfn c() { b() }");
+    let outline =
+        model.outline(&CallFlowOptions { show: strings(&["b"]), ..options("a", "") }).unwrap();
+    assert!(outline.starts_with("* a\n*   b\n    [if x]\n      c +1  // Cuts.\n\n"), "{outline}");
+}
+
+#[test]
+fn a_chart_fits_its_width_with_text_of_11_pixels() {
+    let model = tangle();
+    for (root, to, width) in [
+        ("stage_0", "", 750),
+        ("stage_13", "", 600),
+        ("stage_1", "stage_43", 400),
+        ("", "stage_1", 750),
+    ] {
+        let graph = model.call_flow(&CallFlowOptions { width, ..options(root, to) }).unwrap().graph;
+        let svg = draw(&graph, &DrawOptions::default()).unwrap();
+        let document = roxmltree::Document::parse(&svg).unwrap();
+        let number = |node: roxmltree::Node<'_, '_>, name: &str| {
+            node.attribute(name).unwrap().parse::<f64>().unwrap()
+        };
+        assert!(number(document.root_element(), "width") <= f64::from(width), "{root} {to}");
+        assert!(
+            document
+                .descendants()
+                .filter(|node| node.has_tag_name("text"))
+                .all(|text| number(text, "font-size") >= 11.0)
+        );
+    }
+}
+
+#[test]
+fn a_chart_saved_as_dot_is_the_same_picture_and_passes_the_check() {
+    let model = model(BAKERY);
+    for (root, to) in [("Shop::take", ""), ("start", ""), ("Shop::ring", "greet"), ("", "brown")] {
+        let graph = model.call_flow(&options(root, to)).unwrap().graph;
+        let dot =
+            draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();
+        let picture = |dot: &str| {
+            draw(
+                &FlowGraph::from_dot(dot.as_bytes(), &Default::default()).unwrap(),
+                &DrawOptions::default(),
+            )
+            .unwrap()
+        };
+        assert_eq!(picture(&dot), draw(&graph, &DrawOptions::default()).unwrap());
+        assert!(
+            picture(&dot.replacen(" sortv=", " fillcolor=\"#123456\" sortv=", 1))
+                .contains("#123456")
+        );
+
+        let report = crate::check::check(
+            &crate::Chart::parse(&dot).unwrap(),
+            model.graph(),
+            None,
+            Default::default(),
+        );
+        assert_eq!(report.faults, []);
+    }
+}

@@ -1,0 +1,137 @@
+//! Lists the steps of a chart's functions as indented text, for an author to choose from.
+
+use std::collections::HashSet;
+
+use raftlens_model::sorting::Order as _;
+
+use super::comments::first_sentence;
+use super::hand_offs::Site;
+use super::program::{Edge, Node, Program, Relation};
+use super::relevance::Noise;
+use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, select};
+
+/// Depth at which the indentation stops growing, so that the text of a long chain stays linear in size.
+const MAX_INDENT: usize = 60;
+
+/// A line of the outline.
+enum Row {
+    Step { node: Node, relation: Relation, calls_from_root: usize },
+    Text(String),
+}
+
+impl SourceModel {
+    /// Returns all steps of the functions that [`SourceModel::call_flow`] draws, or with
+    /// [`CallFlowOptions::max_depth`] of all functions down to that depth. Each is named as
+    /// [`CallFlowOptions::show`] accepts it. The text is for people, and its layout may change.
+    ///
+    /// # Errors
+    /// As for [`SourceModel::call_flow`].
+    pub fn outline(&self, options: &CallFlowOptions) -> Result<String, CallFlowError> {
+        let program = Program::new(self, options);
+        let selection = select::select(&program, options)?;
+        let passed = selection.passed_functions(&program);
+
+        let roots = selection
+            .nodes
+            .iter()
+            .rev()
+            .filter(|(_, parent)| parent.is_none() || options.root.is_none());
+        let mut stack: Vec<(usize, Row)> = roots
+            .map(|(node, _)| {
+                (0, Row::Step { node: node.clone(), relation: Relation::Call, calls_from_root: 0 })
+            })
+            .collect();
+        let mut opened = HashSet::new();
+        let mut text = String::new();
+        while let Some((level, row)) = stack.pop() {
+            let indent = "  ".repeat(level.min(MAX_INDENT));
+            let (node, relation, depth) = match row {
+                Row::Text(line) => {
+                    text += &format!("  {indent}{line}\n");
+                    continue;
+                }
+                Row::Step { node, relation, calls_from_root } => (node, relation, calls_from_root),
+            };
+
+            let is_drawn = selection.selected.contains(&node);
+            let is_passed = matches!(node, Node::Function(function) if passed.contains(&function));
+            let is_open = options.max_depth.map_or(is_drawn || is_passed, |limit| depth < limit);
+            let below = rows(&program, &node, depth + 1);
+            let mut line = program.label(&node) + kind(&node, relation);
+            match below.iter().filter(|(_, row)| matches!(row, Row::Step { .. })).count() {
+                _ if is_open && opened.insert(node.clone()) => stack
+                    .extend(below.into_iter().rev().map(|(inner, row)| (level + 1 + inner, row))),
+                0 => {}
+                _ if is_open => line += " (see above)",
+                count => line += &format!(" +{count}"),
+            }
+            line.extend(summary(&program, &node).filter(|_| options.notes != Notes::Off));
+            text += &format!("{} {indent}{line}\n", if is_drawn { '*' } else { ' ' });
+        }
+        Ok(
+            text + "\n*: in the chart   +n: steps below it, which --root NAME lists   ?: unresolved\n"
+        )
+    }
+}
+
+/// Returns the steps of `node` under their conditions, each with its level, and then its minor calls.
+fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usize, Row)> {
+    let mut edges: Vec<Edge> = program.direct_edges(node).to_vec();
+    if let Some((function, _)) = node.body() {
+        let ranks = program.outline(function).execution_ranks();
+        edges.order_by_key(|edge| edge.step.map(|step| ranks[step]));
+    }
+
+    let (mut rows, mut minor) = (Vec::new(), Vec::new());
+    let mut open: Vec<Site> = Vec::new();
+    let mut listed = HashSet::new();
+    for edge in
+        edges.into_iter().filter(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)))
+    {
+        if edge.noise.is_some() {
+            minor.extend(Some(program.label(&edge.to)).filter(|label| !minor.contains(label)));
+            continue;
+        }
+        let branches = node
+            .body()
+            .zip(edge.step)
+            .map(|(body, step)| program.branches(body, step))
+            .unwrap_or_default();
+        if !listed.insert((edge.to.clone(), branches.clone())) {
+            continue;
+        }
+
+        for (level, site) in branches.iter().enumerate().filter(|(_, site)| !open.contains(site)) {
+            rows.push((level, Row::Text(format!("[{}]", program.condition(*site)))));
+        }
+        rows.push((
+            branches.len(),
+            Row::Step { node: edge.to, relation: edge.kind, calls_from_root },
+        ));
+        open = branches;
+    }
+    if !minor.is_empty() {
+        rows.push((0, Row::Text(format!("minor: {}", minor.join(", ")))));
+    }
+    rows
+}
+
+fn kind(node: &Node, relation: Relation) -> &'static str {
+    match (node, relation) {
+        (Node::Boundary(_), _) => " (external)",
+        (Node::Returned(..), _) => " (returned)",
+        (_, Relation::Build) => " (built)",
+        (_, Relation::Dispatch) => " (trait)",
+        (_, Relation::ByName) => " (by name)",
+        (_, Relation::Receive | Relation::Invoke) => " (inferred hand-off)",
+        _ => "",
+    }
+}
+
+/// Returns the first sentence of a function's comment, as a trailing comment.
+fn summary(program: &Program<'_>, node: &Node) -> Option<String> {
+    let Node::Function(index) = node else { return None };
+    let function = &program.model.graph.functions[*index];
+    let comment = program.text(&function.file).item_comment(function.line)?;
+    Some(format!("  // {}", first_sentence(&comment.text)))
+}

@@ -1,0 +1,246 @@
+//! Chart recipes: a few lines of TOML that say what to draw of a source. It serves the CLI, and may
+//! change in any release.
+//!
+//! The source supplies the facts: calls, order, conditions and lines. The recipe supplies the selection
+//! and the explanation, by name, so it survives most changes of the code.
+
+mod markdown;
+mod names;
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+use super::call_flow::StatedEdge;
+pub use super::call_flow::snapshot::{Change, ChangeKind, Rename, Snapshot};
+use super::{CallFlowOptions, Features, Notes};
+use crate::input::from_trace::similar_names;
+pub use markdown::{Block, Image, blocks};
+pub use names::{line_of_error, line_of_key, renamed};
+
+/// Widths in pixels: from a phone to a 4K screen.
+const WIDTHS: RangeInclusive<u32> = 320..=4_000;
+/// Maximum length of a note or a label, in characters; longer text is not wrapped.
+const MAX_NOTE_CHARS: usize = 600;
+const MAX_LABEL_CHARS: usize = 80;
+/// The keys that a saved recipe starts with; the others follow alphabetically.
+const FIRST_KEYS: [&str; 4] = ["source", "root", "to", "show"];
+
+/// A recipe. Each key is the option of `raftlens draw` of that name; see `docs/recipes.md`.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub struct Recipe {
+    #[serde(deserialize_with = "one_or_more")]
+    pub source: Vec<PathBuf>,
+    pub root: Option<String>,
+    pub to: Option<String>,
+    #[serde(deserialize_with = "one_or_more")]
+    pub show: Vec<String>,
+    #[serde(deserialize_with = "one_or_more")]
+    pub hide: Vec<String>,
+    #[serde(deserialize_with = "one_or_more")]
+    pub expand: Vec<String>,
+    #[serde(skip_serializing)]
+    notes: BTreeMap<String, String>,
+    #[serde(skip_serializing)]
+    groups: BTreeMap<String, Vec<String>>,
+    #[serde(skip_serializing)]
+    edges: Vec<StatedEdge>,
+    /// The value of `--notes`.
+    pub comments: Option<String>,
+    pub title: Option<String>,
+    pub width: Option<u32>,
+    pub trace: Option<String>,
+    pub source_url: Option<String>,
+    pub depth: Option<usize>,
+    pub max_nodes: Option<usize>,
+    #[serde(deserialize_with = "one_or_more")]
+    pub features: Vec<String>,
+    pub all_features: bool,
+    pub no_default_features: bool,
+    pub precise: Option<PathBuf>,
+    pub all_calls: bool,
+    pub by: Option<String>,
+    pub heat: Option<String>,
+    pub direction: Option<String>,
+    pub layout: Option<String>,
+    pub aspect: Option<f64>,
+}
+
+/// A mistake in the text of a recipe.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct RecipeError {
+    /// Its line in the recipe, from 0.
+    pub line: usize,
+    message: String,
+}
+
+fn one_or_more<'de, D: Deserializer<'de>, T: From<String>>(
+    deserializer: D,
+) -> Result<Vec<T>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a string or a list of strings")]
+    enum Strings {
+        One(String),
+        More(Vec<String>),
+    }
+
+    Ok(match Strings::deserialize(deserializer)? {
+        Strings::One(one) => vec![one.into()],
+        Strings::More(all) => all.into_iter().map(T::from).collect(),
+    })
+}
+
+impl Recipe {
+    /// Parses and validates a recipe.
+    pub fn parse(text: &str) -> Result<Recipe, RecipeError> {
+        let recipe: Recipe = toml::from_str(text).map_err(|error| {
+            let line = names::line_at(text, error.span().map_or(0, |span| span.start));
+            RecipeError {
+                line,
+                message: explain(error.message(), text.lines().nth(line).unwrap_or("")),
+            }
+        })?;
+        match recipe.fault() {
+            Some((key, reason)) => Err(RecipeError {
+                line: line_of_key(text, key),
+                message: format!("`{key}` {reason}"),
+            }),
+            None => Ok(recipe),
+        }
+    }
+
+    /// Returns a key whose value is invalid or would be ignored, and why.
+    fn fault(&self) -> Option<(&'static str, String)> {
+        if self.source.is_empty() {
+            return Some((
+                "source",
+                "is missing; name a crate, a directory of crates or a file".to_owned(),
+            ));
+        }
+        if self.width.is_some_and(|width| !WIDTHS.contains(&width)) {
+            return Some((
+                "width",
+                format!("must be from {} to {} pixels", WIDTHS.start(), WIDTHS.end()),
+            ));
+        }
+        if !matches!(self.comments.as_deref(), None | Some("off" | "short" | "full")) {
+            return Some(("comments", "must be \"off\", \"short\" or \"full\"".to_owned()));
+        }
+        if self.notes.values().any(|note| note.chars().count() > MAX_NOTE_CHARS) {
+            return Some(("notes", format!("may have at most {MAX_NOTE_CHARS} characters each")));
+        }
+        if self.edges.iter().any(|edge| edge.label.chars().count() > MAX_LABEL_CHARS) {
+            return Some((
+                "edges",
+                format!("may have labels of at most {MAX_LABEL_CHARS} characters"),
+            ));
+        }
+        if self.by.is_some() && self.has_start() {
+            return Some(("by", "cannot be combined with `root`, `to` or `trace`".to_owned()));
+        }
+
+        let unset = [
+            ("show", self.show.is_empty()),
+            ("hide", self.hide.is_empty()),
+            ("expand", self.expand.is_empty()),
+            ("notes", self.notes.is_empty()),
+            ("groups", self.groups.is_empty()),
+            ("edges", self.edges.is_empty()),
+            ("comments", self.comments.is_none()),
+            ("width", self.width.is_none()),
+        ];
+        let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset && !self.is_call_flow())?;
+        Some((key, "needs `root` or `to`, and cannot be combined with `all-calls`".to_owned()))
+    }
+
+    /// Whether it draws a part of the source that starts or ends at a function.
+    pub fn has_start(&self) -> bool {
+        self.root.is_some() || self.to.is_some() || self.trace.is_some()
+    }
+
+    /// Whether it draws a call flow, not the plain call graph or dependencies.
+    pub fn is_call_flow(&self) -> bool {
+        self.has_start() && !self.all_calls
+    }
+
+    /// Returns the selected features.
+    pub fn selected_features(&self) -> Features {
+        Features {
+            names: self.features.clone(),
+            all: self.all_features,
+            no_default: self.no_default_features,
+        }
+    }
+
+    /// Returns the options of its call flow.
+    pub fn options(&self) -> CallFlowOptions {
+        let defaults = CallFlowOptions::default();
+        let Recipe { root, to, show, hide, mut expand, notes, groups, edges, title, .. } =
+            self.clone();
+        // A wrapper may be the function that has a span.
+        expand.extend(self.trace.is_some().then(|| "wrappers".to_owned()));
+        CallFlowOptions {
+            title: title.unwrap_or_default(),
+            max_nodes: self.max_nodes.unwrap_or(defaults.max_nodes),
+            max_depth: self.depth,
+            width: self.width.unwrap_or(defaults.width),
+            notes: match self.comments.as_deref() {
+                Some("off") => Notes::Off,
+                Some("full") => Notes::Full,
+                _ => Notes::Short,
+            },
+            authored_notes: notes,
+            root,
+            to,
+            show,
+            hide,
+            expand,
+            groups,
+            edges,
+        }
+    }
+
+    /// Writes the keys that a command can set, one to a line. It fails if a path is not UTF-8.
+    pub fn to_toml(&self) -> Result<String, serde_json::Error> {
+        let mut values: BTreeMap<String, Value> =
+            serde_json::from_value(serde_json::to_value(self)?)?;
+        let first: Vec<_> = FIRST_KEYS.iter().filter_map(|key| values.remove_entry(*key)).collect();
+
+        let mut text = String::new();
+        for (key, value) in first.into_iter().chain(values) {
+            // Strings, numbers and Booleans of JSON are also TOML.
+            let value = match value {
+                Value::Null | Value::Bool(false) => continue,
+                Value::Array(items) if items.is_empty() => continue,
+                Value::Array(items) if items.len() == 1 && key == "source" => items[0].to_string(),
+                Value::Array(items) => format!(
+                    "[{}]",
+                    items.iter().map(Value::to_string).collect::<Vec<_>>().join(", ")
+                ),
+                value => value.to_string(),
+            };
+            text += &format!("{key} = {value}\n");
+        }
+        Ok(text)
+    }
+}
+
+/// Adds advice to the parser's message about `line`.
+fn explain(message: &str, line: &str) -> String {
+    let mut quoted = message.split('`').skip(1).step_by(2);
+    if let Some(key) = quoted.next().filter(|_| message.starts_with("unknown field")) {
+        return format!(
+            "unknown key `{key}`; similar keys: {}",
+            similar_names(key, quoted).join(", ")
+        );
+    }
+    if line.split('"').step_by(2).any(|unquoted| unquoted.contains("::")) {
+        return format!("{message}; a name with `::` needs quotes");
+    }
+    message.to_owned()
+}

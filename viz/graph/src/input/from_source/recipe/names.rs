@@ -1,0 +1,109 @@
+//! Locates the names in the text of a recipe, to report their lines and to rename them in place.
+
+use std::ops::Range;
+
+use raftlens_model::sorting::Order as _;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::Rename;
+use crate::input::from_source::CallFlowError;
+use crate::input::from_source::aliases::ends_with;
+
+/// A name of a node, and its bytes in the recipe with any quotes.
+type Mention = (String, Range<usize>);
+
+/// Returns the line of a byte, from 0.
+pub(super) fn line_at(text: &str, offset: usize) -> usize {
+    text.bytes().take(offset).filter(|byte| *byte == b'\n').count()
+}
+
+/// Returns the line of a top-level key, from 0; the first line if it is missing.
+pub fn line_of_key(text: &str, key: &str) -> usize {
+    let Ok(table) = DeTable::parse(text) else { return 0 };
+    table
+        .get_ref()
+        .keys()
+        .find(|known| known.get_ref() == key)
+        .map_or(0, |key| line_at(text, key.span().start))
+}
+
+/// Returns the line of the name that `error` is about, from 0.
+pub fn line_of_error(text: &str, error: &CallFlowError) -> usize {
+    let mut mentions = mentions(text);
+    // These errors come from notes, groups and edges, which usually follow `show`.
+    if matches!(
+        error,
+        CallFlowError::NotDrawn { .. }
+            | CallFlowError::Ambiguous { .. }
+            | CallFlowError::InTwoGroups { .. }
+    ) {
+        mentions.reverse();
+    }
+    mentions
+        .iter()
+        .find(|(name, _)| Some(name.as_str()) == error.name())
+        .map_or(0, |(_, range)| line_at(text, range.start))
+}
+
+/// Returns the recipe with the new names, each qualified as the old one was. All else is kept.
+pub fn renamed(text: &str, renames: &[Rename]) -> String {
+    let mut fixed = text.to_owned();
+    for (name, range) in mentions(text).into_iter().rev() {
+        let function = name
+            .trim_start_matches("closure in ")
+            .trim_end_matches("::{closure}")
+            .trim_end_matches("()");
+        let mut candidates = renames.iter().filter_map(|rename| new_name(function, rename));
+        if let (Some(new), None) = (candidates.next(), candidates.next()) {
+            let new = name.replacen(function, &new, 1);
+            fixed.replace_range(range.clone(), &text[range].replacen(&name, &new, 1));
+        }
+    }
+    fixed
+}
+
+fn new_name(typed: &str, Rename { old, new, is_short_name_shared, .. }: &Rename) -> Option<String> {
+    if !typed.contains("::") && ends_with(old, typed) {
+        return new.rsplit("::").next().filter(|_| !is_short_name_shared).map(str::to_owned);
+    }
+    // `Queue::push` is not the free function `push`.
+    let modules = typed
+        .strip_suffix(old)
+        .filter(|modules| ends_with(typed, old) && !modules.contains(char::is_uppercase))?;
+    Some(format!("{modules}{new}"))
+}
+
+/// Returns the names in the order of the text.
+fn mentions(text: &str) -> Vec<Mention> {
+    let Ok(table) = DeTable::parse(text) else { return Vec::new() };
+    let mut found = Vec::new();
+    for (key, value) in table.get_ref() {
+        match (&**key.get_ref(), value.get_ref()) {
+            ("notes", DeValue::Table(notes)) => {
+                found.extend(notes.keys().map(|name| (name.get_ref().to_string(), name.span())))
+            }
+            ("groups", DeValue::Table(groups)) => {
+                groups.values().for_each(|names| add_strings(names, &mut found))
+            }
+            ("root" | "to" | "show" | "hide" | "expand" | "edges", _) => {
+                add_strings(value, &mut found)
+            }
+            _ => {}
+        }
+    }
+    found.order_by_key(|(_, range)| range.start);
+    found
+}
+
+fn add_strings(value: &Spanned<DeValue<'_>>, found: &mut Vec<Mention>) {
+    match value.get_ref() {
+        DeValue::String(name) => found.push((name.to_string(), value.span())),
+        DeValue::Array(items) => items.iter().for_each(|item| add_strings(item, found)),
+        DeValue::Table(edge) => edge
+            .iter()
+            .filter(|(key, _)| key.get_ref() != "label")
+            .for_each(|(_, end)| add_strings(end, found)),
+        _ => {}
+    }
+}
