@@ -248,7 +248,7 @@ fn node_text(node: &FlowNode, note_size: f64, max_width: f64) -> NodeText {
         fields: fields
             .iter()
             .take(MAX_FIELDS)
-            .map(|field| Line::truncated(field, note_size, NODE_TEXT_WIDTH))
+            .map(|field| Line::truncated(field, note_size, max_width.max(NODE_TEXT_WIDTH)))
             .collect(),
     }
 }

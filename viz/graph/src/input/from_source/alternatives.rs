@@ -21,10 +21,19 @@ pub(super) struct Alternative {
     pub(super) conditions: Vec<ConditionId>,
     /// The only module in which it is an alternative, if just its import is conditional.
     pub(super) scope: Option<usize>,
+    /// Whether it only stands in for the others; a call that names its own type means just it.
+    is_fallback: bool,
 }
 
-/// A conditional import: the path that its target is identified with, its module and its conditions.
-type Import<'t> = (String, usize, &'t [ConditionId]);
+/// A conditional import or type alias.
+struct Import<'t> {
+    /// The path that its target is identified with.
+    canonical: String,
+    module: usize,
+    conditions: &'t [ConditionId],
+    /// Whether it is an alias that stands in for a type which other builds define.
+    is_fallback: bool,
+}
 
 /// Returns the alternatives of each function that has some, itself included, the default first.
 pub(super) fn find(tables: &Tables<'_>) -> HashMap<usize, Rc<[Alternative]>> {
@@ -35,19 +44,33 @@ pub(super) fn find(tables: &Tables<'_>) -> HashMap<usize, Rc<[Alternative]>> {
             continue;
         }
         let mut path = function_path(tables, function);
-        let mut alternative =
-            Alternative { function, conditions: def.conditions.clone(), scope: None };
+        let mut alternative = Alternative {
+            function,
+            conditions: def.conditions.clone(),
+            scope: None,
+            is_fallback: false,
+        };
+        let of_trait = tables.public_functions[function].of_trait.as_deref().unwrap_or("");
         let mut ends = path.match_indices("::").map(|(end, _)| end).chain([path.len()]);
-        if let Some((end, (canonical, module, conditions))) =
-            ends.find_map(|end| Some((end, imports.get(&path[..end])?)))
-        {
-            path = format!("{canonical}{}", &path[end..]);
-            if alternative.conditions.is_empty() {
-                (alternative.conditions, alternative.scope) = (conditions.to_vec(), Some(*module));
+        if let Some((end, import)) = ends.find_map(|end| Some((end, imports.get(&path[..end])?))) {
+            let canonical = format!("{}{}", import.canonical, &path[end..]);
+            if import.is_fallback {
+                let conditions = [&def.conditions, import.conditions].concat();
+                groups.entry((canonical, of_trait)).or_default().push(Alternative {
+                    function,
+                    conditions,
+                    scope: None,
+                    is_fallback: true,
+                });
+            } else {
+                path = canonical;
+                if alternative.conditions.is_empty() {
+                    (alternative.conditions, alternative.scope) =
+                        (import.conditions.to_vec(), Some(import.module));
+                }
             }
         }
         if !alternative.conditions.is_empty() {
-            let of_trait = tables.public_functions[function].of_trait.as_deref().unwrap_or("");
             groups.entry((path, of_trait)).or_default().push(alternative);
         }
     }
@@ -77,7 +100,12 @@ pub(super) fn find(tables: &Tables<'_>) -> HashMap<usize, Rc<[Alternative]>> {
                 !one.conditions.iter().all(|id| tables.conditions[*id].is_default)
             });
             let group: Rc<[Alternative]> = group.into();
-            found.extend(group.iter().map(|one| (one.function, Rc::clone(&group))));
+            found.extend(
+                group
+                    .iter()
+                    .filter(|one| !one.is_fallback)
+                    .map(|one| (one.function, Rc::clone(&group))),
+            );
         }
     }
     found
@@ -108,13 +136,24 @@ fn conditional_imports<'t>(tables: &'t Tables<'_>) -> HashMap<String, Import<'t>
         by_name.entry((*module, name)).or_default().push((path, conditions.as_slice()));
     }
     let mut imports = HashMap::default();
-    for ((module, _), targets) in &by_name {
+    for ((module, name), targets) in &by_name {
         if targets
             .iter()
             .any(|(path, conditions)| *path != targets[0].0 && *conditions != targets[0].1)
         {
-            for (path, conditions) in targets {
-                imports.entry(path.clone()).or_insert((targets[0].0.clone(), *module, *conditions));
+            let own = format!("{}::{name}", tables.modules[*module].path);
+            let first = tables.modules[*module].names.get(*name).and_then(|defs| defs.first());
+            let is_defined =
+                matches!(first, Some(Def::Type(_))) && targets.iter().any(|(path, _)| *path == own);
+            let canonical = if is_defined { &own } else { &targets[0].0 };
+            for (path, conditions) in targets.iter().filter(|(path, _)| !is_defined || *path != own)
+            {
+                imports.entry(path.clone()).or_insert(Import {
+                    canonical: canonical.clone(),
+                    module: *module,
+                    conditions,
+                    is_fallback: is_defined,
+                });
             }
         }
     }

@@ -255,7 +255,8 @@ pub(super) fn is_encoding(function: &str) -> bool {
         "digest",
         "varint",
     ];
-    has_word(function, &WORDS) || function.split('_').skip(1).any(is_number_type)
+    (has_word(function, &WORDS) && !function.starts_with("Hash"))
+        || function.split('_').skip(1).any(is_number_type)
 }
 
 fn is_number_type(name: &str) -> bool {

@@ -67,6 +67,8 @@ pub(super) struct Outline {
     pub(super) definition: TextRange,
     /// The innermost `cfg` condition of the function.
     pub(super) condition: Option<ConditionId>,
+    /// Whether the default build lacks the function.
+    pub(super) is_in_other_build: bool,
     /// Whether the body has an `.await`.
     pub(super) awaits: bool,
     /// Whether the body receives from a channel, whatever its item type.
@@ -154,7 +156,7 @@ pub(super) struct Step {
 pub(super) struct StepContext {
     /// It is part of an `if` condition or a `match` scrutinee.
     pub(super) decides: bool,
-    /// An argument mentions a parameter of the enclosing function.
+    /// The receiver or an argument mentions a parameter of the enclosing function.
     pub(super) passes_input: bool,
     /// The receiver is `self` or one of its fields.
     pub(super) is_on_self: bool,

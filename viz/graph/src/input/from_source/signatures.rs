@@ -75,7 +75,7 @@ pub(super) fn signature(
         _ => "",
     };
     let is_one_expression = function.body.is_some_and(|body| match &body.stmts[..] {
-        [Stmt::Expr(expr, _)] => !matches!(
+        [checks @ .., Stmt::Expr(expr, _)] if checks.iter().all(is_diagnostic) => !matches!(
             expr,
             Expr::Match(_) | Expr::If(_) | Expr::ForLoop(_) | Expr::While(_) | Expr::Loop(_)
         ),
@@ -96,6 +96,7 @@ pub(super) fn signature(
             )
         }),
         condition: function.conditions.last().copied(),
+        is_in_other_build: function.conditions.iter().any(|id| !tables.conditions[*id].is_default),
         first_input: function.inputs.first().and_then(local),
         is_predicate: matches!(output_name, "bool" | "Option"),
         returns_value: match &function.output {
@@ -111,6 +112,16 @@ pub(super) fn signature(
             && (function.inputs.is_empty() || is_named_accessor),
         ..Outline::default()
     }
+}
+
+/// Whether a statement only logs or asserts.
+fn is_diagnostic(statement: &Stmt) -> bool {
+    let Stmt::Macro(call) = statement else { return false };
+    call.mac
+        .path
+        .segments
+        .last()
+        .is_some_and(|last| naming::is_diagnostic_macro(&last.ident.to_string()))
 }
 
 /// Adds the structs, enums and variants of the source, and the item types of declared channels.

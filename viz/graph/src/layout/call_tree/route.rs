@@ -140,7 +140,8 @@ fn tree_edge(tree: &Tree<'_>, placed: &Placed, edge: &SizedEdge) -> PlacedEdge {
         points: corners.into_iter().map(|(x, y)| Point { x, y }).collect(),
         label: edge.label.map(|size| Rect {
             x,
-            y: head.y - size.height,
+            // Its background must not cover the border of the node.
+            y: head.y - size.height - 1.0,
             width: size.width,
             height: size.height,
         }),

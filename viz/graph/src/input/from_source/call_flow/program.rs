@@ -288,6 +288,12 @@ impl<'a> Program<'a> {
         edges
     }
 
+    /// Whether the default build lacks a call or its callee.
+    pub(super) fn is_in_other_build(&self, edge: &Edge) -> bool {
+        edge.condition.is_some_and(|id| !self.model.outlines.conditions[id].is_default)
+            || edge.to.body().is_some_and(|(callee, _)| self.outline(callee).is_in_other_build)
+    }
+
     fn receiver_edges(&self, message: NameId) -> Vec<Edge> {
         let sites = self.hand_offs.receivers.get(&message).map_or(&[][..], Vec::as_slice);
         let edge = |site: &Site| {
@@ -318,7 +324,7 @@ impl<'a> Program<'a> {
                 edge.step = Some(index);
                 edge.weight *= context_weight;
                 edge.condition = step.context.condition;
-                if edge.condition.is_some_and(|id| !self.model.outlines.conditions[id].is_default) {
+                if !outline.is_in_other_build && self.is_in_other_build(&edge) {
                     edge.weight *= OTHER_BUILD;
                 }
                 edge.noise = Relevance::context_noise(step).or(edge.noise);

@@ -218,7 +218,7 @@ impl<'a> Relevance<'a> {
 
         let is_boilerplate = name.starts_with(char::is_uppercase)
             || name.starts_with("__")
-            || name == "poll_fn"
+            || matches!(name, "poll_fn" | "project" | "try_with")
             // A method of a constant, such as the bits of a flag.
             || (!boundary.has_arguments && boundary.receiver.as_ref().is_some_and(|receiver| receiver.starts_with(char::is_uppercase)))
             || name.split('_').any(|word| word == "spawn")
@@ -229,7 +229,9 @@ impl<'a> Relevance<'a> {
         if is_boilerplate {
             return (BOUNDARY, Some(Noise::Plumbing));
         }
-        let noise = if boundary.owner.as_deref().is_some_and(naming::is_logger) {
+        let noise = if owner.is_some_and(naming::is_logger)
+            || (owner.is_none() && boundary.receiver.as_deref() == Some("span"))
+        {
             Some(Noise::Logging)
         } else if naming::is_error_function(name) {
             Some(Noise::Error)
@@ -279,6 +281,11 @@ impl<'a> Relevance<'a> {
     /// Returns the weight of a function or closure by the work below it.
     pub(super) fn work_weight(&self, site: Site) -> f64 {
         LEAF + (1.0 - LEAF) * self.work.below(site)
+    }
+
+    /// Returns the number of calls in and below a function or closure; deeper ones count less.
+    pub(super) fn size(&self, site: Site) -> f64 {
+        self.work.size(site)
     }
 
     /// Returns the functions that have this name after their type.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BinaryHeap, HashMap};
 use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
 
-/// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
+/// Path costs: a call, an inferred edge or a call of another build, and an edge that is usually collapsed.
 pub(super) const CALL_COST: u32 = 2;
 pub(super) const INFERRED_COST: u32 = 5;
 const NOISE_COST: u32 = 20;
@@ -16,6 +16,7 @@ pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)>
     let cost = |edge: &Edge| match (edge.noise, edge.kind) {
         (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => NOISE_COST,
         (_, Relation::Receive | Relation::ByName) => INFERRED_COST,
+        _ if program.is_in_other_build(edge) => INFERRED_COST,
         _ => CALL_COST,
     };
     program.edges(node).iter().map(|edge| (edge.to.clone(), cost(edge))).collect()

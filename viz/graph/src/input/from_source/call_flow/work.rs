@@ -80,6 +80,10 @@ impl<'a> Work<'a> {
         self.total(site, 0).effect
     }
 
+    pub(super) fn size(&self, site: Site) -> f64 {
+        self.total(site, 0).size
+    }
+
     fn steps(&self, (function, block): Site) -> impl Iterator<Item = &'a Step> {
         let outline = &self.model.outlines.functions[function];
         let steps = outline.steps[outline.blocks[block].steps.clone()].iter();

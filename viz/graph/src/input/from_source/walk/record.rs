@@ -288,6 +288,8 @@ impl Walker<'_, '_> {
             if let Some(ident) = ident.map(ident_text) {
                 site.context.is_metric |= naming::is_metric(&ident);
                 site.context.is_on_self |= &*ident == "self";
+                site.context.passes_input |=
+                    inner.is_none() && &*ident != "self" && self.is_parameter(&ident);
                 if std::mem::take(&mut is_named) {
                     site.receiver = Some(ident.to_string());
                 }
@@ -337,7 +339,7 @@ impl Walker<'_, '_> {
         };
         self.recorder.context.is_metric = was_metric;
         site.has_arguments = !types.is_empty();
-        site.context.passes_input = self.recorder.parameter_uses > uses;
+        site.context.passes_input |= self.recorder.parameter_uses > uses;
         match site.role {
             CallRole::Store(slot) => self.store_closures(pending, slot),
             CallRole::Wrap => {}

@@ -2,6 +2,7 @@
 //! branches, with notes from the comments and from the author.
 
 mod authored;
+mod edges;
 mod nodes;
 mod placement;
 
@@ -14,7 +15,7 @@ use super::program::{Edge, Node, Program, Relation};
 use super::select::Selection;
 use super::{CallFlowError, CallFlowOptions, Collapsed, labels};
 use crate::graph::annotations::{CallTree, Mark};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId};
+use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
 use crate::graph::text::{Line, wrap};
 use authored::Authored;
@@ -53,6 +54,8 @@ struct Child {
     labels: Vec<String>,
     /// The comment above that call.
     comment: Option<Comment>,
+    /// The calls in the closures that it is passed and runs.
+    closure_calls: Vec<Child>,
 }
 
 impl Child {
@@ -66,12 +69,42 @@ impl Child {
             position: vec![usize::MAX],
             labels: Vec::new(),
             comment: None,
+            closure_calls: Vec::new(),
         }
     }
 
     fn step(&self) -> Option<usize> {
         self.edge.as_ref()?.step
     }
+}
+
+/// Where a node is drawn.
+struct Place {
+    parent: Option<(Node, NodeId)>,
+    /// The width that is left if every level above it is indented, in points.
+    width: f64,
+}
+
+impl Place {
+    fn text_width(&self) -> f64 {
+        self.width.clamp(MIN_TEXT_WIDTH, MAX_TEXT_WIDTH)
+    }
+}
+
+/// Returns siblings with their places below a parent that has `width` points, last first.
+fn with_places(
+    siblings: Vec<Child>,
+    parent: Option<(Node, NodeId)>,
+    width: f64,
+) -> Vec<(Child, Place)> {
+    // Of a chain of only children, the layout indents just the first.
+    let is_chain = matches!(&siblings[..], [only] if only.frames.is_empty());
+    let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
+    let with_place = |child: Child| {
+        let frames = 2.0 * CallTree::FRAME_PADDING * child.frames.len() as f64;
+        (child, Place { parent: parent.clone(), width: width - indent - frames })
+    };
+    siblings.into_iter().rev().map(with_place).collect()
 }
 
 struct Renderer<'a, 'm> {
@@ -83,13 +116,13 @@ struct Renderer<'a, 'm> {
     graph: FlowGraph,
     /// The edges of all selected nodes, by source node.
     edges: HashMap<Node, Vec<Edge>>,
+    /// The first place of each node, and its later places, each with the first.
     node_ids: HashMap<Node, NodeId>,
+    repeats: Vec<(NodeId, NodeId)>,
     identities: HashSet<String>,
     /// The candidate labels of each node of the graph, and the suffix of its label.
     labels: Vec<(Vec<String>, String)>,
-    /// The calls in closures, by the function that runs them, until that one is drawn.
-    closure_calls: HashMap<Node, Vec<Child>>,
-    /// Tails and heads of these calls.
+    /// Tails and heads of the calls in closures that are drawn below the function that runs them.
     moved: HashSet<(Node, Node)>,
 }
 
@@ -103,10 +136,17 @@ pub(super) fn render(
     let order = renderer.add_tree();
     order.iter().for_each(|node| renderer.add_other_edges(node));
 
-    let Renderer { mut graph, labels, node_ids, tree, .. } = renderer;
+    let Renderer { mut graph, labels, node_ids, repeats, tree, .. } = renderer;
     let (candidates, suffixes): (Vec<_>, Vec<_>) = labels.into_iter().unzip();
     for ((node, label), suffix) in order.iter().zip(labels::choose(&candidates)).zip(suffixes) {
         graph.node_mut(node_ids[node]).title = label + &suffix;
+    }
+
+    for (repeat, first) in repeats {
+        // A label is longer where it has to name a type or a module.
+        if graph.node(first).title.len() > graph.node(repeat).title.len() {
+            graph.node_mut(repeat).title = graph.node(first).title.clone();
+        }
     }
 
     let legend = &mut graph.annotations.legend;
@@ -158,7 +198,7 @@ impl<'a, 'm> Renderer<'a, 'm> {
             node_ids: HashMap::new(),
             identities: HashSet::new(),
             labels: Vec::new(),
-            closure_calls: HashMap::new(),
+            repeats: Vec::new(),
             moved: HashSet::new(),
         })
     }
@@ -184,30 +224,37 @@ impl<'a, 'm> Renderer<'a, 'm> {
                 .push(node.displayed_as());
         }
 
-        let (mut order, mut stack) = (Vec::new(), Vec::new());
-        let mut parent = None;
-        let mut width = self.tree.inner_width() - RESERVED_WIDTH;
-        loop {
-            let below =
-                self.children(parent.as_ref(), children.remove(&parent).unwrap_or_default());
-            // Texts get the width that is left if every level is indented; a chain is not.
-            let is_chain = matches!(&below[..], [only] if only.frames.is_empty());
-            for child in below.into_iter().rev() {
-                let frames = 2.0 * CallTree::FRAME_PADDING * child.frames.len() as f64;
-                let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
-                stack.push((child, parent.clone(), width - indent - frames));
+        let mut order = Vec::new();
+        let roots = self.children(None, children.remove(&None).unwrap_or_default(), Vec::new());
+        let mut stack = with_places(roots, None, self.tree.inner_width() - RESERVED_WIDTH);
+        while let Some((child, place)) = stack.pop() {
+            let id = self.add_node(&child, &place);
+            if self.node_ids[&child.node] == id {
+                order.push(child.node.clone());
             }
 
-            let Some((child, above, left)) = stack.pop() else { return order };
-            self.add_node(&child, above.as_ref(), left.clamp(MIN_TEXT_WIDTH, MAX_TEXT_WIDTH));
-            order.push(child.node.clone());
-            (parent, width) = (Some(child.node), left);
+            let own = children.remove(&Some(child.node.clone()));
+            let own = own.map(|own| self.with_repeats(&child.node, own)).unwrap_or_default();
+            let below = self.children(Some(&child.node), own, child.closure_calls);
+            stack.extend(with_places(below, Some((child.node, id)), place.width));
         }
+        order
+    }
+
+    /// Adds the callees of `parent` that were selected below other functions to its `children`.
+    fn with_repeats(&self, parent: &Node, mut children: Vec<Node>) -> Vec<Node> {
+        for edge in &self.edges[parent] {
+            if self.is_repeated(edge) && self.is_drawn(edge) && !children.contains(&edge.to) {
+                children.push(edge.to.clone());
+            }
+        }
+        children
     }
 
     /// Returns the cluster path of nested frames below `parent`, and records their titles.
-    fn cluster_path(&mut self, frames: &[Frame], parent: Option<&Node>, width: f64) -> Vec<String> {
-        let parent = parent.map_or(0, |parent| self.node_ids[parent].index());
+    fn cluster_path(&mut self, frames: &[Frame], place: &Place) -> Vec<String> {
+        let (parent, width) =
+            (place.parent.as_ref().map_or(0, |(_, id)| id.index()), place.text_width());
         let mut path = Vec::new();
         for frame in frames {
             // The numbers keep equal titles apart; the tooltip shows the whole condition.
@@ -237,121 +284,54 @@ impl<'a, 'm> Renderer<'a, 'm> {
         path
     }
 
-    /// Adds a node whose texts may be `width` points wide, and the edge from its parent.
-    fn add_node(&mut self, child: &Child, parent: Option<&Node>, width: f64) {
+    /// Adds a node, and the edge from its parent.
+    fn add_node(&mut self, child: &Child, place: &Place) -> NodeId {
+        let (width, first) = (place.text_width(), self.node_ids.get(&child.node).copied());
         let step = child
             .caller
             .zip(child.step())
             .map(|(caller, step)| &self.program.outline(caller).steps[step]);
-        let mut flow_node = self.describe(&child.node, child.caller, step);
-        let beside = parent.and_then(Node::body).map(|(function, _)| function);
+        let mut flow_node = self.describe(&child.node, child.caller, step, width);
+        let beside = place
+            .parent
+            .as_ref()
+            .and_then(|(parent, _)| parent.body())
+            .map(|(function, _)| function);
         let (name, line) = (std::mem::take(&mut flow_node.title), flow_node.line.unwrap_or(0));
-        let suffix = self.omitted_suffix(&child.node);
-        self.labels
-            .push((labels::candidates(self.program, &child.node, beside, name, line), suffix));
+        let candidates = labels::candidates(self.program, &child.node, beside, name, line);
+        flow_node.title.clone_from(&candidates[0]);
 
         flow_node.identity = self.unique_identity(&child.node);
-        flow_node.owner = self.cluster_path(&child.frames, parent, width);
+        flow_node.owner = self.cluster_path(&child.frames, place);
         let has_side_label = self.edges[&child.node].iter().any(|edge| {
             matches!(edge.kind, Relation::Stated | Relation::Invoke) && self.is_drawn(edge)
         });
         let note_width =
             if has_side_label { MIN_TEXT_WIDTH.max(width - SIDE_LABEL_WIDTH) } else { width };
-        flow_node.note = self.note(child, &flow_node, step, note_width);
+        flow_node.note = match first {
+            Some(first) if child.edge.as_ref().is_none_or(|edge| edge.via.is_empty()) => self
+                .graph
+                .edges()
+                .any(|(_, from, ..)| from == first)
+                .then(|| "see above".to_owned()),
+            _ => self.note(child, &flow_node, step, note_width),
+        };
         let mark = match &child.node {
             Node::Boundary(_) => Some(Mark::External),
             node @ Node::Function(_) if self.selection.targets.contains(node) => Some(Mark::Target),
             _ => None,
         };
         self.graph.annotations.marks.extend(mark.map(|mark| (flow_node.identity.clone(), mark)));
-        self.node_ids.insert(child.node.clone(), self.graph.add_node(flow_node));
 
-        let Some(parent) = parent else { return };
-        if self.tree.is_inverted {
-            let call = self.edges[&child.node]
-                .iter()
-                .find(|edge| edge.to.displayed_as() == *parent)
-                .cloned();
-            call.inspect(|call| self.add_edge(&child.node, call, &[], width));
+        let id = self.graph.add_node(flow_node);
+        if let Some(first) = first {
+            self.repeats.push((id, first));
         } else {
-            let stated = Edge::new(child.node.clone(), Relation::Stated, (1.0, None));
-            self.add_edge(parent, child.edge.as_ref().unwrap_or(&stated), &child.labels, width);
+            let suffix = self.omitted_suffix(&child.node);
+            self.labels.push((candidates, suffix));
+            self.node_ids.insert(child.node.clone(), id);
         }
+        self.add_tree_edge(child, id, place);
+        id
     }
-
-    /// Whether `edge` is drawn even if its head is drawn below another node.
-    fn is_drawn(&self, edge: &Edge) -> bool {
-        if edge.kind == Relation::Stated || self.selection.targets.contains(&edge.to) {
-            return true;
-        }
-
-        // Two values of one struct have nothing else in common, unless it is a message. Neither have two
-        // variables of one name.
-        let is_shared = || match &edge.to {
-            Node::Data(_) => !self.program.edges(&edge.to).is_empty(),
-            Node::Boundary(external) => external.receiver.is_none(),
-            _ => true,
-        };
-        self.selection.selected.contains(&edge.to)
-            && (edge.noise.is_none() || self.tree.is_inverted)
-            && is_shared()
-    }
-
-    /// Adds the edges from `node` to nodes that are drawn under another parent.
-    fn add_other_edges(&mut self, node: &Node) {
-        let from = self.node_ids[node];
-        for edge in self.edges[node].clone() {
-            let head = edge.to.displayed_as();
-            let Some(to) = self.node_ids.get(&head).copied().filter(|_| self.is_drawn(&edge))
-            else {
-                continue;
-            };
-            let mut known = self.graph.edges_between(from, to).map(|id| &self.graph.edge(id).via);
-            let is_new = match edge.kind {
-                Relation::Stated => known.all(|via| *via != relation_edge(edge.kind).via),
-                _ => {
-                    from != to
-                        && known.next().is_none()
-                        && !self.moved.contains(&(node.clone(), head))
-                }
-            };
-            drop(known);
-            if is_new {
-                self.add_edge(node, &edge, &[], SIDE_LABEL_WIDTH);
-            }
-        }
-    }
-
-    /// Adds an edge, whose labels wrap at `width` points.
-    fn add_edge(&mut self, tail: &Node, edge: &Edge, labels: &[String], width: f64) {
-        let head = edge.to.displayed_as();
-        let mut drawn = relation_edge(edge.kind);
-        if let (Relation::Stated, Some(label)) = (edge.kind, self.authored.edge_label(tail, &head))
-        {
-            drawn.words = vec![format!("{label} (stated)")];
-        }
-        drawn.words.extend(edge.condition.map(|id| self.program.condition_label(id)));
-        drawn.words.extend_from_slice(labels);
-
-        if !drawn.words.is_empty() {
-            let lines = wrap(&drawn.words.join(" · "), TREE_TEXT_SIZE, width, LABEL_LINES);
-            drawn.words = lines.into_iter().map(|line| line.text).collect();
-        }
-        self.graph.add_edge(self.node_ids[tail], self.node_ids[&head], drawn);
-    }
-}
-
-fn relation_edge(kind: Relation) -> FlowEdge {
-    let (kind, via, label): (_, _, &[&str]) = match kind {
-        Relation::Call | Relation::Build => (EdgeKind::Call, None, &[]),
-        Relation::Dispatch => (EdgeKind::Call, None, &["trait"]),
-        Relation::ByName => (EdgeKind::Call, None, &["by name"]),
-        Relation::Spawn => (EdgeKind::Data, Some("spawn"), &[]),
-        Relation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
-        Relation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
-        Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),
-        Relation::Stated => (EdgeKind::Data, Some("author"), &["stated"]),
-    };
-    let label = label.iter().map(|word| (*word).to_owned()).collect();
-    FlowEdge { via: via.map(str::to_owned), words: label, ..FlowEdge::new(kind) }
 }

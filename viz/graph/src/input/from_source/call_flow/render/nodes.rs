@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::{Child, Renderer};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::wrap;
+use crate::graph::text::{Line, wrap};
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{first_sentence, repeats_name};
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
@@ -26,6 +26,7 @@ impl Renderer<'_, '_> {
         node: &Node,
         caller: Option<usize>,
         step: Option<&Step>,
+        width: f64,
     ) -> FlowNode {
         let graph = &self.program.model.graph;
         let name = self.program.name(node);
@@ -52,7 +53,7 @@ impl Renderer<'_, '_> {
                 FlowNode { title: format!("closure in {short}"), ..at(&declared.file, line) }
             }
             Node::Data(id) => {
-                let kind = NodeKind::Struct { fields: self.fields(*id) };
+                let kind = NodeKind::Struct { fields: self.fields(*id, width) };
                 let declared = &graph.names[*id];
                 FlowNode { title: name, kind, ..at(&declared.file, declared.line) }
             }
@@ -67,7 +68,11 @@ impl Renderer<'_, '_> {
         let is_omitted = |edge: &&Edge| {
             edge.noise.is_none()
                 && edge.kind != Relation::Invoke
-                && !self.selection.displayed.contains(&edge.to.displayed_as())
+                && !self.is_drawn(edge)
+                && !self.selection.nodes.iter().any(|(child, parent)| {
+                    *child == edge.to
+                        && parent.as_ref().is_some_and(|parent| parent.displayed_as() == *node)
+                })
         };
         let omitted: HashSet<&Node> =
             self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
@@ -83,7 +88,7 @@ impl Renderer<'_, '_> {
 
     /// Returns the field declarations of a message, or with full notes of any struct or variant. A variant that only wraps a struct
     /// shows the fields of that struct, unless the struct has its own node.
-    fn fields(&mut self, id: NameId) -> Vec<String> {
+    fn fields(&mut self, id: NameId, width: f64) -> Vec<String> {
         let model = self.program.model;
         let data = &model.outlines.data;
         if self.options.notes != Notes::Full
@@ -105,7 +110,9 @@ impl Renderer<'_, '_> {
         let text = self.text(&model.graph.names[id].file);
         let mut fields: Vec<String> = ranges[..shown]
             .iter()
-            .map(|range| text.code(*range))
+            .map(|range| {
+                Line::truncated(&text.code(*range), TREE_TEXT_SIZE, width.min(NOTE_WIDTH)).text
+            })
             .filter(|field| !field.is_empty())
             .collect();
         fields.extend(

@@ -7,16 +7,21 @@ use raftlens_model::sorting::Order as _;
 use super::{Child, Frame, Renderer};
 use crate::input::from_source::call_flow::hand_offs::Site;
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
-use crate::input::from_source::outline::StepKind;
+use crate::input::from_source::outline::{BlockKind, StepKind};
 
 /// Maximum nesting of the frames of one function; deeper conditions go on the edge.
 const MAX_FRAMES: usize = 4;
 
 impl Renderer<'_, '_> {
     /// Places the children of `parent`, or the roots.
-    pub(super) fn children(&mut self, parent: Option<&Node>, nodes: Vec<Node>) -> Vec<Child> {
+    pub(super) fn children(
+        &mut self,
+        parent: Option<&Node>,
+        nodes: Vec<Node>,
+        closure_calls: Vec<Child>,
+    ) -> Vec<Child> {
         let mut children = match parent {
-            Some(parent) if !self.tree.is_inverted => self.callees(parent, nodes),
+            Some(parent) if !self.tree.is_inverted => self.callees(parent, nodes, closure_calls),
             _ => nodes.into_iter().map(Child::new).collect(),
         };
         self.authored.add_frames(parent, &mut children);
@@ -24,7 +29,12 @@ impl Renderer<'_, '_> {
     }
 
     /// Places callees in the order of execution, each in the branches that all its calls share.
-    fn callees(&mut self, parent: &Node, nodes: Vec<Node>) -> Vec<Child> {
+    fn callees(
+        &mut self,
+        parent: &Node,
+        nodes: Vec<Node>,
+        closure_calls: Vec<Child>,
+    ) -> Vec<Child> {
         let ranks = parent
             .body()
             .map(|(function, _)| self.program.outline(function).execution_ranks())
@@ -37,16 +47,14 @@ impl Renderer<'_, '_> {
         children.order_by(|a, b| a.position.cmp(&b.position));
 
         // A call moves only below an earlier sibling, so no cycle can form.
-        let mut placed = self.closure_calls.remove(parent).unwrap_or_default();
-        let mut earlier = Vec::new();
-        for mut child in children {
-            let runner = self.move_to_runner(parent, &mut child, &earlier);
-            earlier.push(child.node.clone());
-            match runner {
-                Some(runner) => self.closure_calls.entry(runner).or_default().push(child),
+        let mut placed = closure_calls;
+        while let Some(mut child) = children.pop() {
+            match self.move_to_runner(parent, &mut child, &children) {
+                Some(runner) => children[runner].closure_calls.push(child),
                 None => placed.push(child),
             }
         }
+        placed.reverse();
         placed.order_by(|a, b| a.position.cmp(&b.position));
 
         for index in 0..placed.len() {
@@ -80,18 +88,22 @@ impl Renderer<'_, '_> {
         let mut places: Vec<Vec<Site>> =
             calls.iter().filter_map(|edge| Some(self.program.branches(body, edge.step?))).collect();
         places.dedup();
-        child.branches.clone_from(&places[0]);
-        while !places.iter().all(|place| place.starts_with(&child.branches)) {
-            child.branches.pop();
-        }
+        child.branches = shared_branches(&places);
 
         // Without a frame, a call must stand where it is unconditional, or say that it never is.
-        let mut steps = calls.iter().filter_map(|edge| edge.step);
-        let unconditional = steps.find(|step| self.program.branches(body, *step) == child.branches);
+        let steps = || calls.iter().filter_map(|edge| edge.step);
+        let unconditional =
+            steps().find(|step| self.program.branches(body, *step) == child.branches);
         if unconditional.is_none() {
             child.labels.push(format!("in {} branches", places.len()));
         }
-        child.position = self.position(&child.branches, unconditional.unwrap_or(step), ranks);
+        let blocks = &self.program.outline(body.0).blocks;
+        let is_exit =
+            |(_, block): &Site| blocks[*block].is_error_path || blocks[*block].returns_early;
+        let usual = unconditional.or_else(|| {
+            steps().find(|step| !self.program.branches(body, *step).iter().any(is_exit))
+        });
+        child.position = self.position(&child.branches, usual.unwrap_or(step), ranks);
         child
     }
 
@@ -127,52 +139,77 @@ impl Renderer<'_, '_> {
     }
 
     /// If `child` is called in a closure that one of `siblings` is passed and invokes, places it at that
-    /// invocation, and returns the sibling.
+    /// invocation, and returns the sibling's index.
     fn move_to_runner(
         &mut self,
         parent: &Node,
         child: &mut Child,
-        siblings: &[Node],
-    ) -> Option<Node> {
+        siblings: &[Child],
+    ) -> Option<usize> {
         let outline = self.program.outline(child.caller?);
-        let (closure, function, invocation) =
+        let (closure, sibling, function) =
             outline.runners(child.step()?).into_iter().find_map(|runner| {
-                let edge = self.edges[parent]
-                    .iter()
-                    .find(|edge| edge.step == Some(runner.call) && siblings.contains(&edge.to))?;
+                let edge = self.edges[parent].iter().find(|edge| edge.step == Some(runner.call))?;
+                let sibling = siblings.iter().position(|sibling| sibling.node == edge.to)?;
                 let Node::Function(function) = edge.to else { return None };
-                let steps = &self.program.outline(function).steps;
-                Some((
+                (!self.invocations(function).is_empty()).then_some((
                     runner.closure,
+                    sibling,
                     function,
-                    steps.iter().position(|step| matches!(step.kind, StepKind::InvokeParameter))?,
                 ))
             })?;
 
-        let around = self.program.branches((function, 0), invocation);
+        let invocations = self.invocations(function);
+        let places: Vec<_> =
+            invocations.iter().map(|step| self.program.branches((function, 0), *step)).collect();
+        let around = shared_branches(&places);
         let ranks = self.program.outline(function).execution_ranks();
-        child.position.splice(0..0, self.position(&around, invocation, &ranks));
+        child.position.splice(0..0, self.position(&around, invocations[0], &ranks));
         child.branches.retain(|(_, block)| *block > closure);
         child.branches.splice(0..0, around);
         child.labels.insert(0, "closure".to_owned());
         self.moved.insert((parent.clone(), child.node.clone()));
-        Some(Node::Function(function))
+        Some(sibling)
+    }
+
+    /// Returns the steps at which a function calls one of its parameters.
+    fn invocations(&self, function: usize) -> Vec<usize> {
+        let steps = &self.program.outline(function).steps;
+        (0..steps.len())
+            .filter(|step| matches!(steps[*step].kind, StepKind::InvokeParameter))
+            .collect()
     }
 
     /// Returns how many branches of a child are frames. The condition of one caller does not hold for
-    /// the others, so a shared callee is only in those frames that its siblings need.
+    /// the others, so a shared callee leaves a frame unless that is a loop or would be split.
     fn framed_branches(&self, parent: &Node, siblings: &[Child], index: usize) -> usize {
         let Child { node, branches, .. } = &siblings[index];
         let has_other_caller = self.edges.iter().any(|(tail, edges)| {
             tail != parent
                 && tail != node
                 && !self.moved.contains(&(tail.clone(), node.clone()))
-                && edges.iter().any(|edge| edge.to.displayed_as() == *node && self.is_drawn(edge))
+                && edges.iter().any(|edge| {
+                    edge.to.displayed_as() == *node
+                        && self.is_drawn(edge)
+                        && !self.is_repeated(edge)
+                })
         });
-        let is_needed = |site: &&Site| {
+        let is_needed = |site: &Site| {
+            let has_member =
+                |others: &[Child]| others.iter().any(|other| other.branches.contains(site));
             !has_other_caller
-                || siblings.iter().any(|other| other.node != *node && other.branches.contains(site))
+                || matches!(self.program.outline(site.0).blocks[site.1].kind, BlockKind::Loop(_))
+                || has_member(&siblings[..index]) && has_member(&siblings[index + 1..])
         };
-        branches.iter().take_while(is_needed).take(MAX_FRAMES).count()
+        branches.iter().rposition(is_needed).map_or(0, |last| MAX_FRAMES.min(last + 1))
     }
+}
+
+/// Returns the branches that all of `places` start with.
+fn shared_branches(places: &[Vec<Site>]) -> Vec<Site> {
+    let mut shared = places.first().cloned().unwrap_or_default();
+    while !places.iter().all(|place| place.starts_with(&shared)) {
+        shared.pop();
+    }
+    shared
 }

@@ -3,7 +3,8 @@
 //! Importance flows down the calls as in personalised PageRank (Haveliwala, 2002), but along the single
 //! best path: a callee's score is its caller's score times the edge weight, damped by the caller's total
 //! outgoing weight. A thin wrapper thus passes on nearly all of its score, and a large dispatcher
-//! little. Nodes are taken best first, so the selection is a tree.
+//! little. The callees of a small helper rank below those of the sibling that has most of the code.
+//! Nodes are taken best first, so the selection is a tree.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
@@ -18,6 +19,9 @@ use crate::input::from_source::naming;
 const DAMPING: f64 = 0.3;
 /// Largest share of its caller's score that a callee gets, so that chains of wrappers end.
 const MAX_SHARE: f64 = 0.97;
+/// A callee passes on its score times its size relative to its largest sibling, to this power. Set by
+/// hand: a helper of a sixteenth of the size passes on half.
+const SIZE_EXPONENT: f64 = 0.25;
 /// Score of a node that is only on the way to a named one.
 const PATH_SCORE: f64 = 0.5;
 /// Where a function may invoke more stored closures than this, their callees are not drawn.
@@ -26,6 +30,8 @@ const MAX_FOLLOWED_CALLBACKS: usize = 2;
 /// Candidates are taken by tier, from the last, and within a tier by score.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
+    /// Drawn only if nothing else is left.
+    Detail,
     Ranked,
     RootStep,
     Expanded,
@@ -35,8 +41,11 @@ enum Tier {
 struct Candidate {
     node: Node,
     parent: Option<Node>,
+    /// The score that it passes on to its callees.
     score: f64,
     depth: usize,
+    /// Whether all of its callees are details.
+    holds_details: bool,
 }
 
 struct Draft<'a, 'm> {
@@ -72,6 +81,7 @@ pub(super) fn fill(program: &Program<'_>, selection: &mut Selection, options: &C
             parent: parent.clone(),
             score,
             depth,
+            holds_details: false,
         });
     }
 
@@ -94,17 +104,26 @@ impl Draft<'_, '_> {
 
         let edges = self.program.edges(&caller.node);
         let callees = strongest(edges.iter().filter(|edge| match edge.noise {
-            None => is_expanded || caller.depth == 0 || !is_detail(&edge.to),
+            None => true,
             Some(Noise::Logging) => false,
             Some(_) => is_expanded && !matches!(edge.to, Node::Boundary(_)),
         }));
-        let total: f64 = callees.iter().map(|edge| edge.weight).sum();
+        let is_detail = |edge: &Edge| {
+            caller.depth > 0 && (caller.holds_details || self.is_detail(&caller.node, &edge.to))
+        };
+        let details: Vec<&Node> =
+            callees.iter().filter(|edge| is_detail(edge)).map(|edge| &edge.to).collect();
+        let total: f64 =
+            callees.iter().filter(|edge| !is_detail(edge)).map(|edge| edge.weight).sum();
         let share = total.powf(-DAMPING).min(MAX_SHARE);
+
+        let largest = callees.iter().map(|edge| self.size(&edge.to)).fold(1.0, f64::max);
 
         for edge in callees {
             let tier = match caller.depth {
                 _ if is_expanded => Tier::Expanded,
                 0 if self.is_on_success_path(&caller.node, edge) => Tier::RootStep,
+                _ if details.contains(&&edge.to) => Tier::Detail,
                 _ => Tier::Ranked,
             };
             let score = caller.score * edge.weight * share;
@@ -112,10 +131,42 @@ impl Draft<'_, '_> {
             self.candidates.push(Candidate {
                 node: edge.to.clone(),
                 parent: Some(caller.node.clone()),
-                score,
+                score: score * (self.size(&edge.to) / largest).powf(SIZE_EXPONENT),
                 depth: caller.depth + 1,
+                holds_details: tier == Tier::Detail || self.starts_encoding(&caller.node, &edge.to),
             });
         }
+    }
+
+    fn size(&self, node: &Node) -> f64 {
+        1.0 + node.body().map_or(0.0, |site| self.program.relevance.size(site))
+    }
+
+    fn encodes(&self, node: &Node) -> bool {
+        match node {
+            Node::Function(index) => {
+                naming::is_encoding(self.program.model.graph.functions[*index].short_name())
+            }
+            Node::Boundary(_) => naming::is_encoding(&self.program.label(node)),
+            _ => false,
+        }
+    }
+
+    /// Encoding is a detail, unless the chart is about it.
+    fn starts_encoding(&self, caller: &Node, step: &Node) -> bool {
+        self.encodes(step) && !self.encodes(caller)
+    }
+
+    /// Whether a step is how `caller` does its job: its encoding, its records, its locks and its collections.
+    fn is_detail(&self, caller: &Node, step: &Node) -> bool {
+        let is_local_record = matches!(step, Node::Data(id) if !self.program.model.outlines.sent.contains(id) && !self.program.is_received(*id));
+        if is_local_record || self.starts_encoding(caller, step) {
+            return true;
+        }
+        let Node::Boundary(external) = step else { return false };
+        let (owner, name) = (external.owner.as_deref(), &external.name);
+        naming::is_lock(owner, name)
+            || (naming::is_mutation(name) && owner.is_some_and(naming::is_plain_std))
     }
 
     fn is_on_success_path(&self, caller: &Node, edge: &Edge) -> bool {
@@ -130,11 +181,6 @@ impl Draft<'_, '_> {
     /// Whether a node is drawn without its callees.
     fn stays_closed(&self, candidate: &Candidate) -> bool {
         let Some(parent) = &candidate.parent else { return false };
-        // Encoding is a detail, unless the chart is about it.
-        let encodes = |node: &Node| matches!(node, Node::Function(index) if naming::is_encoding(self.program.model.graph.functions[*index].short_name()));
-        if encodes(&candidate.node) && !encodes(parent) {
-            return true;
-        }
 
         // What lies behind one of many possible callbacks is speculation.
         let edges = self.program.edges(parent);
@@ -143,16 +189,6 @@ impl Draft<'_, '_> {
         invoked.len() > MAX_FOLLOWED_CALLBACKS
             && invoked.iter().any(|edge| edge.to == candidate.node)
     }
-}
-
-/// Whether a call is how a function does its job: its locks, its collections and its encoding.
-fn is_detail(node: &Node) -> bool {
-    let Node::Boundary(external) = node else { return false };
-    let (owner, name) = (external.owner.as_deref(), &external.name);
-    naming::is_lock(owner, name)
-        || naming::is_encoding(name)
-        || owner.is_some_and(naming::is_encoding)
-        || (naming::is_mutation(name) && owner.is_some_and(naming::is_plain_std))
 }
 
 /// Returns the edge with the largest weight to each callee, in the order of the first calls.

@@ -72,6 +72,12 @@ impl Selection {
             found.retain(|node| program.label(node) == name);
         }
 
+        // A node that is only on the way to a named one is less likely to be meant.
+        let is_named = |node: &Node| self.named.values().any(|named| named.contains(node));
+        if found.iter().any(is_named) {
+            found.retain(is_named);
+        }
+
         let labels: BTreeSet<String> = found.iter().map(|node| program.label(node)).collect();
         let name = name.to_owned();
         match labels.len() {

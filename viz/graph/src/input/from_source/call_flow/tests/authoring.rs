@@ -52,14 +52,14 @@ fn show_restores_any_call_and_runs_through_hidden_ones() {
 }
 
 #[test]
-fn the_steps_of_the_root_come_first_and_encoding_stays_closed() {
+fn the_steps_of_the_root_come_first_and_encoding_last() {
     let model = model("fn put(x: u8) { encode_row(x); save(x); count(); }
         fn encode_row(x: u8) { pad(x) } fn pad(x: u8) {} fn save(x: u8) { std::fs::write(x) } fn count() -> u8 { 1 }");
     let drawn = |max_nodes| {
         model.call_flow(&CallFlowOptions { max_nodes, ..options("put", "") }).unwrap().graph
     };
     assert_eq!(names(&drawn(4)), ["put", "encode_row", "save", "count"]);
-    assert_eq!(names(&drawn(25)), ["put", "encode_row", "save", "fs::write", "count"]);
+    assert_eq!(names(&drawn(5)), ["put", "encode_row", "save", "fs::write", "count"]);
 }
 
 #[test]
@@ -124,4 +124,18 @@ fn a_chart_saved_as_dot_is_the_same_picture_and_passes_the_check() {
         );
         assert_eq!(report.faults, []);
     }
+}
+
+#[test]
+fn a_shown_callee_is_repeated_under_each_condition() {
+    let model = model(
+        "fn a(x: bool) { if x { c() } b() } fn b() { d(); loop { c() } } fn c() { e() } fn d() {} fn e() {}",
+    );
+    let graph = model
+        .call_flow(&CallFlowOptions { show: strings(&["d", "e"]), ..options("a", "") })
+        .unwrap()
+        .graph;
+    assert_eq!(titles(&graph), ["a", "c", "e", "b", "d", "c"]);
+    assert_eq!([frames(&graph, "c"), frames(&graph, "c #2")], [["if x"], ["loop"]]);
+    assert_eq!(node(&graph, "c #2").note.as_deref(), Some("see above"));
 }
