@@ -30,7 +30,7 @@ fn unload() {}
 
 const RECIPE: &str = r#"source = "../src"
 root = "Depot::ship"
-show = ["pick", "Depot::pad", "wrap", "load"] # not pad's twin
+show = ["pick", "Depot::pad > wrap", "load"] # not pad's twin
 notes = { pad = "pad <glass> & {{#china}}" }
 "#;
 

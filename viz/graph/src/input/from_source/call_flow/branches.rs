@@ -18,9 +18,8 @@ impl Program<'_> {
             BlockKind::Else(range) => else_title(&code(range)),
             BlockKind::Arm(range) => format!("{} =>", code(range)),
             BlockKind::Loop(range) => code(range),
-            BlockKind::Spawn | BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => {
-                "spawned task".to_owned()
-            }
+            BlockKind::Spawn => "spawned task".to_owned(),
+            BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => "on error".to_owned(),
         }
     }
 
@@ -30,10 +29,7 @@ impl Program<'_> {
         let mut branches = Vec::new();
         for block in outline.ancestors(outline.steps[step].block).take_while(|block| *block != body)
         {
-            if !matches!(
-                outline.blocks[block].kind,
-                BlockKind::Inline | BlockKind::Closure | BlockKind::Callback
-            ) {
+            if outline.is_framed(block) {
                 branches.push((function, block));
             }
         }
@@ -50,6 +46,25 @@ pub(super) struct Runner {
 }
 
 impl Outline {
+    /// Whether a block has a condition to show. Of the closures, that of `map_err` and the like has.
+    fn is_framed(&self, block: usize) -> bool {
+        let parent = &self.blocks[self.blocks[block].parent];
+        match self.blocks[block].kind {
+            BlockKind::Inline | BlockKind::Callback => false,
+            BlockKind::Closure => parent.kind == BlockKind::Inline && parent.is_error_path,
+            _ => true,
+        }
+    }
+
+    /// Whether a step lies in a closure of the block `body` that no frame stands for.
+    pub(super) fn is_in_plain_closure(&self, body: usize, step: usize) -> bool {
+        let mut blocks = self.ancestors(self.steps[step].block).take_while(|block| *block != body);
+        blocks.any(|block| {
+            let is_spawned = self.blocks[self.blocks[block].parent].kind == BlockKind::Spawn;
+            self.blocks[block].kind == BlockKind::Closure && !self.is_framed(block) && !is_spawned
+        })
+    }
+
     /// Returns the closures around a step that are passed to a function of the source, innermost first.
     pub(super) fn runners(&self, step: usize) -> Vec<Runner> {
         let runner = |closure: usize| {

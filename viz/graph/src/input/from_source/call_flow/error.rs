@@ -57,6 +57,16 @@ pub enum CallFlowError {
         /// Similar names, best first.
         near: Vec<String>,
     },
+    /// In `caller > callee`, the caller does not call the callee.
+    #[error("{entry:?}: {name:?} is not a direct step of the function before it; similar names: {}", near.join(", "))]
+    NotCalled {
+        /// The callee.
+        name: String,
+        /// The entry of `show`.
+        entry: String,
+        /// Similar names, best first.
+        near: Vec<String>,
+    },
     /// A function to show exists, but no known call leads to it.
     #[error(
         "no resolved call leads from the root to {name:?}; remove it, or state the missing edge in a recipe: edges = [{{ from = \"..\", to = {name:?} }}]"
@@ -103,6 +113,7 @@ impl CallFlowError {
             | Self::NothingToExpand { name }
             | Self::NothingToShow { name, .. }
             | Self::NotReached { name }
+            | Self::NotCalled { name, .. }
             | Self::NotDrawn { name, .. }
             | Self::Ambiguous { name, .. }
             | Self::InTwoGroups { name } => Some(name),

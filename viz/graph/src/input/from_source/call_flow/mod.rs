@@ -36,7 +36,7 @@ use super::{
 use crate::graph::flow_graph::FlowGraph;
 use crate::input::from_trace::similar_names;
 pub use error::CallFlowError;
-pub(super) use options::StatedEdge;
+pub(super) use options::{CALLS, StatedEdge};
 pub use options::{CallFlowOptions, Notes};
 use program::Program;
 use relevance::Noise;

@@ -1,5 +1,6 @@
 //! Matches the names that people type with the nodes of a program.
 
+use super::SourceModel;
 use super::program::{External, Node, Program};
 use crate::input::from_source::aliases::ends_with;
 use crate::input::from_trace::similar_names;
@@ -29,11 +30,8 @@ pub(super) fn last_segment(name: &str) -> &str {
 }
 
 impl<'a> Pattern<'a> {
-    pub(super) fn new(program: &Program<'_>, text: &'a str) -> Pattern<'a> {
-        Pattern {
-            text,
-            functions: program.model.with_implementations(program.model.find_functions(text)),
-        }
+    pub(super) fn new(model: &SourceModel, text: &'a str) -> Pattern<'a> {
+        Pattern { text, functions: model.with_implementations(model.find_functions(text)) }
     }
 
     pub(super) fn matches(&self, program: &Program<'_>, node: &Node) -> bool {

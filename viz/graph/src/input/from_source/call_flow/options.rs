@@ -7,6 +7,8 @@ use super::relevance::Noise;
 
 /// Default node limit: the largest hand-drawn charts of TiKV's read path have about as many.
 const MAX_NODES: usize = 25;
+/// Separates a caller from its callee in an entry of `show`.
+pub(crate) const CALLS: &str = " > ";
 /// Default width, in pixels: the text column of mdBook.
 const WIDTH: u32 = 750;
 
@@ -32,6 +34,7 @@ pub struct CallFlowOptions {
     /// `conversions`, `logging`, `metrics`, `errors`, `test-doubles` or `wrappers`.
     pub expand: Vec<String>,
     /// If not empty, the chart has these calls, structs and variants, the paths to them, and nothing else.
+    /// `caller > callee` draws the callee only below that caller.
     pub show: Vec<String>,
     /// Maximum width of the picture, in pixels; 750 by default.
     pub width: u32,
@@ -102,11 +105,7 @@ impl CallFlowOptions {
     /// Iterates over the names of the nodes that are drawn whatever their rank.
     pub(super) fn required_names(&self) -> impl Iterator<Item = &str> {
         let ends = self.edges.iter().flat_map(|edge| [&edge.from, &edge.to]);
-        self.show
-            .iter()
-            .chain(&self.to)
-            .chain(ends)
-            .map(String::as_str)
-            .chain(self.expanded_names())
+        let shown = self.show.iter().flat_map(|entry| entry.split(CALLS)).map(str::trim);
+        shown.chain(self.to.iter().chain(ends).map(String::as_str)).chain(self.expanded_names())
     }
 }

@@ -7,7 +7,8 @@ use std::rc::Rc;
 
 use super::comments::SourceText;
 use super::hand_offs::{HandOffs, Site};
-use super::names::last_segment;
+use super::names::{Pattern, last_segment};
+use super::options::CALLS;
 use super::relevance::{Noise, Rating, Relevance};
 use super::{CallFlowOptions, SourceModel};
 use crate::input::from_source::cfg::ConditionId;
@@ -125,6 +126,8 @@ pub(super) struct Program<'a> {
     hand_offs: HandOffs,
     /// The names of the plumbing that has edges; `None` for all.
     pub(super) restored: Option<Vec<&'a str>>,
+    /// Callers and callees that `show` pairs. Such a callee has no edge from any other caller.
+    pairs: Vec<[Pattern<'a>; 2]>,
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
     /// The functions that are drawn even if they are wrappers; `None` for all.
@@ -138,8 +141,20 @@ impl<'a> Program<'a> {
     pub(super) fn new(model: &'a SourceModel, options: &'a CallFlowOptions) -> Program<'a> {
         let collapses_wrappers =
             options.is_draft() && !options.expand.iter().any(|name| name == WRAPPERS);
+        let mut pairs = Vec::new();
+        for entry in &options.show {
+            let names = entry.split(CALLS).map(str::trim);
+            pairs.extend(
+                names
+                    .clone()
+                    .zip(names.skip(1))
+                    .map(|(caller, callee)| [caller, callee].map(|name| Pattern::new(model, name))),
+            );
+        }
+
         Program {
             model,
+            pairs,
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
             restored: Some(options.required_names().map(last_segment).collect()),
@@ -280,6 +295,11 @@ impl<'a> Program<'a> {
             (Node::Data(id), None) => self.receiver_edges(*id),
             (_, None) => Vec::new(),
         };
+        edges.retain(|edge| {
+            let mut pairs =
+                self.pairs.iter().filter(|[_, callee]| callee.matches(self, &edge.to)).peekable();
+            pairs.peek().is_none() || pairs.any(|[caller, _]| caller.matches(self, node))
+        });
         for edge in &mut edges {
             edge.noise = edge.noise.filter(|noise| !self.shown.contains(noise));
         }

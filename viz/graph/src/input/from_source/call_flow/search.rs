@@ -8,7 +8,7 @@ use super::relevance::Noise;
 
 /// Path costs: a call, an inferred edge or a call of another build, and an edge that is usually collapsed.
 pub(super) const CALL_COST: u32 = 2;
-pub(super) const INFERRED_COST: u32 = 5;
+const INFERRED_COST: u32 = 5;
 const NOISE_COST: u32 = 20;
 
 /// Returns the nodes that `node` leads to, with the cost of each edge.

@@ -9,6 +9,7 @@ use toml::de::{DeTable, DeValue};
 use super::Rename;
 use crate::input::from_source::CallFlowError;
 use crate::input::from_source::aliases::ends_with;
+use crate::input::from_source::call_flow::CALLS;
 
 /// A name of a node, and its bytes in the recipe with any quotes.
 type Mention = (String, Range<usize>);
@@ -93,7 +94,18 @@ fn mentions(text: &str) -> Vec<Mention> {
         }
     }
     found.order_by_key(|(_, range)| range.start);
-    found
+    found.into_iter().flat_map(|mention| split_pair(text, mention)).collect()
+}
+
+/// Splits `caller > callee` into its names.
+fn split_pair(text: &str, (entry, range): Mention) -> Vec<Mention> {
+    let mut start = range.start;
+    let mut parts = Vec::new();
+    for (name, written) in entry.split(CALLS).zip(text[range].split(CALLS)) {
+        parts.push((name.trim().to_owned(), start..start + written.len()));
+        start += written.len() + CALLS.len();
+    }
+    parts
 }
 
 fn add_strings(value: &Spanned<DeValue<'_>>, found: &mut Vec<Mention>) {

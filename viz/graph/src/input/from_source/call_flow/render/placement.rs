@@ -11,6 +11,8 @@ use crate::input::from_source::outline::{BlockKind, StepKind};
 
 /// Maximum nesting of the frames of one function; deeper conditions go on the edge.
 const MAX_FRAMES: usize = 4;
+/// Label of a call in a closure that no drawn function is known to run.
+const IN_CLOSURE: &str = "in a closure";
 
 impl Renderer<'_, '_> {
     /// Places the children of `parent`, or the roots.
@@ -97,7 +99,12 @@ impl Renderer<'_, '_> {
         if unconditional.is_none() {
             child.labels.push(format!("in {} branches", places.len()));
         }
-        let blocks = &self.program.outline(body.0).blocks;
+        let outline = self.program.outline(body.0);
+        if steps().all(|step| outline.is_in_plain_closure(body.1, step)) {
+            child.labels.push(IN_CLOSURE.to_owned());
+        }
+
+        let blocks = &outline.blocks;
         let is_exit =
             |(_, block): &Site| blocks[*block].is_error_path || blocks[*block].returns_early;
         let usual = unconditional.or_else(|| {
@@ -167,6 +174,7 @@ impl Renderer<'_, '_> {
         child.position.splice(0..0, self.position(&around, invocations[0], &ranks));
         child.branches.retain(|(_, block)| *block > closure);
         child.branches.splice(0..0, around);
+        child.labels.retain(|label| label != IN_CLOSURE);
         child.labels.insert(0, "closure".to_owned());
         self.moved.insert((parent.clone(), child.node.clone()));
         Some(sibling)

@@ -70,7 +70,7 @@ fn hidden_nodes(
 ) -> Result<BTreeSet<Node>, CallFlowError> {
     let mut hidden = BTreeSet::new();
     for name in &options.hide {
-        let pattern = Pattern::new(program, name);
+        let pattern = Pattern::new(program.model, name);
         let covers = |node: &Node| pattern.covers(program, node);
         if !selection.selected.iter().any(covers) && !program.has_node(covers) {
             return Err(CallFlowError::NothingToHide {

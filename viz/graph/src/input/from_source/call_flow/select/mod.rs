@@ -62,7 +62,7 @@ impl Selection {
         program: &Program<'_>,
         name: &str,
     ) -> Result<Vec<Node>, CallFlowError> {
-        let pattern = Pattern::new(program, name);
+        let pattern = Pattern::new(program.model, name);
         let mut found: Vec<Node> =
             self.displayed.iter().filter(|node| pattern.matches(program, node)).cloned().collect();
         if let Some(named) = self.named.get(name) {
@@ -99,7 +99,7 @@ pub(super) fn select(
     let model = program.model;
     let roots = options.root.as_deref().map(|name| model.require_functions(name)).transpose()?;
     let roots = roots.map(|roots| program.without_copies(&model.with_implementations(roots)));
-    let target = options.to.as_deref().map(|name| Pattern::new(program, name));
+    let target = options.to.as_deref().map(|name| Pattern::new(program.model, name));
     if let Some(target) =
         target.as_ref().filter(|target| !program.has_node(|node| target.is_target(program, node)))
     {

@@ -8,9 +8,13 @@ use super::Selection;
 use crate::input::from_source::call_flow::names::Pattern;
 use crate::input::from_source::call_flow::program::{Node, Program};
 use crate::input::from_source::call_flow::search::{
-    INFERRED_COST, dijkstra_until, path_to, successors,
+    CALL_COST, dijkstra_until, path_to, successors,
 };
-use crate::input::from_source::call_flow::{CallFlowError, CallFlowOptions};
+use crate::input::from_source::call_flow::{CALLS, CallFlowError, CallFlowOptions};
+
+/// Extra cost of following a message, set by hand. It is inferred, and so must not cut short a chain of
+/// calls of the usual depth.
+const MESSAGE_PENALTY: u32 = 8 * CALL_COST;
 
 /// Adds the nodes of `show`, `expand` and `to`, and the ends of the stated edges.
 pub(super) fn add(
@@ -18,7 +22,7 @@ pub(super) fn add(
     selection: &mut Selection,
     options: &CallFlowOptions,
 ) -> Result<(), CallFlowError> {
-    let pattern = |name| Pattern::new(program, name);
+    let pattern = |name| Pattern::new(program.model, name);
     let stated: Vec<(Pattern<'_>, Node)> = options
         .edges
         .iter()
@@ -32,9 +36,11 @@ pub(super) fn add(
             let leaving = stated.iter().filter(|(from, _)| {
                 selection.named.get(from.text).is_some_and(|named| named.contains(node))
             });
+            let penalty = if matches!(node, Node::Data(_)) { MESSAGE_PENALTY } else { 0 };
             successors(program, node)
                 .into_iter()
-                .chain(leaving.map(|(_, to)| (to.clone(), INFERRED_COST)))
+                .map(|(to, cost)| (to, cost + penalty))
+                .chain(leaving.map(|(_, to)| (to.clone(), CALL_COST)))
                 .collect()
         };
         let is_wanted = |node: &Node| pending.iter().any(|pattern| pattern.matches(program, node));
@@ -88,6 +94,11 @@ fn unreached(
     options: &CallFlowOptions,
 ) -> CallFlowError {
     let name = pattern.text.to_owned();
+    let is_paired =
+        |entry: &&String| entry.split(CALLS).skip(1).any(|callee| callee.trim() == name);
+    if let Some(entry) = options.show.iter().find(is_paired) {
+        return CallFlowError::NotCalled { name, entry: entry.clone(), near };
+    }
     match (options.expand.contains(&name), pattern.functions.is_empty()) {
         (true, true) => program.model.not_found(&name).into(),
         (true, false) => CallFlowError::NothingToExpand { name },

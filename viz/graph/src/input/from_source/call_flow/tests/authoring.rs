@@ -138,4 +138,9 @@ fn a_shown_callee_is_repeated_under_each_condition() {
     assert_eq!(titles(&graph), ["a", "c", "e", "b", "d", "c"]);
     assert_eq!([frames(&graph, "c"), frames(&graph, "c #2")], [["if x"], ["loop"]]);
     assert_eq!(node(&graph, "c #2").note.as_deref(), Some("see above"));
+
+    let paired =
+        |entry| model.call_flow(&CallFlowOptions { show: strings(&[entry]), ..options("a", "") });
+    assert_eq!(titles(&paired("b > c").unwrap().graph), ["a", "b", "c"]);
+    assert!(matches!(paired("b > e"), Err(CallFlowError::NotCalled { .. })));
 }

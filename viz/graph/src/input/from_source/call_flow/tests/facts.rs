@@ -122,3 +122,14 @@ fn a_drop_or_an_unread_file_could_hide_a_path() {
         );
     }
 }
+
+#[test]
+fn a_call_in_an_adapter_does_not_look_unconditional() {
+    let graph = chart(
+        "fn a(x: Result<u8, u8>) { x.map(|_| b()).map_err(|_| c()); } fn b() {} fn c() {}",
+        "a",
+        "",
+    );
+    assert_eq!(edges(&graph), ["a -> b: in a closure", "a -> c"]);
+    assert_eq!(frames(&graph, "c"), ["on error"]);
+}
