@@ -340,7 +340,7 @@ fn real_mdbook_builds_a_page_with_linked_charts() {
     ] {
         assert!(html.contains(expected), "{expected}: {html}");
     }
-    assert!(!html.contains("old.svg") && !html.contains("root ="));
+    assert!(!html.contains("old.svg") && !html.contains("show ="));
 
     project.write("docs/a.md", &page.replace("pick", "pikc"));
     let output = build();

@@ -252,6 +252,12 @@ fn statements(text: &str) -> Vec<Statement> {
                 }
                 (after_edge_op, after_colon) = (false, false);
             }
+            // The last statement of a cluster needs no semicolon.
+            Token::Punct('}')
+                if current.as_ref().is_some_and(|last| text[last.range.clone()].ends_with(']')) =>
+            {
+                found.extend(current.take())
+            }
             Token::Punct('{' | '}' | '=') => {
                 // Part of a group, or `name=value`: not a statement of interest.
                 if let Some(statement) = &mut current {

@@ -273,7 +273,8 @@ fn check_node(
     if found.is_empty() {
         return Some(Mismatch::NoCode { of: index, name: chart_node.id.clone(), now: None });
     }
-    let file = file?;
+    // A returned variant links to the line that returns it.
+    let file = file.filter(|_| !is_step(chart_node) || chart_node.kind != NodeKind::Variable)?;
     let is_present = found.iter().any(|item| code::is_same_file(source_index.file(*item), file));
     (!is_present).then(|| Mismatch::Moved {
         of: index,

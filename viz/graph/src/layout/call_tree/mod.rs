@@ -89,6 +89,8 @@ struct Tree<'a> {
     graph: &'a SizedGraph,
     /// The width that nodes and frames may take, in points.
     width: f64,
+    /// Distance between the edges on the right, in points.
+    lane: f64,
     /// Block 0 is the whole drawing, and a parent precedes its children.
     blocks: Vec<Block>,
     node_blocks: Vec<usize>,
@@ -102,6 +104,7 @@ impl<'a> Tree<'a> {
         let mut tree = Tree {
             graph,
             width,
+            lane: 0.0,
             blocks: vec![Block::default()],
             node_blocks: Vec::new(),
             frame_blocks: vec![None; graph.clusters.len()],
@@ -119,7 +122,8 @@ impl<'a> Tree<'a> {
             *tree.blocks[tree.node_blocks[edge.from]].side_labels.get_or_insert(0.0) += label;
             tree.blocks[tree.node_blocks[edge.to]].side_labels.get_or_insert(0.0);
         }
-        tree.width = (width - route::lanes_width(&tree)).max(INDENT);
+        route::reserve_lanes(&mut tree);
+        tree.width = tree.width.max(INDENT);
         tree
     }
 

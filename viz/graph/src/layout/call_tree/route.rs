@@ -12,8 +12,10 @@ use crate::layout::geometry::{Placed, PlacedEdge, Point, Rect, SizedEdge};
 pub(super) const STUB: f64 = 10.0;
 /// Distance of a caption from the left side of its node where an edge passes it, in points.
 pub(super) const CAPTION_INDENT: f64 = 15.0;
-/// Distance between lanes, in points.
-const LANE: f64 = 7.0;
+/// Most and least distance between lanes, in points, and the share of the width beyond which they close up.
+const MAX_LANE: f64 = 7.0;
+const MIN_LANE: f64 = 2.5;
+const LANES_SHARE: f64 = 0.12;
 /// Distance from the top of a node to the middle of its name, in points.
 const NAME_MIDDLE: f64 = 13.5;
 
@@ -40,11 +42,12 @@ fn bundles(tree: &Tree<'_>) -> Vec<Bundle> {
     bundles
 }
 
-/// Returns the width that the lanes need at most, in points.
-pub(super) fn lanes_width(tree: &Tree<'_>) -> f64 {
-    match bundles(tree).len() {
-        0 => 0.0,
-        count => STUB + LANE * count as f64,
+/// Sets the distance between the lanes, and takes the most that they can need from the tree's width.
+pub(super) fn reserve_lanes(tree: &mut Tree<'_>) {
+    let count = bundles(tree).len() as f64;
+    if count > 0.0 {
+        tree.lane = (LANES_SHARE * tree.width / count).clamp(MIN_LANE, MAX_LANE);
+        tree.width -= STUB + tree.lane * count;
     }
 }
 
@@ -78,7 +81,7 @@ pub(super) fn edges(tree: &Tree<'_>, placed: &Placed) -> Vec<PlacedEdge> {
         let bottom = starts.iter().map(|start| start.y).fold(end.y, f64::max);
 
         let passed = obstacles.iter().filter(|other| other.y <= bottom && top <= other.bottom());
-        let x = passed.map(Rect::right).fold(end.x + STUB, f64::max) + LANE;
+        let x = passed.map(Rect::right).fold(end.x + STUB, f64::max) + tree.lane;
         obstacles.push(Rect { x, y: top, width: 0.0, height: bottom - top });
 
         for (index, start) in bundle.edges.iter().zip(starts) {

@@ -153,7 +153,7 @@ fn callees_are_in_source_order_and_noise_is_counted() {
 fn branches_are_clusters_and_structs_are_records() {
     let graph = chart(BAKERY, "Shop::take", "");
     assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
-    assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
+    assert_eq!(frames(&graph, "bake"), ["for job in jobs", "Job::Bake(order) =>"]);
     let fields = ["weight: u32", "toppings: Vec<(String, u8)>"].map(str::to_owned).to_vec();
     assert_eq!(node(&graph, "Order").kind, NodeKind::Struct { fields: Vec::new() });
     assert_eq!(
