@@ -12,13 +12,14 @@ const PAGE: &str = "docs/options.md";
 const MIN_SHARED: usize = 3;
 
 /// The order of the sections.
-const SUBCOMMANDS: [&str; 12] = [
+const SUBCOMMANDS: [&str; 13] = [
     "slow",
     "explain",
     "diff",
     "draw",
     "view",
     "check",
+    "mdbook",
     "record",
     "convert",
     "demo",

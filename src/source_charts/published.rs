@@ -153,7 +153,6 @@ impl Files {
         loader: &mut Loader<'_>,
         chart: Chart<'_>,
         path: Option<PathBuf>,
-        source_url: Option<&str>,
     ) -> Result<()> {
         let place = chart.page.place(chart.block, 0);
         let path = path.with_context(|| format!("{place}: the recipe's block is not closed"))?;
@@ -165,7 +164,7 @@ impl Files {
             );
         }
 
-        let svg = chart.render(loader, paths::directory(&path), source_url)?;
+        let svg = chart.render(loader, paths::directory(&path), None)?;
         self.0.push((path, svg));
         Ok(())
     }

@@ -88,7 +88,7 @@ impl Outcome {
         }
 
         if let Some(files) = fixed.filter(|_| !self.changes.is_empty()) {
-            files.add_picture(loader, chart, self.picture.clone(), None)?;
+            files.add_picture(loader, chart, self.picture.clone())?;
             self.is_fixed = true;
         }
         Ok(page)

@@ -58,8 +58,7 @@ pub(super) fn draw_pages(
 
 /// Fails if an option would make the picture differ from its recipe.
 fn reject_options(args: &DrawArgs) -> Result<()> {
-    let mut given = from_source::recipe(args);
-    given.source_url = None;
+    let given = from_source::recipe(args);
     if let Some(line) = given.to_toml()?.lines().next() {
         bail!(Usage(format!("a recipe takes no such option; add this line to it: {line}")));
     }
@@ -75,7 +74,7 @@ fn reject_options(args: &DrawArgs) -> Result<()> {
 
 /// Draws all charts, and then writes them together with `files`.
 fn draw(args: &DrawArgs, loader: &mut Loader<'_>, pages: &[Page], mut files: Files) -> Result<()> {
-    let (picture, source_url) = (&args.picture, args.picture.appearance.source_url.as_deref());
+    let picture = &args.picture;
     let blocks: Vec<_> =
         pages.iter().flat_map(|page| page.blocks.iter().map(move |block| (page, block))).collect();
 
@@ -90,8 +89,7 @@ fn draw(args: &DrawArgs, loader: &mut Loader<'_>, pages: &[Page], mut files: Fil
         chart.picture.output.clone_from(&picture.output);
         (chart.picture.format, chart.picture.appearance.scale) =
             (picture.format, picture.appearance.scale);
-        let bytes =
-            chart.render(loader, paths::directory(Path::new(&picture.output)), source_url)?;
+        let bytes = chart.render(loader, paths::directory(Path::new(&picture.output)), None)?;
         files.write()?;
         return output::write_and_report(&picture.output, &bytes);
     }
@@ -100,7 +98,7 @@ fn draw(args: &DrawArgs, loader: &mut Loader<'_>, pages: &[Page], mut files: Fil
         let linked = page.with_images()?;
         for (block, linked_block) in page.blocks.iter().zip(&linked.blocks) {
             let chart = Chart::new(loader, page, block)?;
-            files.add_picture(loader, chart, linked.picture(linked_block), source_url)?;
+            files.add_picture(loader, chart, linked.picture(linked_block))?;
         }
         if linked.text != page.text {
             files.add_page(linked);
