@@ -19,6 +19,7 @@ mod pipes;
 mod precise;
 mod production;
 mod questions;
+mod recipes;
 mod reports;
 mod sequence;
 mod shared_options;

@@ -140,6 +140,7 @@ impl Walker<'_, '_> {
         let is_imported =
             || self.tables.resolve(self.module, &[name.to_owned()], Namespace::Value).is_some();
         if owner.is_some() || is_imported() {
+            self.record_external(name, line);
             let boundary = Boundary { owner, name: name.to_owned(), ..Boundary::default() };
             self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
         }
@@ -179,6 +180,7 @@ impl Walker<'_, '_> {
             | BlockKind::ElseIf(text)
             | BlockKind::Else(text)
             | BlockKind::Arm(text)
+            | BlockKind::Loop(text)
                 if text.start >= text.end =>
             {
                 BlockKind::Inline
@@ -286,6 +288,8 @@ impl Walker<'_, '_> {
             if let Some(ident) = ident.map(ident_text) {
                 site.context.is_metric |= naming::is_metric(&ident);
                 site.context.is_on_self |= &*ident == "self";
+                site.context.passes_input |=
+                    inner.is_none() && &*ident != "self" && self.is_parameter(&ident);
                 if std::mem::take(&mut is_named) {
                     site.receiver = Some(ident.to_string());
                 }
@@ -335,7 +339,7 @@ impl Walker<'_, '_> {
         };
         self.recorder.context.is_metric = was_metric;
         site.has_arguments = !types.is_empty();
-        site.context.passes_input = self.recorder.parameter_uses > uses;
+        site.context.passes_input |= self.recorder.parameter_uses > uses;
         match site.role {
             CallRole::Store(slot) => self.store_closures(pending, slot),
             CallRole::Wrap => {}

@@ -4,16 +4,15 @@ use std::collections::HashSet;
 
 use super::{Child, Renderer};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
-use crate::graph::style::NOTE_SIZE;
-use crate::graph::text::wrap;
+use crate::graph::style::TREE_TEXT_SIZE;
+use crate::graph::text::{Line, wrap};
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{first_sentence, repeats_name};
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
 use crate::input::from_source::outline::{NameId, Step, StepKind};
 
-/// Width of a note, in points of the widest font. It must fit the text width of any node, or it would
-/// be wrapped a second time.
-const NOTE_WIDTH: f64 = 250.0;
+/// Maximum width of a note, in points of the widest font: about 65 characters.
+const NOTE_WIDTH: f64 = 380.0;
 /// Most lines of a short and of a full note.
 const SHORT_LINES: usize = 3;
 const FULL_LINES: usize = 10;
@@ -27,6 +26,7 @@ impl Renderer<'_, '_> {
         node: &Node,
         caller: Option<usize>,
         step: Option<&Step>,
+        width: f64,
     ) -> FlowNode {
         let graph = &self.program.model.graph;
         let name = self.program.name(node);
@@ -53,22 +53,13 @@ impl Renderer<'_, '_> {
                 FlowNode { title: format!("closure in {short}"), ..at(&declared.file, line) }
             }
             Node::Data(id) => {
-                let kind = NodeKind::Struct { fields: self.fields(*id) };
+                let kind = NodeKind::Struct { fields: self.fields(*id, width) };
                 let declared = &graph.names[*id];
                 FlowNode { title: name, kind, ..at(&declared.file, declared.line) }
             }
             Node::Gap(..) => FlowNode { title: name, ..at_call() },
             Node::Returned(..) => FlowNode { title: name, kind: NodeKind::Variable, ..at_call() },
-            Node::Boundary(owner, method) => {
-                let receiver = step.and_then(|step| match &step.kind {
-                    StepKind::Boundary(boundary) if owner.is_none() => boundary.receiver.as_ref(),
-                    _ => None,
-                });
-                FlowNode {
-                    title: receiver.map_or(name, |receiver| format!("{receiver}.{method}")),
-                    ..at_call()
-                }
-            }
+            Node::Boundary(_) => FlowNode { title: self.program.label(node), ..at_call() },
         }
     }
 
@@ -77,11 +68,15 @@ impl Renderer<'_, '_> {
         let is_omitted = |edge: &&Edge| {
             edge.noise.is_none()
                 && edge.kind != Relation::Invoke
-                && !self.selection.displayed.contains(&edge.to.displayed_as())
+                && !self.is_drawn(edge)
+                && !self.selection.nodes.iter().any(|(child, parent)| {
+                    *child == edge.to
+                        && parent.as_ref().is_some_and(|parent| parent.displayed_as() == *node)
+                })
         };
         let omitted: HashSet<&Node> =
             self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
-        if omitted.is_empty() || !self.selection.targets.is_empty() {
+        if omitted.is_empty() || !self.options.is_draft() {
             return String::new();
         }
         let legend = &mut self.graph.annotations.legend;
@@ -93,10 +88,13 @@ impl Renderer<'_, '_> {
 
     /// Returns the field declarations of a message, or with full notes of any struct or variant. A variant that only wraps a struct
     /// shows the fields of that struct, unless the struct has its own node.
-    fn fields(&mut self, id: NameId) -> Vec<String> {
+    fn fields(&mut self, id: NameId, width: f64) -> Vec<String> {
         let model = self.program.model;
         let data = &model.outlines.data;
-        if self.notes != Notes::Full && self.program.edges(&Node::Data(id)).is_empty() {
+        if self.options.notes != Notes::Full
+            && self.options.show.is_empty()
+            && self.program.edges(&Node::Data(id)).is_empty()
+        {
             return Vec::new();
         }
         let is_inlined = |payload: &NameId| {
@@ -105,14 +103,16 @@ impl Renderer<'_, '_> {
         };
         let id = data.get(&id).and_then(|data| data.payload).filter(is_inlined).unwrap_or(id);
         let ranges = data.get(&id).map_or(&[][..], |data| &data.fields);
-        let shown = match self.notes {
+        let shown = match self.options.notes {
             Notes::Off | Notes::Short if ranges.len() > SHORT_FIELDS => SHORT_FIELDS - 1,
             _ => ranges.len(),
         };
         let text = self.text(&model.graph.names[id].file);
         let mut fields: Vec<String> = ranges[..shown]
             .iter()
-            .map(|range| text.code(*range))
+            .map(|range| {
+                Line::truncated(&text.code(*range), TREE_TEXT_SIZE, width.min(NOTE_WIDTH)).text
+            })
             .filter(|field| !field.is_empty())
             .collect();
         fields.extend(
@@ -137,6 +137,7 @@ impl Renderer<'_, '_> {
         child: &Child,
         flow_node: &FlowNode,
         step: Option<&Step>,
+        width: f64,
     ) -> Option<String> {
         let (graph, node, at_call) =
             (&self.program.model.graph, &child.node, child.comment.as_ref());
@@ -161,11 +162,19 @@ impl Renderer<'_, '_> {
         let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
         let mut comments = comments.filter(|text| !repeats_name(text, &flow_node.identity));
         let wrapped = |text, lines| {
-            wrap(text, NOTE_SIZE, NOTE_WIDTH, lines).into_iter().map(|line| line.text)
+            wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines)
+                .into_iter()
+                .map(|line| line.text)
         };
-        let mut lines: Vec<String> = match self.notes {
+        let authored = self.authored.notes.get(node);
+        let mut lines: Vec<String> = match self.options.notes {
+            _ if authored.is_some() => authored
+                .into_iter()
+                .flat_map(|note| note.lines())
+                .flat_map(|text| wrapped(text, usize::MAX))
+                .collect(),
             Notes::Off => Vec::new(),
-            _ if self.noted.is_some_and(|noted| !noted.contains(node)) => Vec::new(),
+
             Notes::Short => comments
                 .next()
                 .into_iter()
@@ -173,11 +182,19 @@ impl Renderer<'_, '_> {
                 .collect(),
             Notes::Full => comments.flat_map(|text| wrapped(text, FULL_LINES)).collect(),
         };
-        if let Some(first) = via.first() {
-            let more =
-                if via.len() > 1 { format!(" and {} more", via.len() - 1) } else { String::new() };
-            let text = format!("via {}{more}", graph.functions[*first].typed_name());
-            lines.extend(wrap(&text, NOTE_SIZE, NOTE_WIDTH, 2).into_iter().map(|line| line.text));
+        if !via.is_empty() {
+            let names: Vec<String> =
+                via.iter().map(|function| graph.functions[*function].typed_name()).collect();
+            lines.extend(
+                wrap(
+                    &format!("via {}", names.join(", ")),
+                    TREE_TEXT_SIZE,
+                    width.min(NOTE_WIDTH),
+                    SHORT_LINES,
+                )
+                .into_iter()
+                .map(|line| line.text),
+            );
         }
         if matches!(node, Node::Function(function) if !graph.functions[*function].has_body) {
             lines.push("(no implementation in this source)".to_owned());

@@ -1,8 +1,11 @@
 //! Call-flow charts of small programs.
 
+mod authoring;
+mod facts;
+
 use super::*;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::layout::{CallTree, Layout as _, layout_violations};
+use crate::layout::{Layout as _, layout_violations};
 use crate::{DrawOptions, Format, draw, fitted_font_size, sized};
 
 const BAKERY: &str = r#"
@@ -150,7 +153,7 @@ fn callees_are_in_source_order_and_noise_is_counted() {
 fn branches_are_clusters_and_structs_are_records() {
     let graph = chart(BAKERY, "Shop::take", "");
     assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
-    assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
+    assert_eq!(frames(&graph, "bake"), ["for job in jobs", "Job::Bake(order) =>"]);
     let fields = ["weight: u32", "toppings: Vec<(String, u8)>"].map(str::to_owned).to_vec();
     assert_eq!(node(&graph, "Order").kind, NodeKind::Struct { fields: Vec::new() });
     assert_eq!(
@@ -303,7 +306,7 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
         [chart(BAKERY, "Shop::take", ""), chart(&tangle, "f0", ""), chart(&tangle, "f13", "")]
     {
         let sized = sized(&graph);
-        let placed = CallTree.place(&sized).unwrap();
+        let placed = graph.call_tree().unwrap().place(&sized).unwrap();
         assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new());
         let tree = &sized.arrows[..sized.boxes.len() - 1];
         for (upper, lower) in tree.iter().flat_map(|a| tree.iter().map(move |b| (a, b))) {
