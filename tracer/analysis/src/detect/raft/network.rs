@@ -74,10 +74,10 @@ pub(super) fn by_exclusion(wait: &Wait<'_>, transit: &Transit, overdue: &Period)
     }
 
     // A leader with one round in flight sends the next message only after it.
-    let blame = link_cause(wait, transit.link, overdue);
+    let mut blame = link_cause(wait, transit.link, overdue);
     let round_ns = timelines.links.normal_quorum_ns(sender, wait.request.facts.region).unwrap_or(0);
     if !transit.has_send_time && ns - ns / 5 <= round_ns {
-        return blame
+        blame = blame
             .at_most(Confidence::Possible)
             .citing("it may have waited for the previous round trip instead");
     }

@@ -276,6 +276,7 @@ impl Surroundings {
 mod tests {
     use super::*;
     use crate::account::raft::attribution::Share;
+    use crate::account::raft::facts::Ack;
     use crate::account::raft::facts::Facts;
     use crate::account::raft::facts::ReadKind;
     use raftlens_model::TraceId;
@@ -356,7 +357,7 @@ mod tests {
         slow.shares[0].from_ns = 10_000_000;
         slow.facts.acks.extend([ack(2), ack(3)]);
         let around = Surroundings::from_reads(&[slow]);
-        let link = |voter| around.slow_link_between(1, voter, &(20_000_000..70_000_000));
+        let link = |voter| around.slow_link_at(voter, &(20_000_000..70_000_000));
         assert_eq!((link(2), link(3), link(4)), (Some((1, 2)), Some((1, 3)), None));
     }
 }

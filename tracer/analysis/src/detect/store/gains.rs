@@ -101,10 +101,10 @@ impl Without {
         periods::merge(&mut episodes);
 
         for sample in samples {
-            // A second fault at the same time would remain.
+            // A second fault at the same time would remain. Beside a mere guess, it is the same fault.
             let latency_ns = length(&sample.period);
-            let has_other_fault =
-                sample.cause.is_some_and(|found| found != cause && major.contains(&found));
+            let has_other_fault = !cause.is_coarse()
+                && sample.cause.is_some_and(|found| found != cause && major.contains(&found));
             if has_other_fault || periods::touching(&episodes, &sample.period).is_empty() {
                 self.outside.add(latency_ns);
             }

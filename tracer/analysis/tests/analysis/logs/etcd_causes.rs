@@ -55,7 +55,7 @@ const CAUSES: &[(&str, Option<&str>)] = &[
     ("text-3.4-txn.log", Some("disk_sync")),
     ("trace-3.7.log", Some("large_range")),
     ("two-of-three-dead.log", Some("no_leader")),
-    ("wrapped-by-a-terminal.txt", Some("disk_sync")),
+    ("wrapped-by-a-terminal.txt", Some("quorum_slow")),
 ];
 
 fn explain(name: &str) -> Explained {

@@ -139,5 +139,5 @@ fn fsyncs_on_their_own_thread_do_not_hide_a_slow_link() {
     for ms in [0..60, 60..120, 120..180, T..T + 280] {
         cluster.background("raft.persist", 2, ms);
     }
-    cluster.assert_verdict(Cause::QuorumNetwork, super::SLOW_LINK);
+    cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
 }
