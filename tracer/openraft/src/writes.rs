@@ -110,7 +110,8 @@ mod tests {
     #[test]
     fn a_response_corrects_the_predicted_indexes() {
         let mut writes = Writes::default();
-        let [first, second, third] = [10; 3].map(|length| writes.start(Span::none(), length));
+        let [first, second, third] =
+            [10; 3].map(|length| writes.start(Span::none(), length, Instant::now()));
         writes.commit(11);
         assert!(writes.committed.keys().eq([&first]));
         // Two other entries came first.
@@ -121,7 +122,7 @@ mod tests {
         writes.finish(third, Err("cancelled"));
         assert!(writes.proposed.is_empty() && writes.committed.is_empty());
         // The metrics lag behind the responses.
-        let fourth = writes.start(Span::none(), 12);
+        let fourth = writes.start(Span::none(), 12, Instant::now());
         assert_eq!(writes.sequence(14), fourth);
     }
 }
