@@ -55,7 +55,8 @@ impl Recording {
             let clock = move || offset_ns + (time.now_ns() as f64 * (1.0 + drift)) as u64;
 
             let recorder = FlightRecorder::builder()
-                .time(clock)
+                .time(clock.clone())
+                .paced_by(clock)
                 .seed(rng.random())
                 .memory_bytes(MEMORY_BYTES)
                 .keep_all_slower_than(Duration::from_millis(10))

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{Attribute, Resource, Value};
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 
@@ -31,8 +33,7 @@ use crate::recorder::rules::{Limits, Rules};
 use crate::recorder::timer::{Clock, Timer};
 use crate::recorder::{Filter, FlightRecorder, Shared};
 use crate::resource_variables::resource_attributes;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::{Attribute, Resource, Value};
+use crate::stopwatch::Stopwatch;
 
 /// Default memory budget: 16 MiB of blocks (8,192 concurrent traces of up to 15 spans), 12 MiB of
 /// kept traces and 4 MiB of histograms.
@@ -59,6 +60,7 @@ pub struct Builder {
     level: LevelFilter,
     filter: Option<Filter>,
     clock: Option<Clock>,
+    pace: Stopwatch,
     seed: Option<u64>,
     resource: Vec<Attribute>,
     poll_every: Option<Duration>,
@@ -85,6 +87,7 @@ impl Default for Builder {
             level: LevelFilter::INFO,
             filter: None,
             clock: None,
+            pace: Stopwatch::default(),
             seed: None,
             resource: Vec::new(),
             poll_every: Some(DEFAULT_POLL),
@@ -215,7 +218,14 @@ impl Builder {
         self
     }
 
-    /// Uses `time` instead of the system clock, for timestamps, quotas and sampling rates.
+    /// Advances quotas and sampling rates by `time` instead of real time, for simulations.
+    #[doc(hidden)]
+    pub fn paced_by(mut self, time: impl TimeSource) -> Self {
+        self.pace = Stopwatch::new(time);
+        self
+    }
+
+    /// Uses `time` instead of the system clock.
     pub fn time(mut self, time: impl TimeSource) -> Self {
         self.clock = Some(Clock::Injected(Box::new(time)));
         self
@@ -261,21 +271,15 @@ impl Builder {
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let resource = resource_with(self.resource);
         let store = Store::new(self.bytes / 8 * 3);
-        let clock = self.clock.unwrap_or_else(Clock::detect);
-        let collector = Collector::new(
-            store,
-            resource,
-            self.open_after,
-            self.baseline_per_second,
-            clock.instant(),
-        );
+        let collector =
+            Collector::new(store, resource, self.open_after, self.baseline_per_second, self.pace);
         let shared = Arc::new_cyclic(|shared| Shared {
             recording: Recording {
                 number,
                 pool: Pool::new(number, blocks, self.max_blocks.min(blocks)),
                 collector_thread: CollectorThread::new(self.poll_every, shared.clone()),
                 unsalted_mixer: IdMixer::new(key, trace_high),
-                timer: Timer::new(clock),
+                timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
                 rules: self.rules,
                 limits: Limits::new(),
                 quotas: Quotas::new(quota),

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::clock::TimeSource;
 use crate::fork::ForkMutex;
-use crate::stopwatch::Stopwatch;
 
 /// The source of ticks.
 pub(super) enum Clock {
@@ -20,14 +19,6 @@ pub(super) enum Clock {
 }
 
 impl Clock {
-    /// Returns the time by which quotas and sampling rates advance.
-    pub(super) fn instant(&self) -> Instant {
-        match self {
-            Clock::Injected(time) => Stopwatch::instant(time.now_ns()),
-            _ => Instant::now(),
-        }
-    }
-
     /// Returns the cheapest reliable clock of this machine.
     pub(super) fn detect() -> Self {
         #[cfg(target_arch = "x86_64")]

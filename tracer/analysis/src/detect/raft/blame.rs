@@ -57,6 +57,13 @@ impl Blame {
         Blame::new(cause, format!("apply lag{}", on_store(facts.store))).on(facts.store)
     }
 
+    /// Whether it is a wait for a thread that no activity explains. A busy machine adds a little of
+    /// that to every step of every request.
+    pub(super) fn is_scheduling(&self) -> bool {
+        matches!(self.cause, Cause::RuntimeStall | Cause::PollerBusy | Cause::QuorumVoter)
+            && self.evidence.is_empty()
+    }
+
     /// Whether both have one cause, place and subject.
     pub(super) fn is_same(&self, other: &Blame) -> bool {
         (self.cause, &self.at_fault, &self.subject)

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use raftlens_model::WaitState;
 
 use super::blame::Blame;
-use crate::results::cause::Cause;
 
 /// A part of a request's time above what is normal, and its cause.
 #[derive(Clone)]
@@ -50,16 +49,20 @@ impl Ledger {
         counted.fold(0, |sum, charge| sum.saturating_add(charge.ns))
     }
 
-    pub(super) fn cause_ns(&self, cause: Cause) -> u64 {
-        self.sum_ns(|blame| blame.cause == cause)
+    /// Returns the nanoseconds of a charge's cause. Scheduling delays do not add up to a fault.
+    fn cause_ns(&self, charge: &Charge) -> u64 {
+        if charge.blame.is_scheduling() {
+            return charge.ns;
+        }
+        self.sum_ns(|blame| blame.cause == charge.blame.cause)
     }
 
     /// Returns the main place of the cause with the most time, and the time of that whole cause.
     pub(super) fn largest(&self) -> Option<Charge> {
         let main = self.charges.iter().min_by_key(|charge| {
             let place_ns = self.sum_ns(|blame| blame.is_same(&charge.blame));
-            Reverse((self.cause_ns(charge.blame.cause), place_ns, charge.ns))
+            Reverse((self.cause_ns(charge), place_ns, charge.ns))
         })?;
-        Some(Charge { ns: self.cause_ns(main.blame.cause), ..main.clone() })
+        Some(Charge { ns: self.cause_ns(main), ..main.clone() })
     }
 }

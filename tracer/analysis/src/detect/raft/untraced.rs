@@ -105,8 +105,13 @@ impl Wait<'_> {
             Wait { period, ..self.clone() }.charge_transit(&transit, &mut its_own);
             let Some(Charge { blame, .. }) = its_own.largest() else { continue };
 
-            let covered_ns: u64 =
+            let mut covered_ns: u64 =
                 delays.iter().map(|delay| periods::subtract(&mut open, delay)).sum();
+
+            // A slow link delays every message alike, however little they overlap.
+            if blame.cause == Cause::QuorumNetwork {
+                covered_ns = covered_ns.max(length(delay));
+            }
             ledger.add(blame, self.state, covered_ns.min(*rest_ns));
             *rest_ns = rest_ns.saturating_sub(covered_ns);
             is_explained = true;

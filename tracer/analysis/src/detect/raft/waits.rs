@@ -91,8 +91,12 @@ impl SteadyCost {
             |blame: &Blame| matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate);
         let in_transit_ns =
             Some(ledger.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
-        let on_stores_ns = ledger
-            .sum_ns(|blame| blame.at_fault.is_some() && !is_link(blame) && !blame.is_remainder);
+        let on_stores_ns = ledger.sum_ns(|blame| {
+            blame.at_fault.is_some()
+                && !is_link(blame)
+                && !blame.is_remainder
+                && !blame.is_scheduling()
+        });
         let apply_ns =
             request.in_state_ns(WaitState::ApplyLag) + request.in_state_ns(WaitState::Applying);
 

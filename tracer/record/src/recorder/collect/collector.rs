@@ -8,6 +8,8 @@
 
 use std::time::{Duration, Instant};
 
+use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
+
 use crate::recorder::collect::attributes::set;
 use crate::recorder::collect::decode::Decoder;
 use crate::recorder::memory::address::SpanRef;
@@ -19,7 +21,7 @@ use crate::recorder::recording::Recording;
 use crate::recorder::rules::RecentLatencies;
 use crate::recorder::rules::kept::{KeptTrace, Store, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
-use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
+use crate::stopwatch::Stopwatch;
 
 /// Interval between scans for long-running traces.
 const OPEN_SCAN_INTERVAL: Duration = Duration::from_millis(100);
@@ -48,6 +50,7 @@ pub(crate) struct Collector {
     recent: RecentLatencies,
     /// The start of recording, until the rules have been checked.
     unchecked_since: Option<Instant>,
+    pace: Stopwatch,
     refilled: Instant,
     open_scanned: Instant,
     updated: Instant,
@@ -62,8 +65,9 @@ impl Collector {
         resource: Resource,
         open_after: Option<Duration>,
         baseline_per_second: u32,
-        now: Instant,
+        pace: Stopwatch,
     ) -> Self {
+        let now = pace.now();
         Collector {
             store,
             has_sinks: false,
@@ -73,6 +77,7 @@ impl Collector {
             baseline_per_second,
             recent: RecentLatencies::default(),
             unchecked_since: Some(Instant::now()),
+            pace,
             refilled: now,
             open_scanned: Instant::now(),
             updated: now,
@@ -92,7 +97,7 @@ impl Collector {
 
     /// Refills quotas, updates thresholds if due, and collects kept traces.
     pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
-        let now = recording.timer.clock.instant();
+        let now = self.pace.now();
         let elapsed = now.saturating_duration_since(self.refilled);
         self.refilled = now;
         recording.quotas.refill(elapsed);
