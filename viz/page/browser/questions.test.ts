@@ -36,11 +36,11 @@ const LOG: Expected = {
   one: /quorum|get previous|process raft request/,
 };
 const CLUSTER: Expected = {
-  what: /^Network delay/,
+  what: /^Apply lag/,
   when: /\d\d:\d\d:\d\d/,
   whom: /store \d/,
-  why: /network delay store \d -> store \d/,
-  one: /quorum/,
+  why: /apply lag on store \d/,
+  one: /apply/,
 };
 
 after(leave);
