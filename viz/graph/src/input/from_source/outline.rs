@@ -87,7 +87,9 @@ pub(super) struct Outline {
 impl Outline {
     /// Returns the innermost branch or closure around `block`, itself included; 0 if none.
     pub(super) fn branch(&self, block: usize) -> usize {
-        let is_branch = |block: &usize| self.blocks[*block].kind != BlockKind::Inline;
+        let is_branch = |block: &usize| {
+            !matches!(self.blocks[*block].kind, BlockKind::Inline | BlockKind::FunctionArgument)
+        };
         self.ancestors(block).find(is_branch).unwrap_or(0)
     }
 
@@ -116,6 +118,8 @@ pub(super) struct Block {
     pub(super) slots: Vec<NameId>,
     /// For a closure: the function that it is passed to.
     pub(super) passed_to: Option<usize>,
+    /// For a closure, a task or a function argument: the step of the first call that receives it.
+    pub(super) receiving_step: Option<usize>,
 }
 
 /// When the steps of a block run.
@@ -136,6 +140,8 @@ pub(super) enum BlockKind {
     Loop(TextRange),
     /// When the function that receives the closure calls it.
     Closure,
+    /// As for a closure: the block is a function that is passed by name.
+    FunctionArgument,
     /// Later: the closure is boxed or stored.
     Callback,
     /// In another task or thread.

@@ -19,7 +19,10 @@ impl Program<'_> {
             BlockKind::Arm(range) => format!("{} =>", code(range)),
             BlockKind::Loop(range) => code(range),
             BlockKind::Spawn => "spawned task".to_owned(),
-            BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => "on error".to_owned(),
+            BlockKind::Inline
+            | BlockKind::Closure
+            | BlockKind::FunctionArgument
+            | BlockKind::Callback => "on error".to_owned(),
         }
     }
 
@@ -51,7 +54,9 @@ impl Outline {
         let parent = &self.blocks[self.blocks[block].parent];
         match self.blocks[block].kind {
             BlockKind::Inline | BlockKind::Callback => false,
-            BlockKind::Closure => parent.kind == BlockKind::Inline && parent.is_error_path,
+            BlockKind::Closure | BlockKind::FunctionArgument => {
+                parent.kind == BlockKind::Inline && parent.is_error_path
+            }
             _ => true,
         }
     }
@@ -76,11 +81,20 @@ impl Outline {
         self.ancestors(self.steps[step].block).filter_map(runner).collect()
     }
 
+    /// Returns the call that receives the innermost lazy argument around a step.
+    fn receiving_step(&self, step: usize) -> Option<usize> {
+        let mut blocks = self.ancestors(self.steps[step].block);
+        blocks.find_map(|block| self.blocks[block].receiving_step).filter(|call| *call > step)
+    }
+
     /// Returns the rank of each step in the order of execution. A closure is evaluated before the call
     /// that takes it, but runs after that call has begun.
     pub(super) fn execution_ranks(&self) -> Vec<usize> {
         let key = |step| {
-            self.runners(step).iter().rev().map(|runner| runner.call).chain([step]).collect()
+            let mut chain: Vec<usize> =
+                std::iter::successors(Some(step), |step| self.receiving_step(*step)).collect();
+            chain.reverse();
+            chain
         };
         let mut keys: Vec<(Vec<usize>, usize)> =
             (0..self.steps.len()).map(|step| (key(step), step)).collect();

@@ -256,7 +256,11 @@ impl<'a> Relevance<'a> {
         let is_branch = |kind| {
             !matches!(
                 kind,
-                BlockKind::Inline | BlockKind::Closure | BlockKind::Spawn | BlockKind::Loop(_)
+                BlockKind::Inline
+                    | BlockKind::Closure
+                    | BlockKind::FunctionArgument
+                    | BlockKind::Spawn
+                    | BlockKind::Loop(_)
             )
         };
         let branches = blocks().filter(|block| is_branch(block.kind)).count();

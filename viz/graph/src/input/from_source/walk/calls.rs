@@ -44,7 +44,10 @@ impl Walker<'_, '_> {
         }
         let Expr::Path(path) = callee else {
             let at = self.call_info(call.paren_token.span.open(), CallKind::Direct);
+            let pending = self.recorder.closures.len();
             let ty = self.expr(callee);
+            // A closure that is called here is no argument of a later call.
+            self.recorder.closures.truncate(pending);
             self.arguments(&call.args, &self.inputs_of(&ty));
             self.call_step(StepKind::Invoke, at.line);
             return match callee {
@@ -433,7 +436,7 @@ impl Walker<'_, '_> {
         self.with_call_site(|walker| {
             let argument = |(at, arg): (usize, &Expr)| match arg {
                 Expr::Closure(closure) => walker.closure(closure, &inputs(at)),
-                Expr::Path(path) => walker.path_value(path, CallKind::Callback),
+                Expr::Path(path) => walker.path_argument(path),
                 arg => walker.expr(arg),
             };
             args.iter().enumerate().map(argument).collect()

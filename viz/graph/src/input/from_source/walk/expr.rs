@@ -100,7 +100,10 @@ impl Walker<'_, '_> {
                 Ty::foreign("Future", [output])
             }
             Expr::Await(expr) => {
+                let pending = self.recorder.closures.len();
                 let base = self.expr(&expr.base);
+                // An async block that is awaited here is no argument of a later call.
+                self.recorder.closures.truncate(pending);
                 self.awaited(&base, line(expr.await_token.span))
             }
             Expr::Try(expr) => {

@@ -5,6 +5,7 @@ mod calls;
 mod expand;
 mod expr;
 mod implicit;
+mod lazy_arguments;
 mod macros;
 mod methods;
 mod path;

@@ -47,6 +47,8 @@ struct CallSite {
     has_arguments: bool,
     /// The closures among its arguments.
     closures: Vec<usize>,
+    /// The blocks of its lazy arguments.
+    lazy_arguments: Vec<usize>,
     /// The types of the source that a sending call is given.
     sent: Vec<NameId>,
 }
@@ -101,6 +103,11 @@ impl Walker<'_, '_> {
             for closure in &self.recorder.last_call.closures {
                 self.recorder.outline.blocks[*closure].passed_to = Some(to);
             }
+        }
+
+        let outline = &mut self.recorder.outline;
+        for block in &self.recorder.last_call.lazy_arguments {
+            outline.blocks[*block].receiving_step = Some(outline.steps.len());
         }
         self.step(kind, line, self.recorder.last_call.context);
     }
@@ -318,12 +325,12 @@ impl Walker<'_, '_> {
         let (pending, uses) = (self.recorder.closures.len(), self.recorder.parameter_uses);
         let was_metric = self.recorder.context.is_metric;
         self.recorder.context.is_metric |= site.context.is_metric;
+        let first_block = self.recorder.outline.blocks.len();
         let types = match site.role {
             CallRole::OnError => {
                 self.in_block(Block { is_error_path: true, ..Block::default() }, evaluate).1
             }
             CallRole::Spawn => {
-                let first = self.recorder.outline.blocks.len();
                 let (block, types) = self.in_block(Block::default(), |walker| {
                     let types = evaluate(walker);
                     let line = walker.recorder.outline.steps.last().map_or(0, |step| step.line);
@@ -332,7 +339,7 @@ impl Walker<'_, '_> {
                         .for_each(|ty| drop(walker.implicit_call(ty, "Future", "poll", line)));
                     types
                 });
-                self.mark_spawned(block, first, pending, &types);
+                self.mark_spawned(block, first_block, pending, &types);
                 types
             }
             _ => evaluate(self),
@@ -348,6 +355,7 @@ impl Walker<'_, '_> {
                     self.recorder.closures.split_off(pending.min(self.recorder.closures.len()))
             }
         }
+        site.lazy_arguments = self.lazy_arguments(first_block, &site.closures);
         if site.role == CallRole::Send {
             site.sent = types.iter().flat_map(|ty| self.tables.carried_types(ty)).collect();
             self.collected.outlines.sent.extend(&site.sent);

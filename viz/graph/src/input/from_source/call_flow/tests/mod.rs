@@ -1,6 +1,7 @@
 //! Call-flow charts of small programs.
 
 mod authoring;
+mod control_flow;
 mod facts;
 
 use super::*;
