@@ -95,12 +95,22 @@ impl Walker<'_, '_> {
         result
     }
 
-    /// Walks the body of the loop that starts with `keyword`.
-    pub(super) fn loop_body(&mut self, keyword: Span, body: &syn::Block) {
+    /// Walks the loop that starts with `keyword`. `advance` walks what runs before each iteration.
+    pub(super) fn loop_body(
+        &mut self,
+        keyword: Span,
+        body: &syn::Block,
+        advance: impl FnOnce(&mut Self),
+    ) {
         let header = TextRange::new(keyword.start(), body.brace_token.span.open().start());
         let block =
             Block { kind: BlockKind::Loop(header), line: line(keyword), ..Block::default() };
-        self.in_block(block, |walker| walker.block(body));
+        self.in_block(block, |walker| {
+            walker.scoped(|walker| {
+                advance(walker);
+                walker.block(body)
+            })
+        });
     }
 
     /// Walks the `else` block of a `let`.

@@ -134,22 +134,24 @@ impl Walker<'_, '_> {
                 Ty::foreign("bool", [])
             }
             Expr::Match(expr) => self.match_expr(expr),
-            Expr::While(expr) => self.scoped(|walker| {
-                walker.condition(&expr.cond);
-                walker.loop_body(expr.while_token.span, &expr.body);
+            Expr::While(expr) => {
+                self.loop_body(expr.while_token.span, &expr.body, |walker| {
+                    walker.condition(&expr.cond);
+                });
                 Ty::opaque()
-            }),
+            }
             Expr::ForLoop(expr) => {
-                let def = self.expr(&expr.expr);
-                let item = self.iterated(&def, line(expr.for_token.span));
-                self.scoped(|walker| {
+                let at = line(expr.for_token.span);
+                let iterable = self.expr(&expr.expr);
+                let iterator = self.iterated(&iterable, at);
+                self.loop_body(expr.for_token.span, &expr.body, |walker| {
+                    let item = walker.next_item(&iterator, at);
                     walker.bind(&expr.pat, &item);
-                    walker.loop_body(expr.for_token.span, &expr.body);
                 });
                 Ty::opaque()
             }
             Expr::Loop(expr) => {
-                self.loop_body(expr.loop_token.span, &expr.body);
+                self.loop_body(expr.loop_token.span, &expr.body, |_| {});
                 Ty::Unknown
             }
             Expr::Assign(expr) => {

@@ -56,15 +56,17 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// Records that a value of type `iterable` is iterated over, and returns the type of its items.
+    /// Records that a value of type `iterable` is iterated over, and returns its iterator.
     pub(super) fn iterated(&mut self, iterable: &Ty, line: u32) -> Ty {
         self.receive_from(iterable);
-        let iterator = self
-            .implicit_call(iterable, "IntoIterator", "into_iter", line)
-            .unwrap_or(iterable.clone());
-        match self.implicit_call(&iterator, "Iterator", "next", line) {
+        self.implicit_call(iterable, "IntoIterator", "into_iter", line).unwrap_or(iterable.clone())
+    }
+
+    /// Records that a loop advances `iterator`, and returns the type of its items.
+    pub(super) fn next_item(&mut self, iterator: &Ty, line: u32) -> Ty {
+        match self.implicit_call(iterator, "Iterator", "next", line) {
             Some(next) => next.argument(0),
-            None => std_types::item_type(&self.as_external(&iterator)),
+            None => std_types::item_type(&self.as_external(iterator)),
         }
     }
 }

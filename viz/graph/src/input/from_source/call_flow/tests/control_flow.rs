@@ -25,3 +25,14 @@ fn a_lazy_argument_follows_the_call_that_receives_it() {
         assert_eq!(names(&graph)[1..], order, "{body}");
     }
 }
+
+#[test]
+fn what_runs_before_each_iteration_is_inside_the_loop() {
+    let source = "struct Rows; impl Iterator for Rows { type Item = u8; fn next(&mut self) -> Option<u8> { None } }
+        fn rows() -> Rows { Rows } fn a() { while let Some(_) = b() {} while c() {} for _ in rows() {} }";
+    let graph = shown(source, &["b", "c", "rows", "next"]);
+    assert_eq!(frames(&graph, "b"), ["while let Some(_) = b()"]);
+    assert_eq!(frames(&graph, "c"), ["while c()"]);
+    assert_eq!(frames(&graph, "Rows::next"), ["for _ in rows()"]);
+    assert!(frames(&graph, "rows").is_empty());
+}
