@@ -89,6 +89,7 @@ impl Outline {
     pub(super) fn branch(&self, block: usize) -> usize {
         let is_branch = |block: &usize| {
             !matches!(self.blocks[*block].kind, BlockKind::Inline | BlockKind::FunctionArgument)
+                || self.blocks[*block].fallback_of.is_some()
         };
         self.ancestors(block).find(is_branch).unwrap_or(0)
     }
@@ -112,14 +113,26 @@ pub(super) struct Block {
     pub(super) variants: Vec<NameId>,
     /// Whether it runs only after a failure: an `Err` pattern, or the closure of `map_err`.
     pub(super) is_error_path: bool,
-    /// Whether it ends with `return`.
-    pub(super) returns_early: bool,
+    /// Whether it is an arm that only takes a value out of `Ok`. It ranks like the code after `?`.
+    pub(super) is_success_path: bool,
+    /// The jump that it ends with, if it is a guard.
+    pub(super) exit: Option<Exit>,
+    /// For a lazy fallback: the method that receives it, such as `unwrap_or_else`.
+    pub(super) fallback_of: Option<&'static str>,
     /// For a closure: the fields and variants that it is stored in.
     pub(super) slots: Vec<NameId>,
     /// For a closure: the function that it is passed to.
     pub(super) passed_to: Option<usize>,
     /// For a closure, a task or a function argument: the step of the first call that receives it.
     pub(super) receiving_step: Option<usize>,
+}
+
+/// The jump by which a guard skips the code after it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Exit {
+    Return,
+    Break,
+    Continue,
 }
 
 /// When the steps of a block run.

@@ -5,11 +5,15 @@ use raftlens_model::sorting::Order as _;
 use super::comments::{else_title, without_self};
 use super::hand_offs::Site;
 use super::program::Program;
-use crate::input::from_source::outline::{BlockKind, Outline, StepKind};
+use crate::input::from_source::outline::{BlockKind, Exit, Outline, StepKind};
 
 impl Program<'_> {
     /// Returns the condition of a branch, or the header of a loop.
     pub(super) fn condition(&self, (function, block): Site) -> String {
+        if let Some(method) = self.outline(function).blocks[block].fallback_of {
+            return format!("fallback of {method}");
+        }
+
         let text = self.text(&self.model.graph.functions[function].file);
         let code = |range| without_self(&text.code(range));
         match self.outline(function).blocks[block].kind {
@@ -24,6 +28,23 @@ impl Program<'_> {
             | BlockKind::FunctionArgument
             | BlockKind::Callback => "on error".to_owned(),
         }
+    }
+
+    /// Returns the condition of a branch, followed by its jump if it is a guard.
+    pub(super) fn branch_title(&self, site: Site) -> String {
+        let suffix = match self.outline(site.0).blocks[site.1].exit {
+            Some(Exit::Return) => " · returns",
+            Some(Exit::Break) => " · breaks",
+            Some(Exit::Continue) => " · continues",
+            None => "",
+        };
+        self.condition(site) + suffix
+    }
+
+    /// Returns the innermost guard between a body and one of its steps.
+    pub(super) fn guard(&self, body: Site, step: usize) -> Option<Site> {
+        let blocks = &self.outline(body.0).blocks;
+        self.branches(body, step).into_iter().rfind(|(_, block)| blocks[*block].exit.is_some())
     }
 
     /// Returns the branches and loops between a body and one of its steps, outermost first.
@@ -49,10 +70,11 @@ pub(super) struct Runner {
 }
 
 impl Outline {
-    /// Whether a block has a condition to show. Of the closures, that of `map_err` and the like has.
+    /// Whether a block has a condition to show. Of the closures, fallbacks and error handlers have.
     fn is_framed(&self, block: usize) -> bool {
         let parent = &self.blocks[self.blocks[block].parent];
         match self.blocks[block].kind {
+            _ if self.blocks[block].fallback_of.is_some() => true,
             BlockKind::Inline | BlockKind::Callback => false,
             BlockKind::Closure | BlockKind::FunctionArgument => {
                 parent.kind == BlockKind::Inline && parent.is_error_path

@@ -263,7 +263,8 @@ impl<'a> Relevance<'a> {
                     | BlockKind::Loop(_)
             )
         };
-        let branches = blocks().filter(|block| is_branch(block.kind)).count();
+        let branches =
+            blocks().filter(|block| is_branch(block.kind) && !block.is_success_path).count();
         let error_path = if blocks().any(|block| block.is_error_path) { ERROR_PATH } else { 1.0 };
         let relation = match (step.context.passes_input, step.context.is_on_self) {
             (true, _) => 1.0,

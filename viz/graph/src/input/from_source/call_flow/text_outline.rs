@@ -102,7 +102,7 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
         }
 
         for (level, site) in branches.iter().enumerate().filter(|(_, site)| !open.contains(site)) {
-            rows.push((level, Row::Text(format!("[{}]", program.condition(*site)))));
+            rows.push((level, Row::Text(format!("[{}]", program.branch_title(*site)))));
         }
         rows.push((
             branches.len(),

@@ -6,7 +6,7 @@ use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
 use super::pattern::merge_types;
 use super::{Walker, line};
 use crate::input::from_source::NameKind;
-use crate::input::from_source::outline::{Block, BlockKind, NameId, TextRange};
+use crate::input::from_source::outline::{Block, BlockKind, Exit, NameId, TextRange};
 use crate::input::from_source::ty::Ty;
 
 impl Walker<'_, '_> {
@@ -32,7 +32,7 @@ impl Walker<'_, '_> {
                 line: line(expr.if_token.span),
                 variants: pattern.map(|_| walker.variants_since(mentions)).unwrap_or_default(),
                 is_error_path: pattern.is_some_and(matches_error),
-                returns_early: ends_with_return(&expr.then_branch),
+                exit: block_exit(&expr.then_branch),
                 ..Block::default()
             };
             let (_, then) = walker.in_block(block, |walker| walker.block(&expr.then_branch));
@@ -45,7 +45,12 @@ impl Walker<'_, '_> {
                 }
                 branch => {
                     let kind = BlockKind::Else(condition);
-                    let block = Block { kind, line: line(token.span), ..Block::default() };
+                    let block = Block {
+                        kind,
+                        line: line(token.span),
+                        exit: exit(branch),
+                        ..Block::default()
+                    };
                     walker.in_block(block, |walker| walker.expr(branch)).1
                 }
             });
@@ -73,13 +78,11 @@ impl Walker<'_, '_> {
                 continue;
             }
             let block = Block {
-                kind: match only_unwraps(&arm.pat) {
-                    true => BlockKind::Inline,
-                    false => BlockKind::Arm(TextRange::new(start, arrow)),
-                },
+                kind: BlockKind::Arm(TextRange::new(start, arrow)),
+                is_success_path: only_unwraps(&arm.pat),
                 line: arrow.line as u32,
                 is_error_path: matches_error(&arm.pat),
-                returns_early: body.is_some_and(ends_with_return),
+                exit: exit(&arm.body),
                 ..Block::default()
             };
             let (_, ty) = self.in_block(block, |walker| {
@@ -118,7 +121,7 @@ impl Walker<'_, '_> {
         let block = Block {
             kind: BlockKind::Else(TextRange::new(local.let_token.span.start(), keyword.start())),
             line: line(keyword),
-            returns_early: matches!(otherwise, Expr::Block(body) if ends_with_return(&body.block)),
+            exit: exit(otherwise),
             ..Block::default()
         };
         self.in_block(block, |walker| walker.expr(otherwise));
@@ -176,8 +179,20 @@ fn only_unwraps(pattern: &Pat) -> bool {
         if wrapper.path.is_ident("Ok") && wrapper.elems.iter().all(only_binds))
 }
 
-fn ends_with_return(block: &syn::Block) -> bool {
-    matches!(block.stmts.last(), Some(Stmt::Expr(Expr::Return(_), _)))
+/// Returns the jump that a branch ends with.
+fn exit(branch: &Expr) -> Option<Exit> {
+    match branch {
+        Expr::Return(_) => Some(Exit::Return),
+        Expr::Break(_) => Some(Exit::Break),
+        Expr::Continue(_) => Some(Exit::Continue),
+        Expr::Block(body) if body.label.is_none() => block_exit(&body.block),
+        _ => None,
+    }
+}
+
+fn block_exit(block: &syn::Block) -> Option<Exit> {
+    let Stmt::Expr(last, _) = block.stmts.last()? else { return None };
+    exit(last)
 }
 
 /// Returns the type of a branching: that of the first branch whose type is known.

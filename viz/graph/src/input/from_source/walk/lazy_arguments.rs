@@ -2,8 +2,32 @@
 
 use super::Walker;
 use crate::input::from_source::CallKind;
-use crate::input::from_source::outline::{Block, BlockKind, StepKind};
+use crate::input::from_source::outline::{Block, BlockKind, Outline, StepKind};
 use crate::input::from_source::ty::Ty;
+
+/// The methods of `Option`, `Result`, map entries and once cells that call their first argument only if
+/// there is no value.
+const FALLBACKS: [&str; 8] = [
+    "unwrap_or_else",
+    "or_else",
+    "map_or_else",
+    "or_insert_with",
+    "or_insert_with_key",
+    "get_or_insert_with",
+    "get_or_init",
+    "get_or_try_init",
+];
+
+impl Outline {
+    /// Marks the fallback among the lazy arguments of an external `method`, if it takes one.
+    pub(super) fn mark_fallback(&mut self, method: &str, lazy_arguments: &[usize]) {
+        let arity = if method == "map_or_else" { 2 } else { 1 };
+        if lazy_arguments.len() == arity {
+            self.blocks[lazy_arguments[0]].fallback_of =
+                FALLBACKS.into_iter().find(|known| *known == method);
+        }
+    }
+}
 
 impl Walker<'_, '_> {
     /// Walks an argument that is a path. If it names a function, its steps get their own block.

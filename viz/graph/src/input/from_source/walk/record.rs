@@ -135,6 +135,7 @@ impl Walker<'_, '_> {
             has_arguments: site.has_arguments,
             is_unresolved,
         };
+        self.recorder.outline.mark_fallback(name, &site.lazy_arguments);
         for sent in site.sent.clone() {
             self.call_step(StepKind::Send(sent), line);
         }

@@ -258,11 +258,11 @@ impl<'a, 'm> Renderer<'a, 'm> {
         let mut path = Vec::new();
         for frame in frames {
             // The numbers keep equal titles apart; the tooltip shows the whole condition.
-            let (title, suffix) = match frame {
+            let title = match frame {
                 Frame::Group(title, number) => {
                     path.push(format!("{title} (group {number})"));
                     self.graph.annotations.groups.push(path.clone());
-                    (title.clone(), "")
+                    title.clone()
                 }
                 Frame::Branch(site) => {
                     let block = &self.program.outline(site.0).blocks[site.1];
@@ -271,15 +271,11 @@ impl<'a, 'm> Renderer<'a, 'm> {
                         "{condition} (line {}, block {parent}.{})",
                         block.line, site.1
                     ));
-                    (condition, if block.returns_early { " · returns" } else { "" })
+                    self.program.branch_title(*site)
                 }
             };
-            let title = Line::truncated(
-                &title,
-                CLUSTER_SIZE,
-                width - Line::new(suffix, CLUSTER_SIZE).max_width,
-            );
-            self.graph.annotations.cluster_titles.insert(path.clone(), title.text + suffix);
+            let title = Line::truncated(&title, CLUSTER_SIZE, width);
+            self.graph.annotations.cluster_titles.insert(path.clone(), title.text);
         }
         path
     }

@@ -1,6 +1,6 @@
 //! Decides the order of a node's children, their frames, and where the calls in a closure go.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use raftlens_model::sorting::Order as _;
 
@@ -42,7 +42,7 @@ impl Renderer<'_, '_> {
             .map(|(function, _)| self.program.outline(function).execution_ranks())
             .unwrap_or_default();
         let mut children: Vec<Child> =
-            nodes.into_iter().map(|node| self.child(parent, node, &ranks)).collect();
+            nodes.into_iter().flat_map(|node| self.occurrences(parent, node, &ranks)).collect();
         if let Some((function, _)) = parent.body() {
             self.assign_comments(function, &mut children);
         }
@@ -65,13 +65,15 @@ impl Renderer<'_, '_> {
             child.frames = child.branches[..framed].iter().copied().map(Frame::Branch).collect();
             child.labels.splice(
                 0..0,
-                child.branches[framed..].iter().map(|site| self.program.condition(*site)),
+                child.branches[framed..].iter().map(|site| self.program.branch_title(*site)),
             );
         }
         placed
     }
 
-    fn child(&self, parent: &Node, node: Node, ranks: &[usize]) -> Child {
+    /// Returns a child for each place of a callee. Where nodes may repeat, each guard has its own, because
+    /// the steps after a guard look unconditional without its frame.
+    fn occurrences(&self, parent: &Node, node: Node, ranks: &[usize]) -> Vec<Child> {
         let mut calls: Vec<&Edge> =
             self.edges[parent].iter().filter(|edge| edge.to.displayed_as() == node).collect();
         let weakness = |edge: &Edge| (edge.kind == Relation::Stated, edge.noise.is_some());
@@ -79,6 +81,23 @@ impl Renderer<'_, '_> {
         calls.retain(|edge| Some(weakness(edge)) == best);
         calls.order_by_key(|edge| edge.step.map(|step| ranks[step]));
 
+        if !calls.first().is_some_and(|first| self.is_repeated(first)) {
+            return vec![self.child(parent, node, &calls, ranks)];
+        }
+
+        let mut by_guard: BTreeMap<Option<Site>, Vec<&Edge>> = BTreeMap::new();
+        for call in calls {
+            let guard = parent
+                .body()
+                .zip(call.step)
+                .and_then(|(body, step)| self.program.guard(body, step));
+            by_guard.entry(guard).or_default().push(call);
+        }
+        by_guard.values().map(|calls| self.child(parent, node.clone(), calls, ranks)).collect()
+    }
+
+    /// Returns the child that stands for `calls`, which are in the order of execution.
+    fn child(&self, parent: &Node, node: Node, calls: &[&Edge], ranks: &[usize]) -> Child {
         let mut child =
             Child { caller: parent.body().map(|(function, _)| function), ..Child::new(node) };
         let Some(first) = calls.first() else { return child };
@@ -98,7 +117,14 @@ impl Renderer<'_, '_> {
             steps().find(|step| self.program.branches(body, *step) == child.branches);
         if unconditional.is_none() {
             child.labels.push(format!("in {} branches", places.len()));
+        } else {
+            let guards: BTreeSet<Site> =
+                steps().filter_map(|step| self.program.guard(body, step)).collect();
+            for guard in guards.into_iter().filter(|guard| !child.branches.contains(guard)) {
+                child.labels.push(format!("also in [{}]", self.program.branch_title(guard)));
+            }
         }
+
         let outline = self.program.outline(body.0);
         if steps().all(|step| outline.is_in_plain_closure(body.1, step)) {
             child.labels.push(IN_CLOSURE.to_owned());
@@ -106,7 +132,7 @@ impl Renderer<'_, '_> {
 
         let blocks = &outline.blocks;
         let is_exit =
-            |(_, block): &Site| blocks[*block].is_error_path || blocks[*block].returns_early;
+            |(_, block): &Site| blocks[*block].is_error_path || blocks[*block].exit.is_some();
         let usual = unconditional.or_else(|| {
             steps().find(|step| !self.program.branches(body, *step).iter().any(is_exit))
         });

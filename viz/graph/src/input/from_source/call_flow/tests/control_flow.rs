@@ -36,3 +36,33 @@ fn what_runs_before_each_iteration_is_inside_the_loop() {
     assert_eq!(frames(&graph, "Rows::next"), ["for _ in rows()"]);
     assert!(frames(&graph, "rows").is_empty());
 }
+
+#[test]
+fn a_guard_is_drawn_even_if_its_step_also_runs_after_it() {
+    for (jump, title) in
+        [("return", "if x · returns"), ("break", "if x · breaks"), ("continue", "if x · continues")]
+    {
+        let source = format!("fn a(x: bool) {{ loop {{ if x {{ b(); {jump}; }} c(); b(); }} }}");
+        let graph = shown(&source, &["b", "c"]);
+        assert_eq!(titles(&graph), ["a", "b", "c", "b"]);
+        assert_eq!(frames(&graph, "b"), ["loop", title]);
+
+        let draft = shown(&source, &[]);
+        assert_eq!(edges(&draft), ["a -> c", &format!("a -> b: also in [{title}]")]);
+    }
+}
+
+#[test]
+fn ok_arms_and_lazy_fallbacks_are_framed() {
+    for (body, title) in [
+        ("match c() { Ok(_) => b(), Err(_) => {} }", "Ok(_) =>"),
+        ("x.map(c).unwrap_or_else(|_| b())", "fallback of unwrap_or_else"),
+        ("x.or_else(b).unwrap_or(c())", "fallback of or_else"),
+        ("x.map_or_else(|_| b(), c)", "fallback of map_or_else"),
+        ("x.map(c).map_err(b)", "on error"),
+    ] {
+        let graph = shown(&format!("fn a(x: Result<u8, u8>) {{ {body} }}"), &["b", "c"]);
+        assert_eq!(frames(&graph, "b"), [title], "{body}");
+        assert!(frames(&graph, "c").is_empty(), "{body}");
+    }
+}
