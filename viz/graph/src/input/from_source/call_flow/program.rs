@@ -124,6 +124,8 @@ pub(super) struct Program<'a> {
     pub(super) model: &'a SourceModel,
     pub(super) relevance: Relevance<'a>,
     hand_offs: HandOffs,
+    /// The functions that the chart starts at.
+    roots: Vec<usize>,
     /// The names of the plumbing that has edges; `None` for all.
     pub(super) restored: Option<Vec<&'a str>>,
     /// Callers and callees that `show` pairs. Such a callee has no edge from any other caller.
@@ -157,6 +159,11 @@ impl<'a> Program<'a> {
             pairs,
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
+            roots: options
+                .root
+                .iter()
+                .flat_map(|root| Pattern::new(model, root).functions)
+                .collect(),
             restored: Some(options.required_names().map(last_segment).collect()),
             shown: options.expand.iter().filter_map(|name| Noise::from_name(name)).collect(),
             kept_wrappers: collapses_wrappers.then(|| {
@@ -306,6 +313,18 @@ impl<'a> Program<'a> {
         let edges: Rc<[Edge]> = edges.into();
         self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
+    }
+
+    /// Whether a selection may follow an edge of `tail`. A helper's parameter is the closure of just one
+    /// caller, so that closure is reached from its creator, unless the helper is the root or `show` pairs them.
+    pub(super) fn can_follow(&self, tail: &Node, edge: &Edge) -> bool {
+        let Some(((function, _), step)) = tail.body().zip(edge.step) else { return true };
+        let invokes_parameter = edge.kind == Relation::Invoke
+            && matches!(self.outline(function).steps[step].kind, StepKind::InvokeParameter);
+
+        !invokes_parameter
+            || self.roots.contains(&function)
+            || self.pairs.iter().any(|[_, callee]| callee.matches(self, &edge.to))
     }
 
     /// Whether the default build lacks a call or its callee.

@@ -19,7 +19,12 @@ pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)>
         _ if program.is_in_other_build(edge) => INFERRED_COST,
         _ => CALL_COST,
     };
-    program.edges(node).iter().map(|edge| (edge.to.clone(), cost(edge))).collect()
+    program
+        .edges(node)
+        .iter()
+        .filter(|edge| program.can_follow(node, edge))
+        .map(|edge| (edge.to.clone(), cost(edge)))
+        .collect()
 }
 
 /// Returns the reversed edges of `nodes`.

@@ -192,6 +192,14 @@ impl Renderer<'_, '_> {
                 ))
             })?;
 
+        // Below a shared helper, the closure would seem to run for its other callers too.
+        if self.is_shared(parent, &siblings[sibling]) {
+            let helper = self.program.model.graph.functions[function].short_name();
+            child.labels.retain(|label| label != IN_CLOSURE);
+            child.labels.push(format!("{IN_CLOSURE} for {helper}"));
+            return None;
+        }
+
         let invocations = self.invocations(function);
         let places: Vec<_> =
             invocations.iter().map(|step| self.program.branches((function, 0), *step)).collect();
@@ -204,6 +212,21 @@ impl Renderer<'_, '_> {
         child.labels.insert(0, "closure".to_owned());
         self.moved.insert((parent.clone(), child.node.clone()));
         Some(sibling)
+    }
+
+    /// Whether the chart draws another call of `helper`: from another function, or in another guard.
+    fn is_shared(&self, parent: &Node, helper: &Child) -> bool {
+        let guard = |step: Option<usize>| self.program.guard(parent.body()?, step?);
+        self.edges.iter().any(|(tail, edges)| {
+            let mut calls =
+                edges.iter().filter(|edge| edge.to == helper.node && self.is_drawn(edge));
+            if tail == parent {
+                return calls.any(|call| {
+                    self.is_repeated(call) && guard(call.step) != guard(helper.step())
+                });
+            }
+            *tail != helper.node && calls.next().is_some()
+        })
     }
 
     /// Returns the steps at which a function calls one of its parameters.

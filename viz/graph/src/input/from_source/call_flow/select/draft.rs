@@ -104,6 +104,7 @@ impl Draft<'_, '_> {
 
         let edges = self.program.edges(&caller.node);
         let callees = strongest(edges.iter().filter(|edge| match edge.noise {
+            _ if !self.program.can_follow(&caller.node, edge) => false,
             None => true,
             Some(Noise::Logging) => false,
             Some(_) => is_expanded && !matches!(edge.to, Node::Boundary(_)),

@@ -80,7 +80,9 @@ pub(super) fn add(
     for name in options.expanded_names().filter(|_| !options.is_draft()) {
         for node in selection.named[name].clone() {
             for edge in program.edges(&node).iter().filter(|edge| edge.noise.is_none()) {
-                selection.add(&edge.to, Some(&node));
+                if program.can_follow(&node, edge) {
+                    selection.add(&edge.to, Some(&node));
+                }
             }
         }
     }

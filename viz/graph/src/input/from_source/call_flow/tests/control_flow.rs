@@ -66,3 +66,27 @@ fn ok_arms_and_lazy_fallbacks_are_framed() {
         assert!(frames(&graph, "c").is_empty(), "{body}");
     }
 }
+
+#[test]
+fn the_closures_of_a_shared_helper_stay_with_their_callers() {
+    let source =
+        "fn a() { left(); right() } fn left() { retry(|| b()) } fn right() { retry(|| c()) }
+        fn retry(f: impl Fn()) { loop { f() } }";
+    for steps in [&[][..], &["retry", "b", "c"]] {
+        let edges = edges(&shown(source, steps));
+        assert!(edges.iter().any(|edge| edge == "left -> b: in a closure for retry"), "{edges:?}");
+        assert!(edges.iter().any(|edge| edge.starts_with("right -> c: in a closure")), "{edges:?}");
+        assert!(!edges.iter().any(|edge| edge.starts_with("retry")), "{edges:?}");
+    }
+}
+
+#[test]
+fn a_helper_does_not_lead_to_the_boxed_closure_of_another_caller() {
+    let source = "fn a() { run(Box::new(|| b())) } fn other() { run(Box::new(|| c())) }
+        fn run(f: Box<dyn Fn()>) { f() } fn b() {} fn c() {}";
+    let draft = chart(source, "a", "");
+    assert!(names(&draft).contains(&"b") && !names(&draft).contains(&"c"));
+    assert!(model(source).call_flow(&options("a", "c")).is_err());
+    assert!(!names(&chart(source, "", "c")).contains(&"a"));
+    assert!(names(&chart(source, "run", "")).contains(&"c"));
+}
