@@ -171,6 +171,8 @@ impl<'a> Relevance<'a> {
             Some(Noise::Metric)
         } else if outline.returns_error || naming::is_error_function(short_name) {
             Some(Noise::Error)
+        } else if self.work.spawns(to) {
+            None
         } else if declared.of_trait.as_deref().is_some_and(naming::is_conversion_trait)
             || self.built_by(to).is_some()
         {
@@ -186,7 +188,8 @@ impl<'a> Relevance<'a> {
         let id = self.model.outlines.functions[function].constructs?;
         let is_struct =
             self.model.outlines.data.get(&id).is_some_and(|data| data.variants.is_empty());
-        (is_struct && self.work.own_calls((function, 0)) <= CONSTRUCTOR_CALLS).then_some(id)
+        let is_short = self.work.own_calls((function, 0)) <= CONSTRUCTOR_CALLS;
+        (is_struct && is_short && !self.work.spawns(function)).then_some(id)
     }
 
     /// Rates the construction of a struct or a variant.

@@ -36,6 +36,8 @@ struct Total {
     effect: f64,
     /// Number of calls; deeper ones count less.
     size: f64,
+    /// Whether it starts a thread or a task.
+    spawns: bool,
 }
 
 /// Computes work on first use. A recursive call adds nothing.
@@ -71,13 +73,18 @@ impl<'a> Work<'a> {
 
     /// Rates the work below a function or closure, from 0 to 1.
     pub(super) fn below(&self, site: Site) -> f64 {
-        let Total { effect, size } = self.total(site, 0);
+        let Total { effect, size, .. } = self.total(site, 0);
         1.0 - (1.0 - effect) * (1.0 - SIZE_SHARE * (size / LARGE).min(1.0))
     }
 
     /// Returns the strength of the strongest effect below a function or closure.
     pub(super) fn effect(&self, site: Site) -> f64 {
         self.total(site, 0).effect
+    }
+
+    /// Whether a function or one below it starts a thread or a task.
+    pub(super) fn spawns(&self, function: usize) -> bool {
+        self.total((function, 0), 0).spawns
     }
 
     pub(super) fn size(&self, site: Site) -> f64 {
@@ -119,6 +126,7 @@ impl<'a> Work<'a> {
         let mut total = Total {
             effect: if outline.awaits { AWAIT } else { 0.0 },
             size: self.own_calls(site) as f64,
+            spawns: false,
         };
         let mut callees = BTreeSet::new();
         for step in self.steps(site) {
@@ -126,8 +134,10 @@ impl<'a> Work<'a> {
             if blocks().any(|block| block.is_error_path) {
                 continue;
             }
+            let is_spawned = blocks().any(|block| block.kind == BlockKind::Spawn);
+            total.spawns |= is_spawned;
             total.effect = total.effect.max(match &step.kind {
-                _ if blocks().any(|block| block.kind == BlockKind::Spawn) => IO,
+                _ if is_spawned => IO,
                 StepKind::Send(_) => IO,
                 StepKind::Invoke | StepKind::InvokeParameter => CALLBACK,
                 StepKind::Boundary(boundary) => effect(boundary, step),
@@ -144,6 +154,7 @@ impl<'a> Work<'a> {
             let below = self.total((callee, 0), depth + 1);
             total.effect = total.effect.max(EFFECT_DECAY * below.effect);
             total.size += SIZE_DECAY * below.size;
+            total.spawns |= below.spawns;
         }
         self.totals.borrow_mut().insert(site, total);
         total

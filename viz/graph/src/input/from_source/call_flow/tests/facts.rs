@@ -133,3 +133,19 @@ fn a_call_in_an_adapter_does_not_look_unconditional() {
     assert_eq!(edges(&graph), ["a -> b: in a closure", "a -> c"]);
     assert_eq!(frames(&graph, "c"), ["on error"]);
 }
+
+#[test]
+fn a_constructor_that_spawns_is_a_step() {
+    for start in ["thread::spawn(|| tick())", "start()"] {
+        let source = format!(
+            "struct Clock {{ thread: JoinHandle<()> }} fn a() {{ Clock::new(); b(); }}
+            impl Clock {{ fn new() -> Self {{ Clock {{ thread: {start} }} }} }}
+            fn start() -> JoinHandle<()> {{ thread::spawn(tick) }} fn tick() {{}} fn b() {{}}"
+        );
+        let graph = chart(&source, "a", "");
+        assert!(
+            names(&graph).contains(&"Clock::new") && names(&graph).contains(&"tick"),
+            "{start}"
+        );
+    }
+}
