@@ -118,6 +118,7 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
                     _ => Ty::Foreign("?".into(), parts.clone()),
                 };
             }
+            _ if is_builder_setter(name, method) => return receiver.clone(),
             ("Pin", "get_ref" | "get_unchecked_mut") => return receiver.argument(0),
             ("AtomicPtr", "load" | "swap") | ("NonNull", "as_ptr") => return receiver.argument(0),
             ("OccupiedEntry", "get_mut") => return receiver.argument(1),
@@ -215,6 +216,38 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         }
         _ => Ty::Unknown,
     })
+}
+
+/// Whether a method of one of std's builders sets an option and returns the builder.
+pub(super) fn is_builder_setter(owner: &str, method: &str) -> bool {
+    let setters: &[&str] = match owner {
+        "OpenOptions" => &[
+            "read",
+            "write",
+            "append",
+            "truncate",
+            "create",
+            "create_new",
+            "mode",
+            "custom_flags",
+            "share_mode",
+        ],
+        "DirBuilder" => &["recursive", "mode"],
+        "Command" => &[
+            "arg",
+            "args",
+            "env",
+            "envs",
+            "env_clear",
+            "env_remove",
+            "current_dir",
+            "stdin",
+            "stdout",
+            "stderr",
+        ],
+        _ => &[],
+    };
+    setters.contains(&method)
 }
 
 /// Whether this is an indexed container, whose `get_mut` returns an element.
@@ -450,6 +483,8 @@ pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty 
         }
         ("Arc" | "Rc", "make_mut" | "unwrap_or_clone") => first().argument(0),
         ("Arc" | "Rc", "try_unwrap") => Ty::foreign("Result", [first().argument(0), first()]),
+        ("OpenOptions" | "DirBuilder" | "Command", "new") => Ty::foreign(name, []),
+        ("File", "options") => Ty::foreign("OpenOptions", []),
         ("Pin", "new_unchecked") => Ty::foreign(name, [first()]),
         (
             "Arc" | "Rc" | "Box" | "Pin" | "Some" | "Mutex" | "RwLock" | "RefCell" | "Cell"

@@ -12,6 +12,7 @@ use super::work::{self, Work};
 use crate::input::from_source::naming;
 use crate::input::from_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
 use crate::input::from_source::std_names::is_std;
+use crate::input::from_source::std_types::is_builder_setter;
 
 /// Factor for each branch around a call.
 const BRANCH: f64 = 0.93;
@@ -213,12 +214,24 @@ impl<'a> Relevance<'a> {
     /// Rates a call that leaves the source.
     pub(super) fn boundary(boundary: &Boundary, step: &Step) -> Rating {
         let (owner, name) = (boundary.owner.as_deref(), boundary.name.as_str());
+        if owner.is_some_and(|owner| is_builder_setter(owner, name)) {
+            // These two options decide what happens to an existing file.
+            let is_step = matches!(name, "create_new" | "truncate");
+            return (BOUNDARY, (!is_step).then_some(Noise::Getter));
+        }
+
         let is_dependency = owner.is_some_and(|owner| !naming::is_plain_std(owner));
         let changes_state = naming::is_mutation(name) && (is_dependency || step.context.is_on_self);
         if naming::is_lock(owner, name) || naming::is_scheduling(name) || changes_state {
             return (EFFECT, None);
         }
 
+        // A method on the result of a foreign call is a setter or an adapter, unless it does I/O.
+        let is_chained = boundary.is_method
+            && owner.is_none()
+            && boundary.receiver.is_none()
+            && !step.context.is_on_self;
+        let does_io = naming::is_io(name) || matches!(name, "sync_all" | "sync_data");
         let is_boilerplate = name.starts_with(char::is_uppercase)
             || name.starts_with("__")
             || matches!(name, "poll_fn" | "project" | "try_with")
@@ -227,8 +240,7 @@ impl<'a> Relevance<'a> {
             || name.split('_').any(|word| word == "spawn")
             || boundary.owner.as_deref().is_some_and(naming::is_plain_std)
             || (is_std(name) && !naming::is_io(name) && !(is_dependency && name == "get"))
-            // A method at the end of a chain of foreign calls is a builder or an adapter.
-            || (boundary.is_method && boundary.owner.is_none() && boundary.receiver.is_none() && !step.context.is_on_self);
+            || (is_chained && !does_io);
         if is_boilerplate {
             return (BOUNDARY, Some(Noise::Plumbing));
         }

@@ -149,3 +149,15 @@ fn a_constructor_that_spawns_is_a_step() {
         );
     }
 }
+
+#[test]
+fn a_builder_chain_keeps_the_calls_that_have_an_effect() {
+    let source = "fn a(path: &Path) {
+        OpenOptions::new().read(true).write(true).create_new(true).open(path);
+        Command::new(path).arg(path).status();
+        http::Request::builder().header(1).body(2).send(); }";
+    assert_eq!(
+        titles(&chart(source, "a", "")),
+        ["a", "OpenOptions::create_new", "OpenOptions::open", "Command::status", "send"]
+    );
+}
