@@ -119,6 +119,7 @@ impl Walker<'_, '_> {
         name: &str,
         written: Vec<Ty>,
     ) -> Ty {
+        self.mark_metric_update(name);
         let outer = self.as_external(receiver);
         let args = self.arguments_with(&call.args, |at| match name {
             // A static in `thread_local!` is declared with the type of its value.
@@ -160,6 +161,7 @@ impl Walker<'_, '_> {
         name: &str,
         at: CallInfo,
     ) -> Ty {
+        self.mark_metric_update(name);
         let args = self.arguments(&call.args, &[]);
         let count = call.args.len();
         let tables = self.tables;

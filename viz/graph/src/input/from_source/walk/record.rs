@@ -305,9 +305,14 @@ impl Walker<'_, '_> {
             let Some(inner) = inner else { break };
             origin = inner;
         }
-        site.context.is_metric |=
-            matches!(name, "inc" | "inc_by" | "observe" | "with_label_values");
         self.recorder.next_call = site;
+    }
+
+    /// Marks the announced method call as a metric update if it has the name of one in `prometheus`.
+    /// This is for callees outside the source; the others are rated by their type and module.
+    pub(super) fn mark_metric_update(&mut self, name: &str) {
+        self.recorder.next_call.context.is_metric |=
+            matches!(name, "inc" | "inc_by" | "observe" | "with_label_values");
     }
 
     /// Records that the body receives from a value of type `channel`, if that is a channel.

@@ -161,3 +161,10 @@ fn a_builder_chain_keeps_the_calls_that_have_an_effect() {
         ["a", "OpenOptions::create_new", "OpenOptions::open", "Command::status", "send"]
     );
 }
+
+#[test]
+fn a_method_of_the_source_is_no_metric_by_its_name_alone() {
+    let source = "struct Position(u64); impl Position { fn inc(&mut self, by: u64) { self.0 += by; } }
+        fn a(position: &mut Position, hits: &prom::Total) { position.inc(1); hits.inc(); b() } fn b() {}";
+    assert_eq!(names(&chart(source, "a", "")), ["a", "Position::inc", "b"]);
+}
