@@ -9,13 +9,14 @@ use super::hand_offs::Site;
 use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, select};
+use crate::input::from_source::cfg::ConditionId;
 
 /// Depth at which the indentation stops growing, so that the text of a long chain stays linear in size.
 const MAX_INDENT: usize = 60;
 
 /// A line of the outline.
 enum Row {
-    Step { node: Node, relation: Relation, calls_from_root: usize },
+    Step { node: Node, relation: Relation, cfg: Option<ConditionId>, calls_from_root: usize },
     Text(String),
 }
 
@@ -31,6 +32,10 @@ impl SourceModel {
         let selection = select::select(&program, options)?;
         let passed = selection.passed_functions(&program);
 
+        // Unlike the chart, the outline has every external call.
+        let mut program = Program::new(self, options);
+        program.restored = None;
+
         let roots = selection
             .nodes
             .iter()
@@ -38,19 +43,29 @@ impl SourceModel {
             .filter(|(_, parent)| parent.is_none() || options.root.is_none());
         let mut stack: Vec<(usize, Row)> = roots
             .map(|(node, _)| {
-                (0, Row::Step { node: node.clone(), relation: Relation::Call, calls_from_root: 0 })
+                (
+                    0,
+                    Row::Step {
+                        node: node.clone(),
+                        relation: Relation::Call,
+                        cfg: None,
+                        calls_from_root: 0,
+                    },
+                )
             })
             .collect();
         let mut opened = HashSet::new();
         let mut text = String::new();
         while let Some((level, row)) = stack.pop() {
             let indent = "  ".repeat(level.min(MAX_INDENT));
-            let (node, relation, depth) = match row {
+            let (node, relation, cfg, depth) = match row {
                 Row::Text(line) => {
                     text += &format!("  {indent}{line}\n");
                     continue;
                 }
-                Row::Step { node, relation, calls_from_root } => (node, relation, calls_from_root),
+                Row::Step { node, relation, cfg, calls_from_root } => {
+                    (node, relation, cfg, calls_from_root)
+                }
             };
 
             let is_drawn = selection.selected.contains(&node);
@@ -58,6 +73,7 @@ impl SourceModel {
             let is_open = options.max_depth.map_or(is_drawn || is_passed, |limit| depth < limit);
             let below = rows(&program, &node, depth + 1);
             let mut line = program.label(&node) + kind(&node, relation);
+            line.extend(cfg.map(|id| format!(" [{}]", program.condition_label(id))));
             match below.iter().filter(|(_, row)| matches!(row, Row::Step { .. })).count() {
                 _ if is_open && opened.insert(node.clone()) => stack
                     .extend(below.into_iter().rev().map(|(inner, row)| (level + 1 + inner, row))),
@@ -88,6 +104,11 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
     for edge in
         edges.into_iter().filter(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)))
     {
+        // An external constant or variant is recorded like a function that is passed by name.
+        if matches!(&edge.to, Node::Boundary(external) if external.name.starts_with(char::is_uppercase))
+        {
+            continue;
+        }
         if edge.noise.is_some() {
             minor.extend(Some(program.label(&edge.to)).filter(|label| !minor.contains(label)));
             continue;
@@ -97,7 +118,7 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
             .zip(edge.step)
             .map(|(body, step)| program.branches(body, step))
             .unwrap_or_default();
-        if !listed.insert((edge.to.clone(), branches.clone())) {
+        if !listed.insert((edge.to.clone(), edge.condition, branches.clone())) {
             continue;
         }
 
@@ -106,7 +127,7 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
         }
         rows.push((
             branches.len(),
-            Row::Step { node: edge.to, relation: edge.kind, calls_from_root },
+            Row::Step { node: edge.to, relation: edge.kind, cfg: edge.condition, calls_from_root },
         ));
         open = branches;
     }

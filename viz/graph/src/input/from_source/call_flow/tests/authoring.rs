@@ -144,3 +144,12 @@ fn a_shown_callee_is_repeated_under_each_condition() {
     assert_eq!(titles(&paired("b > c").unwrap().graph), ["a", "b", "c"]);
     assert!(matches!(paired("b > e"), Err(CallFlowError::NotCalled { .. })));
 }
+
+#[test]
+fn the_outline_has_external_calls_and_cfg_labels() {
+    let model =
+        model("fn a(x: u8) { #[cfg(unix)] b(); mem::forget(x); mem::drop(libc::EIO); } fn b() {}");
+    let outline = model.outline(&options("a", "")).unwrap();
+    let expected = "* a\n*   b [cfg(unix)]\n    minor: mem::forget, mem::drop\n";
+    assert!(outline.starts_with(expected), "{outline}");
+}
