@@ -65,10 +65,10 @@ pub(super) fn edge_defaults() -> Attributes {
 }
 
 /// A cluster with its title.
-pub(super) fn for_cluster(title: &str, path: &[String], is_group: bool) -> Attributes {
+pub(super) fn for_cluster(title: &[String], path: &[String], is_group: bool) -> Attributes {
     let depth = path.len() - 1;
     vec![
-        ("label", quoted(title)),
+        ("label", quoted_lines(title)),
         ("tooltip", quoted(&path.join(" / "))),
         ("class", quoted("owner")),
         ("labeljust", quoted("l")),

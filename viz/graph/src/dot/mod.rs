@@ -60,7 +60,7 @@ impl Writer<'_> {
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
             let attributes = attributes::for_cluster(
-                &self.graph.cluster_title(&clusters[*index]),
+                &self.graph.cluster_title_lines(&clusters[*index]),
                 path,
                 self.graph.annotations.groups.contains(path),
             );

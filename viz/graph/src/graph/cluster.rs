@@ -66,6 +66,15 @@ impl FlowGraph {
         members
     }
 
+    /// Returns the lines of a cluster's title. Only a frame of a call tree has several.
+    pub(crate) fn cluster_title_lines(&self, cluster: &Cluster) -> Vec<String> {
+        let title = self.cluster_title(cluster);
+        if self.call_tree().is_none() {
+            return vec![title];
+        }
+        title.split('\n').map(str::to_owned).collect()
+    }
+
     /// Returns a cluster's title: the authored one, or else the owner's name.
     pub(crate) fn cluster_title(&self, cluster: &Cluster) -> String {
         let authored =
@@ -73,7 +82,8 @@ impl FlowGraph {
         match authored {
             Some(authored) => {
                 let lines: Vec<&str> = authored.title.iter().map(|line| line.text.trim()).collect();
-                lines.join(" ").trim().to_owned()
+                let separator = if self.call_tree().is_some() { "\n" } else { " " };
+                lines.join(separator).trim().to_owned()
             }
             None => {
                 let title = self.annotations.cluster_titles.get(&cluster.path);

@@ -31,7 +31,7 @@ pub(crate) const NOTE_LINE: f64 = 12.0;
 pub(crate) const FIELD_ROW: f64 = 17.0;
 /// Line height of an edge label.
 pub(crate) const LABEL_LINE: f64 = 11.0;
-/// Height of a cluster's title.
+/// Line height of a cluster's title.
 pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
 /// Maximum line width in a node; longer titles wrap.
@@ -71,7 +71,8 @@ pub(crate) struct NodeText {
 pub(crate) struct Scene {
     pub(crate) sized: SizedGraph,
     pub(crate) nodes: Vec<NodeText>,
-    pub(crate) clusters: Vec<Line>,
+    /// The lines of each cluster's title.
+    pub(crate) clusters: Vec<Vec<Line>>,
     pub(crate) edges: Vec<Vec<Line>>,
     /// The tail and head labels of each edge.
     pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
@@ -91,10 +92,14 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     let [title_width, label_width] =
         if is_tree { [TREE_TEXT_WIDTH; 2] } else { [CLUSTER_TITLE_WIDTH, NODE_TEXT_WIDTH] };
     for cluster in &clusters {
-        let title = Line::truncated(&graph.cluster_title(cluster), CLUSTER_SIZE, title_width);
+        let lines = graph.cluster_title_lines(cluster);
+        let title: Vec<Line> =
+            lines.iter().map(|line| Line::truncated(line, CLUSTER_SIZE, title_width)).collect();
         // Reserve no title space for an untitled cluster.
-        let height = if title.text.is_empty() { 0.0 } else { CLUSTER_LINE };
-        let size = Size { width: title.max_width, height };
+        let is_untitled = title.iter().all(|line| line.text.is_empty());
+        let height = if is_untitled { 0.0 } else { CLUSTER_LINE * title.len() as f64 };
+        let width = title.iter().map(|line| line.max_width).fold(0.0, f64::max);
+        let size = Size { width, height };
         scene.sized.clusters.push(SizedCluster { parent: cluster.parent, title: size });
         scene.clusters.push(title);
     }

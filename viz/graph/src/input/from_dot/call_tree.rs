@@ -104,10 +104,9 @@ fn add_frames(graph: &mut FlowGraph, document: &Document, subgraphs: &[usize]) -
     for subgraph in subgraphs.iter().map(|index| &document.subgraphs[*index]) {
         let own = |name: &str| {
             lines(subgraph.own.iter().find(|(key, _)| &**key == name).map(|(_, value)| value))
-                .join(" ")
         };
         let outer: String = path.iter().flat_map(|name| [name, " / "]).collect();
-        let tooltip = own("tooltip");
+        let tooltip = own("tooltip").join(" ");
         path.push(
             tooltip
                 .strip_prefix(&outer)
@@ -116,8 +115,8 @@ fn add_frames(graph: &mut FlowGraph, document: &Document, subgraphs: &[usize]) -
                 .to_owned(),
         );
 
-        graph.annotations.cluster_titles.insert(path.clone(), own("label"));
-        if own("style").contains("dashed") {
+        graph.annotations.cluster_titles.insert(path.clone(), own("label").join("\n"));
+        if own("style").concat().contains("dashed") {
             graph.annotations.groups.push(path.clone());
         }
     }

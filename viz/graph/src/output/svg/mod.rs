@@ -176,7 +176,12 @@ fn clusters<'a>(
         let appearance =
             [("fill", style::cluster_fill(depth).light), ("stroke", style::CLUSTER_LINE.light)];
         let title = &scene.clusters[index];
-        let (at, is_free) = title_position(rect, title.width, placed);
+        let width = title.iter().map(|line| line.width).fold(0.0, f64::max);
+        let (start, is_free) = title_position(rect, width, placed);
+        let lines = title
+            .iter()
+            .enumerate()
+            .map(|(row, line)| (line, Point { y: start.y + CLUSTER_LINE * row as f64, ..start }));
         match authored.map(|authored| &authored.look) {
             None if graph.annotations.groups.contains(&cluster.path) => {
                 let [fill, stroke] = appearance;
@@ -185,17 +190,21 @@ fn clusters<'a>(
                     style::edge_color(EdgeKind::Call).light
                 );
                 out.rect("ground", rect, 8.0, &[fill, stroke, ("style", &border)]);
-                let mut title = title.clone();
-                embolden(&mut title);
                 out.open("g", &[("font-weight", "bold")]);
-                out.text(CLUSTER_TITLE_STYLE, &title, at);
+                for (line, at) in lines {
+                    let mut line = line.clone();
+                    embolden(&mut line);
+                    out.text(CLUSTER_TITLE_STYLE, &line, at);
+                }
                 out.close("g");
             }
             None => {
                 out.rect("ground", rect, 8.0, &appearance);
-                match is_free {
-                    true => out.text(CLUSTER_TITLE_STYLE, title, at),
-                    false => crossed.push((depth, title, at)),
+                for (line, at) in lines {
+                    match is_free {
+                        true => out.text(CLUSTER_TITLE_STYLE, line, at),
+                        false => crossed.push((depth, line, at)),
+                    }
                 }
             }
             Some(authored) => {
@@ -207,7 +216,9 @@ fn clusters<'a>(
                     .map(authored::css)
                     .or(authored.fill.map(authored::contrasting_text_color));
                 let style = ("title", CLUSTER_SIZE, text_color.as_deref());
-                authored::text(out, &scene.clusters[index], at, None, style);
+                for (line, at) in lines {
+                    authored::text(out, line, at, None, style);
+                }
             }
         }
         out.close("g");

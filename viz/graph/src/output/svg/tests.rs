@@ -67,6 +67,7 @@ fn text_stays_inside_whatever_the_font() {
         assert!(measure::LABEL_LINE * lines.len() as f64 <= rect.height);
     }
     for (title, rect) in scene.clusters.iter().zip(&placed.clusters) {
+        let [title] = &title[..] else { panic!("the title has several lines") };
         assert!(title.max_width <= rect.width - 10.0, "{title:?} in {rect:?}");
     }
 }
@@ -156,6 +157,7 @@ fn edges_from_above_avoid_service_titles() {
         let scene = measure(&graph);
         let placed = Embedded.place(&scene.sized).unwrap();
         for (title, rect) in scene.clusters.iter().zip(&placed.clusters) {
+            let [title] = &title[..] else { panic!("the title has several lines") };
             let (at, is_free) = title_position(rect, title.width, &placed);
             assert!(is_free, "{count}: {title:?} at {at:?} in {rect:?}");
         }

@@ -17,7 +17,7 @@ use super::{CallFlowError, CallFlowOptions, Collapsed, labels};
 use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
-use crate::graph::text::{Line, wrap};
+use crate::graph::text::wrap;
 use authored::Authored;
 
 /// Most and least width of a condition, in points of the widest font.
@@ -257,7 +257,7 @@ impl<'a, 'm> Renderer<'a, 'm> {
             (place.parent.as_ref().map_or(0, |(_, id)| id.index()), place.text_width());
         let mut path = Vec::new();
         for frame in frames {
-            // The numbers keep equal titles apart; the tooltip shows the whole condition.
+            // The numbers keep equal titles apart.
             let title = match frame {
                 Frame::Group(title, number) => {
                     path.push(format!("{title} (group {number})"));
@@ -274,8 +274,9 @@ impl<'a, 'm> Renderer<'a, 'm> {
                     self.program.branch_title(*site)
                 }
             };
-            let title = Line::truncated(&title, CLUSTER_SIZE, width);
-            self.graph.annotations.cluster_titles.insert(path.clone(), title.text);
+            let lines = wrap(&title, CLUSTER_SIZE, width, usize::MAX);
+            let lines: Vec<String> = lines.into_iter().map(|line| line.text).collect();
+            self.graph.annotations.cluster_titles.insert(path.clone(), lines.join("\n"));
         }
         path
     }

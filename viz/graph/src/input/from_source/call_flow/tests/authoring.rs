@@ -153,3 +153,18 @@ fn the_outline_has_external_calls_and_cfg_labels() {
     let expected = "* a\n*   b [cfg(unix)]\n    minor: mem::forget, mem::drop\n";
     assert!(outline.starts_with(expected), "{outline}");
 }
+
+#[test]
+fn a_long_frame_title_wraps_and_survives_dot() {
+    let condition = ["a_rather_long_operand"; 12].join(" && ") + " && last";
+    let graph = chart(&format!("fn a() {{ if {condition} {{ b() }} }} fn b() {{}}"), "a", "");
+    let title = &frames(&graph, "b")[0];
+    assert!(title.lines().count() > 1);
+    assert_eq!(title.replace([' ', '\n'], ""), format!("if{}", condition.replace(' ', "")));
+
+    let svg = draw(&graph, &DrawOptions::default()).unwrap();
+    assert!(svg.contains("last</text>") && !svg.contains("…</text>"));
+
+    let dot = draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();
+    assert!(dot.contains(&title.replace('\n', "\\n")));
+}
