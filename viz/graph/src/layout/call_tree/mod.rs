@@ -180,7 +180,10 @@ impl<'a> Tree<'a> {
         match arrangement {
             Arrangement::Inside => Point { x: block.padding.min(PADDING), y: bottom },
             Arrangement::Beside => {
-                Point { x: block.head.width + BESIDE_GAP, y: block.caption.height }
+                // A caption that reached over the children would seem to be theirs.
+                let x = (block.head.width + BESIDE_GAP)
+                    .max(block.caption.width + route::CAPTION_INDENT);
+                Point { x, y: block.caption.height }
             }
             Arrangement::Indented => Point { x: INDENT, y: bottom + SIBLING_GAP },
             Arrangement::Chained => {

@@ -255,8 +255,12 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
         out.open("g", &[("class", &class)]);
         out.element("title", &[], &tooltip(graph, edge, (from, to)));
         out.rect("behind", rect, 3.0, &[("fill", background), ("fill-opacity", "0.95")]);
-        let x = rect.center().x;
         for (row, line) in scene.edges[id.index()].iter().enumerate() {
+            // In a call tree, a label starts where its node does.
+            let x = match graph.call_tree() {
+                Some(_) => rect.x + 3.0 + line.width / 2.0,
+                None => rect.center().x,
+            };
             let y = rect.y + 1.5 + LABEL_LINE * (row as f64 + 0.8);
             let is_failed = failures::is_failure_line(&line.text, graph.edge_failures(id));
             let style = if is_failed { FAILED_STYLE } else { style };

@@ -3,15 +3,17 @@
 use std::collections::HashMap;
 
 use super::program::{Node, Program};
+use crate::input::from_source::cfg::ConditionId;
 
 /// Returns the labels for `node`, from the shortest to the most specific. `caller` is the function that
-/// it is drawn below, and `line` the line that it links to.
+/// it is drawn below, and `line` the line that it links to. `edge_cfg` is the condition on its edge.
 pub(super) fn candidates(
     program: &Program<'_>,
     node: &Node,
     caller: Option<usize>,
     name: String,
     line: u32,
+    edge_cfg: Option<ConditionId>,
 ) -> Vec<String> {
     let (functions, mut labels) = (&program.model.graph.functions, Vec::new());
     if let Node::Function(index) | Node::Handler((index, _)) = node {
@@ -30,6 +32,10 @@ pub(super) fn candidates(
         );
         labels.extend(function.of_trait.iter().map(|of_trait| format!("{name} ({of_trait})")));
         let condition = program.outline(*index).condition;
+        if condition.is_some() && condition == edge_cfg {
+            // The edge already tells the variants apart.
+            return labels;
+        }
         labels.extend(condition.map(|id| format!("{name} {}", program.condition_label(id))));
         labels.push(format!("{}::{name}", function.module));
     } else {

@@ -295,7 +295,9 @@ impl<'a, 'm> Renderer<'a, 'm> {
             .and_then(|(parent, _)| parent.body())
             .map(|(function, _)| function);
         let (name, line) = (std::mem::take(&mut flow_node.title), flow_node.line.unwrap_or(0));
-        let candidates = labels::candidates(self.program, &child.node, beside, name, line);
+        let edge_cfg = child.edge.as_ref().and_then(|edge| edge.condition);
+        let candidates =
+            labels::candidates(self.program, &child.node, beside, name, line, edge_cfg);
         flow_node.title.clone_from(&candidates[0]);
 
         flow_node.identity = self.unique_identity(&child.node);

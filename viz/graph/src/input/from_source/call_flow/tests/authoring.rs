@@ -168,3 +168,17 @@ fn a_long_frame_title_wraps_and_survives_dot() {
     let dot = draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();
     assert!(dot.contains(&title.replace('\n', "\\n")));
 }
+
+#[test]
+fn a_cfg_label_stands_once_and_above_its_own_node() {
+    let source = "fn a() { b() } #[cfg(any(unix, hermit))] fn b() { c() } #[cfg(windows)] fn b() {} fn c() {}";
+    let graph = chart(source, "a", "");
+    assert_eq!(
+        edges(&graph),
+        ["a -> b #1: cfg(any(unix, hermit))", "b #1 -> c", "a -> b #2: cfg(windows)"]
+    );
+
+    let scene = crate::output::measure::measure(&graph);
+    let placed = graph.call_tree().unwrap().place(&scene.sized).unwrap();
+    assert!(placed.arrows[0].label.unwrap().right() <= placed.boxes[2].x);
+}
