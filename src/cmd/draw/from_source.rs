@@ -90,6 +90,7 @@ pub(super) fn recipe(args: &DrawArgs) -> Recipe {
     recipe.features.clone_from(&args.features.features);
     recipe.all_features = args.features.all_features;
     recipe.no_default_features = args.features.no_default_features;
+    recipe.target_os = args.features.selected().target_os;
 
     recipe.root.clone_from(&args.root);
     recipe.to.clone_from(&args.to);

@@ -62,7 +62,7 @@ impl Condition {
         let is_default = match name.as_str() {
             "feature" => value.is_some_and(|feature| features.names.contains(&feature)),
             "target_has_atomic" => true,
-            _ => DEFAULT_TARGET.contains(&text.as_str()),
+            _ => evaluate_target(meta, features).unwrap_or(DEFAULT_TARGET.contains(&text.as_str())),
         };
         Condition { text, is_default }
     }
@@ -141,6 +141,10 @@ fn evaluate(meta: &Meta, features: &EnabledFeatures, depth: usize) -> Option<boo
     if depth > MAX_DEPTH {
         return None;
     }
+    if let Some(holds) = evaluate_target(meta, features) {
+        return Some(holds);
+    }
+
     match meta {
         Meta::Path(path) => {
             TEST_ONLY_OPTIONS.iter().any(|name| path.is_ident(name)).then_some(false)
@@ -167,6 +171,12 @@ fn evaluate(meta: &Meta, features: &EnabledFeatures, depth: usize) -> Option<boo
         }
         Meta::NameValue(_) => None,
     }
+}
+
+/// Evaluates one option for the selected operating system; `None` if that does not decide it.
+fn evaluate_target(option: &Meta, features: &EnabledFeatures) -> Option<bool> {
+    let target = features.target_os?;
+    target.evaluate(&option.path().get_ident()?.to_string(), string_value(option).as_deref())
 }
 
 /// The attributes of an item, of whatever kind.

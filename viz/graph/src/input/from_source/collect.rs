@@ -209,6 +209,14 @@ impl<'a> Collector<'a, '_> {
                 &syntax.items,
                 ItemLocation { file: *file, ..self.under(predicates, &outer) },
             ));
+
+            // A `path` that holds in the selected build replaces the module's other files.
+            if predicate
+                .clone()
+                .is_some_and(|predicate| Condition::new(predicate, features).is_none())
+            {
+                break;
+            }
         }
         for (items, location) in self.default_first(bodies, outer) {
             let module = self.module(Some(outer.module), item.ident.to_string());

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use super::manifest::Manifest;
+use super::target_os::TargetOs;
 
 /// The feature that conventionally enables all of a crate that has no default features.
 const FULL: &str = "full";
@@ -20,6 +21,8 @@ pub struct Features {
     pub all: bool,
     /// `--no-default-features`.
     pub no_default: bool,
+    /// `--target-os`. Without it, the code of all operating systems is read.
+    pub target_os: Option<TargetOs>,
 }
 
 /// The features of one crate.
@@ -28,6 +31,7 @@ pub(super) struct EnabledFeatures {
     pub(super) names: HashSet<String>,
     /// Whether the user selected them, so that no other build is of interest.
     pub(super) is_selected: bool,
+    pub(super) target_os: Option<TargetOs>,
 }
 
 /// A selected feature that no crate declares.
@@ -43,10 +47,11 @@ pub(super) fn resolve(
     crates: &mut [&mut Manifest],
     selection: &Features,
 ) -> Result<(), UnknownFeature> {
-    let is_selected = *selection != Features::default();
+    let is_selected = selection.all || selection.no_default || !selection.names.is_empty();
     let mut pending: Vec<(usize, String)> = Vec::new();
     for (index, manifest) in crates.iter_mut().enumerate() {
         manifest.enabled.is_selected = is_selected;
+        manifest.enabled.target_os = selection.target_os;
         if !selection.no_default {
             pending.push((index, "default".to_owned()));
         }

@@ -66,6 +66,7 @@ mod signatures;
 mod std_names;
 mod std_types;
 mod tables;
+mod target_os;
 mod ty;
 mod walk;
 
@@ -84,6 +85,7 @@ pub use flow::{callers_graph, flow_graph};
 pub use parts::Cycle as Circle;
 pub use parts::{CallSite, Cycle, Dependency, Part, PartKind, Parts};
 pub use precise::{CorrectionCounts, ScipError, ScipIndex};
+pub use target_os::TargetOs;
 
 /// The functions of a Rust source tree and their call graph.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use super::call_flow::StatedEdge;
 pub use super::call_flow::snapshot::{Change, ChangeKind, Rename, Snapshot};
-use super::{CallFlowOptions, Features, Notes};
+use super::{CallFlowOptions, Features, Notes, TargetOs};
 use crate::input::from_trace::similar_names;
 pub use markdown::{Block, Image, blocks};
 pub use names::{line_of_error, line_of_key, renamed};
@@ -61,6 +61,7 @@ pub struct Recipe {
     pub features: Vec<String>,
     pub all_features: bool,
     pub no_default_features: bool,
+    pub target_os: Option<TargetOs>,
     pub precise: Option<PathBuf>,
     pub all_calls: bool,
     pub by: Option<String>,
@@ -174,6 +175,7 @@ impl Recipe {
             names: self.features.clone(),
             all: self.all_features,
             no_default: self.no_default_features,
+            target_os: self.target_os,
         }
     }
 

@@ -1,6 +1,7 @@
 //! A chart says only what the source does, and accepts names as people type them.
 
 use super::*;
+use crate::input::from_source::TargetOs;
 
 fn package(
     manifest: &str,
@@ -84,7 +85,7 @@ fn features_select_one_build_and_a_module_is_read_once() {
         package(
             manifest,
             &[("lib.rs", root), ("gears.rs", gears)],
-            &Features { names, all: false, no_default },
+            &Features { names, no_default, ..Features::default() },
         )
     };
     let drawn = |list, no_default| {
@@ -167,4 +168,23 @@ fn a_method_of_the_source_is_no_metric_by_its_name_alone() {
     let source = "struct Position(u64); impl Position { fn inc(&mut self, by: u64) { self.0 += by; } }
         fn a(position: &mut Position, hits: &prom::Total) { position.inc(1); hits.inc(); b() } fn b() {}";
     assert_eq!(names(&chart(source, "a", "")), ["a", "Position::inc", "b"]);
+}
+
+#[test]
+fn a_target_os_selects_its_variants_and_removes_their_labels() {
+    let root = r#"#[cfg_attr(windows, path = "win.rs")] mod sys;
+        fn a() { sys::wait(); #[cfg(any(target_os = "linux", target_os = "redox"))] b(); } fn b() {}"#;
+    let files = [
+        ("lib.rs", root),
+        ("sys.rs", "pub fn wait() { posix() } fn posix() {}"),
+        ("win.rs", "pub fn wait() { iocp() } fn iocp() {}"),
+    ];
+    let drawn = |target| {
+        let features = Features { target_os: Some(target), ..Features::default() };
+        edges(&package("", &files, &features).unwrap().call_flow(&options("a", "")).unwrap().graph)
+    };
+
+    assert_eq!(drawn(TargetOs::Linux), ["a -> wait", "wait -> posix", "a -> b"]);
+    assert_eq!(drawn(TargetOs::Macos), ["a -> wait", "wait -> posix"]);
+    assert_eq!(drawn(TargetOs::Windows), ["a -> wait", "wait -> iocp"]);
 }
