@@ -15,7 +15,7 @@ use crate::cmd::Usage;
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::source_charts::page::Page;
-use crate::source_charts::published::Chart;
+use crate::source_charts::published::{Chart, Failures};
 use crate::source_charts::{Loader, paths};
 
 const SETUP: &str = "mdBook runs this command; add [preprocessor.raftlens] with command = \"raftlens mdbook\" to book.toml";
@@ -37,6 +37,7 @@ struct Book<'a> {
     source_url: Option<String>,
     charts: usize,
     has_local_links: bool,
+    failures: Failures,
 }
 
 pub(crate) fn run(args: &MdbookArgs, input_options: &InputOptions) -> Result<ExitCode> {
@@ -60,11 +61,13 @@ pub(crate) fn run(args: &MdbookArgs, input_options: &InputOptions) -> Result<Exi
         source_url: source_url(config),
         charts: 0,
         has_local_links: false,
+        failures: Failures::default(),
     };
     // The second name is that of mdBook 0.4.
     for key in ["items", "sections"] {
         book.replace_in_chapters(content.get_mut(key))?;
     }
+    book.failures.finish()?;
 
     if book.has_local_links {
         note!(
@@ -107,13 +110,15 @@ impl Book<'_> {
     fn replace_recipes(&mut self, page: &Page) -> Result<String> {
         let (mut text, mut copied) = (String::new(), 0);
         for block in &page.blocks {
-            let chart = Chart::new(&mut self.loader, page, block)?;
+            let chart = Chart::new(&mut self.loader, page, block);
+            let Some(chart) = self.failures.record(chart) else { continue };
             self.has_local_links |= self.source_url.is_none() && chart.recipe.source_url.is_none();
             let svg = chart.render(
                 &mut self.loader,
                 paths::directory(&page.path),
                 self.source_url.as_deref(),
-            )?;
+            );
+            let Some(svg) = self.failures.record(svg) else { continue };
             self.charts += 1;
 
             text += &page.text[copied..block.range.start];

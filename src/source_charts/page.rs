@@ -115,13 +115,14 @@ impl Page {
         block.image.as_ref().map(|image| self.path.with_file_name(&image.path))
     }
 
-    /// Returns the page with an image after each recipe that has none.
-    pub(crate) fn with_images(&self) -> Result<Page> {
+    /// Returns the page with an image after each valid recipe that has none.
+    pub(crate) fn with_images(&self) -> Page {
         let stem = file_name(&self.path.file_stem().unwrap_or_default().to_string_lossy());
         let newline = if self.text.contains("\r\n") { "\r\n" } else { "\n" };
         let mut text = self.text.clone();
         for block in self.blocks.iter().filter(|block| self.picture(block).is_none()) {
-            let recipe = self.recipe(block)?;
+            // Drawing the recipe reports its error.
+            let Ok(recipe) = self.recipe(block) else { continue };
             let subject =
                 file_name(recipe.root.as_ref().or(recipe.to.as_ref()).map_or("", String::as_str));
             let numbered = (2..).map(|number| format!("{stem}-{subject}-{number}.svg"));
@@ -140,7 +141,7 @@ impl Page {
             );
             text.insert_str(block.range.end + text.len() - self.text.len(), &image);
         }
-        Ok(Page::new(&self.path, text))
+        Page::new(&self.path, text)
     }
 
     /// Returns the page with another text of one recipe, which has as many lines.

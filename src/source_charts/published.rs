@@ -142,6 +142,24 @@ pub(crate) fn read_snapshot(picture: &Path) -> Result<Option<Snapshot>> {
     }
 }
 
+/// The errors of several recipes, so that one run reports them all.
+#[derive(Default)]
+pub(crate) struct Failures(Vec<anyhow::Error>);
+
+impl Failures {
+    /// Returns the value of `result`, or keeps its error.
+    pub(crate) fn record<T>(&mut self, result: Result<T>) -> Option<T> {
+        result.map_err(|error| self.0.push(error)).ok()
+    }
+
+    /// Prints all errors but the last, and fails with that one.
+    pub(crate) fn finish(mut self) -> Result<()> {
+        let Some(last) = self.0.pop() else { return Ok(()) };
+        self.0.iter().for_each(output::error);
+        Err(last)
+    }
+}
+
 /// Files that are written only once all of them are ready.
 #[derive(Default)]
 pub(crate) struct Files(Vec<(PathBuf, Vec<u8>)>);

@@ -346,3 +346,23 @@ fn real_mdbook_builds_a_page_with_linked_charts() {
     let output = build();
     assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains("a.md:4"));
 }
+
+#[test]
+fn every_wrong_recipe_of_a_page_is_reported() {
+    let project = Project::new();
+    let recipes = [
+        RECIPE.replace("pick", "pikc"),
+        RECIPE.replace("show", "shwo"),
+        RECIPE.to_owned(),
+        RECIPE.replace("ship", "shp"),
+    ];
+    let page = recipes.map(|recipe| format!("```raftlens\n{recipe}```\n\n")).concat();
+    project.write("docs/a.md", &page);
+
+    for command in ["draw docs", "draw docs --outline", "check docs"] {
+        let printed = project.run(1, command);
+        assert!(["pikc", "shwo", "shp"].iter().all(|typo| printed.contains(typo)), "{printed}");
+    }
+    assert_eq!(project.read("docs/a.md"), page);
+    assert_eq!(fs::read_dir(project.0.path().join("docs")).unwrap().count(), 1);
+}

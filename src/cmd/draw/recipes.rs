@@ -12,7 +12,7 @@ use crate::cmd::Usage;
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::source_charts::page::{self, Page};
-use crate::source_charts::published::{Chart, Files};
+use crate::source_charts::published::{Chart, Failures, Files};
 use crate::source_charts::{Loader, paths};
 
 /// Draws the recipes in the inputs; returns `None` if they have none.
@@ -47,12 +47,16 @@ pub(super) fn draw_pages(
         draw(args, &mut loader, &pages, Files::default())?;
         return Ok(Some(ExitCode::SUCCESS));
     }
+
+    let mut failures = Failures::default();
     for page in &pages {
         for block in &page.blocks {
-            print_outline(&mut loader, &page.recipe(block)?)
-                .with_context(|| page.place(block, 0))?;
+            let Some(recipe) = failures.record(page.recipe(block)) else { continue };
+            failures
+                .record(print_outline(&mut loader, &recipe).with_context(|| page.place(block, 0)));
         }
     }
+    failures.finish()?;
     Ok(Some(ExitCode::SUCCESS))
 }
 
@@ -94,16 +98,19 @@ fn draw(args: &DrawArgs, loader: &mut Loader<'_>, pages: &[Page], mut files: Fil
         return output::write_and_report(&picture.output, &bytes);
     }
 
+    let mut failures = Failures::default();
     for page in pages {
-        let linked = page.with_images()?;
+        let linked = page.with_images();
         for (block, linked_block) in page.blocks.iter().zip(&linked.blocks) {
-            let chart = Chart::new(loader, page, block)?;
-            files.add_picture(loader, chart, linked.picture(linked_block))?;
+            let Some(chart) = failures.record(Chart::new(loader, page, block)) else { continue };
+            failures.record(files.add_picture(loader, chart, linked.picture(linked_block)));
         }
         if linked.text != page.text {
             files.add_page(linked);
         }
     }
+    failures.finish()?;
+
     if files.write()? == 0 {
         note!("{} up to date", figures::count(blocks.len(), "chart"));
     }
