@@ -10,6 +10,7 @@ use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, select};
 use crate::input::from_source::cfg::ConditionId;
+use crate::input::from_source::outline::StepKind;
 
 /// Depth at which the indentation stops growing, so that the text of a long chain stays linear in size.
 const MAX_INDENT: usize = 60;
@@ -110,7 +111,9 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
             continue;
         }
         if edge.noise.is_some() {
-            minor.extend(Some(program.label(&edge.to)).filter(|label| !minor.contains(label)));
+            minor.extend(
+                Some(minor_label(program, node, &edge)).filter(|label| !minor.contains(label)),
+            );
             continue;
         }
         let branches = node
@@ -135,6 +138,19 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
         rows.push((0, Row::Text(format!("minor: {}", minor.join(", ")))));
     }
     rows
+}
+
+/// Returns the name of a minor call. A method such as `unwrap` gets no type, because the recorded one is
+/// that inside any lock result or smart pointer.
+fn minor_label(program: &Program<'_>, caller: &Node, edge: &Edge) -> String {
+    if let Some(((function, _), step)) = caller.body().zip(edge.step)
+        && let StepKind::Boundary(call) = &program.outline(function).steps[step].kind
+        && call.is_method
+        && edge.noise == Some(Noise::Plumbing)
+    {
+        return call.name.clone();
+    }
+    program.label(&edge.to)
 }
 
 fn kind(node: &Node, relation: Relation) -> &'static str {

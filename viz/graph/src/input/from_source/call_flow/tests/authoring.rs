@@ -182,3 +182,10 @@ fn a_cfg_label_stands_once_and_above_its_own_node() {
     let placed = graph.call_tree().unwrap().place(&scene.sized).unwrap();
     assert!(placed.arrows[0].label.unwrap().right() <= placed.boxes[2].x);
 }
+
+#[test]
+fn the_outline_invents_no_method() {
+    let model = model("fn a(flag: Mutex<bool>) { flag.lock().unwrap(); }");
+    let outline = model.outline(&options("a", "")).unwrap();
+    assert!(outline.contains("minor: unwrap\n"), "{outline}");
+}
