@@ -23,6 +23,7 @@ use raftlens_model::repair::Repairs;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
+use crate::account::timeline::history::History;
 use crate::analysis::pipeline::Pipeline;
 use crate::detect::logs::report::LogReport;
 use crate::detect::totals::Totals;
@@ -30,6 +31,7 @@ use crate::prepare::inputs::InputNote;
 use crate::report;
 
 pub use crate::detect::explanation::Explanation;
+pub(crate) use crate::detect::explanation::Subject;
 pub use crate::detect::request::{Class, Request};
 pub use crate::prepare::filter::Filter;
 pub use crate::prepare::inputs::{Input, InputError};
@@ -66,6 +68,7 @@ pub struct Analysis {
     /// The aggregates behind the report, and the retained spans.
     totals: Totals,
     logs: Option<LogReport>,
+    pub(crate) history: History,
     options: Options,
     input_notes: Vec<InputNote>,
     repairs: Repairs,
@@ -120,6 +123,7 @@ impl Analysis {
         Analysis {
             report,
             requests,
+            history: mem::take(&mut totals.reads.history),
             totals,
             logs,
             options: options.clone(),
@@ -178,10 +182,7 @@ impl Analysis {
         self.requests.retain(is_shown);
         self.requests.shrink_to_fit();
         self.totals.paths = Default::default();
-        // Diagrams of logged requests list the nodes.
-        if self.logs.is_none() {
-            (self.totals.reads, self.totals.writes) = Default::default();
-        }
+        (self.totals.reads, self.totals.writes) = Default::default();
     }
 
     /// Returns the aggregates behind the report, for `--verbose` and `--json`.

@@ -24,7 +24,8 @@ pub(crate) const UNBOUNDED_WINDOW: usize = usize::MAX / 2;
 pub enum Retain {
     /// No requests. Memory is bounded.
     Report,
-    /// What a call flow needs: the reads and writes of an input that fits the window. Memory is bounded.
+    /// What pictures need: a summary of the stores over time, and the reads and writes of an input
+    /// that fits the window. Memory is bounded.
     #[default]
     Chart,
     /// Every request, also of an input whose spans do not fit the window. Memory grows with the input.

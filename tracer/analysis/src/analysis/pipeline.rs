@@ -171,10 +171,16 @@ impl Pipeline {
         // The requests of stores come first, so that findings on their callers do not restate them.
         let mut judged: BTreeSet<TraceId> = found.joined.traces().collect();
         found.judge_rest_of_logs();
-        let (reads, writes) =
+        let (mut reads, writes) =
             (found.reads.finish(&mut found.spans), found.writes.finish(&mut found.spans));
         judged.append(&mut reads.traces_with_specific_cause());
         judged.append(&mut writes.traces_with_specific_cause());
+
+        if let Some(mut history) = found.spans.history.take() {
+            history.add_stores(&found.spans.timelines);
+            reads.logs().add_to(&mut history);
+            reads.history = history;
+        }
 
         let mut paths = found.paths;
         paths.finish(found.attributes, &self.threads);

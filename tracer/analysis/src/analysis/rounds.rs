@@ -20,6 +20,7 @@ use crate::account::logs::{ETCD, is_part};
 use crate::account::raft::attribution::{
     Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
 };
+use crate::account::timeline::history::History;
 use crate::analysis::options::{Options, Retain};
 use crate::detect::logs::incidents::incidents;
 use crate::detect::logs::tables::is_server_error;
@@ -150,6 +151,7 @@ impl Rounds {
 
     pub(crate) fn retain(&mut self, retain: Retain) {
         self.retain = retain;
+        self.spans.history = (retain != Retain::Report).then(History::default);
         if retain == Retain::Requests {
             self.paths.keep_requests();
         }
@@ -321,6 +323,9 @@ impl Rounds {
     fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
         let Round { due, threads, .. } = round;
         self.spans.observe(assemblies);
+        if let Some(history) = &mut self.spans.history {
+            history.observe(assemblies, |part, at| part.is_among(due, at));
+        }
         self.reads.observe(assemblies);
         if assemblies.iter().any(|assembly| {
             assembly.traces().views().any(crate::account::raft::attribution::is_write)
@@ -400,6 +405,9 @@ impl Rounds {
                 self.log_details.take_error(key).filter(|error| is_server_error(ETCD, error));
             let is_held =
                 self.joined.add_span(span, set.resources(), error, self.reads.logs().threshold_ns);
+            if !is_held && let Some(history) = &mut self.spans.history {
+                history.add_request(None, &(span.start_ns()..span.end_ns()), span.trace_id());
+            }
             if !is_held && self.retain == Retain::Requests {
                 let population = if joined::is_server_write(span) {
                     Population::Writes

@@ -55,6 +55,9 @@ pub struct Finding {
     /// All wait states and places in which they lost much time.
     #[serde(skip)]
     pub(crate) waits: Vec<(WaitState, String)>,
+    /// The main verdict on each place at fault, in one line.
+    #[serde(skip)]
+    pub(crate) verdicts: Vec<(Place, String)>,
     /// The finding in one line, without the label.
     pub headline: String,
     /// The strength of the evidence.
@@ -125,6 +128,7 @@ impl Finding {
             cited: Vec::new(),
             basis: Basis::Traces,
             waits: Vec::new(),
+            verdicts: Vec::new(),
             headline: String::new(),
             confidence: Confidence::Possible,
             novelty: None,

@@ -42,6 +42,14 @@ impl Place {
         }
     }
 
+    /// Returns a link with its ends in order, or else the place itself.
+    pub(crate) fn undirected(&self) -> Place {
+        match self.ends() {
+            [from, to] if from > to => Place::link(to.clone(), from.clone()),
+            _ => self.clone(),
+        }
+    }
+
     pub(crate) fn store_id(&self) -> Option<i64> {
         match self {
             Place::Store(id) => Some(*id),

@@ -1,4 +1,4 @@
-//! Renders an analysis: as text, as sequence diagrams, for trace viewers, and into exports.
+//! Renders an analysis: as text, as timelines and diagrams, for trace viewers, and into exports.
 //!
 //! A renderer gets an [`Analysis`](crate::analysis::Analysis), and the spans of what it draws. It
 //! decides what fits and how it looks, but never which request was slow or why. It reads typed fields,
@@ -7,6 +7,8 @@
 #[doc(hidden)]
 pub mod document;
 mod export;
+#[doc(hidden)]
+pub mod incident;
 pub mod reader_view;
 pub mod selection;
 pub mod sequence;

@@ -59,3 +59,21 @@ pub(crate) fn subtract(periods: &mut Vec<Period>, taken: &Period) -> u64 {
     }
     lost_ns
 }
+
+/// Returns the shortest period that contains both.
+pub(crate) fn hull(one: Period, other: Period) -> Period {
+    one.start.min(other.start)..one.end.max(other.end)
+}
+
+/// Returns the parts of `within` that none of the [merged](merge) `periods` covers.
+pub(crate) fn complement(periods: &[Period], within: &Period) -> Vec<Period> {
+    let (mut holes, mut from_ns) = (Vec::new(), within.start);
+    for period in touching(periods, within) {
+        holes.push(from_ns..period.start);
+        from_ns = period.end;
+    }
+
+    holes.push(from_ns..within.end);
+    holes.retain(|hole| !hole.is_empty());
+    holes
+}

@@ -229,6 +229,13 @@ impl Timelines {
             .then_some(timeline)
     }
 
+    /// Returns the periods in which a store recorded spans; `None` if its silence means nothing.
+    pub(super) fn recorded(&self, store: i64) -> Option<Vec<Period>> {
+        let Some(Timeline { seen, .. }) = self.store(store) else { return Some(Vec::new()) };
+        (!seen.is_dump && !self.totals.is_sampled && !self.is_self_accounting)
+            .then(|| seen.recorded.clone())
+    }
+
     /// Lists what the input lacks.
     pub(crate) fn gaps(&self) -> Vec<Gap> {
         let mut gaps: BTreeMap<GapKind, Vec<i64>> = BTreeMap::new();

@@ -11,12 +11,14 @@
 //! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
 //! | what could have been seen | `coverage.rs` |
 //! | the request rate | `load.rs` |
+//! | a thinned copy of the whole input, for pictures | `history.rs` |
 //!
 //! Clocks are corrected before, in `prepare/clocks/`. Timelines hold a bounded number of recent
 //! entries, and histograms of all.
 
 mod blockers;
 pub(crate) mod coverage;
+pub(crate) mod history;
 pub(crate) mod holdups;
 pub(crate) mod links;
 pub(crate) mod load;
@@ -225,7 +227,13 @@ impl Timelines {
 
 /// Sorts entries by time, removes those that two rounds both had, and keeps the latest `limit`.
 fn keep_latest<T: Ord>(entries: &mut Vec<T>, limit: usize) {
-    entries.sort_unstable();
+    // The entries of earlier rounds are sorted, and nearly all of them precede the new ones.
+    let sorted = entries.windows(2).take_while(|pair| pair[0] <= pair[1]).count();
+    if let Some(earliest) = entries[sorted..].iter().min() {
+        let first = entries[..sorted].partition_point(|entry| entry < earliest);
+        entries[first..].sort_unstable();
+    }
+
     entries.dedup();
     entries.drain(..entries.len().saturating_sub(limit));
 }

@@ -55,6 +55,15 @@ impl Dump {
         Some((diagnosis.on(&self.name.name), ns))
     }
 
+    /// Summarizes the metrics, one part per latency.
+    pub(super) fn describe(&self, logs: &Logs) -> Vec<String> {
+        match &*self.store {
+            TIKV => tikv_metrics::describe(&self.metrics),
+            HASHICORP => hashicorp::describe(logs, self),
+            _ => etcd_metrics::describe(&self.metrics),
+        }
+    }
+
     fn is_same_node(&self, other: &Dump) -> bool {
         match self.member.is_empty() || other.member.is_empty() {
             true => self.store == other.store && self.stem == other.stem,
@@ -227,11 +236,7 @@ impl Logs {
     /// Summarizes each metrics dump in a line.
     pub fn measured_lines(&self) -> Vec<String> {
         let line = |dump: &Dump| {
-            let parts = match &*dump.store {
-                TIKV => tikv_metrics::describe(&dump.metrics),
-                HASHICORP => hashicorp::describe(self, dump),
-                _ => etcd_metrics::describe(&dump.metrics),
-            };
+            let parts = dump.describe(self);
             let text = match (dump.metrics.is_empty(), parts.is_empty()) {
                 (true, _) => "has none of the Raft metrics that raftlens uses".to_owned(),
                 (false, true) => "no disk, network or read path latencies".to_owned(),

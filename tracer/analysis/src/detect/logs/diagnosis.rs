@@ -57,6 +57,8 @@ pub struct Diagnosis {
     pub help: Vec<String>,
     /// The members at fault, the most suspect first: a link has two ends.
     pub(super) members: Vec<ArcStr>,
+    /// The member that all slow links lead from, if each of `members` is the other end of one.
+    pub(super) hub: Option<ArcStr>,
     /// The key of the advice, if it is more specific than the cause.
     pub(super) topic: Option<&'static str>,
     /// The wait state with the most time, and that time in nanoseconds.
@@ -74,6 +76,7 @@ impl Diagnosis {
             alternatives: Vec::new(),
             help: Vec::new(),
             members: Vec::new(),
+            hub: None,
             topic: None,
             longest_wait: None,
         }
@@ -168,6 +171,13 @@ impl Diagnosis {
     /// Returns the places at fault. Of a network fault, the first two members are the ends of a link.
     pub(super) fn places(&self) -> Vec<Place> {
         let mut nodes = self.members.iter().map(|name| Place::Node(name.to_string()));
+        if let Some(hub) = self.hub.as_ref().map(|name| Place::Node(name.to_string())) {
+            return nodes
+                .filter(|node| *node != hub)
+                .map(|node| Place::link(hub.clone(), node))
+                .collect();
+        }
+
         let is_link =
             matches!(self.cause, Cause::QuorumNetwork | Cause::Network) && nodes.len() > 1;
         if is_link && let Some((from, to)) = nodes.next().zip(nodes.next()) {

@@ -22,6 +22,7 @@ pub(crate) mod event_findings;
 pub(crate) mod events;
 pub(crate) mod findings;
 pub(crate) mod hashicorp;
+mod history;
 pub(crate) mod incidents;
 pub(crate) mod kube;
 pub(crate) mod members;

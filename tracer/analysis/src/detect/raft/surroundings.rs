@@ -15,6 +15,7 @@ use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::errors::known_error;
 use crate::account::raft::sampling::Selection;
 use crate::account::timeline::Timelines;
+use crate::account::timeline::history::History;
 use crate::account::timeline::write::split_write;
 use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::waits_of_node::WaitsOfNodes;
@@ -70,6 +71,8 @@ pub struct Surroundings {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SpanContext {
     pub(crate) timelines: Timelines,
+    /// Only if the input may be drawn.
+    pub(crate) history: Option<History>,
     /// The selection of each tail-sampled read and write, by end time and trace.
     selections: BTreeMap<(u64, TraceId), Selection>,
 }

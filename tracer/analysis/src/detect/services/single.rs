@@ -46,6 +46,9 @@ pub struct TimeReason {
     pub sentence: String,
     /// Supporting facts, one line each.
     pub evidence: Vec<String>,
+    /// The time of the calls that a pattern compares it with, in nanoseconds.
+    #[serde(skip)]
+    pub(crate) peers_ns: u64,
     #[serde(skip)]
     help: Option<&'static str>,
 }
@@ -122,6 +125,7 @@ fn explain_label<S: SpanSet>(
         kind: ReasonKind::Pattern(label.pattern),
         span,
         ns: label.ns,
+        peers_ns: label.peers_ns,
         share: label.ns as f64 / request.duration_ns.max(1) as f64,
         sentence: pattern_sentence(&what, label, &callee.unwrap_or_default()),
         evidence: evidence.into_iter().collect(),
@@ -191,6 +195,7 @@ fn self_time<S: SpanSet>(
         what,
         span,
         ns,
+        peers_ns: 0,
         share,
         sentence,
         evidence,
@@ -321,6 +326,7 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
         what,
         span: longest.span,
         ns: longest.duration_ns(),
+        peers_ns: 0,
         share: longest.duration_ns() as f64 / whole.duration_ns().max(1) as f64,
         sentence,
         evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],

@@ -126,6 +126,7 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     finding.callers = callers(&totals);
     finding.label = key.label;
     finding.at_fault = totals.at_fault();
+    finding.verdicts = verdicts(&totals, main);
     finding.windows_ns = totals.bursts.windows_ns();
 
     finding.waits = totals.main_waits();
@@ -214,6 +215,25 @@ fn headline(totals: &CauseTotals, main: &PlaceTotals) -> String {
             count(others.len() as u64, "other operation")
         ),
     }
+}
+
+/// Returns the verdict with the most excess time on each place.
+fn verdicts(totals: &CauseTotals, main: &PlaceTotals) -> Vec<(Place, String)> {
+    let is_counted = main.count < totals.count && !is_shared(totals, main);
+
+    let mut verdicts: Vec<(Place, String)> = Vec::new();
+    for group in totals.places() {
+        let Some(place) = group.explanation.at_fault.first() else { continue };
+        if verdicts.iter().all(|(known, _)| known != place) {
+            let line = if is_counted {
+                with_count(group, totals.count)
+            } else {
+                group.explanation.headline.clone()
+            };
+            verdicts.push((place.clone(), line));
+        }
+    }
+    verdicts
 }
 
 /// Returns the root operations around the requests of a cause, the most frequent first.

@@ -326,6 +326,10 @@ impl ReadJudge {
             self.totals.placement.add(read, &context.around.spans.timelines);
         }
 
+        if let Some(history) = &mut context.around.spans.history {
+            super::history::add(history, read, verdict);
+        }
+
         // A run of one cause counts only among all reads, which neither an export nor a log has.
         let cause = verdict.map(|explanation| explanation.cause);
         self.totals.add_outcomes(read, cause, excess_ns);

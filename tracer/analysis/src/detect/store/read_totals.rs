@@ -15,6 +15,7 @@ use super::placement::{self, Placement};
 use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
+use crate::account::timeline::history::History;
 use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
@@ -140,6 +141,8 @@ pub struct ReadTotals {
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
     pub(crate) gaps: Vec<Gap>,
+    /// The history of the stores, with their writes too.
+    pub(crate) history: History,
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
     pub(crate) baseline: Option<BaselineTotals>,

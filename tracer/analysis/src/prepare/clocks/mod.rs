@@ -445,7 +445,7 @@ fn difference(later: u64, earlier: u64) -> i64 {
     (i128::from(later) - i128::from(earlier)).clamp(-MAX, MAX) as i64
 }
 
-fn node_name(resource: &Resource) -> String {
+pub(crate) fn node_name(resource: &Resource) -> String {
     let named = NODE_KEYS.iter().find_map(|(key, kind)| {
         let name = find(&resource.attributes, key)?.as_str()?;
         Some(format!("{kind} {name}"))

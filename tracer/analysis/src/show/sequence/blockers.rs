@@ -1,123 +1,61 @@
 //! Marks the cause of a slow read, and draws the work of other traces that blocked it.
 
-use std::collections::HashMap;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::view::{Key, SpanView as _};
-use raftlens_model::{TraceSet, WaitState};
 
-use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind, length, overlap};
+use super::NodeWork;
+use super::model::{ActivationKind, Emphasis, Label, Message, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores, describe, intervals};
 use super::wording::{timed, trace};
 use crate::account::raft::facts::{Ack, MailboxWait, ThreadActivity};
 use crate::account::timeline::store::{Activity, ActivityKind};
-use crate::analysis::Explanation;
+use crate::analysis::{Explanation, Place, Subject};
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
-use crate::results::evidence::NodeName;
-use crate::show::reader_view::cause_label;
-use crate::stats::median;
+use crate::stats::periods::{length, overlap};
 
-/// Maximum number of intervals of one kind and store that are compared with a read.
-const MAX_COMPARED: usize = 2_000;
 /// More intervals of one kind and store than this share one label.
 const MAX_LABELLED: usize = 3;
 
-/// The intervals of one kind of work on one store, by end time.
-#[derive(Debug, Default)]
-struct Intervals {
-    all: Vec<Range<u64>>,
-    p50_ns: u64,
-}
-
-/// An index of what the nodes did outside of requests, built once for any number of diagrams.
-#[derive(Debug, Default)]
-pub struct NodeWork {
-    /// By role, store and, for a heartbeat RPC, the voter.
-    spans: HashMap<(Role, i64, Option<i64>), Intervals>,
-    /// The events in logs, by node and line.
-    events: HashMap<(NodeName, i64), Range<u64>>,
-}
-
-impl NodeWork {
-    /// Indexes the fsyncs, applies, stalls, heartbeat RPCs and log events of `traces`.
-    pub fn new(traces: &TraceSet) -> NodeWork {
-        let mut work = NodeWork::default();
-        for span in &traces.spans {
-            let mut time_ns = span.start_ns..span.end_ns.max(span.start_ns);
-            if span.has(Key::LogEvent) {
-                let node = NodeName::from_resource(traces.resources.get(span.resource as usize));
-                let line = span.number(Key::LogLine).unwrap_or(0);
-                work.events.insert((node, line), time_ns);
-                continue;
-            }
-            let Some(role) = Role::from_span(span) else { continue };
-            let mut voter = None;
-            match role {
-                Role::Persist | Role::Apply => {}
-                Role::Heartbeat => voter = span.number(Key::MessageFrom),
-                Role::Stall => {
-                    let lag_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
-                    time_ns = span.start_ns.saturating_sub(lag_ns)..span.start_ns;
-                }
-                _ => continue,
-            }
-            if let Some(store) = span.number(Key::Store) {
-                work.spans.entry((role, store, voter)).or_default().all.push(time_ns);
-            }
-        }
-        for intervals in work.spans.values_mut() {
-            intervals.all.order_by_key(|time_ns| (time_ns.end, time_ns.start));
-            intervals.p50_ns = median(intervals.all.iter().map(length).collect()).unwrap_or(0);
-        }
-        work
-    }
-
-    /// Returns the interval of the event in a line of a log.
-    pub(super) fn event(&self, node: &NodeName, line: i64) -> Option<&Range<u64>> {
-        self.events.get(&(node.clone(), line))
-    }
-
-    fn during(&self, key: (Role, i64, Option<i64>), time_ns: &Range<u64>) -> Vec<Range<u64>> {
-        let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
-        let later = all[all.partition_point(|interval| interval.end <= time_ns.start)..].iter();
-        later.take(MAX_COMPARED).filter(|interval| interval.start < time_ns.end).cloned().collect()
-    }
-
-    /// Returns when a message that was ready at the start of `time_ns`, and arrived at its end, left
-    /// `store`: after an fsync that covers most of that time, or else at once.
-    pub(super) fn persisted_by(&self, store: i64, time_ns: Range<u64>) -> u64 {
-        let fsyncs = self.during((Role::Persist, store, None), &time_ns).into_iter();
-        let mut blocking = fsyncs.filter(|fsync| overlap(fsync, &time_ns) > length(&time_ns) / 2);
-        blocking.find(|fsync| fsync.end <= time_ns.end).map_or(time_ns.start, |fsync| fsync.end)
-    }
-}
-
-/// Marks the cause.
-pub(super) fn draw(stores: &mut Stores<'_>, explanation: &Explanation, work: &NodeWork) {
+/// Marks the cause, also on the `peers` that have the same fault.
+pub(super) fn draw(
+    stores: &mut Stores<'_>,
+    explanation: &Explanation,
+    peers: &[i64],
+    work: &NodeWork,
+) {
     let (named, activity) = (&explanation.stores(), explanation.blocker.as_ref());
     let place = named.first().copied().or(stores.read.facts.store);
+    let others: BTreeSet<i64> =
+        named.iter().chain(peers).copied().filter(|store| Some(*store) != place).collect();
+    let faulty = || place.into_iter().chain(others.iter().copied());
+
+    // Recorded spans show the cause best. Each later step is a fallback for the one before.
     match (explanation.cause, place) {
         (Cause::QuorumNetwork | Cause::ReadIndexLate, _) => mark_messages(stores, named, work),
-        (Cause::DiskSync, Some(store)) => draw_spans(stores, (Role::Persist, store), work),
+        (Cause::DiskSync, Some(_)) => {
+            faulty().for_each(|store| draw_spans(stores, (Role::Persist, store), work))
+        }
         (Cause::ApplyLagLeader | Cause::ApplyLagReplica, Some(store)) => {
             draw_spans(stores, (Role::Apply, store), work);
         }
-        (Cause::RuntimeStall, Some(store))
+        (Cause::RuntimeStall, Some(_))
             if activity.is_some_and(|found| found.kind == ActivityKind::Stall) =>
         {
-            draw_spans(stores, (Role::Stall, store), work);
+            faulty().for_each(|store| draw_spans(stores, (Role::Stall, store), work));
         }
         _ => {}
     }
     let is_marked = |stores: &Stores<'_>| stores.sequence.finding_intervals().next().is_some();
     if let Some(activity) = activity.filter(|_| !is_marked(stores)) {
-        draw_activity(stores, activity);
+        draw_activity(stores, activity, explanation.subject.as_ref());
     }
-    if let Some(store) = place.filter(|_| !is_marked(stores)) {
-        draw_thread(stores, explanation.cause, store);
+    if !is_marked(stores) {
+        faulty().for_each(|store| draw_thread(stores, explanation.cause, store));
     }
     if let (Cause::QuorumVoter, Some(voter), false) = (explanation.cause, place, is_marked(stores))
     {
@@ -128,6 +66,12 @@ pub(super) fn draw(stores: &mut Stores<'_>, explanation: &Explanation, work: &No
     }
     queue_behind_blockers(stores);
     connect_follower(stores, place);
+
+    for store in explanation.at_fault.iter().flat_map(Place::ends).filter_map(Place::store_id) {
+        if let Some(at) = stores.lifeline_of(store) {
+            stores.sequence.lifelines[at].is_at_fault = true;
+        }
+    }
 }
 
 /// Returns the longest wait for a quorum.
@@ -154,10 +98,8 @@ fn connect_follower(stores: &mut Stores<'_>, place: Option<i64>) {
     let wait =
         quorum_wait(stores).filter(|_| !is_connected && ![leader, stores.home].contains(&follower));
     let (Some(Range { start, end }), name) = (wait, round_name(stores)) else { return };
-    let sequence = &mut stores.sequence;
-    sequence.send((leader, follower), start..start, MessageKind::Request).label = Label::new(name);
-    sequence.send((follower, leader), end..end, MessageKind::Request).label = Label::new("ack");
-    sequence.notes.push(format!("The {name} and its ack were not recorded, and are inferred."));
+    stores.sequence.infer((leader, follower), start, name);
+    stores.sequence.infer((follower, leader), end, "ack");
 }
 
 /// Draws the spans of one role that blocked the read on a store.
@@ -186,7 +128,7 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
         Role::Apply => ("apply", "entries of earlier writes"),
         _ => ("stall", "the Raft loop did not run"),
     };
-    let p50_ns = work.spans.get(&key).map_or(0, |intervals| intervals.p50_ns);
+    let p50_ns = work.p50_ns(role, store);
     let p50 = (role != Role::Stall && p50_ns < longest_ns / 2)
         .then(|| format!("p50 {}", write_duration(p50_ns)));
     for (at, time_ns) in found.iter().enumerate() {
@@ -205,7 +147,7 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
 }
 
 /// Draws an activity that the analysis inferred.
-fn draw_activity(stores: &mut Stores<'_>, activity: &Activity) {
+fn draw_activity(stores: &mut Stores<'_>, activity: &Activity, subject: Option<&Subject>) {
     let Some(lifeline) = stores.lifeline_of(activity.store) else { return };
     let time_ns = activity.start_ns..activity.end_ns;
     let name = match &activity.kind {
@@ -215,13 +157,16 @@ fn draw_activity(stores: &mut Stores<'_>, activity: &Activity) {
         ActivityKind::Busy => "Raft thread busy",
         _ => "stall",
     };
-    let detail = if activity.kind == ActivityKind::Busy {
-        "with other requests"
-    } else {
-        "no Raft message was handled"
+    let detail = match (&activity.kind, subject) {
+        (ActivityKind::Busy, Some(Subject::Region(region))) => format!("with region {region}"),
+        (ActivityKind::Busy, _) => "with other requests".to_owned(),
+        _ => "no Raft message was handled".to_owned(),
     };
-    let label = timed(name, &time_ns).with([detail.to_owned()]);
+
+    let label = timed(name, &time_ns).with([detail]);
     let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+    bar.is_inferred =
+        matches!(activity.kind, ActivityKind::Busy | ActivityKind::Stall | ActivityKind::Backlog);
     (bar.emphasis, bar.label) = (Emphasis::Finding, label);
 }
 
@@ -285,7 +230,10 @@ fn draw_thread(stores: &mut Stores<'_>, cause: Cause, store: i64) {
         {
             let label = timed(name, &time_ns).with(drawn.is_empty().then_some(detail));
             drawn.push(time_ns.clone());
+
+            // The store measured how much of the wait it was, but not which part.
             let bar = stores.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+            bar.is_inferred = ns < wait.wait_ns - wait.wait_ns / 10;
             (bar.emphasis, bar.label) = (Emphasis::Finding, label);
         }
     }
@@ -332,16 +280,17 @@ fn mark_messages(stores: &mut Stores<'_>, named: &[i64], work: &NodeWork) {
     let rpcs = work.during((Role::Heartbeat, leader, Some(voter)), &wait).into_iter();
     let rpcs = rpcs.filter(|rpc| overlap(rpc, &wait) > length(&wait) / 2);
     let rpc = rpcs.max_by_key(|rpc| overlap(rpc, &wait)).filter(|_| !stores.read.facts.is_write());
-    let (time_ns, name) = (rpc.unwrap_or(wait), format!("{} round trip", round_name(stores)));
-    let middle_ns = time_ns.start + length(&time_ns) / 2;
+    let (is_measured, time_ns, name) = (rpc.is_some(), rpc.unwrap_or(wait), round_name(stores));
+
+    // A message that the trace has is not drawn again.
     let sequence = &mut stores.sequence;
-    let out = sequence.send(ends, time_ns.start..middle_ns, MessageKind::Request);
-    (out.emphasis, out.label) = (Emphasis::Finding, timed(&name, &time_ns));
-    let back = sequence.send((ends.1, ends.0), middle_ns..time_ns.end, MessageKind::Request);
-    (back.emphasis, back.label) = (Emphasis::Finding, Label::new("ack"));
-    sequence
-        .notes
-        .push("Only the round trip was measured; it is drawn in equal halves.".to_owned());
+    for (ends, at_ns, name) in [(ends, time_ns.start, name), ((ends.1, ends.0), time_ns.end, "ack")]
+    {
+        if !sequence.messages.iter().any(|message| (message.from, message.to) == ends) {
+            sequence.infer(ends, at_ns, name);
+        }
+    }
+    sequence.blame_round_trip(ends, time_ns, is_measured);
 }
 
 /// Marks the longest interval on a voter, or else its ack.
@@ -377,7 +326,7 @@ fn mark_wait(stores: &mut Stores<'_>, explanation: &Explanation) {
         }
         (Cause::ApplyLagLeader | Cause::ApplyLagReplica, _) => bar.label.details.clone(),
         (Cause::EngineSnapshot, _) => Vec::new(),
-        (cause, _) => vec![cause_label(cause)],
+        _ => vec![explanation.headline.clone()],
     };
     bar.label = timed(describe(state, read).1, &bar.time_ns).with(details);
     bar.emphasis = Emphasis::Finding;
@@ -387,7 +336,7 @@ fn mark_wait(stores: &mut Stores<'_>, explanation: &Explanation) {
 /// as queueing.
 fn queue_behind_blockers(stores: &mut Stores<'_>) {
     let sequence = &mut stores.sequence;
-    let mut queued = Vec::new();
+    let mut queued: Vec<(usize, _, _, _)> = Vec::new();
     for message in &mut sequence.messages {
         let transit_ns = message.time_ns.clone();
         let blocks = |bar: &&super::Activation| {
@@ -400,12 +349,22 @@ fn queue_behind_blockers(stores: &mut Stores<'_>) {
         if let Some(name) = message.label.text.strip_suffix(&time) {
             message.label.text = name.to_owned();
             message.time_ns.end = bar.time_ns.start.max(transit_ns.start);
-            queued.push((message.to, message.time_ns.end..transit_ns.end, message.emphasis));
+            message.is_inferred = true;
+            if message.emphasis != Emphasis::Context
+                || queued.iter().all(|(lifeline, ..)| *lifeline != message.to)
+            {
+                queued.push((
+                    message.to,
+                    message.time_ns.end..transit_ns.end,
+                    message.emphasis,
+                    format!("{} queued", message.label.text),
+                ));
+            }
         }
     }
-    for (lifeline, time_ns, emphasis) in queued {
-        let label = timed("queued", &time_ns);
+    for (lifeline, time_ns, emphasis, name) in queued {
+        let label = timed(&name, &time_ns);
         let bar = sequence.activate(lifeline, time_ns, ActivationKind::Queued);
-        (bar.emphasis, bar.label) = (emphasis, label);
+        (bar.emphasis, bar.is_inferred, bar.label) = (emphasis, true, label);
     }
 }

@@ -1,15 +1,18 @@
 //! Finds the calls between services in the spans of one request.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::shape;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
 use crate::account::critical_path::CriticalPath;
 use crate::prepare::names::operation_of;
+use crate::stats::periods::{length, overlap};
 
 /// The attributes that name the peer of a client span, in the semantic conventions, best first.
 const PEER_KEYS: [&str; 7] = [
@@ -48,12 +51,25 @@ pub(super) struct Calls<'a> {
     within: HashMap<usize, usize, RandomState>,
     /// The call that each client or server span stands for.
     ends: HashMap<usize, usize, RandomState>,
+    /// Whether all spans are of one service, whose tasks and threads then take the place of services.
+    pub(super) is_one_process: bool,
 }
 
 impl<'a> Calls<'a> {
     pub(super) fn new(assembly: &'a Assembly<'a>, root: usize) -> Calls<'a> {
         let (within, ends) = (HashMap::default(), HashMap::default());
-        let mut calls = Calls { assembly, all: Vec::new(), spans: vec![root], within, ends };
+        let mut calls = Calls {
+            assembly,
+            all: Vec::new(),
+            spans: vec![root],
+            within,
+            ends,
+            is_one_process: false,
+        };
+        calls.is_one_process = assembly
+            .descendants(root)
+            .into_iter()
+            .all(|at| calls.service(at) == calls.service(root));
         calls.add(0, calls.service(root), None, root);
         let mut next = 0;
         while let Some(at) = calls.spans.get(next).copied() {
@@ -68,16 +84,55 @@ impl<'a> Calls<'a> {
             });
             let children: Vec<usize> =
                 assembly.children(at).iter().copied().chain(linked).collect();
+            let concurrent = calls.concurrent(&children);
             for child in children {
                 if !calls.within.contains_key(&child) {
-                    calls.visit((at, call), child);
+                    calls.visit((at, call), child, concurrent.contains(&child));
                 }
             }
         }
         calls
     }
 
-    fn visit(&mut self, (parent, call): (usize, usize), at: usize) {
+    /// Returns the siblings that share most of their time with another, in a request of one process.
+    fn concurrent(&self, siblings: &[usize]) -> HashSet<usize> {
+        if !self.is_one_process {
+            return HashSet::new();
+        }
+        let mut siblings = siblings.to_vec();
+        siblings.order_by_key(|at| self.span(*at).start_ns);
+
+        let (mut found, mut latest) = (HashSet::new(), None);
+        for at in siblings {
+            let own = self.time_ns(at);
+            if let Some(other) = latest
+                && overlap(&self.time_ns(other), &own)
+                    > length(&own).min(length(&self.time_ns(other))) / 2
+            {
+                found.extend([other, at]);
+            }
+            if latest.is_none_or(|other| self.span(other).end_ns < own.end) {
+                latest = Some(at);
+            }
+        }
+        found
+    }
+
+    /// Returns the name of the thread or task of a span, if that is not its parent's. A task is named
+    /// after its outermost span.
+    fn task(&self, parent: usize, at: usize, is_concurrent: bool) -> Option<&'a str> {
+        if !self.is_one_process {
+            return None;
+        }
+
+        let [outer, own] = [parent, at].map(|at| self.span(at).text("thread.name"));
+        if outer.is_some() && own.is_some() && outer != own {
+            return own;
+        }
+        (is_concurrent || self.assembly.is_handed_over(at)).then_some(&self.span(at).name)
+    }
+
+    fn visit(&mut self, (parent, call): (usize, usize), at: usize, is_concurrent: bool) {
         self.spans.push(at);
         let service = self.service(at);
         if service != self.service(parent) {
@@ -86,6 +141,8 @@ impl<'a> Calls<'a> {
             self.add(call, service, is_free.then_some(parent), at);
         } else if let Some(backend) = self.backend(at) {
             self.add(call, backend, Some(at), at);
+        } else if let Some(task) = self.task(parent, at, is_concurrent) {
+            self.add(call, task, None, at);
         } else {
             self.within.insert(at, call);
         }
@@ -155,6 +212,12 @@ impl<'a> Calls<'a> {
     pub(super) fn time_ns(&self, at: usize) -> Range<u64> {
         let span = self.span(at);
         span.start_ns..span.end_ns.max(span.start_ns)
+    }
+
+    /// Whether the caller or the callee recorded a call as failed.
+    pub(super) fn has_failed(&self, call: usize) -> bool {
+        let call = &self.all[call];
+        call.client.into_iter().chain([call.server]).any(|at| self.span(at).has_failed())
     }
 
     /// Returns the time of a call as its caller saw it.

@@ -2,12 +2,13 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::is_name_of;
 use raftlens_model::view::SpanView as _;
 
 use super::calls::Calls;
 use super::wording::capitalized;
-use crate::account::critical_path::CriticalPath;
+use crate::account::critical_path::{CriticalPath, request_path};
 use crate::analysis::one_trace::{Lead, RequestReasons};
 use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
 
@@ -49,13 +50,10 @@ impl Focus {
                 }
                 Some(own)
             }
-            Some(Lead::Finding(finding)) => {
-                focus.title = format!("{}: {}", capitalized(finding.label), finding.headline);
-                reasons
-                    .own
-                    .iter()
-                    .find(|own| Some(own.kind) == finding.pattern.map(ReasonKind::Pattern))
-            }
+            Some(Lead::Finding(finding)) => reasons
+                .own
+                .iter()
+                .find(|own| Some(own.kind) == finding.pattern.map(ReasonKind::Pattern)),
         };
 
         // The request's own instance of a pattern is more exact than the finding's component.
@@ -160,10 +158,18 @@ fn span_of(calls: &Calls<'_>, path: &CriticalPath, finding: &Finding) -> Option<
     }
     let longest = || calls.spans.iter().copied().max_by_key(time);
     match component.part {
-        Part::Request => longest(),
+        Part::Request => matching()
+            .filter(|at| calls.assembly.children(*at).is_empty())
+            .max_by_key(time)
+            .or_else(longest),
         Part::Transit => matching().filter(|at| calls.is_transit(*at)).max_by_key(time),
         _ => matching().max_by_key(time),
     }
     .or_else(|| in_service().max_by_key(time))
     .or_else(longest)
+}
+
+/// Returns the span that a finding is about, in the request with this root span.
+pub(crate) fn locate(assembly: &Assembly<'_>, root: usize, finding: &Finding) -> Option<usize> {
+    span_of(&Calls::new(assembly, root), &request_path(assembly, root).0, finding)
 }

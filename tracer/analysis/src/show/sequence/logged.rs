@@ -8,20 +8,20 @@ use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 
-use super::MAX_LIFELINES;
-use super::blockers::NodeWork;
-use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence, length, overlap};
+use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence};
 use super::raft::LABEL_DIVISOR;
-use super::wording::{capitalized, timed, trace, verdict_title};
+use super::wording::{capitalized, strength, timed, trace, verdict_title};
+use super::{MAX_LIFELINES, NodeWork};
 use crate::account::logs::Logged;
 use crate::account::raft::attribution::Attribution;
-use crate::analysis::{Analysis, Class, Explanation, Request};
+use crate::analysis::{Analysis, Explanation, Request};
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
 use crate::results::finding::Finding;
 use crate::results::place::Place;
 use crate::show::reader_view::{cause_label, wait_label};
 use crate::show::sequence::wording::NOT_SLOW;
+use crate::stats::periods::{length, overlap};
 
 /// Maximum number of cited lines drawn.
 const MAX_EVENTS: usize = 6;
@@ -45,8 +45,12 @@ pub(super) fn draw(
     let leader =
         request.in_store.as_ref()?.logged_leader.as_ref().map(|name| sequence.lifeline(name));
     add_nodes(&mut sequence, cited, analysis);
+    let group = leader.and_then(|at| product(analysis, &sequence.lifelines[at].name));
     for (at, lifeline) in sequence.lifelines.iter_mut().enumerate().skip(home) {
-        let role = leader.map(|leader| if leader == at { "leader" } else { "follower" });
+        let is_member = product(analysis, &lifeline.name) == group;
+        let role = leader
+            .filter(|_| is_member)
+            .map(|leader| if leader == at { "leader" } else { "follower" });
         let serves = (at == home).then_some("serves the request");
         lifeline.role = role.into_iter().chain(serves).collect::<Vec<_>>().join(", ");
     }
@@ -73,15 +77,9 @@ pub(super) fn draw(
     // The titles.
     let what = if entry.is_write { "write" } else { "request" };
     let sentence = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
-    sequence.title = verdict_title(
-        &headline(&sequence, sentence),
-        what,
-        (0, waits.duration_ns),
-        request.class == Class::Failed,
-    );
-    sequence.subtitle.extend(
-        request.explanation().map(|found| format!("{} ({})", found.label, found.confidence)),
-    );
+    sequence.title =
+        verdict_title(&headline(&sequence, sentence), what, (0, waits.duration_ns), request);
+    sequence.subtitle.extend(strength(request));
     sequence.subtitle.push(format!("{} {operation} on {}", entry.store, entry.node.name));
     sequence.subtitle.push(cited.first().map_or_else(|| trace(request.trace_id), location));
     Some(sequence)
@@ -126,9 +124,15 @@ fn draw_cause(
     draw_events(sequence, &events, if is_network { None } else { place }, work);
 
     if sequence.finding_intervals().next().is_none() {
-        let measured = events.iter().filter(|line| line.line == 0).map(|line| line.text.clone());
-        mark(sequence, drawn, place, explanation.cause, measured.take(1).collect());
+        let details = metrics_of(sequence, place, &explanation.cited);
+        mark(sequence, drawn, place, explanation.cause, details);
     }
+
+    let wait = drawn
+        .longest_wait
+        .map_or(&sequence.time_ns, |at| &sequence.activations[at].time_ns)
+        .clone();
+    mark_others(sequence, &explanation.at_fault, (explanation.cause, wait), &explanation.cited);
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
@@ -143,17 +147,14 @@ pub(super) fn draw_finding(analysis: &Analysis, finding: &Finding, work: &NodeWo
     let place = lifelines_of(&mut sequence, &finding.at_fault).first().copied();
     draw_events(&mut sequence, &lines, place, work);
 
-    // No cited event is the cause itself. A node that is not at fault must not get the accent.
+    // Where no cited event is the cause itself, a node that is not at fault must not get the accent.
+    let cause = finding.cause.unwrap_or(Cause::Unknown);
     if sequence.finding_intervals().next().is_none() {
-        let measured = lines.iter().filter(|line| line.line == 0).map(|line| line.text.clone());
+        let details = metrics_of(&sequence, place, &finding.cited);
         let lifeline = place.unwrap_or_else(|| sequence.lifeline("cluster"));
-        draw_inferred(
-            &mut sequence,
-            (lifeline, time_ns),
-            finding.cause.unwrap_or(Cause::Unknown),
-            measured.collect(),
-        );
+        draw_inferred(&mut sequence, (lifeline, time_ns.clone()), cause, details);
     }
+    mark_others(&mut sequence, &finding.at_fault, (cause, time_ns), &finding.cited);
 
     sequence.title = headline(&sequence, &finding.headline);
     sequence.subtitle = vec![
@@ -161,6 +162,44 @@ pub(super) fn draw_finding(analysis: &Analysis, finding: &Finding, work: &NodeWo
         "events of the nodes; no slow request was logged".to_owned(),
     ];
     sequence
+}
+
+/// Returns the first cited metric of the node on a lifeline, or of any node.
+fn metrics_of(sequence: &Sequence, lifeline: Option<usize>, cited: &[Evidence]) -> Vec<String> {
+    let is_own =
+        |line: &&Evidence| lifeline.is_none_or(|at| sequence.lifelines[at].name == *line.node.name);
+    cited
+        .iter()
+        .filter(|line| line.line == 0)
+        .filter(is_own)
+        .take(1)
+        .map(|line| line.text.clone())
+        .collect()
+}
+
+/// Marks every place at fault, and draws the cause on each node after the first.
+fn mark_others(
+    sequence: &mut Sequence,
+    at_fault: &[Place],
+    (cause, time_ns): (Cause, Range<u64>),
+    cited: &[Evidence],
+) {
+    for (rank, place) in at_fault.iter().take(MAX_LIFELINES).enumerate() {
+        for node in place.ends() {
+            let lifeline = sequence.lifeline(&node.to_string());
+            sequence.lifelines[lifeline].is_at_fault = true;
+
+            if rank > 0 && node == place {
+                let details = metrics_of(sequence, Some(lifeline), cited);
+                draw_inferred(sequence, (lifeline, time_ns.clone()), cause, details);
+            }
+        }
+    }
+    if at_fault.len() > MAX_LIFELINES {
+        sequence
+            .notes
+            .push(format!("Not drawn: {} more at fault.", at_fault.len() - MAX_LIFELINES));
+    }
 }
 
 /// Capitalizes a sentence, unless it starts with a name such as `n1` or `etcd`.
@@ -173,18 +212,27 @@ fn headline(sequence: &Sequence, sentence: &str) -> String {
     }
 }
 
-/// Adds a lifeline for each node, the cited ones first.
+/// Adds a lifeline for each cited node, and then for the other members of the products so far.
 fn add_nodes(sequence: &mut Sequence, evidence: &[Evidence], analysis: &Analysis) {
-    let logs = analysis.totals().reads.logs();
-    let cited = evidence.iter().filter(|line| line.line > 0).map(|line| &line.node);
-    for node in cited
-        .chain(logs.nodes().filter(|node| !logs.aliases.contains(&node.name)))
-        .filter(|node| !node.name.is_empty())
-    {
-        if sequence.lifelines.len() < MAX_LIFELINES - 1 {
-            sequence.lifeline(&node.name);
+    let cited: Vec<String> = evidence.iter().map(|line| line.node.name.to_string()).collect();
+    let known = sequence.lifelines.iter().map(|lifeline| &lifeline.name).chain(&cited);
+    let products: Vec<&str> = known.filter_map(|name| product(analysis, name)).collect();
+
+    let members =
+        analysis.history.places.iter().filter(|(_, member)| {
+            member.observed.is_some() && products.contains(&&*member.product)
+        });
+    for name in cited.into_iter().chain(members.map(|(place, _)| place.to_string())) {
+        if sequence.lifelines.len() < MAX_LIFELINES - 1 && !name.is_empty() {
+            sequence.lifeline(&name);
         }
     }
+}
+
+/// Returns the product that wrote the log of a node.
+fn product<'a>(analysis: &'a Analysis, node: &str) -> Option<&'a str> {
+    let member = analysis.history.places.get(&Place::Node(node.to_owned()))?;
+    Some(&*member.product).filter(|product| !product.is_empty())
 }
 
 fn time_of(line: &Evidence, work: &NodeWork) -> Range<u64> {
@@ -225,8 +273,8 @@ fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Op
         if let Some(step) = step.filter(|step| !step.store.is_empty() && is_labelled) {
             lifeline = sequence.lifeline(&step.store);
             sequence.activate(home, time_ns.clone(), ActivationKind::Wait);
-            sequence.send((home, lifeline), time_ns.start..time_ns.start, MessageKind::Request);
-            sequence.send((lifeline, home), time_ns.end..time_ns.end, MessageKind::Response);
+            sequence.infer((home, lifeline), time_ns.start, "");
+            sequence.infer((lifeline, home), time_ns.end, "").kind = MessageKind::Response;
         }
         longest = longest.max(Some((length(&time_ns), sequence.activations.len())));
         let label = timed(name, &time_ns).with(step.map(|step| step.step.to_string()));
@@ -259,29 +307,18 @@ fn draw_round(
     if home != leader {
         trips.push(((home, leader), forward, slow_link == Some(None)));
     }
-    match slow_link {
-        Some(Some(voter)) => trips.push(((leader, voter), round, true)),
-        Some(None) if home == leader && home + 1 < sequence.lifelines.len() => {
-            trips.push(((leader, home + 1), round, true));
-        }
-        _ => {}
+    if let Some(Some(voter)) = slow_link {
+        trips.push(((leader, voter), round, true));
     }
-    let middle_ns = wait.start + length(&wait) / 2;
-    let emphasis = |is_slow| if is_slow { Emphasis::Finding } else { Emphasis::Critical };
+
     for (ends, [name, _], is_slow) in trips.iter().copied() {
-        let time_ns = wait.start..if is_slow { middle_ns } else { wait.start };
-        let message = sequence.send(ends, time_ns, MessageKind::Request);
-        message.emphasis = emphasis(is_slow);
-        message.label = match is_slow {
-            true => Label::new(name).with([timed("round trip up to", &wait).text]),
-            false => Label::new(name),
-        };
+        sequence.infer(ends, wait.start, name);
+        if is_slow {
+            sequence.blame_round_trip(ends, wait.clone(), false);
+        }
     }
-    let responses = trips.iter().rev().filter(|_| request.facts.error.is_none());
-    for ((from, to), [_, name], is_slow) in responses.copied() {
-        let time_ns = if is_slow { middle_ns } else { wait.end }..wait.end;
-        let message = sequence.send((to, from), time_ns, MessageKind::Request);
-        (message.emphasis, message.label) = (emphasis(is_slow), Label::new(name));
+    for ((from, to), [_, name], _) in trips.iter().rev().filter(|_| request.facts.error.is_none()) {
+        sequence.infer((*to, *from), wait.end, name);
     }
     if !trips.is_empty() {
         sequence
@@ -367,5 +404,5 @@ fn draw_inferred(
     }
     let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
     bar.label = Label::new(name).with(details).with(["its duration was not logged".to_owned()]);
-    bar.emphasis = Emphasis::Finding;
+    (bar.emphasis, bar.is_inferred) = (Emphasis::Finding, true);
 }

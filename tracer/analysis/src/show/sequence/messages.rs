@@ -5,6 +5,7 @@
 //! sender. A Raft loop sends its messages after it has persisted its entries, so a message also
 //! waits for an fsync that starts right after its cause.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_model::assemble::Assembly;
@@ -12,14 +13,15 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{ArcStr, Span, WaitState};
 
-use super::blockers::NodeWork;
-use super::model::{ActivationKind, Emphasis, Label, MessageKind, length};
+use super::NodeWork;
+use super::model::{ActivationKind, Emphasis, Label, MessageKind};
 use super::raft::{LABEL_DIVISOR, Stores};
 use super::wording::{counted, timed};
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Facts;
 use crate::account::raft::stages::Stages;
 use crate::prepare::roles::MessageKind as RaftMessage;
+use crate::stats::periods::length;
 
 /// Maximum number of messages drawn: two rounds of a follower read with five voters.
 const MAX_MESSAGES: usize = 20;
@@ -136,13 +138,15 @@ pub(super) fn draw(stores: &mut Stores<'_>, steps: &[Step], work: &NodeWork) {
 /// Returns the ack that completed the quorum: the last one before the quorum wait ended.
 fn deciding_ack<'a>(read: &Attribution, steps: &'a [Step]) -> Option<&'a Step> {
     let end_ns = read.shares.iter().rfind(|share| share.state == WaitState::Quorum)?.to_ns;
-    let mut voters: Vec<i64> =
-        steps.iter().filter(|step| step.is_ack()).map(|step| step.from).collect();
-    voters.sort_unstable();
-    voters.dedup();
+    let asked =
+        steps.iter().filter(|step| step.kind == Some(RaftMessage::Heartbeat)).map(|step| step.to);
+    let voters: BTreeSet<i64> =
+        steps.iter().filter(|step| step.is_ack()).map(|step| step.from).chain(asked).collect();
+
     let in_time = steps.iter().filter(|step| step.is_ack() && step.handled_ns.start <= end_ns);
     // The leader counts itself, so it needs the acks of half of the others.
-    in_time.take(voters.len().div_ceil(2)).last()
+    let mut seen = BTreeSet::new();
+    in_time.filter(|ack| seen.insert(ack.from)).take(voters.len().div_ceil(2)).last()
 }
 
 /// Whether a message repeats another of its kind between the same stores. Of those, the deciding
@@ -229,8 +233,8 @@ fn label(
         (Some(ack), _) if std::ptr::eq(step, ack) => "completes the quorum".to_owned(),
         (Some(ack), _) if step.handled_ns.start >= ack.handled_ns.start => {
             match step.arrived_ns.saturating_sub(ack.arrived_ns) {
-                0 => "not needed".to_owned(),
-                late_ns => format!("{} later, not needed", write_duration(late_ns)),
+                0 => "after the quorum".to_owned(),
+                late_ns => format!("{} after the quorum", write_duration(late_ns)),
             }
         }
         (_, Some(index)) if step.kind == Some(RaftMessage::ReadIndexResponse) => {
@@ -256,9 +260,10 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
     if has(RaftMessage::ReadIndex) {
         let response = read.longest_interval(WaitState::LeaderAnswer);
         if let Some(wait) = response.filter(|_| !has(RaftMessage::ReadIndexResponse)) {
-            let message =
-                stores.sequence.send((leader, home), wait.start..wait.start, MessageKind::Lost);
-            message.label = Label::new("ReadIndex response, never handled");
+            stores
+                .sequence
+                .infer((leader, home), wait.start, "ReadIndex response, never handled")
+                .kind = MessageKind::Lost;
         }
         return;
     }
@@ -266,17 +271,15 @@ fn draw_unrecorded(stores: &mut Stores<'_>, steps: &[Step]) {
     let wait = waits.into_iter().filter_map(|state| Some((state, read.longest_interval(state)?)));
     let Some((state, wait)) = wait.max_by_key(|(_, wait)| length(wait)) else { return };
     let sequence = &mut stores.sequence;
-    let sent_ns = wait.start..wait.start;
+
     if state == WaitState::Quorum {
-        sequence.send((home, leader), sent_ns, MessageKind::Request).label =
-            Label::new("ReadIndex");
+        sequence.infer((home, leader), wait.start, "ReadIndex");
         sequence.notes.push("The leader recorded no span for this read.".to_owned());
     } else {
-        sequence.send((home, leader), sent_ns, MessageKind::Lost).label =
-            Label::new("ReadIndex, never handled");
+        sequence.infer((home, leader), wait.start, "ReadIndex, never handled").kind =
+            MessageKind::Lost;
     }
     if state != WaitState::NoAnswer && !steps.iter().any(|step| Some(step.to) == read.facts.store) {
-        sequence.send((leader, home), wait.end..wait.end, MessageKind::Request).label =
-            Label::new("ReadIndex response");
+        sequence.infer((leader, home), wait.end, "ReadIndex response");
     }
 }

@@ -6,18 +6,22 @@
 //!
 //! | input | files |
 //! |---|---|
-//! | a Raft read or write with spans | `raft.rs` its waits, `messages.rs` its messages, `blockers.rs` the cause |
+//! | a Raft read or write with spans | `raft.rs` its waits, `stages.rs` its callers and stages, `messages.rs` its messages, `blockers.rs` the cause |
 //! | a request in a store's log | `logged.rs` |
-//! | a request of any service | `calls.rs` finds its calls, `focus.rs` the cause, `request.rs` draws both |
+//! | a request of any service | `calls.rs` finds its calls, `focus.rs` the cause, `request.rs` draws both, with `self_time.rs` and `culprits.rs` |
 
 mod blockers;
 mod calls;
+mod culprits;
 mod focus;
 mod logged;
 mod messages;
 mod model;
+mod node_work;
 mod raft;
 mod request;
+mod self_time;
+mod stages;
 pub(crate) mod wording;
 
 use raftlens_model::TraceId;
@@ -26,11 +30,12 @@ use raftlens_model::assemble::Assembly;
 use crate::analysis::Analysis;
 use crate::analysis::one_trace::MainRequest;
 
-#[doc(hidden)]
-pub use blockers::NodeWork;
+pub(crate) use focus::locate;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
+#[doc(hidden)]
+pub use node_work::NodeWork;
 
 /// Maximum number of lifelines; more leave no room for labels on a screen.
 const MAX_LIFELINES: usize = 7;
@@ -69,10 +74,13 @@ impl Sequence {
             MainRequest::InStore(request) if request.is_logged() => {
                 logged::draw(analysis, assembly, request, work)
             }
-            MainRequest::InStore(request) => raft::draw(assembly, request, work),
-            MainRequest::Root(root) => {
-                Some(request::draw(assembly, root, &analysis.reasons(assembly, root)))
-            }
+            MainRequest::InStore(request) => raft::draw(analysis, assembly, request, work),
+            MainRequest::Root(root) => Some(request::draw(
+                assembly,
+                root,
+                &analysis.reasons(assembly, root),
+                &analysis.totals().clocks,
+            )),
         }
     }
 }

@@ -4,6 +4,9 @@ use std::ops::Range;
 
 use raftlens_model::sorting::Order as _;
 
+use super::wording::timed;
+use crate::stats::periods::{length, overlap};
+
 /// One request as a sequence diagram. All times are in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -34,6 +37,8 @@ pub struct Lifeline {
     pub name: String,
     /// Its part in the request, such as `leader`; may be empty.
     pub role: String,
+    /// Whether the verdict blames it, or a link to it.
+    pub is_at_fault: bool,
 }
 
 /// The importance of an element to the latency.
@@ -80,6 +85,10 @@ pub struct Activation {
     pub lifeline: usize,
     /// Its start and end.
     pub time_ns: Range<u64>,
+    /// Whether its time was concluded, and not recorded.
+    pub is_inferred: bool,
+    /// Whether it is a call that failed.
+    pub has_failed: bool,
     /// The kind of activity.
     pub kind: ActivationKind,
     /// Its importance to the latency.
@@ -98,6 +107,8 @@ pub enum MessageKind {
     Response,
     /// A message whose arrival was not recorded.
     Lost,
+    /// The time from a request to its response, where the input does not show which of them was slow.
+    RoundTrip,
 }
 
 /// A message between two lifelines.
@@ -110,6 +121,8 @@ pub struct Message {
     pub to: usize,
     /// When it was sent and when it arrived.
     pub time_ns: Range<u64>,
+    /// Whether the message or its time was concluded, and not recorded.
+    pub is_inferred: bool,
     /// Its kind.
     pub kind: MessageKind,
     /// Its importance to the latency.
@@ -145,7 +158,7 @@ impl Sequence {
     /// Returns the index of the lifeline with this name, adding it if it is new.
     pub(super) fn lifeline(&mut self, name: &str) -> usize {
         self.lifelines.iter().position(|known| known.name == name).unwrap_or_else(|| {
-            self.lifelines.push(Lifeline { name: name.to_owned(), role: String::new() });
+            self.lifelines.push(Lifeline { name: name.to_owned(), ..Lifeline::default() });
             self.lifelines.len() - 1
         })
     }
@@ -158,7 +171,15 @@ impl Sequence {
     ) -> &mut Activation {
         let (time_ns, at) = (ordered(time_ns), self.activations.len());
         let (emphasis, label) = (Emphasis::Critical, Label::default());
-        self.activations.push(Activation { lifeline, time_ns, kind, emphasis, label });
+        self.activations.push(Activation {
+            lifeline,
+            time_ns,
+            is_inferred: false,
+            has_failed: false,
+            kind,
+            emphasis,
+            label,
+        });
         &mut self.activations[at]
     }
 
@@ -170,8 +191,37 @@ impl Sequence {
     ) -> &mut Message {
         let (time_ns, at) = (ordered(time_ns), self.messages.len());
         let (emphasis, label) = (Emphasis::Critical, Label::default());
-        self.messages.push(Message { from, to, time_ns, kind, emphasis, label });
+        self.messages.push(Message {
+            from,
+            to,
+            time_ns,
+            is_inferred: false,
+            kind,
+            emphasis,
+            label,
+        });
         &mut self.messages[at]
+    }
+
+    /// Adds a message that nothing recorded, but that the protocol needs at about this time.
+    pub(super) fn infer(&mut self, ends: (usize, usize), at_ns: u64, name: &str) -> &mut Message {
+        let message = self.send(ends, at_ns..at_ns, MessageKind::Request);
+        (message.is_inferred, message.label) = (true, Label::new(name));
+        message
+    }
+
+    /// Marks a round trip as the cause. Unless it `is_measured`, `time_ns` is a wait that contains it.
+    pub(super) fn blame_round_trip(
+        &mut self,
+        ends: (usize, usize),
+        time_ns: Range<u64>,
+        is_measured: bool,
+    ) {
+        let name = if is_measured { "network round trip" } else { "network delay within" };
+        let label = timed(name, &time_ns).with(["the one-way times were not recorded".to_owned()]);
+
+        let trip = self.send(ends, time_ns, MessageKind::RoundTrip);
+        (trip.emphasis, trip.is_inferred, trip.label) = (Emphasis::Finding, !is_measured, label);
     }
 
     /// Returns the duration of the request, in nanoseconds.
@@ -194,7 +244,8 @@ impl Sequence {
     }
 
     /// Returns the time of the request that the cause covers, in nanoseconds.
-    pub(super) fn finding_ns(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn finding_ns(&self) -> u64 {
         let mut intervals: Vec<&Range<u64>> = self.finding_intervals().collect();
         intervals.order_by_key(|interval| interval.start);
         let (mut now, mut sum) = (self.time_ns.start, 0);
@@ -209,12 +260,4 @@ impl Sequence {
 /// Clock skew can put an end before its start.
 fn ordered(time_ns: Range<u64>) -> Range<u64> {
     time_ns.start.min(time_ns.end)..time_ns.end
-}
-
-pub(super) fn length(time_ns: &Range<u64>) -> u64 {
-    time_ns.end.saturating_sub(time_ns.start)
-}
-
-pub(super) fn overlap(first: &Range<u64>, second: &Range<u64>) -> u64 {
-    first.end.min(second.end).saturating_sub(first.start.max(second.start))
 }

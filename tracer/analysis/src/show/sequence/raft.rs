@@ -4,16 +4,17 @@ use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 
-use super::model::{ActivationKind, Label, MessageKind, Sequence, length};
-use super::wording::{capitalized, timed, trace, verdict_title};
-use super::{MAX_LIFELINES, blockers, messages};
+use super::model::{ActivationKind, Label, Sequence};
+use super::stages::Callers;
+use super::wording::{capitalized, strength, timed, trace, verdict_title};
+use super::{MAX_LIFELINES, NodeWork, blockers, messages};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::ReadKind;
-use crate::analysis::{Explanation, Request};
+use crate::analysis::{Analysis, Explanation, Place, Request};
 use crate::results::cause::Cause;
 use crate::show::reader_view::wait_label;
-use crate::show::sequence::blockers::NodeWork;
 use crate::show::sequence::wording::NOT_SLOW;
+use crate::stats::periods::length;
 
 /// An interval gets a label if it is at least 1/N of the read.
 pub(super) const LABEL_DIVISOR: u64 = 12;
@@ -35,7 +36,7 @@ impl Stores<'_> {
         self.ids.iter().position(|id| *id == Some(store))
     }
 
-    fn add(&mut self, store: Option<i64>, fallback: &str, role: &str) -> usize {
+    pub(super) fn add(&mut self, store: Option<i64>, fallback: &str, role: &str) -> usize {
         let name = store.map_or_else(|| fallback.to_owned(), |id| format!("store {id}"));
         let at = self.sequence.lifeline(&name);
         if at == self.ids.len() {
@@ -47,6 +48,7 @@ impl Stores<'_> {
 }
 
 pub(super) fn draw(
+    analysis: &Analysis,
     assembly: &Assembly<'_>,
     request: &Request,
     work: &NodeWork,
@@ -54,33 +56,31 @@ pub(super) fn draw(
     let read = &request.waits_in(assembly)?;
     let (facts, explanation) = (&read.facts, request.explanation());
     let steps = messages::steps(assembly, read);
+    let findings = request.findings.iter().filter_map(|at| analysis.report().findings.get(*at));
+    let peers: Vec<i64> =
+        findings.flat_map(|finding| &finding.at_fault).filter_map(Place::store_id).collect();
 
-    // A lifeline for each store that took part.
+    // A lifeline for each caller, and for each store that took part or has the same fault.
     let sequence = Sequence { time_ns: read.start_ns..read.end_ns(), ..Sequence::default() };
     let mut stores = Stores { sequence, read, ids: Vec::new(), home: 0, leader: None };
     let mut others = explanation.map(Explanation::stores).unwrap_or_default();
+    others.extend(&peers);
     others.extend(steps.iter().flat_map(|step| [step.from, step.to]));
     others.extend(facts.acks.iter().map(|ack| ack.store));
-    let client = add_lifelines(&mut stores, others, request);
+    let is_alone = !facts.asked_leader() && others.iter().all(|id| Some(*id) == facts.store);
+    let callers = Callers::add(&mut stores, assembly, is_alone);
+    add_lifelines(&mut stores, others, request);
 
     // The request, its waits and messages, what blocked it, and the response.
     draw_waits(&mut stores);
-    if let Some(client) = client {
-        stores
-            .sequence
-            .send((client, stores.home), read.start_ns..read.start_ns, MessageKind::Request)
-            .label = Label::new(noun(read));
-    }
+    callers.draw_request(&mut stores);
     messages::draw(&mut stores, &steps, work);
     if let Some(explanation) = explanation {
-        blockers::draw(&mut stores, explanation, work);
+        blockers::draw(&mut stores, explanation, &peers, work);
     }
-    let Stores { mut sequence, home, .. } = stores;
-    if let Some(client) = client {
-        sequence.send((home, client), read.end_ns()..read.end_ns(), MessageKind::Response).label =
-            Label::new(facts.error.as_deref().unwrap_or("response"));
-    }
+    callers.draw_response(&mut stores);
 
+    let mut sequence = stores.sequence;
     add_titles(&mut sequence, request, read);
     Some(sequence)
 }
@@ -88,8 +88,8 @@ pub(super) fn draw(
 fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
     let (facts, what) = (&read.facts, noun(read));
     let headline = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
-    let times = (sequence.finding_ns(), read.duration_ns);
-    sequence.title = verdict_title(&capitalized(headline), what, times, facts.error.is_some());
+    let times = (sequence.finding_ns().min(read.duration_ns), read.duration_ns);
+    sequence.title = verdict_title(&capitalized(headline), what, times, request);
 
     let mode = facts
         .mode
@@ -99,13 +99,13 @@ fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
         .unwrap_or_default();
     let place = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
     let p50_ns = request.p50_ns.filter(|ns| ![0, read.duration_ns].contains(ns));
-    sequence.subtitle.extend(request.explanation().map(|explanation| explanation.label.to_owned()));
+    sequence.subtitle.extend(strength(request));
     sequence.subtitle.push(format!("{what}{place}{mode}"));
     sequence.subtitle.extend(p50_ns.map(|ns| format!("p50 {}", write_duration(ns))));
     sequence.subtitle.push(trace(read.trace_id));
 }
 
-fn noun(read: &Attribution) -> &'static str {
+pub(super) fn noun(read: &Attribution) -> &'static str {
     match read.facts.asked {
         _ if read.facts.is_write() => "write",
         ReadKind::Scan => "scan",
@@ -113,13 +113,8 @@ fn noun(read: &Attribution) -> &'static str {
     }
 }
 
-/// Adds the lifelines, with the leader between its followers so that few arrows cross one. Returns
-/// that of the client, which is drawn if it adds information.
-fn add_lifelines(
-    stores: &mut Stores<'_>,
-    mut others: Vec<i64>,
-    request: &Request,
-) -> Option<usize> {
+/// Adds the lifelines, with the leader between its followers so that few arrows cross one.
+fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Request) {
     let (read, facts) = (stores.read, &stores.read.facts);
     let cause = request.explanation().map(|explanation| explanation.cause);
     let is_election =
@@ -140,7 +135,8 @@ fn add_lifelines(
         }
     }
     // The client, the serving store and the leader are always drawn.
-    let max_voters = MAX_LIFELINES - 3;
+    let max_voters =
+        MAX_LIFELINES - 1 - usize::from(facts.asked_leader()) - stores.ids.len().min(1);
     if voters.len() > max_voters {
         let omitted = voters.len() - max_voters;
         stores.sequence.notes.push(format!("Not drawn: {omitted} more voters."));
@@ -155,11 +151,8 @@ fn add_lifelines(
         _ if id == leader => "leader",
         _ => "follower",
     };
-    let has_socket_wait = read.shares.first().is_some_and(|share| share.state == WaitState::Queue);
-    let is_alone = voters.is_empty() && !facts.asked_leader();
-    let client = (has_socket_wait || is_alone || facts.error.is_some())
-        .then(|| stores.add(None, "client", ""));
-    let left = if client.is_some() || facts.asked_leader() { 0 } else { voters.len() / 2 };
+
+    let left = if !stores.ids.is_empty() || facts.asked_leader() { 0 } else { voters.len() / 2 };
     for id in &voters[..left] {
         stores.add(Some(*id), "", role(Some(*id)));
     }
@@ -174,7 +167,6 @@ fn add_lifelines(
     for id in &voters[left..] {
         stores.add(Some(*id), "", role(Some(*id)));
     }
-    client
 }
 
 /// Returns how the serving store spends a wait state, and its name there. Where the time of a
@@ -257,7 +249,7 @@ fn draw_waits(stores: &mut Stores<'_>) {
             };
             label = timed(name, &time_ns).with(detail);
         }
-        // An unlabelled dotted line would only be a gap.
+        // An unlabelled thin line would only be a gap.
         let kind = match kind {
             ActivationKind::Queued if label.text.is_empty() => ActivationKind::Wait,
             kind => kind,

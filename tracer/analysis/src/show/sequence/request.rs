@@ -1,27 +1,31 @@
 //! Draws a request of any service as the calls between services.
 //!
 //! Repeated calls of one operation form a group, which is drawn as one loop. Groups are chosen best
-//! first, as in the span tree of `raftlens explain`: those that lead to the cause, then by
+//! first, as in the span tree of `raftlens explain`: those that lead to the cause or a failure, then by
 //! critical-path time, until the diagram is full. A note counts the rest.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 use std::ops::Range;
 
+use raftlens_model::SpanKind;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
-use raftlens_model::{SpanKind, TraceId};
 
 use super::MAX_LIFELINES;
 use super::calls::Calls;
 use super::focus::Focus;
-use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence, length, overlap};
-use super::wording::{counted, timed, trace};
-use crate::account::critical_path::{CriticalPath, Step, StepKind, request_path, whole_path};
-use crate::analysis::one_trace::RequestReasons;
-use crate::results::finding::{Part, Pattern};
+use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence};
+use super::wording::{capitalized, counted, timed, trace};
+use crate::account::critical_path::{request_path, whole_path};
+use crate::analysis::Finding;
+use crate::analysis::details::TimeReason;
+use crate::analysis::one_trace::{Lead, RequestReasons};
+use crate::prepare::clocks::{Clocks, node_name};
+use crate::results::finding::{Part, Pattern, ReasonKind};
+use crate::stats::periods::{length, overlap};
 
 /// Maximum number of groups: each takes two arrows, and about 24 fit a screen.
 const MAX_GROUPS: usize = 10;
@@ -30,11 +34,11 @@ const SHORT_DIVISOR: u64 = 50;
 /// Maximum number of calls on the path to the cause; the middle of a longer chain is skipped.
 const MAX_DEPTH: usize = 4;
 /// The calls of a larger group are too thin to tell apart, and are drawn as one bar.
-const MAX_BARS: usize = 60;
+pub(super) const MAX_BARS: usize = 60;
 /// Fewer calls of one operation than this are drawn one by one.
 const MIN_LOOP: usize = 3;
 /// Self time is drawn if it is at least 1/N of the request, and labelled from the second figure.
-const SELF_TIME_DIVISORS: [u64; 2] = [200, 10];
+pub(super) const SELF_TIME_DIVISORS: [u64; 2] = [200, 10];
 /// The attributes that hold a database statement, in the current and the earlier conventions.
 const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 
@@ -48,15 +52,20 @@ struct Group {
     skipped: usize,
 }
 
-struct Drawing<'a> {
-    calls: Calls<'a>,
-    focus: Focus,
-    sequence: Sequence,
+pub(super) struct Drawing<'a> {
+    pub(super) calls: Calls<'a>,
+    pub(super) focus: Focus,
+    pub(super) sequence: Sequence,
     /// The lifeline of each drawn call.
-    lifelines: HashMap<usize, usize>,
+    pub(super) lifelines: HashMap<usize, usize>,
 }
 
-pub(super) fn draw(assembly: &Assembly<'_>, root: usize, reasons: &RequestReasons<'_>) -> Sequence {
+pub(super) fn draw(
+    assembly: &Assembly<'_>,
+    root: usize,
+    reasons: &RequestReasons<'_>,
+    clocks: &Clocks,
+) -> Sequence {
     let finding = reasons.findings.first().copied();
     if root >= assembly.traces().spans.len() {
         return Sequence::default();
@@ -83,6 +92,7 @@ pub(super) fn draw(assembly: &Assembly<'_>, root: usize, reasons: &RequestReason
         drawing.draw_stall(&stall.component.service);
     }
     drawing.note_omitted();
+    drawing.doubt_skewed_messages(clocks);
     let id = drawing.calls.span(root).trace_id;
     let example = finding.and_then(|finding| {
         finding.culprits.get(finding.examples.iter().position(|example| *example == id)?)
@@ -90,23 +100,73 @@ pub(super) fn draw(assembly: &Assembly<'_>, root: usize, reasons: &RequestReason
     if let Some(culprit) = example {
         drawing.draw_culprit(*culprit);
     }
-    let Drawing { calls, focus, mut sequence, .. } = drawing;
-    let request = format!("{} {}", calls.service(root), calls.operation(root));
-    let took = write_duration(request_ns);
-    sequence.title = match focus.title.is_empty() {
-        true => format!("{request} took {took}; no step dominates"),
-        false => focus.title,
-    };
-    let outcome = if calls.span(root).has_failed() { "failed after" } else { "took" };
-    let example = finding.filter(|finding| finding.affected > 1).map(|finding| {
-        format!("one of {} such requests ({}): ", finding.affected, finding.confidence)
-    });
-    sequence.subtitle = vec![format!("{}{request} {outcome} {took}", example.unwrap_or_default())];
-    sequence.subtitle.push(trace(id));
-    sequence
+
+    if let Some(Lead::Own(own)) = reasons.lead() {
+        drawing.add_figures(own);
+    }
+    drawing.add_titles(reasons, request_ns);
+    drawing.sequence
 }
 
 impl Drawing<'_> {
+    /// Adds the figures of a title that no single mark has to the label of the cause.
+    fn add_figures(&mut self, reason: &TimeReason) {
+        let [total, peers] = [reason.ns, reason.peers_ns].map(write_duration);
+        let figures = match reason.kind {
+            ReasonKind::Pattern(Pattern::OneSlowOfMany | Pattern::FirstCall) => {
+                format!("{total} late; the others take {peers}")
+            }
+            ReasonKind::Pattern(Pattern::OnTheWay) => format!("{total} both ways; server {peers}"),
+            ReasonKind::Pattern(Pattern::CallsInSequence) => format!("{total} less if parallel"),
+            _ if total == write_duration(self.sequence.finding_ns()) => return,
+            ReasonKind::Pattern(Pattern::Retries) => format!("{total} with the backoff"),
+            _ => format!("{total} in all"),
+        };
+
+        let bars = self.sequence.activations.iter_mut().map(|bar| (bar.emphasis, &mut bar.label));
+        let mut labels = bars.chain(
+            self.sequence.messages.iter_mut().map(|message| (message.emphasis, &mut message.label)),
+        );
+        if let Some((_, label)) = labels
+            .find(|(emphasis, label)| *emphasis == Emphasis::Finding && !label.text.is_empty())
+        {
+            label.details.insert(label.details.len().min(1), figures);
+        }
+    }
+
+    /// The title has the figures of this request, and the subtitle those of its finding.
+    fn add_titles(&mut self, reasons: &RequestReasons<'_>, request_ns: u64) {
+        let Drawing { calls, focus, sequence, .. } = self;
+        let root = calls.all[0].server;
+        let request = format!("{} {}", calls.service(root), calls.operation(root));
+        let outcome = if calls.span(root).has_failed() { "failed after" } else { "took" };
+        let request = format!("{request} {outcome} {}", write_duration(request_ns));
+
+        sequence.title = match reasons.lead() {
+            Some(Lead::Own(_)) => focus.title.clone(),
+            Some(Lead::Finding(finding)) => {
+                let [part, total] =
+                    [sequence.finding_ns(), sequence.duration_ns()].map(write_duration);
+                let part =
+                    if sequence.finding_ns() > 0 { format!("{part} of ") } else { String::new() };
+                format!(
+                    "{}: {}, {part}this {total} trace",
+                    capitalized(finding.label),
+                    finding.subject()
+                )
+            }
+            None => format!("{request}; no step dominates"),
+        };
+
+        sequence.subtitle = vec![request, trace(calls.span(root).trace_id)];
+        if let Some(finding) = reasons.findings.first() {
+            let Finding { affected, confidence, headline, .. } = finding;
+            sequence
+                .subtitle
+                .push(format!("one of {affected} such requests ({confidence}): {headline}"));
+        }
+    }
+
     /// Chooses the groups to draw, callers first.
     fn choose(&self) -> Vec<Group> {
         let calls = &self.calls;
@@ -114,19 +174,26 @@ impl Drawing<'_> {
         let mut chain: Vec<usize> = cause.iter().flat_map(|call| calls.ancestors(*call)).collect();
         chain.reverse();
         let on_chain: HashSet<usize> = chain.iter().copied().collect();
+        // Parents come before their children.
+        let mut leads_to_failure: Vec<bool> =
+            (0..calls.all.len()).map(|call| calls.has_failed(call)).collect();
+        for call in (1..calls.all.len()).rev() {
+            leads_to_failure[calls.all[call].parent] |= leads_to_failure[call];
+        }
+
         // From the first call of a long chain, continue with its last ones.
         let skip = (chain.len() > MAX_DEPTH).then(|| (chain[0], chain.len() + 1 - MAX_DEPTH));
         let mut candidates = vec![Some(Group { calls: vec![0], caller: None, skipped: 0 })];
-        let mut queue = BinaryHeap::from([(true, 0, 0, Reverse(0))]);
+        let mut queue = BinaryHeap::from([((true, true), 0, 0, Reverse(0))]);
         let (mut chosen, mut services) = (Vec::new(), HashSet::new());
-        while let Some((is_cause, path_ns, longest_ns, Reverse(at))) =
+        while let Some(((is_cause, has_failure), path_ns, longest_ns, Reverse(at))) =
             queue.pop().filter(|_| chosen.len() <= MAX_GROUPS)
         {
             let Some(group) = candidates[at].take() else { continue };
             let callee = calls.all[group.calls[0]].callee;
             // Short calls are context for the cause, which should not drown in them.
             let is_short = longest_ns.max(path_ns) < self.sequence.duration_ns() / SHORT_DIVISOR;
-            if is_short && !is_cause && chosen.len() > MAX_GROUPS / 2 {
+            if is_short && !is_cause && !has_failure && chosen.len() > MAX_GROUPS / 2 {
                 continue;
             }
             // One lifeline is left for the client or a culprit.
@@ -145,7 +212,10 @@ impl Drawing<'_> {
                 let is_cause = |call: &usize| on_chain.contains(call);
                 let path_ns: u64 = members.iter().map(|call| calls.all[*call].path_ns).sum();
                 let longest_ns = members.iter().map(|call| length(&calls.outer_ns(*call))).max();
-                let rank = members.iter().any(is_cause);
+                let rank = (
+                    members.iter().any(is_cause),
+                    members.iter().any(|call| leads_to_failure[*call]),
+                );
                 queue.push((rank, path_ns, longest_ns.unwrap_or(0), Reverse(candidates.len())));
                 let skipped = skip.filter(|next| members.contains(&chain[*next]));
                 let (caller, skipped) = (Some(chosen.len()), skipped.map_or(0, |next| next - 1));
@@ -203,6 +273,12 @@ impl Drawing<'_> {
         for at in services.into_iter().chain(backends) {
             let call = &self.calls.all[groups[*at].calls[0]];
             lifelines[*at] = self.sequence.lifeline(call.callee);
+            if self.calls.is_one_process && !call.is_backend && lifelines[*at] != lifelines[0] {
+                let is_thread =
+                    self.calls.span(call.server).text("thread.name") == Some(call.callee);
+                self.sequence.lifelines[lifelines[*at]].role =
+                    if is_thread { "thread" } else { "task" }.to_owned();
+            }
             self.lifelines.extend(groups[*at].calls.iter().map(|call| (*call, lifelines[*at])));
         }
         let ends = |at: usize| {
@@ -271,9 +347,17 @@ impl Drawing<'_> {
             }
         }
         .with(self.details(server).filter(|_| !causes.is_empty()));
+        let failed: HashSet<Range<u64>> = group
+            .calls
+            .iter()
+            .filter(|call| calls.has_failed(**call))
+            .map(|call| time_ns(*call))
+            .collect();
+
         let mut before_label = bars.iter().filter(|bar| bar.1).count() / 2;
         for (time_ns, is_cause) in bars {
             let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Wait);
+            bar.has_failed = failed.contains(&bar.time_ns);
             if is_cause {
                 bar.emphasis = Emphasis::Finding;
                 match before_label.checked_sub(1) {
@@ -285,7 +369,7 @@ impl Drawing<'_> {
     }
 
     /// Returns the lines under the label of a cause in `span`.
-    fn details(&self, span: usize) -> impl Iterator<Item = String> + use<> {
+    pub(super) fn details(&self, span: usize) -> impl Iterator<Item = String> + use<> {
         let statement = STATEMENT_KEYS.iter().find_map(|key| self.calls.span(span).text(key));
         let statement = statement.map(|text| text.split_whitespace().take(40).collect::<Vec<_>>());
         self.focus.details.clone().into_iter().chain(statement.map(|words| words.join(" ")))
@@ -320,9 +404,22 @@ impl Drawing<'_> {
         } else if self.sequence.covers(&time_ns, SELF_TIME_DIVISORS[1]) {
             label = label.with([timed(name, &time_ns).text]);
         }
+        let label = label.with(self.failures(group));
         let message = self.sequence.send(ends, time_ns, MessageKind::Request);
         (message.emphasis, message.label) = (emphasis, label);
         self.sequence.messages.len() - 1
+    }
+
+    /// Counts the failed calls of a loop.
+    fn failures(&self, group: &Group) -> Option<String> {
+        let failed: Vec<usize> =
+            group.calls.iter().copied().filter(|call| self.calls.has_failed(*call)).collect();
+        let total_ns = failed
+            .iter()
+            .map(|call| length(&self.calls.outer_ns(*call)))
+            .fold(0, u64::saturating_add);
+        (group.calls.len() > 1 && !failed.is_empty())
+            .then(|| format!("{} failed, {} in total", failed.len(), write_duration(total_ns)))
     }
 
     /// Whether a call is a message to a consumer, which sends no response.
@@ -340,7 +437,7 @@ impl Drawing<'_> {
             return None;
         }
         let (call, outer_ns) = (&calls.all[last], calls.outer_ns(last));
-        let (client, server) = (call.client.unwrap_or(call.server), calls.span(call.server));
+        let server = calls.span(call.server);
         let time_ns = server.end_ns..outer_ns.end;
         let there_ns = outer_ns.start..server.start_ns;
         let (mut emphasis, mut label) = (self.emphasis(group), Label::default());
@@ -348,7 +445,7 @@ impl Drawing<'_> {
         if self.focus.transits.contains(&last) && length(&time_ns) > length(&there_ns) / 4 {
             emphasis = Emphasis::Finding;
             label = timed("response in transit", &time_ns).with(self.focus.details.clone());
-        } else if calls.span(client).has_failed() && group.calls.len() == 1 {
+        } else if calls.has_failed(last) && group.calls.len() == 1 {
             // A caller that ended first got no response.
             let outcome =
                 if outer_ns.end < server.end_ns { "abandoned after" } else { "failed after" };
@@ -361,121 +458,42 @@ impl Drawing<'_> {
         Some(self.sequence.messages.len() - 1)
     }
 
-    /// Draws the self time on the critical path, labelling the longest step of each span.
-    fn draw_self_times(&mut self, path: &CriticalPath) {
-        let is_drawn = |step: &&Step| {
-            let is_local = step.doing == StepKind::Running || self.calls.of(step.span).is_none();
-            let call = self.calls.within(step.span).filter(|call| !self.focus.calls.contains(call));
-            is_local && !self.calls.is_transit(step.span) && call.is_some()
+    /// Marks the messages between processes whose clocks were corrected as inferred. The correction
+    /// assumes equal times in both directions.
+    fn doubt_skewed_messages(&mut self, clocks: &Clocks) {
+        let mut skewed = clocks.pairs();
+        skewed.retain(|pair| pair.ahead_ns != Some(0));
+        let Drawing { calls, sequence, lifelines, .. } = self;
+        let node = |call: usize| {
+            calls
+                .assembly
+                .traces()
+                .resources
+                .get(calls.span(calls.all[call].server).resource as usize)
+                .map(node_name)
         };
-        let mut steps: Vec<Step> = path.steps.iter().filter(is_drawn).copied().collect();
-        // A wait between two log events is only a part of its span's self time.
-        let waiting = self.focus.span.filter(|_| {
-            self.focus.pattern == Some(Pattern::BetweenMessages) || self.focus.is_limit()
-        });
-        let gap = waiting.and_then(|span| Some((span, self.calls.span(span).longest_gap()?)));
-        let gap = gap.map(|(span, gap)| (span, gap.from_ns..gap.to_ns));
-        let is_wait = |(span, gap_ns): &(usize, Range<u64>)| {
-            self.focus.self_times.contains(span)
-                && length(gap_ns) > self.calls.span(*span).duration_ns() / 3
-        };
-        let gap = gap.filter(is_wait);
-        if let Some((span, gap_ns)) = &gap {
-            steps = steps.into_iter().flat_map(|step| split(step, *span, gap_ns)).collect();
-        }
-        let is_cause = |step: &Step| {
-            self.focus.self_times.contains(&step.span)
-                && gap.as_ref().is_none_or(|(_, gap_ns)| gap_ns.contains(&step.from_ns))
-        };
-        steps.order_by_key(|step| (Reverse(step.duration_ns()), step.from_ns));
-        let causes = || steps.iter().filter(|step| is_cause(step));
-        let least_ns = causes().next().map_or(0, |step| step.duration_ns() / 5);
-        let causes = causes().filter(|step| step.duration_ns() >= least_ns);
-        let (count, cause_ns) = causes.fold((0, 0), |(n, ns), it| (n + 1, ns + it.duration_ns()));
-        let mut marked = 0;
-        for step in &steps {
-            let time_ns = step.from_ns..step.to_ns;
-            let call = self.calls.within(step.span);
-            let Some(lifeline) = call.and_then(|call| self.lifelines.get(&call)) else { continue };
-            let [is_visible, is_long] =
-                SELF_TIME_DIVISORS.map(|divisor| self.sequence.covers(&time_ns, divisor));
-            let is_cause = is_cause(step) && step.duration_ns() >= least_ns && marked < MAX_BARS;
-            let label = match (is_cause, is_long) {
-                (true, _) if marked == 0 => self.cause_label(step, count, cause_ns),
-                (false, true) => timed(&self.step_name(step), &time_ns),
-                _ if is_cause || is_visible => Label::default(),
-                _ => continue,
-            };
-            marked += usize::from(is_cause);
-            let bar = self.sequence.activate(*lifeline, time_ns, ActivationKind::Work);
-            bar.label = label;
-            bar.emphasis = if is_cause { Emphasis::Finding } else { Emphasis::Critical };
-        }
-    }
 
-    /// The arrow of a call has the name of its server span, so its self time needs none.
-    fn step_name(&self, step: &Step) -> String {
-        match self.calls.of(step.span).map(|call| &self.calls.all[call]) {
-            _ if step.doing != StepKind::Running => {
-                format!("wait before {}", self.calls.operation(step.span))
+        let mut links = HashSet::new();
+        for (call, callee) in lifelines.iter().filter(|_| !skewed.is_empty()) {
+            let parent = calls.all[*call].parent;
+            let ends: Vec<String> = node(parent).into_iter().chain(node(*call)).collect();
+            if let Some(caller) = lifelines.get(&parent)
+                && skewed
+                    .iter()
+                    .any(|pair| ends.contains(&pair.node) && ends.contains(&pair.against))
+            {
+                links.extend([(*caller, *callee), (*callee, *caller)]);
             }
-            Some(call) if !call.is_backend => "self time".to_owned(),
-            _ => self.calls.operation(step.span),
         }
-    }
 
-    /// Labels the longest of the `count` steps of the cause, which took `total_ns` nanoseconds.
-    fn cause_label(&self, step: &Step, count: usize, total_ns: u64) -> Label {
-        let operation = self.calls.operation(step.span);
-        let wait = self
-            .focus
-            .pattern
-            .filter(|pattern| !matches!(pattern, Pattern::RepeatedCalls | Pattern::Retries));
-        let (name, detail) = match (wait, self.step_name(step)) {
-            (Some(Pattern::ConcurrencyLimit), _) => {
-                ("queued".to_owned(), format!("in {operation}"))
-            }
-            (Some(pattern), _) => (pattern.label().to_owned(), format!("in {operation}")),
-            (None, name) if name == "self time" => (operation, name),
-            (None, name) => (name, String::new()),
-        };
-        let parts = if count > 1 { format!("in {count} parts") } else { String::new() };
-        let gap = self.calls.span(step.span).longest_gap().filter(|gap| {
-            overlap(&(gap.from_ns..gap.to_ns), &(step.from_ns..step.to_ns)) > step.duration_ns() / 2
-        });
-        let detail = [detail, parts].into_iter().filter(|part| !part.is_empty());
-        Label::new(format!("{name} {}", write_duration(total_ns)))
-            .with([detail.collect::<Vec<_>>().join(", ")])
-            .with(gap.filter(|_| count == 1).map(|gap| gap.words()))
-            .with(self.details(step.span))
-    }
-
-    /// A message to a paused process looks like transit time. Moves the accent to that process.
-    fn draw_stall(&mut self, service: &str) {
-        let sequence = &mut self.sequence;
-        let Some(lifeline) =
-            sequence.lifelines.iter().position(|lifeline| lifeline.name == service)
-        else {
-            return;
-        };
-        let marked =
-            sequence.messages.iter_mut().filter(|message| message.emphasis == Emphasis::Finding);
-        let Some(message) = marked
-            .filter(|message| message.to == lifeline)
-            .max_by_key(|message| length(&message.time_ns))
-        else {
-            return;
-        };
-        let time_ns = message.time_ns.clone();
-        message.time_ns.end = time_ns.start;
-        message.emphasis = Emphasis::Critical;
-        message.label = match message.kind {
-            MessageKind::Response => Label::new("response"),
-            _ => Label::new(message.label.details.first().cloned().unwrap_or_default()),
-        };
-        let label = timed("stall", &time_ns).with([format!("{service} handled no message")]);
-        let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        (bar.emphasis, bar.label) = (Emphasis::Finding, label);
+        for message in &mut sequence.messages {
+            message.is_inferred |= links.contains(&(message.from, message.to));
+        }
+        if !links.is_empty() {
+            sequence
+                .notes
+                .push("Clock skew was corrected, so one-way times are inferred.".to_owned());
+        }
     }
 
     fn note_omitted(&mut self) {
@@ -485,7 +503,10 @@ impl Drawing<'_> {
             |name: &&str| self.sequence.lifelines.iter().any(|lifeline| lifeline.name == *name);
         let services: HashSet<&str> =
             omitted().map(|call| all[call].callee).filter(|name| !is_drawn(name)).collect();
-        let calls = counted(omitted().count(), "call");
+        let calls = match omitted().filter(|call| self.calls.has_failed(*call)).count() {
+            0 => counted(omitted().count(), "call"),
+            failed => format!("{} ({failed} failed)", counted(omitted().count(), "call")),
+        };
         match (omitted().count(), services.len()) {
             (0, _) => {}
             (_, 0) => self.sequence.notes.push(format!("Not drawn: {calls}.")),
@@ -495,44 +516,4 @@ impl Drawing<'_> {
             }
         }
     }
-
-    /// Draws the request that blocked this one on a lifeline of its own.
-    fn draw_culprit(&mut self, culprit: TraceId) {
-        let (calls, assembly) = (&self.calls, self.calls.assembly);
-        let Some(blocked) = self.focus.span else { return };
-        let roots = assembly.roots().filter(|root| calls.span(*root).trace_id == culprit);
-        let spans = roots.flat_map(|root| assembly.descendants(root));
-        let wait_ns = self.sequence.finding_intervals().max_by_key(|time_ns| length(time_ns));
-        let Some(wait_ns) = wait_ns.cloned() else { return };
-        let is_near = |at: usize| calls.service(at) == calls.service(blocked);
-        // The holder of a slot runs the same operation; any other culprit is named by its request.
-        let is_same = |at: usize| self.focus.is_limit() && calls.shape(at) == calls.shape(blocked);
-        let shared_ns = |at: usize| overlap(&calls.time_ns(at), &wait_ns);
-        let rank =
-            |at: &usize| (is_near(*at), is_same(*at), shared_ns(*at), length(&calls.time_ns(*at)));
-        let Some(span) = spans.filter(|at| shared_ns(*at) > 0).max_by_key(rank) else { return };
-        let lifeline = self.sequence.lifeline("other trace");
-        self.sequence.lifelines[lifeline].role = format!("on {}", calls.service(span));
-        let verb = match self.focus.pattern {
-            Some(Pattern::HeldLock) => "holds the lock",
-            _ if self.focus.is_limit() => "ahead in the queue",
-            _ => "blocks this request",
-        };
-        let time_ns = calls.time_ns(span);
-        let label = timed(&calls.operation(span), &time_ns).with([verb.to_owned(), trace(culprit)]);
-        let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
-        // One of many requests in a queue is no cause by itself.
-        let emphasis = if self.focus.is_limit() { Emphasis::Context } else { Emphasis::Finding };
-        (bar.emphasis, bar.label) = (emphasis, label);
-    }
-}
-
-/// Splits a step of `span` at both ends of `time_ns`.
-fn split(step: Step, span: usize, time_ns: &Range<u64>) -> impl Iterator<Item = Step> + use<> {
-    let cut =
-        |ns: u64| if step.span == span { ns.clamp(step.from_ns, step.to_ns) } else { step.to_ns };
-    let (start_ns, end_ns) = (cut(time_ns.start), cut(time_ns.end));
-    let parts = [(step.from_ns, start_ns), (start_ns, end_ns), (end_ns, step.to_ns)];
-    let parts = parts.into_iter().filter(|(from_ns, to_ns)| from_ns < to_ns);
-    parts.map(move |(from_ns, to_ns)| Step { from_ns, to_ns, ..step })
 }

@@ -2,9 +2,12 @@
 
 use std::ops::Range;
 
-use super::model::{Label, length};
 use raftlens_model::TraceId;
 use raftlens_model::duration::write_duration;
+
+use super::model::Label;
+use crate::analysis::{Class, Confidence, Request};
+use crate::stats::periods::length;
 
 /// Returns a label such as `fsync 25.3 ms`.
 pub(super) fn timed(name: &str, time_ns: &Range<u64>) -> Label {
@@ -16,7 +19,7 @@ pub(super) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-pub(super) fn capitalized(text: &str) -> String {
+pub(crate) fn capitalized(text: &str) -> String {
     let mut characters = text.chars();
     characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }
@@ -32,10 +35,18 @@ pub(super) fn verdict_title(
     sentence: &str,
     what: &str,
     (cause_ns, total_ns): (u64, u64),
-    has_failed: bool,
+    request: &Request,
 ) -> String {
     let [part, total] = [cause_ns, total_ns].map(write_duration);
-    if has_failed {
+    let is_guess =
+        request.explanation().is_some_and(|verdict| verdict.confidence < Confidence::Confirmed);
+    let sentence = if request.is_tail() && is_guess {
+        format!("{sentence} (latency tail)")
+    } else {
+        sentence.to_owned()
+    };
+
+    if request.class == Class::Failed {
         format!("{sentence}: this {what} failed after {total}")
     } else if cause_ns == 0 || part == total {
         format!("{sentence}: this {what} took {total}")
@@ -46,3 +57,12 @@ pub(super) fn verdict_title(
 
 /// The start of the title of a request that has no cause.
 pub(super) const NOT_SLOW: &str = "Not slow";
+
+/// Returns the label of a request's cause, and how sure that is.
+pub(super) fn strength(request: &Request) -> Option<String> {
+    let verdict = request.explanation()?;
+    if request.is_tail() {
+        return Some(format!("{} (not significant among all requests)", verdict.label));
+    }
+    Some(format!("{} ({})", verdict.label, verdict.confidence))
+}

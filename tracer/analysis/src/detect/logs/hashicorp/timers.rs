@@ -169,7 +169,11 @@ pub(super) fn find(logs: &Logs, outages: &[Problem]) -> Vec<Problem> {
         let (leader, peers) = (&slowest.dump.name.name, members(&slow_links).join(", "));
         let summary = format!("network delay between the leader, {leader}, and {peers}");
         let diagnosis = Diagnosis::likely(Cause::QuorumNetwork, summary).or([Cause::RuntimeStall]);
-        found.push(problem(diagnosis, &slow_links, &disks));
+        found.push(problem(
+            Diagnosis { hub: Some(leader.clone()), ..diagnosis },
+            &slow_links,
+            &disks,
+        ));
     }
     found
 }

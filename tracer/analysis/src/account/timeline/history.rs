@@ -1,0 +1,204 @@
+//! The whole input at the resolution of a picture: its requests, and what each member did meanwhile.
+//!
+//! Timelines are exact, but forget what verdicts no longer need. The history is thinned instead, so
+//! that an input of any length can be drawn without reading it again. Traces and logs both fill it.
+
+use std::collections::BTreeMap;
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{ArcStr, TraceId};
+
+use super::{LEADER_BUCKET_BITS, Timelines};
+use crate::account::raft::attribution::Attribution;
+use crate::prepare::processes::Processes;
+use crate::prepare::roles::Role;
+use crate::results::place::Place;
+use crate::stats::peaks::Peaks;
+use crate::stats::periods::Period;
+
+/// Maximum number of members, and of links; each takes up to about 200 kB.
+const MAX_PLACES: usize = 500;
+
+/// The requests of one finding on a store: its label, and whether logs were the evidence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Judged {
+    pub(crate) label: &'static str,
+    pub(crate) is_logged: bool,
+}
+
+/// What the intervals of a track are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Track {
+    Fsync,
+    Apply,
+    Stall,
+    /// From a heartbeat or an append to its ack, on the leader's clock.
+    RoundTrip,
+    /// The member became the leader.
+    Elected,
+    /// Other log lines of this kind.
+    Event(&'static str),
+    /// The waits of requests that blame the place.
+    Blamed(Judged),
+}
+
+/// One member or link.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PlaceHistory {
+    pub(crate) tracks: BTreeMap<Track, Peaks>,
+    /// The merged periods in which it recorded anything; `None` if silence means nothing.
+    pub(crate) observed: Option<Vec<Period>>,
+    /// The periods in which it led a Raft group.
+    pub(crate) terms: Vec<Period>,
+    /// The product that wrote its log, such as `etcd`; empty for traces.
+    pub(crate) product: ArcStr,
+    /// A summary of its metrics.
+    pub(crate) metrics: Vec<String>,
+}
+
+impl PlaceHistory {
+    pub(crate) fn add(&mut self, track: Track, period: &Period) {
+        self.tracks.entry(track).or_default().add(period, TraceId::default());
+    }
+}
+
+/// The history of the Raft stores of an input.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct History {
+    /// The reads and writes by their cause; normal ones have none.
+    pub(crate) requests: BTreeMap<Option<Judged>, Peaks>,
+    /// The members, and the links in their [undirected](Place::undirected) form.
+    pub(crate) places: BTreeMap<Place, PlaceHistory>,
+    /// The numbers of members and of links.
+    counts: [usize; 2],
+    /// Whether there were more than [`MAX_PLACES`].
+    pub(crate) is_truncated: bool,
+}
+
+impl History {
+    /// Returns the history of a place, unless there are too many.
+    pub(crate) fn place(&mut self, place: &Place) -> Option<&mut PlaceHistory> {
+        let place = place.undirected();
+        if !self.places.contains_key(&place) {
+            let count = &mut self.counts[usize::from(matches!(place, Place::Link(_)))];
+            if *count >= MAX_PLACES {
+                self.is_truncated = true;
+                return None;
+            }
+            *count += 1;
+        }
+        Some(self.places.entry(place).or_default())
+    }
+
+    pub(crate) fn add(&mut self, place: &Place, track: Track, period: &Period) {
+        if let Some(history) = self.place(place) {
+            history.add(track, period);
+        }
+    }
+
+    pub(crate) fn add_request(&mut self, judged: Option<Judged>, period: &Period, trace: TraceId) {
+        self.requests.entry(judged).or_insert_with(Peaks::scatter).add(period, trace);
+    }
+
+    /// Adds the heartbeat or append round of a request, unless it shares that of another.
+    pub(crate) fn add_round(&mut self, request: &Attribution) {
+        let facts = &request.facts;
+        if facts.acks.is_empty() || facts.carrier.is_some() || facts.joined_renewal {
+            return;
+        }
+        let (Some(leader), Some(start_ns)) =
+            (facts.leader.or(facts.store), request.round_start_ns())
+        else {
+            return;
+        };
+
+        for ack in request.first_acks(start_ns) {
+            self.add_round_trip(leader, ack.store, &(start_ns..ack.at_ns));
+        }
+    }
+
+    fn add_round_trip(&mut self, leader: i64, voter: i64, period: &Period) {
+        if leader != voter {
+            self.add(
+                &Place::link(Place::Store(leader), Place::Store(voter)),
+                Track::RoundTrip,
+                period,
+            );
+        }
+    }
+
+    /// Adds the fsyncs, applies, stalls and heartbeat RPCs among the spans that `is_new` accepts.
+    pub(crate) fn observe<S: SpanSet>(
+        &mut self,
+        parts: &[Assembly<'_, S>],
+        is_new: impl Fn(&S, usize) -> bool,
+    ) {
+        let processes = Processes::new(parts);
+        for spans in parts.iter().map(Assembly::traces) {
+            for (at, span) in spans.views().enumerate() {
+                let Some(role) = Role::from_span(span).filter(|_| is_new(spans, at)) else {
+                    continue;
+                };
+                if let Some(store) =
+                    span.number(Key::Store).or_else(|| processes.only_store(span.resource()))
+                {
+                    self.add_span(span, role, store);
+                }
+            }
+        }
+    }
+
+    fn add_span<'a>(&mut self, span: impl SpanView<'a>, role: Role, store: i64) {
+        let (place, period) = (Place::Store(store), span.start_ns()..span.end_ns());
+        match (role, span.nanoseconds(Key::Mailbox), span.number(Key::MessageFrom)) {
+            (Role::Persist, ..) => self.add(&place, Track::Fsync, &period),
+            (Role::Apply, ..) => self.add(&place, Track::Apply, &period),
+            (Role::Stall, Some(lag_ns @ 1..), _) => {
+                self.add(
+                    &place,
+                    Track::Stall,
+                    &(period.start.saturating_sub(lag_ns)..period.start),
+                );
+            }
+            (Role::Heartbeat, _, Some(voter)) if !span.has(Key::ErrorType) => {
+                self.add_round_trip(store, voter, &period)
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds the coverage and the leaders of the traced stores, at the end of the input.
+    pub(crate) fn add_stores(&mut self, timelines: &Timelines) {
+        for store in timelines.stores.keys().chain(&timelines.senders) {
+            if let Some(member) = self.place(&Place::Store(*store)) {
+                member.observed = timelines.recorded(*store);
+            }
+        }
+
+        let leaders: Vec<_> = timelines.leaders.iter().collect();
+        for region in leaders.chunk_by(|((one, _), _), ((other, _), _)| one == other) {
+            let seen = region.iter().map(|((_, bucket), leader)| {
+                (bucket << LEADER_BUCKET_BITS, Place::Store(**leader))
+            });
+            let mut seen: Vec<(u64, Place)> = seen.collect();
+
+            // The first leader was elected before the input began.
+            seen[0].0 = 0;
+            self.add_leaders(seen);
+        }
+    }
+
+    /// Adds the terms of one Raft group, from the sorted times at which each leader was seen.
+    pub(crate) fn add_leaders(&mut self, mut seen: Vec<(u64, Place)>) {
+        seen.dedup_by(|(_, next), (_, last)| next == last);
+
+        for (at, (from_ns, leader)) in seen.iter().enumerate() {
+            let Some(member) = self.place(leader) else { continue };
+            member.terms.push(*from_ns..seen.get(at + 1).map_or(u64::MAX, |(to_ns, _)| *to_ns));
+            if *from_ns > 0 {
+                member.add(Track::Elected, &(*from_ns..*from_ns));
+            }
+        }
+    }
+}

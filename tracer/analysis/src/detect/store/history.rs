@@ -1,0 +1,30 @@
+//! Adds a judged read or write to the history of the stores.
+
+use crate::account::raft::attribution::Attribution;
+use crate::account::timeline::history::{History, Judged, Track};
+use crate::detect::explanation::Explanation;
+use crate::results::place::Place;
+
+/// Adds a request and, if it has a verdict, its wait to each place at fault.
+pub(super) fn add(history: &mut History, request: &Attribution, verdict: Option<&Explanation>) {
+    let (facts, period) = (&request.facts, request.start_ns..request.end_ns());
+    let judged =
+        verdict.map(|verdict| Judged { label: verdict.label, is_logged: facts.logged.is_some() });
+    history.add_request(judged, &period, request.trace_id);
+    history.add_round(request);
+
+    let Some((verdict, judged)) = verdict.zip(judged) else { return };
+    let wait =
+        verdict.wait_state.and_then(|state| request.longest_interval(state)).unwrap_or(period);
+    for place in &verdict.at_fault {
+        history.add(place, Track::Blamed(judged), &wait);
+    }
+
+    // Without a place at fault, the wait is shown where it happened.
+    let node = facts.logged.as_ref().map(|entry| Place::Node(entry.node.name.to_string()));
+    if verdict.at_fault.is_empty()
+        && let Some(place) = node.or(facts.store.map(Place::Store))
+    {
+        history.add(&place, Track::Blamed(judged), &wait);
+    }
+}

@@ -1,0 +1,135 @@
+//! The incident timeline: when requests were slow, and what each member did at that time.
+//!
+//! This module builds the content, and `raftlens_viz::incident_timeline` writes it as SVG. The lanes
+//! of a Raft cluster come from its history (`members.rs`), and those of other services from their
+//! spans (`operations.rs`).
+
+mod members;
+mod model;
+mod operations;
+
+use raftlens_model::TraceSet;
+
+use super::sequence::Emphasis;
+use super::sequence::wording::capitalized;
+use crate::analysis::{Analysis, Finding};
+use crate::results::figures::{count, dated_time_range, duration, percent};
+use crate::stats::periods::{Period, hull, length, widened};
+
+pub use model::{Incident, Lane, Mark, MarkKind, Requests};
+
+/// Maximum number of lanes that are not at fault: a Raft group of seven, and its links.
+const MAX_OTHER_LANES: usize = 12;
+/// Maximum number of lanes at fault.
+const MAX_FAULTY_LANES: usize = 60;
+
+impl Incident {
+    /// Returns the timeline of a finding, given by its index in the report, or else of the whole
+    /// input. Only the lanes of services need `traces`, which may be a sample.
+    pub fn new(analysis: &Analysis, traces: Option<&TraceSet>, index: Option<usize>) -> Incident {
+        let finding = index.and_then(|index| analysis.report().findings.get(index));
+        let mut incident = match Incident::is_of_cluster(analysis, finding) {
+            true => members::draw(analysis, finding),
+            false => operations::draw(analysis, traces, index),
+        };
+
+        incident.episodes = finding.map(|finding| finding.windows_ns.clone()).unwrap_or_default();
+
+        // A tint behind everything would tell nothing.
+        if incident.episodes.iter().map(length).fold(0, u64::saturating_add)
+            > length(&incident.time_ns) / 4 * 3
+        {
+            incident.episodes.clear();
+        }
+        if let ([first, second], Some(index)) = (&analysis.report().findings[..], index)
+            && let Some(others) =
+                incident.requests.iter_mut().find(|series| series.emphasis == Emphasis::Critical)
+        {
+            others.name = if index == 0 { second.label } else { first.label };
+        }
+
+        incident.limit_lanes();
+        incident.add_titles(finding);
+        incident
+    }
+
+    /// Whether the lanes of a finding, or of an input without one, are the members of a cluster.
+    pub fn is_of_cluster(analysis: &Analysis, finding: Option<&Finding>) -> bool {
+        finding.map_or(!analysis.history.places.is_empty(), Finding::is_on_store)
+    }
+
+    /// Returns the period of all requests.
+    fn request_period(&self) -> Option<Period> {
+        let dots = self.requests.iter().flat_map(|requests| &requests.dots);
+        dots.map(|(period, _)| period.clone()).reduce(hull)
+    }
+
+    /// Draws a period, with a margin that keeps its first and last marks off the frame.
+    fn set_period(&mut self, period: Option<Period>) {
+        self.time_ns =
+            period.map_or(0..0, |period| widened(&period, (length(&period) / 100).max(1_000)));
+    }
+
+    fn limit_lanes(&mut self) {
+        let (mut faulty, mut others) = (0, 0);
+        self.lanes.retain(|lane| {
+            let (seen, limit) = if lane.is_at_fault() {
+                (&mut faulty, MAX_FAULTY_LANES)
+            } else {
+                (&mut others, MAX_OTHER_LANES)
+            };
+            *seen += 1;
+            *seen <= limit
+        });
+
+        if faulty > MAX_FAULTY_LANES {
+            self.notes.push(format!(
+                "Not drawn: {} at fault.",
+                count(faulty - MAX_FAULTY_LANES, "more lane")
+            ));
+        }
+        if others > MAX_OTHER_LANES {
+            self.notes.push(format!(
+                "Not drawn: {} without a fault.",
+                count(others - MAX_OTHER_LANES, "more lane")
+            ));
+        }
+    }
+
+    fn add_titles(&mut self, finding: Option<&Finding>) {
+        self.title = match finding {
+            Some(finding) if finding.is_on_store() => {
+                format!("{}: {}", finding.label, finding.headline)
+            }
+            Some(finding) => format!("{}: {}", capitalized(finding.label), finding.headline),
+            None => "No significant cause of slow requests".to_owned(),
+        };
+
+        if let Some(finding) = finding {
+            self.subtitle = summary(finding);
+        }
+        if !self.time_ns.is_empty() {
+            self.subtitle.push(dated_time_range(self.time_ns.start, self.time_ns.end));
+        }
+    }
+}
+
+/// Returns the confidence, the size and the episodes of a finding, and what a fix would gain.
+pub fn summary(finding: &Finding) -> Vec<String> {
+    let mut parts = vec![finding.confidence.to_string()];
+
+    // Events and metrics have no requests to take a share of.
+    if finding.affected > 0 {
+        let verb = if finding.is_counted() { "" } else { "explains " };
+        parts.push(format!("{verb}{} of {}", percent(finding.share), finding.share_of));
+        parts.push(count(finding.affected, "request"));
+    }
+    if finding.windows_ns.len() > 1 {
+        let period =
+            finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
+        parts.push(format!("{}{period}", count(finding.windows_ns.len(), "episode")));
+    }
+
+    parts.extend(finding.estimate.map(|estimate| format!("without this, {estimate}")));
+    parts
+}

@@ -1,0 +1,127 @@
+//! The content of an incident timeline, without coordinates.
+
+use std::ops::Range;
+
+use raftlens_model::TraceId;
+use raftlens_model::sketch::Sketch;
+
+use crate::analysis::Place;
+use crate::show::sequence::Emphasis;
+use crate::stats::peaks::Peaks;
+
+/// Request latency above lanes, on one time axis in nanoseconds since the Unix epoch.
+#[derive(Clone, Debug, Default)]
+pub struct Incident {
+    pub title: String,
+    pub subtitle: Vec<String>,
+    /// The period that is drawn; empty for metrics, which have no timestamps.
+    pub time_ns: Range<u64>,
+    /// The requests of the finding, of other findings, and the rest, as far as there are any.
+    pub requests: Vec<Requests>,
+    /// The episodes of the finding.
+    pub episodes: Vec<Range<u64>>,
+    pub lanes: Vec<Lane>,
+    /// What a [`MarkKind::Bar`] is, such as `fsync`.
+    pub measure: &'static str,
+    /// The length from which a bar counts as slow, in nanoseconds.
+    pub limit_ns: Option<u64>,
+    /// What was not observed or not drawn.
+    pub notes: Vec<String>,
+}
+
+/// One series of the latency plot.
+#[derive(Clone, Debug)]
+pub struct Requests {
+    pub name: &'static str,
+    pub emphasis: Emphasis,
+    /// The latencies of all.
+    pub latencies: Sketch,
+    /// Up to a few thousand of them, with the slowest of each moment.
+    pub dots: Vec<(Range<u64>, TraceId)>,
+}
+
+impl Requests {
+    /// Returns the series of the finding, of other findings and of the rest, without empty ones.
+    pub(super) fn series(all: [Peaks; 3]) -> Vec<Requests> {
+        let is_alone = all[0].lengths.count() + all[1].lengths.count() == 0;
+        let kinds = [
+            ("this finding", Emphasis::Finding),
+            ("other findings", Emphasis::Critical),
+            (if is_alone { "all" } else { "others" }, Emphasis::Context),
+        ];
+
+        let mut series = Vec::new();
+        for ((name, emphasis), peaks) in kinds.into_iter().zip(all) {
+            let dots = peaks.iter().map(|peak| (peak.period(), peak.trace_id)).collect();
+            series.push(Requests { name, emphasis, latencies: peaks.lengths, dots });
+        }
+        series.retain(|requests| !requests.dots.is_empty());
+        series
+    }
+}
+
+/// A member, a link, or an operation of a service.
+#[derive(Clone, Debug, Default)]
+pub struct Lane {
+    pub name: String,
+    /// The second line of its name, such as `leader`; may be empty.
+    pub role: String,
+    pub place: Option<Place>,
+    /// The operation, on the lane of a service.
+    pub operation: Option<String>,
+    /// What is wrong with it; empty if it is not at fault.
+    pub fault: String,
+    /// Its metrics, and the log lines without a mark.
+    pub details: Vec<String>,
+    pub marks: Vec<Mark>,
+    /// The lengths of all that its bars stand for.
+    pub lengths: Sketch,
+    /// The periods in which it recorded nothing.
+    pub unobserved: Vec<Range<u64>>,
+}
+
+impl Lane {
+    pub fn is_at_fault(&self) -> bool {
+        !self.fault.is_empty()
+    }
+}
+
+/// An interval or a moment on a lane.
+#[derive(Clone, Debug)]
+pub struct Mark {
+    pub time_ns: Range<u64>,
+    pub kind: MarkKind,
+    /// Whether it shows the finding.
+    pub is_cause: bool,
+    /// Whether its time or its place was concluded, and not recorded.
+    pub is_inferred: bool,
+    /// Its text; empty for most.
+    pub label: String,
+}
+
+impl Mark {
+    pub(super) fn new(time_ns: Range<u64>, kind: MarkKind) -> Mark {
+        Mark { time_ns, kind, is_cause: false, is_inferred: false, label: String::new() }
+    }
+}
+
+/// The shape of a [`Mark`], in the order of drawing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum MarkKind {
+    /// The wait of a request that blames the lane.
+    Wait,
+    /// An fsync, where the bars measure something else.
+    Fsync,
+    /// The repeated calls of one request together, with the wait before them.
+    Series,
+    /// One of the [`Incident::measure`]; its height shows its length.
+    Bar,
+    /// A stall, where the bars measure something else.
+    Stall,
+    /// The end of a failed call.
+    Failure,
+    /// A log line.
+    Event,
+    /// The member became the leader.
+    Election,
+}

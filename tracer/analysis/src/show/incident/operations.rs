@@ -1,0 +1,293 @@
+//! The lanes of services: the operations of a finding on each instance, and others for comparison.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::operation_names::shape;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::SpanView as _;
+use raftlens_model::{Span, TraceId, TraceSet};
+
+use super::model::{Incident, Lane, Mark, MarkKind, Requests};
+use crate::analysis::{Analysis, Finding, Place, Population};
+use crate::prepare::names::operation_of;
+use crate::results::evidence::resource_text;
+use crate::results::finding::{Part, Pattern};
+use crate::show::sequence::locate;
+use crate::stats::peaks::Peaks;
+use crate::stats::periods::{Period, hull};
+
+/// The number of requests of a finding in which its operations are located.
+const MAX_LOCATED: usize = 50;
+/// Maximum number of operations of a finding, and of those that are drawn for comparison.
+const MAX_OPERATIONS: usize = 3;
+/// Resource attributes that tell the instances of a service apart, the most readable first.
+const INSTANCE_KEYS: [&str; 3] = ["k8s.pod.name", "service.instance.id", "host.name"];
+
+/// A service, and an operation without the IDs in its name.
+type Operation = (String, String);
+
+/// The calls of one operation on one instance.
+#[derive(Default)]
+struct Calls {
+    affected: Peaks,
+    others: Peaks,
+    failed: Peaks,
+    /// The period and the number of the calls of each affected trace.
+    by_trace: BTreeMap<TraceId, (Period, usize)>,
+}
+
+pub(super) fn draw(
+    analysis: &Analysis,
+    traces: Option<&TraceSet>,
+    index: Option<usize>,
+) -> Incident {
+    let mut incident =
+        Incident { requests: requests(analysis, index), measure: "call", ..Incident::default() };
+    if let Some(traces) = traces {
+        let finding = index.and_then(|index| Some((index, analysis.report().findings.get(index)?)));
+        incident.lanes = Drawing { analysis, assembly: Assembly::new(traces), finding }.lanes();
+    }
+    if traces.is_none_or(|traces| (traces.spans.len() as u64) < analysis.totals().spans / 10 * 9) {
+        incident.notes.push("The lanes have only a part of the spans.".to_owned());
+    }
+
+    // Work that a request started may end long after it.
+    let marks = incident.lanes.iter().flat_map(|lane| &lane.marks).filter(|mark| mark.is_cause);
+    incident.set_period(
+        marks.map(|mark| mark.time_ns.clone()).chain(incident.request_period()).reduce(hull),
+    );
+    incident
+}
+
+fn requests(analysis: &Analysis, index: Option<usize>) -> Vec<Requests> {
+    let [mut own, mut other, mut rest] = std::array::from_fn(|_| Peaks::scatter());
+    let has_services = analysis.report().budget(Population::Requests).is_some();
+
+    for request in analysis
+        .requests()
+        .iter()
+        .filter(|request| !has_services || request.population == Population::Requests)
+    {
+        let series = match index {
+            Some(index) if request.findings.contains(&index) => &mut own,
+            _ if !request.findings.is_empty() => &mut other,
+            _ => &mut rest,
+        };
+        series.add(
+            &(request.start_ns..request.start_ns.saturating_add(request.duration_ns)),
+            request.trace_id,
+        );
+    }
+    Requests::series([own, other, rest])
+}
+
+struct Drawing<'a> {
+    analysis: &'a Analysis,
+    assembly: Assembly<'a>,
+    /// The finding, with its index in the report.
+    finding: Option<(usize, &'a Finding)>,
+}
+
+impl Drawing<'_> {
+    fn lanes(&self) -> Vec<Lane> {
+        let mut operations = self.faulty_operations();
+        let faulty = operations.len();
+        let rows = self
+            .analysis
+            .report()
+            .budget(Population::Requests)
+            .into_iter()
+            .flat_map(|budget| &budget.rows);
+        for row in rows {
+            let operation = (row.component.service.clone(), row.component.operation.clone());
+            if operations.len() < faulty + MAX_OPERATIONS && !operations.contains(&operation) {
+                operations.push(operation);
+            }
+        }
+
+        let calls = self.calls(&operations, faulty);
+        let most = calls.values().map(|calls| calls.affected.lengths.sum_ns()).max().unwrap_or(0);
+        let mut lanes = Vec::new();
+        for ((at, instance), own) in &calls {
+            let (service, operation) = &operations[*at];
+            let has_instances =
+                calls.range((*at, String::new())..(at + 1, String::new())).nth(1).is_some();
+            let mut lane = Lane {
+                name: if has_instances { format!("{service} {instance}") } else { service.clone() },
+                role: operation.clone(),
+                place: Some(Place::Service(service.clone())),
+                operation: Some(operation.clone()),
+                ..Lane::default()
+            };
+
+            // An affected request may also call a healthy instance.
+            if own.affected.lengths.count() > 0 && own.affected.lengths.sum_ns() >= most / 10 {
+                self.add_fault(&mut lane, !lanes.iter().any(Lane::is_at_fault));
+                lane.marks = self.series(own);
+            }
+            for (peaks, is_cause) in [(&own.others, false), (&own.affected, lane.is_at_fault())] {
+                lane.lengths.merge(&peaks.lengths);
+                lane.marks.extend(
+                    peaks
+                        .iter()
+                        .map(|peak| Mark { is_cause, ..Mark::new(peak.period(), MarkKind::Bar) }),
+                );
+            }
+            if let failed @ 1.. = own.failed.lengths.count() {
+                lane.details.push(format!("{failed} of {} calls failed", lane.lengths.count()));
+                lane.marks.extend(
+                    own.failed.iter().map(|peak| Mark::new(peak.period(), MarkKind::Failure)),
+                );
+            }
+            lanes.push(lane);
+        }
+        lanes
+    }
+
+    /// Where each call is fast, and their number or their queue is the cause, returns one mark per
+    /// request: from the end of its previous work to the end of the last call.
+    fn series(&self, calls: &Calls) -> Vec<Mark> {
+        let pattern = self.finding.and_then(|(_, finding)| finding.pattern);
+        if !matches!(
+            pattern,
+            Some(Pattern::RepeatedCalls | Pattern::Retries | Pattern::ConcurrencyLimit)
+        ) {
+            return Vec::new();
+        }
+
+        let mut ready_ns: BTreeMap<TraceId, u64> = BTreeMap::new();
+        for span in &self.assembly.traces().spans {
+            if calls
+                .by_trace
+                .get(&span.trace_id)
+                .is_some_and(|(period, _)| span.end_ns <= period.start)
+            {
+                let latest_ns = ready_ns.entry(span.trace_id).or_default();
+                *latest_ns = span.end_ns.max(*latest_ns);
+            }
+        }
+
+        let mut all = Peaks::default();
+        for (trace, (period, _)) in calls.by_trace.iter().filter(|(_, (_, count))| *count > 1) {
+            all.add(&(ready_ns.get(trace).copied().unwrap_or(period.start)..period.end), *trace);
+        }
+        all.iter()
+            .map(|peak| Mark {
+                is_cause: true,
+                is_inferred: true,
+                ..Mark::new(peak.period(), MarkKind::Series)
+            })
+            .collect()
+    }
+
+    /// Names the finding on a lane. The first one also has its figures.
+    fn add_fault(&self, lane: &mut Lane, is_first: bool) {
+        let Some((_, finding)) = self.finding else { return };
+        let place =
+            finding.at_fault.first().map(|place| format!(" at {place}")).unwrap_or_default();
+        let predicate = finding
+            .predicate
+            .as_ref()
+            .map(|predicate| format!(", for {predicate}"))
+            .unwrap_or_default();
+
+        lane.fault = format!("{}{place}{predicate}", finding.label);
+        lane.details.extend(is_first.then(|| finding.headline.clone()));
+        if finding.component.part == Part::Queue {
+            lane.role = format!("queued for {}", lane.role);
+        }
+    }
+
+    /// Returns the operations that sequence diagrams would mark, the most frequent first.
+    fn faulty_operations(&self) -> Vec<Operation> {
+        let Some((index, finding)) = self.finding else { return Vec::new() };
+        let affected =
+            self.analysis.requests().iter().filter(|request| request.findings.contains(&index));
+        let roots =
+            affected.filter_map(|request| self.assembly.find(request.trace_id, request.span_id));
+
+        let mut counts: BTreeMap<Operation, usize> = BTreeMap::new();
+        for span in roots.take(MAX_LOCATED).filter_map(|root| locate(&self.assembly, root, finding))
+        {
+            *counts.entry((self.service(span).to_owned(), self.operation(span))).or_default() += 1;
+        }
+
+        let mut operations: Vec<_> = counts.into_iter().collect();
+        operations.order_by_key(|(_, count)| Reverse(*count));
+        operations.into_iter().take(MAX_OPERATIONS).map(|(operation, _)| operation).collect()
+    }
+
+    /// Collects the calls by the index of their operation and, for the first `faulty`, by instance.
+    fn calls(&self, operations: &[Operation], faulty: usize) -> BTreeMap<(usize, String), Calls> {
+        let traces = self.assembly.traces();
+        let mut all: BTreeMap<(usize, String), Calls> = BTreeMap::new();
+
+        for (at, span) in traces.spans.iter().enumerate() {
+            let service = self.service(at);
+            if operations.iter().all(|(known, _)| known != service) {
+                continue;
+            }
+            let name = self.operation(at);
+            let Some(index) =
+                operations.iter().position(|known| known.0 == service && known.1 == name)
+            else {
+                continue;
+            };
+
+            let mut names = INSTANCE_KEYS
+                .iter()
+                .map(|key| resource_text(traces.resources.get(span.resource as usize), key));
+            let instance =
+                names.find(|name| index < faulty && !name.is_empty()).unwrap_or_default();
+            let calls = all.entry((index, instance.to_string())).or_default();
+            let period = if index < faulty { self.period(at) } else { span.start_ns..span.end_ns };
+            if span.has_failed() {
+                calls.failed.add(&(span.end_ns..span.end_ns), span.trace_id);
+            }
+            if index >= faulty || !self.is_affected(span) {
+                calls.others.add(&period, span.trace_id);
+                continue;
+            }
+
+            calls.affected.add(&period, span.trace_id);
+            let (all, count) = calls.by_trace.entry(span.trace_id).or_insert((period.clone(), 0));
+            (*all, *count) = (hull(all.clone(), period), *count + 1);
+        }
+        all
+    }
+
+    fn is_affected(&self, span: &Span) -> bool {
+        let Some((index, _)) = self.finding else { return false };
+        self.analysis
+            .requests_in(span.trace_id)
+            .iter()
+            .any(|request| request.findings.contains(&index))
+    }
+
+    /// Returns the time of a span or, if the finding is about a queue, its wait after its producer.
+    fn period(&self, at: usize) -> Period {
+        let spans = &self.assembly.traces().spans;
+        let is_queue =
+            self.finding.is_some_and(|(_, finding)| finding.component.part == Part::Queue);
+        let producer =
+            self.assembly.parent(at).or_else(|| Some(self.assembly.follows(at).first()?.from));
+
+        match producer.filter(|_| is_queue) {
+            Some(producer) => spans[producer].end_ns.min(spans[at].start_ns)..spans[at].start_ns,
+            None => spans[at].start_ns..spans[at].end_ns,
+        }
+    }
+
+    fn service(&self, at: usize) -> &str {
+        let traces = self.assembly.traces();
+        let resource = traces.resources.get(traces.spans[at].resource as usize);
+        resource.and_then(|resource| resource.service_name()).unwrap_or_default()
+    }
+
+    fn operation(&self, at: usize) -> String {
+        let name = operation_of(&self.assembly, at);
+        shape(&name).unwrap_or_else(|| name.to_string())
+    }
+}
