@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
+use raftlens_tracer::incident::Incident;
 use raftlens_viz::sequence::{self, Sequence};
 use raftlens_viz::{
     Direction, DrawOptions, Engine, FlowGraph, Format, Heat, Previous, draw, interactive,
@@ -246,6 +247,17 @@ impl PictureArgs {
             FormatArg::Mermaid => sequence::mermaid(&diagram).into_bytes(),
             format if format.is_binary() => self.render(&sequence::svg(&diagram), format)?,
             _ => sequence::svg(&diagram).into_bytes(),
+        };
+        output::write_and_report(&self.output, &bytes)
+    }
+
+    /// Writes an incident timeline as SVG, PNG or PDF.
+    pub(crate) fn write_timeline(&self, incident: &Incident) -> Result<()> {
+        let svg = raftlens_viz::incident_svg(incident);
+        let bytes = match self.format_of(&self.output)? {
+            FormatArg::Svg => svg.into_bytes(),
+            format if format.is_binary() => self.render(&svg, format)?,
+            _ => bail!(Usage("a timeline is written as .svg, .png or .pdf".into())),
         };
         output::write_and_report(&self.output, &bytes)
     }

@@ -86,6 +86,10 @@ pub(crate) struct SlowArgs {
     /// folded stacks), by extension. A directory gets one chart per cause.
     #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
+    /// The picture that -o draws. The default is the timeline for a Raft cluster, and the call flow for
+    /// other services, DOT and Mermaid.
+    #[arg(long, value_name = "KIND", requires = "out", help_heading = help::OUTPUT)]
+    picture: Option<picture::Kind>,
     /// Score the findings against the injected faults in this file.
     #[arg(
         long,
@@ -146,7 +150,16 @@ impl SlowArgs {
 
     fn options(&self, input: &InputOptions) -> Result<Options> {
         let draws = self.out.is_some() && self.report_file().is_none();
-        let mut options = input.analysis(if draws { Retain::Chart } else { Retain::Report });
+        let mut options = input.analysis(match self.picture {
+            Some(_) if !draws => {
+                return Err(
+                    Usage("--picture: -o must name a picture or a directory".to_owned()).into()
+                );
+            }
+            Some(picture::Kind::Timeline) => Retain::Requests,
+            _ if draws => Retain::Chart,
+            _ => Retain::Report,
+        });
         options.window_bytes = self.window_bytes.0.max(MIN_WINDOW);
         options.top = self.top;
         options.what_if.clone_from(&self.what_if);
@@ -244,7 +257,7 @@ fn draw(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
         return Ok(());
     };
     if picture::is_picture(path) {
-        return picture::draw(path, analysis, &args.inputs());
+        return picture::draw(path, args.picture, analysis, &args.inputs());
     }
     if path.extension().is_some() && !path.is_dir() && !path.to_string_lossy().ends_with('/') {
         let message = format!(
@@ -254,7 +267,7 @@ fn draw(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
         );
         return Err(Usage(message).into());
     }
-    charts::draw(path, analysis, &args.inputs())
+    charts::draw(path, args.picture, analysis, &args.inputs())
 }
 
 /// The causes to score: those of slow or failed reads, most frequent first, or else the findings on

@@ -89,7 +89,7 @@ impl Table {
         next.row([
             "page",
             &path(results::PAGE),
-            "heatmap, causes and waterfalls; open it in a browser",
+            "findings, timeline and requests; open it in a browser",
         ]);
         next.row(["Jaeger", &path(results::SLOW_READS), "the slow reads; Search > Upload"]);
         report.heading("open next:").table(next).blank();

@@ -1,4 +1,5 @@
-//! `raftlens slow -o DIR/`: one chart per group of slow reads, and one per other finding.
+//! `raftlens slow -o DIR/`: a call flow per group of slow reads and per other finding, and a
+//! timeline per finding on a cluster.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -6,10 +7,11 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::document::figures;
+use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 
-use super::picture;
+use super::picture::{self, Kind};
 use crate::picture::file_name;
 
 /// Maximum number of reads drawn per group, for an input that exceeded the window.
@@ -18,16 +20,41 @@ const MAX_DRAWN: usize = 200;
 const MAX_FINDINGS: usize = 10;
 
 /// Draws all groups and findings into `directory`; without any, one chart of the whole input.
-pub(crate) fn draw(directory: &Path, analysis: &Analysis, inputs: &[&str]) -> Result<()> {
+pub(crate) fn draw(
+    directory: &Path,
+    kind: Option<Kind>,
+    analysis: &Analysis,
+    inputs: &[&str],
+) -> Result<()> {
     let (groups, findings) = (analysis.totals().reads.groups(), &analysis.report().findings);
     let limit = if analysis.traces().is_some() { usize::MAX } else { MAX_DRAWN };
     let examples = findings.iter().flat_map(|finding| finding.examples.iter().copied());
     let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).chain(examples);
     let drawn = picture::Drawn::new(analysis, inputs, &wanted.collect())?;
-    let traces = drawn.traces()?;
+
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
     let path = |name: &str| directory.join(format!("{}.svg", file_name(name)));
+
+    let mut timelines = 0;
+    for index in 0..findings.len().clamp(1, MAX_FINDINGS) {
+        let finding = findings.get(index);
+        if kind.map_or(Incident::is_of_cluster(analysis, finding), |kind| kind == Kind::Timeline) {
+            let name = finding
+                .map(|finding| format!("{} {}", index + 1, finding.label))
+                .unwrap_or_default();
+            let incident = Incident::new(analysis, drawn.traces().ok(), finding.map(|_| index));
+            picture::write_timeline(&path(&format!("timeline {name}")), &incident)?;
+            timelines += 1;
+        }
+    }
+
+    // Events and metrics have no call flow.
+    if timelines > 0 && (kind.is_some() || drawn.traces().is_err()) {
+        return Ok(());
+    }
+    let traces = drawn.traces()?;
+
     for (name, group) in &groups {
         let ids: HashSet<TraceId> = group.slowest_traces(limit).into_iter().collect();
         let spans = traces.spans.iter().filter(|span| ids.contains(&span.trace_id));

@@ -1,10 +1,11 @@
-//! `raftlens slow -o why.svg`: the call flow of the input, with its first finding marked.
+//! `raftlens slow -o why.svg`: the incident timeline or the call flow of the first finding.
 
 use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::{Analysis, Finding, Options};
+use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::view::{Key, SpanView as _};
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
@@ -23,13 +24,44 @@ pub(crate) fn is_picture(path: &Path) -> bool {
     !path.is_dir() && ["svg", "png", "pdf", "dot", "mmd"].contains(&extension)
 }
 
-/// Draws the call flow of the input.
-pub(crate) fn draw(path: &Path, analysis: &Analysis, inputs: &[&str]) -> Result<()> {
+/// The pictures of a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Kind {
+    /// Request latency over time, above one lane per member, instance or operation.
+    Timeline,
+    /// The code that the requests ran through.
+    CallFlow,
+}
+
+/// Draws the first finding. By default a cluster gets its timeline, unless the format is a graph's.
+pub(crate) fn draw(
+    path: &Path,
+    kind: Option<Kind>,
+    analysis: &Analysis,
+    inputs: &[&str],
+) -> Result<()> {
     let findings = &analysis.report().findings;
+    let first = findings.iter().position(Finding::is_current);
+    let is_graph =
+        path.extension().is_some_and(|extension| extension == "dot" || extension == "mmd");
+    let is_cluster = Incident::is_of_cluster(analysis, analysis.report().first_finding());
+    if is_cluster && kind.map_or(!is_graph, |kind| kind == Kind::Timeline) {
+        return write_timeline(path, &Incident::new(analysis, None, first));
+    }
+
     let examples =
         findings.iter().flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
     let drawn = Drawn::new(analysis, inputs, &examples.copied().collect())?;
-    drawn.write(path, drawn.traces()?, findings, &drawn.name)
+    match kind {
+        Some(Kind::Timeline) => {
+            write_timeline(path, &Incident::new(analysis, Some(drawn.traces()?), first))
+        }
+        _ => drawn.write(path, drawn.traces()?, findings, &drawn.name),
+    }
+}
+
+pub(super) fn write_timeline(path: &Path, incident: &Incident) -> Result<()> {
+    PictureArgs::to(&path.to_string_lossy()).write_timeline(incident)
 }
 
 /// The requests that charts show.
@@ -74,7 +106,7 @@ impl<'a> Drawn<'a> {
         match self.retained().traces() {
             Some(traces) if !traces.spans.iter().all(|span| span.has(Key::LogEvent)) => Ok(traces),
             _ => Err(Usage(format!(
-                "-o: {}; -f markdown writes the report",
+                "-o: {}; their timeline is written as .svg, .png or .pdf",
                 raftlens_viz::CallFlowError::NoRequests
             ))
             .into()),

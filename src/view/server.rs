@@ -96,6 +96,9 @@ impl Server {
                 body(JSON, all)
             }
             "/api/chart" => json_or_not_found(page.chart(&param("open"))),
+            "/api/incident" => {
+                json_or_not_found(page.incident(param("finding").parse().unwrap_or(0)))
+            }
             "/api/timeline" => json_or_not_found(page.timeline(&param("id"))),
             "/report.html" => match page.file(MAX_PAGE_BYTES) {
                 Err(error) => plain(StatusCode::INTERNAL_SERVER_ERROR, &error.to_string()),

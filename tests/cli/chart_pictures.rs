@@ -48,7 +48,7 @@ fn the_call_flow_of_the_readme_is_up_to_date() {
     };
     raftlens("sim --inject quorum_network,apply_lag_replica --seeds 1 -o run");
     let drawn = raftlens("draw run/seed-1.otlp.jsonl");
-    raftlens("slow run/seed-1.otlp.jsonl -o why.svg");
+    raftlens("slow run/seed-1.otlp.jsonl --picture call-flow -o why.svg");
     let why = fs::read_to_string(directory.path().join("why.svg")).unwrap();
     assert!(why == drawn, "`slow -o` and `draw` draw different charts");
     assert!(

@@ -20,14 +20,14 @@ fn raftlens(directory: &Path, command: &str) -> Output {
     raftlens.current_dir(directory).args(command.split(' ')).output().unwrap()
 }
 
-fn stdout(directory: &Path, command: &str) -> String {
+pub(crate) fn stdout(directory: &Path, command: &str) -> String {
     let output = raftlens(directory, command);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// Returns the visible text within the elements of the class `finding`.
-fn accented(svg: &str) -> String {
+pub(crate) fn accented(svg: &str) -> String {
     let document = roxmltree::Document::parse(svg).unwrap();
     let is_finding = |node: roxmltree::Node<'_, '_>| {
         node.attribute("class").is_some_and(|class| class.split(' ').any(|name| name == "finding"))
@@ -38,7 +38,7 @@ fn accented(svg: &str) -> String {
 }
 
 /// Asserts that the picture fits a screen, and that no two lines of text overlap.
-fn assert_legible(svg: &str) {
+pub(crate) fn assert_legible(svg: &str) {
     let document = roxmltree::Document::parse(svg).unwrap();
     let number = |node: roxmltree::Node<'_, '_>, name| node.attribute(name)?.parse::<f64>().ok();
     let root = document.root_element();
@@ -250,7 +250,7 @@ fn text_from_traces_stays_text() {
         let document = roxmltree::Document::parse(&svg).unwrap();
         assert!(!document.descendants().any(|node| node.has_tag_name("script")));
         assert_legible(&svg);
-        assert_eq!(mermaid.lines().count(), 11, "{mermaid}");
+        assert_eq!(mermaid.lines().count(), 15, "{mermaid}");
         let without_ours = mermaid.replace("<br/>", "");
         assert!(!without_ours.contains(['<', '%', '$', '{']), "{mermaid}");
     }
@@ -267,7 +267,10 @@ fn extreme_timestamps_are_drawn() {
         recording.span("b", "call", Some(root), 0..0);
         (recording.last().start_ns, recording.last().end_ns) = (time(2), time(3));
         let svg = svg(&recording.diagram());
-        assert!(!svg.contains("NaN") && !svg.contains("inf"), "case {case}");
+        assert!(
+            !svg.contains("NaN") && !svg.replace("inferred", "").contains("inf"),
+            "case {case}"
+        );
     }
 }
 
@@ -321,4 +324,35 @@ fn the_readme_picture_is_current() {
     let refused = raftlens(directory.path(), "explain missing.jsonl -o why.dot");
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&refused.stderr).contains(".svg, .png, .pdf or .mmd"));
+}
+
+#[test]
+fn concurrent_work_in_one_process_has_a_lifeline_per_task() {
+    let mut recording = Recording::default();
+    let root = recording.span("app", "handle", None, 0..10_000);
+    recording.span("app", "parse", Some(root), 0..600);
+    recording.span("app", "load_user", Some(root), 1_000..4_000);
+    recording.span("app", "load_cart", Some(root), 1_100..9_900);
+
+    let diagram = recording.diagram();
+    let names: Vec<_> = diagram.lifelines.iter().map(|it| (&*it.name, &*it.role)).collect();
+    assert_eq!(names, [("app", ""), ("load_user", "task"), ("load_cart", "task")]);
+    assert!(svg(&diagram).contains("parse 600 µs"));
+}
+
+#[test]
+fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
+    let directory = tempfile::tempdir().unwrap();
+    stdout(directory.path(), "sim --inject disk_sync --seeds 7 -o .");
+    let text = stdout(directory.path(), "explain seed-7.otlp.jsonl -f mermaid");
+
+    for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
+        assert!(text.contains(stage), "{stage}: {text}");
+    }
+    let before = &text[..text.find(": fsync").unwrap()];
+    assert!(
+        before.matches(" activate ").count() >= before.matches(" deactivate ").count() + 2,
+        "{text}"
+    );
+    assert_eq!(text.matches(" activate ").count(), text.matches(" deactivate ").count());
 }

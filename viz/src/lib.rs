@@ -35,8 +35,8 @@
 //! does so with options.
 //!
 //! Everything that needs no analysis is defined in `raftlens-graph`, and re-exported here. This crate
-//! adds the pictures of a report: [`CallFlow`], [`sequence`] diagrams, and the web [`page`] of
-//! `raftlens view`.
+//! adds the pictures of a report: the [`incident_timeline`], [`CallFlow`], [`sequence`] diagrams, and
+//! the web [`page`] of `raftlens view`.
 //!
 //! The crate is independent of Raft and of how spans are recorded.
 //!
@@ -71,10 +71,15 @@
 #![forbid(unsafe_code)]
 
 mod call_flow;
+mod canvas;
 mod compat;
+mod incident;
 pub mod page;
+mod scale;
 pub mod sequence;
+mod short_names;
 
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};
+pub use incident::{incident_svg, incident_timeline};
 #[doc(inline)]
 pub use raftlens_graph::*;

@@ -10,6 +10,6 @@ pub use crate::graph::units::pluralize;
 pub use crate::input::from_trace::{
     NodeMap, Scope, apply_node_filter, graph_of_scope, span_to_node,
 };
-pub use crate::layout::{corners, place_to_fit_viewport};
+pub use crate::output::draw::{Geometry, draw_with_geometry};
 pub use crate::output::legible::is_legible;
 pub use crate::output::svg::markup::{Markup, number};

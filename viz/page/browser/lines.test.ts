@@ -30,7 +30,7 @@ async function found(page: Page, words: string): Promise<number> {
 }
 
 test("every value is found, and where there is none the page says what there is", async () => {
-  const { page, faults } = await visit(served.url);
+  const { page, faults } = await visit(`${served.url}#tab=requests`);
   await page.waitForSelector(".row");
   // Payment alone has a version, and no request begins there.
   assert.equal(await found(page, "service.version=2.3.1"), 400);
@@ -58,7 +58,7 @@ test("slow is what raftlens slow calls slow, everywhere", async () => {
 });
 
 test("a span tells its ids, version and logs, and its values find requests", async () => {
-  const { page, faults } = await visit(served.url);
+  const { page, faults } = await visit(`${served.url}#tab=requests`);
   await page.click("button.took");
   await page.fill('[aria-label="Find in the request"]', "bank");
   await page.keyboard.press("Enter");
@@ -77,7 +77,7 @@ test("a span tells its ids, version and logs, and its values find requests", asy
 });
 
 test("Escape closes what was opened last, and the way back leads to the list", async () => {
-  const { page } = await visit(served.url);
+  const { page } = await visit(`${served.url}#tab=requests`);
   await page.waitForSelector(".row");
   await page.fill(FILTER, "slow");
   await page.keyboard.press("Escape");
@@ -99,7 +99,9 @@ test("Escape closes what was opened last, and the way back leads to the list", a
 });
 
 test("printed, the answer is on two sheets, and a narrow window has few rows", async () => {
-  const { page } = await visit(served.url, { viewport: { width: 800, height: 900 } });
+  const { page } = await visit(`${served.url}#tab=requests`, {
+    viewport: { width: 800, height: 900 },
+  });
   await page.waitForSelector(".row");
   assert.ok((await page.locator(".row").count()) < 100);
   const sheets = (await page.pdf({ format: "A4" })).toString("latin1").match(/\/Type\s*\/Page\b/g);

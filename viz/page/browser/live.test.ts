@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
-import { folder, leave, serve, visit } from "./visitor.ts";
+import { file, folder, leave, raftlens, serve, visit } from "./visitor.ts";
 
 after(leave);
 
@@ -30,14 +30,17 @@ test("spans that are sent appear; the page can be paused, filtered and saved", a
   const endpoint = words.replace("OTEL_EXPORTER_OTLP_ENDPOINT=", "");
   const first = shop(3000, 1);
   await send(endpoint, first.text);
-  await page.waitForSelector(".whys li .title");
+  await page.waitForSelector(".answers li");
   await page.waitForFunction(
     (count) => document.querySelector(".counts")?.textContent?.includes(`${count} requests`),
     first.requests,
   );
   assert.match(await page.locator(".notes").innerText(), /3,000 spans received, 0 dropped/);
 
-  await page.click(".whys .link");
+  const [finding] = JSON.parse(raftlens("slow", "--json", file("sent.jsonl", first.text))).findings;
+  assert.equal(await page.locator(".headline .sentence").innerText(), finding.headline);
+
+  await page.click(".example .open");
   await page.waitForSelector(".request .line");
   await page.click("text=Close");
 
@@ -61,7 +64,7 @@ test("spans that are sent appear; the page can be paused, filtered and saved", a
   const path = join(folder, "live.html");
   await download.saveAs(path);
   const saved = await visit(`file://${path}`, { offline: true });
-  await saved.page.waitForSelector(".whys li");
+  await saved.page.waitForSelector(".answers li");
   assert.equal(await requests(saved.page), 500);
   assert.deepEqual([...faults, ...saved.faults], []);
   served.end();

@@ -44,10 +44,10 @@ interface Step {
 
 const STEPS: Step[] = [
   {
-    what: "select a cause",
-    click: ".whys li button",
-    done: ".whys li.chosen",
-    back: ".whys li.chosen button",
+    what: "select a finding",
+    click: ".answers li button",
+    done: ".answers li.chosen",
+    back: ".answers li.chosen button",
   },
   {
     what: "sort by another column",
@@ -63,37 +63,37 @@ const STEPS: Step[] = [
   },
   {
     what: "open the chart",
-    click: ".tabs button:nth-child(2)",
-    done: ".box, .picture",
-    back: ".tabs button:first-child",
+    click: ".tabs button:nth-child(3)",
+    done: ".box",
+    back: ".tabs button:nth-child(2)",
   },
   {
     what: "compare",
-    click: ".tabs button:nth-child(3)",
+    click: ".tabs button:nth-child(4)",
     done: ".compare tbody tr",
-    back: ".tabs button:first-child",
+    back: ".tabs button:nth-child(2)",
   },
   {
     what: "open the metrics",
-    click: ".tabs button:nth-child(4)",
+    click: ".tabs button:nth-child(5)",
     done: ".chart",
-    back: ".tabs button:first-child",
+    back: ".tabs button:nth-child(2)",
   },
   {
     what: "open the breakdown",
-    click: ".tabs button:nth-child(5)",
+    click: ".tabs button:nth-child(6)",
     done: ".breakdown td",
-    back: ".tabs button:first-child",
+    back: ".tabs button:nth-child(2)",
   },
   {
     what: "open the flame graph",
-    click: ".tabs button:nth-child(6)",
+    click: ".tabs button:nth-child(7)",
     done: ".frames button",
-    back: ".tabs button:first-child",
+    back: ".tabs button:nth-child(2)",
   },
   {
     what: "open a request",
-    click: ".whys .link",
+    click: "button.took",
     done: ".request .line",
     back: ".request .tools button:last-child",
   },
@@ -142,9 +142,9 @@ const say = (what: string, ms: number, beside: number) =>
   );
 
 console.log(`${made.spans} spans in ${made.requests} requests, medians of ${TIMES}`);
-say("first picture", await opening(served.url, ".u-over"), await opening(emptyUrl, "p"));
+say("first picture", await opening(served.url, ".incident"), await opening(emptyUrl, "p"));
 const blank = await visit(emptyUrl);
-const { page } = await visit(served.url);
+const { page } = await visit(`${served.url}#tab=requests`);
 await page.waitForSelector(".row");
 await page.waitForTimeout(1000);
 const nothing = await interaction(blank.page, { click: "p", done: "p.on", back: "p" });

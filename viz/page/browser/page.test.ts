@@ -22,20 +22,13 @@ after(async () => {
   await leave();
 });
 
-/** Opens the interactive call flow, in the place of the command's picture if that is shown. */
-async function explore(page: Page): Promise<void> {
-  await page.waitForSelector(".box, .picture");
-  if (await page.isVisible(".picture")) await page.click("text=Zoom and search");
-  await page.waitForSelector(".box");
-}
-
 /** What a reader sees, without what only machines read. */
 async function text(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
 }
 
-async function drag(page: Page, from: [number, number], to: [number, number]) {
-  const over = await page.locator(".u-over").boundingBox();
+async function drag(page: Page, from: [number, number], to: [number, number], within = ".u-over") {
+  const over = await page.locator(within).boundingBox();
   assert.ok(over);
   const at = ([x, y]: [number, number]) =>
     [over.x + x * over.width, over.y + y * over.height] as const;
@@ -46,7 +39,7 @@ async function drag(page: Page, from: [number, number], to: [number, number]) {
 }
 
 test("a dragged area selects its requests, and the address keeps it", async () => {
-  const { page, faults } = await visit(served.url);
+  const { page, faults } = await visit(`${served.url}#tab=requests`);
   await page.waitForSelector(".u-over");
   await drag(page, [0.6, 0], [0.8, 0.35]);
   await page.waitForURL(/took=/);
@@ -56,31 +49,55 @@ test("a dragged area selects its requests, and the address keeps it", async () =
   await again.page.waitForSelector(".found b");
   assert.equal(await text(again.page, ".found b"), found);
   await page.keyboard.press("Escape");
-  await page.waitForURL((url) => url.hash === "");
+  await page.waitForURL((url) => url.hash === "#tab=requests");
   assert.deepEqual([...faults, ...again.faults], []);
 });
 
-test("the chart searches, folds and opens, and selects what went through a box", async () => {
+test("the call flow is that of the command; it searches, and a node selects its requests", async () => {
   const { page, faults } = await visit(`${served.url}#tab=flow`);
-  await explore(page);
+  await page.waitForSelector(".box");
   const open = await page.locator(".box").count();
   await page.fill('[aria-label="Find in the chart"]', "bank");
-  assert.equal(await page.locator(".box.found").count(), 1);
-  await page.click("text=Collapse all");
-  await page.waitForSelector(".box.fold");
-  assert.equal(await page.locator(".box").count(), 4);
-  await page.locator(".box.fold", { hasText: "payment" }).click();
-  await page.waitForURL(/open=payment/);
-  await page.waitForSelector(".box:not(.fold)");
-  await page.locator(".box:not(.fold)", { hasText: "POST bank" }).click();
+  assert.equal(await page.locator(".box.match").count(), 1);
+  const picture = () => page.locator(".canvas image").getAttribute("href");
+  const before = await picture();
+  assert.equal(
+    decodeURIComponent(before ?? "").replace(/^[^,]*,/, ""),
+    raftlens("draw", traces, "--no-script"),
+  );
+  await page.click(".box.match");
   await page.waitForURL(/calls/);
+  assert.equal(await picture(), before);
   assert.ok(open > 6);
+  assert.deepEqual(faults, []);
+});
+
+test("the overview fits a laptop, and its findings, lanes and periods select requests", async () => {
+  const { page, faults } = await visit(served.url, { viewport: { width: 1440, height: 800 } });
+  await page.locator(".example img").evaluate((it: HTMLImageElement) => it.decode());
+  for (const part of [".answers", ".budget", ".incident", ".example"]) {
+    const box = await page.locator(part).boundingBox();
+    assert.ok(box && box.y + box.height <= 800, part);
+  }
+
+  await page.click(".answers li button");
+  assert.equal(await text(page, ".example .position"), `1 of ${await text(page, ".found b")}`);
+  await page.click('[aria-label="Next example"]');
+  assert.match(await text(page, ".example .position"), /^2 of/);
+  await page.click('.incident [aria-label="payment POST bank"]');
+  await page.waitForURL(/calls/);
+
+  const all = Number(await text(page, ".found b"));
+  await drag(page, [0.6, 0.1], [0.65, 0.1], ".incident svg");
+  await page.waitForURL(/time=/);
+  const some = Number(await text(page, ".found b"));
+  assert.ok(0 < some && some < all, `${some} of ${all}`);
   assert.deepEqual(faults, []);
 });
 
 test("the example of the finding is drawn as a sequence diagram, and saved", async () => {
   const { page, faults } = await visit(served.url);
-  await page.click("text=Draw example");
+  await page.click(".example >> text=Sequence diagram");
   await page.waitForURL(/sequence=1/);
   const image = page.locator(".picture img");
   assert.match((await image.getAttribute("alt")) ?? "", /payment/);
@@ -96,7 +113,7 @@ test("the example of the finding is drawn as a sequence diagram, and saved", asy
 });
 
 test("two requests and two selections stand side by side", async () => {
-  const { page, faults } = await visit(served.url);
+  const { page, faults } = await visit(`${served.url}#tab=requests`);
   await page.waitForSelector(".row");
   await page.keyboard.press("Enter");
   await page.waitForSelector(".request .line");
@@ -114,9 +131,9 @@ test("two requests and two selections stand side by side", async () => {
 test("the call flow begins with all of it in sight, and with what calls first", async () => {
   const { page } = await visit(served.url, { viewport: { width: 1440, height: 800 } });
   await page.keyboard.press("2");
-  await explore(page);
+  await page.waitForSelector(".box");
   const room = await page.locator(".canvas").boundingBox();
-  const boxes = await page.locator(".box .shape").all();
+  const boxes = await page.locator(".box").all();
   const places = await Promise.all(boxes.map((it) => it.boundingBox()));
   for (const place of places) {
     assert.ok(place && room);
@@ -126,26 +143,25 @@ test("the call flow begins with all of it in sight, and with what calls first", 
   const root = await page.locator(".box", { hasText: "POST /checkout" }).boundingBox();
   const others = places.map((it) => (it?.x ?? 0) + (it?.y ?? 0));
   assert.ok(root && root.x + root.y <= Math.min(...others) + 2);
-  const name = await page.locator(".box .title tspan").first().boundingBox();
-  assert.ok((name?.height ?? 0) >= 8, `${name?.height}`);
+  assert.ok(root.height >= 24, `${root.height}`);
 });
 
 test("a saved page opens from disk without a network, and is the same", async () => {
   const { page } = await visit(served.url);
-  await page.waitForSelector(".whys li");
+  await page.waitForSelector(".answers li");
   const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
   const path = join(folder, "saved.html");
   await download.saveAs(path);
   assert.ok(statSync(path).size < 5_000_000);
   const saved = await visit(`file://${path}`, { offline: true });
-  await saved.page.waitForSelector(".whys li");
-  for (const part of [".headline", ".whys"]) {
+  await saved.page.waitForSelector(".answers li");
+  for (const part of [".headline", ".answers"]) {
     assert.equal(await text(saved.page, part), await text(page, part));
   }
-  await saved.page.click(".whys .link");
+  await saved.page.click(".example .open");
   await saved.page.waitForSelector(".request .line");
   await saved.page.keyboard.press("2");
-  await explore(saved.page);
+  await saved.page.waitForSelector(".box");
   assert.deepEqual(saved.faults, []);
   const written = join(folder, "written.html");
   raftlens("view", traces, "-o", written);
@@ -157,6 +173,7 @@ test("nothing is out of reach of a keyboard or a screen reader, light or dark", 
   for (const colorScheme of ["light", "dark"] as const) {
     for (const address of [
       "",
+      "#tab=requests",
       "#tab=flow",
       "#tab=compare",
       "#tab=metrics",
@@ -168,7 +185,7 @@ test("nothing is out of reach of a keyboard or a screen reader, light or dark", 
         bypassCSP: true,
         colorScheme,
       });
-      await page.waitForSelector(".row, .box, .picture, .compare tr, .chart, .sortable");
+      await page.waitForSelector(".row, .box, .example img, .compare tr, .chart, .sortable");
       if (address === "request") {
         await page.keyboard.press("Enter");
         await page.click("text=Processes");
@@ -190,10 +207,10 @@ test("nothing is out of reach of a keyboard or a screen reader, light or dark", 
 
 test("a phone shows it without scrolling sideways", async () => {
   const { page, faults } = await visit(served.url, { viewport: { width: 390, height: 800 } });
-  await page.waitForSelector(".whys li");
+  await page.waitForSelector(".answers li");
   const isWide = () => document.documentElement.scrollWidth > innerWidth;
   assert.equal(await page.evaluate(isWide), false);
-  await page.click(".whys .link");
+  await page.click(".example .open");
   await page.waitForSelector(".request .line");
   assert.equal(await page.evaluate(isWide), false);
   assert.deepEqual(faults, []);
@@ -227,10 +244,11 @@ test("whatever stands in names and attributes stays text", async () => {
   raftlens("view", path, "-o", report);
   const live = await serve(path);
   for (const url of [`file://${report}`, live.url]) {
-    const { page, faults } = await visit(url);
+    const { page, faults } = await visit(`${url}#tab=requests`);
     await page.waitForSelector(".row");
     const title = await page.title();
-    await page.click(".whys .link");
+    await page.keyboard.press("0");
+    await page.click(".example .open");
     await page.click(".request .label");
     await page.waitForSelector(".details");
     assert.match(await text(page, ".details"), /1,?000,?000 characters/);
@@ -243,7 +261,7 @@ test("whatever stands in names and attributes stays text", async () => {
       6: ".frames button",
     })) {
       await page.keyboard.press(tab);
-      if (shown === ".box") await explore(page);
+
       await page.waitForSelector(shown);
     }
     assert.equal(await page.title(), title);

@@ -9,14 +9,14 @@ import type { BrowserContextOptions, Page } from "playwright-core";
 import { leave, serve, visit } from "./visitor.ts";
 
 const [, , input = "../../out/traces.otlp.jsonl", folder] = process.argv;
-const DESKTOP = { width: 1280, height: 760 };
+const DESKTOP = { width: 1440, height: 800 };
 
 const PARTS: [string, (page: Page) => Promise<unknown>][] = [
-  ["view", (page) => page.waitForSelector(".row")],
+  ["view", (page) => page.waitForSelector(".example img")],
   [
     "view-request",
     async (page) => {
-      await page.click(".whys .link");
+      await page.click(".example .open");
       await page.waitForSelector(".request .line");
     },
   ],
@@ -24,7 +24,7 @@ const PARTS: [string, (page: Page) => Promise<unknown>][] = [
     "view-flow",
     async (page) => {
       await page.keyboard.press("2");
-      await page.waitForSelector(".box, .picture");
+      await page.waitForSelector(".box");
     },
   ],
   [
@@ -60,9 +60,8 @@ if (folder) {
     }
   }
 } else {
-  const { page } = await visit(served.url, { ...LOOKS.light, deviceScaleFactor: 1.25 });
-  await page.click(".whys .link");
-  await page.waitForSelector(".request .line");
+  const { page } = await visit(served.url, LOOKS.light);
+  await page.waitForSelector(".example img");
   await draw(page, "../../docs/view.png");
 }
 served.end();

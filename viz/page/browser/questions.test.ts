@@ -13,7 +13,6 @@ const ETCD = "../../tracer/tests/store_logs/3.6-slow-disk";
 
 interface Expected {
   what: RegExp;
-  when: RegExp;
   whom: RegExp;
   why: RegExp;
   /** The bar that took its time. */
@@ -21,23 +20,20 @@ interface Expected {
 }
 
 const SHOP: Expected = {
-  what: /^payment POST bank/,
-  when: /^\d+ requests since \d\d:\d\d:\d\d/,
+  what: /payment POST bank/,
   whom: /region eu-2/,
   why: /payment POST bank has \d+ ms of self time \(\d+%\)/,
   one: /POST bank/,
 };
 /** Whom it concerns is a member of the cluster. */
 const LOG: Expected = {
-  what: /^Slow disk/,
-  when: /^\d+ requests throughout/,
+  what: /^disk_sync/,
   whom: /n1/,
   why: /disk|fsync/,
   one: /quorum|get previous|process raft request/,
 };
 const CLUSTER: Expected = {
-  what: /^Apply lag/,
-  when: /\d\d:\d\d:\d\d/,
+  what: /^apply_lag/,
   whom: /store \d/,
   why: /apply lag on store \d/,
   one: /apply/,
@@ -54,23 +50,21 @@ async function answer(input: string, expected: Expected) {
       clicks += 1;
       await page.locator(selector).first().click();
     };
-    const cause = page.locator(".whys li", {
-      has: page.locator(".title", { hasText: expected.what }),
-    });
-    await page.waitForSelector(".whys li");
+    const cause = page.locator(".answers li", { hasText: expected.what });
+    await page.waitForSelector(".answers li");
     // On a busy machine others may cost more.
-    if ((await cause.count()) === 0) await click(".whys .more");
+    if ((await cause.count()) === 0) await click(".answers .more");
     await cause.first().waitFor();
-    assert.match(await cause.first().locator(".detail").innerText(), expected.when);
+    assert.match((await page.locator(".incident image").getAttribute("href")) ?? "", /\d\d%3A\d\d%3A\d\d/);
     // Something says why before anything is clicked.
     assert.notEqual(await page.locator(".headline .sentence").first().innerText(), "");
     clicks += 1;
     await cause.first().locator("button").first().click();
-    await page.waitForSelector(".whys .next");
+    await page.waitForSelector(".answers .chosen");
     if (expected === SHOP) await page.waitForSelector(".common .what");
-    const whom = page.locator(".whys .next, .common .what");
+    const whom = page.locator(".headline .sentence, .common .what");
     assert.match((await whom.allInnerTexts()).join("\n"), expected.whom);
-    await click(".whys li.chosen .link");
+    await click(".example .open");
     await page.waitForSelector(".request .line");
     assert.match(await page.locator(".request .verdict").innerText(), expected.why);
     const bars = page.locator(".request .line:has(.path) .label");

@@ -32,7 +32,8 @@ test("the headline is the first finding, and leads to its requests and its examp
   assert.ok(first.sentence.includes(headline), headline);
   await page.click(".headline .select");
   assert.equal(await text(page, ".found b"), String(first.slow_with));
-  await page.click(".headline .example");
+  await page.keyboard.press("0");
+  await page.click(".example .open");
   assert.ok((await text(page, ".request .sentence")).includes(headline));
   assert.ok((await text(page, ".request header")).includes(first.traces[0]));
   assert.deepEqual(faults, []);
@@ -114,7 +115,7 @@ test("the flame graph zooms, and its table sorts by self and total time", async 
 });
 
 test("a request has round ticks, one colour per operation, and a lane per process", async () => {
-  const { page, faults } = await visit(served.url);
+  const { page, faults } = await visit(`${served.url}#tab=requests`);
   await page.click("button.took");
   await page.waitForSelector(".request .line");
   assert.deepEqual((await page.locator(".scale span").allInnerTexts()).slice(0, 3), [
@@ -158,7 +159,7 @@ test("with a baseline, the headline and the metrics compare with it", async () =
 test("a log has the count of slow, and no thresholds", async () => {
   const logs = "../../tracer/tests/store_logs/3.5-disk-until-election";
   const { reads, writes } = slow(logs);
-  const { page } = await visit((await serve(logs)).url);
+  const { page } = await visit(`${(await serve(logs)).url}#tab=requests`);
   assert.match(await text(page, ".counts"), new RegExp(` ${reads + writes} requests`));
   assert.equal(await page.locator(".limits").count(), 0);
   assert.match(await text(page, ".heatmap .legend"), /normal .*slow failed/);

@@ -1,7 +1,8 @@
 /** What is looked at, and the same as the end of the page's address, so that it can be shared. */
 
-/** The tabs with their titles, in the order of their number keys. */
+/** The tabs with their titles, in the order of their number keys, from 0. */
 export const TABS = [
+  ["overview", "Overview"],
   ["requests", "Requests"],
   ["flow", "Call flow"],
   ["compare", "Compare"],
@@ -57,7 +58,7 @@ export const EVERYTHING: Selection = { time: null, took: null, why: "", answer: 
 
 export const START: View = {
   selection: EVERYTHING,
-  tab: "requests",
+  tab: "overview",
   sort: "",
   open: "",
   request: "",

@@ -1,30 +1,44 @@
-/** The findings of `raftlens slow` after the first, which is the headline. */
+/** The findings of `raftlens slow`, in its order, and the slow requests that have none. */
 
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { Choice } from "./choice.tsx";
-import type { Answer, Overview } from "./data.ts";
+import type { Overview } from "./data.ts";
 import { inShownZone } from "./moments.ts";
+import { rowsOf, TAIL } from "./selection.ts";
 import type { Store } from "./store.ts";
-import { plain } from "./units.ts";
+import { counted, plain } from "./units.ts";
 
 /** Findings shown before the list is expanded. */
-const FEW = 2;
+const FEW = 3;
 
-export function Answers({ store }: { store: Store }) {
+export function Answers({ store, data }: { store: Store; data: Overview }) {
   const [isWhole, setWhole] = useState(false);
-  const { data } = store;
-  const answers = data?.answers?.slice(1) ?? [];
-  if (!data || answers.length === 0) return null;
-  const chosen = store.view.selection.answer;
+  const tail = useMemo(() => rowsOf(data, TAIL).size, [data]);
+  const { answers } = data;
+  const listed = answers.filter((_, rank) => isWhole || rank < FEW || rank === store.finding());
+
   return (
-    <section class="answers" aria-label="Other findings">
-      <h2>Other findings</h2>
+    <section class="answers" aria-label="Findings">
+      <h2>Findings</h2>
+      {answers.length + tail === 0 && <p class="nothing">None</p>}
       <ul>
-        {answers
-          .filter((answer, place) => isWhole || place < FEW || answer.word === chosen)
-          .map((answer) => (
-            <Line key={answer.word} store={store} data={data} answer={answer} />
-          ))}
+        {listed.map(({ word, label, headline, summary, affected }) => (
+          <Choice key={word} store={store} by="answer" value={word}>
+            <span class="sentence">
+              <b>{plain(label)}:</b> {plain(inShownZone(headline, BigInt(data.base_ns)), 160)}
+            </span>
+            <span class="detail">
+              {summary[0]}
+              {affected > 0 && ` · ${counted(affected, "request")}`}
+            </span>
+          </Choice>
+        ))}
+        {tail > 0 && (
+          <Choice store={store} by="answer" value={TAIL}>
+            <span class="sentence">{data.live ? "Other slow requests" : "Ordinary tail"}</span>
+            <span class="detail">{counted(tail, "request")} without a finding</span>
+          </Choice>
+        )}
       </ul>
       {answers.length > FEW && (
         <button type="button" class="more" onClick={() => setWhole(!isWhole)}>
@@ -32,34 +46,5 @@ export function Answers({ store }: { store: Store }) {
         </button>
       )}
     </section>
-  );
-}
-
-/** Opens the example of a finding, with lanes if its culprit is outside the request. */
-export function openExample(store: Store, { example, culprit }: Answer) {
-  const request = store.data?.rows.id[example ?? -1] ?? "";
-  store.go({ request, beside: "", lanes: culprit !== undefined });
-}
-
-function Line({ store, data, answer }: { store: Store; data: Overview; answer: Answer }) {
-  const { word, label, headline, evidence, example } = answer;
-  const open = example !== null && (
-    <button type="button" class="link" onClick={() => openExample(store, answer)}>
-      Open example ›
-    </button>
-  );
-  const isChosen = store.view.selection.answer === word;
-  return (
-    <Choice store={store} by="answer" value={word} beside={open}>
-      <span class="sentence">
-        <b>{plain(label)}:</b> {plain(inShownZone(headline, BigInt(data.base_ns)))}
-      </span>
-      {isChosen &&
-        evidence.map((line) => (
-          <span key={line} class="detail" title={line}>
-            {plain(line)}
-          </span>
-        ))}
-    </Choice>
   );
 }

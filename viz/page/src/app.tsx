@@ -1,9 +1,10 @@
-/** The page: the main finding and the heatmap on top, causes at the left, the views of requests at the right. */
+/** The page: findings and time budget at the left; one finding and the views of requests at the right. */
 
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
 import { EVERYTHING, isEverything, TABS } from "./address.ts";
 import { Answers } from "./answers.tsx";
 import { Breakdown } from "./breakdown.tsx";
+import { Budgets } from "./budget.tsx";
 import { Common } from "./common.tsx";
 import { Compare } from "./compare.tsx";
 import type { Overview } from "./data.ts";
@@ -16,6 +17,7 @@ import { Heatmap } from "./heatmap.tsx";
 import { Limits } from "./limits.tsx";
 import { Metrics } from "./metrics.tsx";
 import { nextZone } from "./moments.ts";
+import { FindingOverview } from "./overview.tsx";
 import { Request } from "./request.tsx";
 import { slowFirst } from "./selection.ts";
 import type { Store } from "./store.ts";
@@ -23,11 +25,10 @@ import { Table } from "./table.tsx";
 import { nextTheme } from "./theme.ts";
 import { count, counted, plain } from "./units.ts";
 import { counts } from "./verdict.ts";
-import { Whys } from "./whys.tsx";
 
 const KEYS: [string, string][] = [
   ["/", "filter"],
-  ["1 to 6", "switch tabs"],
+  ["0 to 6", "switch tabs"],
   ["j k", "next and previous request"],
   ["Enter", "open the slowest request, or the next"],
   ["c", "compare with a typical request"],
@@ -59,6 +60,7 @@ export function App({ store }: { store: Store }) {
     return () => removeEventListener("keydown", press);
   });
   const { data, view, fault } = store;
+  const isEmpty = data?.rows.id.length === 0 && data.answers.length === 0;
   return (
     <>
       <Header store={store} filter={filter} onTheme={theme} onHelp={() => setHelp(!isHelp)} />
@@ -69,30 +71,21 @@ export function App({ store }: { store: Store }) {
       )}
       {isHelp && <Help onClose={() => setHelp(false)} />}
       {!data && !fault && <p class="nothing">Loading…</p>}
-      {data?.rows.id.length === 0 && (
-        <>
-          {data.answers?.[0] && <Headline store={store} />}
-          <Answers store={store} />
-          <Empty store={store} />
-        </>
-      )}
-      {data && data.rows.id.length > 0 && (
-        <>
-          <Headline store={store} />
-          <Heatmap store={store} isLow={view.request !== "" || view.tab === "flow"} />
-          <main class={view.request ? "opened" : ""}>
-            <div class="left">
-              <Answers store={store} />
-              <Whys store={store} />
-              <Common store={store} />
-              <Limits store={store} />
-              <Notes store={store} />
-            </div>
-            <div class="right">
-              {view.request ? <Request store={store} /> : <Tabs store={store} />}
-            </div>
-          </main>
-        </>
+      {data && isEmpty && <Empty store={store} />}
+      {data && !isEmpty && (
+        <main class={view.request ? "opened" : ""}>
+          <div class="left">
+            <Answers store={store} data={data} />
+            <Budgets budgets={data.budgets} />
+            <Common store={store} />
+            <Limits store={store} />
+            <Notes store={store} />
+          </div>
+          <div class="right">
+            <Headline store={store} data={data} />
+            {view.request ? <Request store={store} /> : <Tabs store={store} data={data} />}
+          </div>
+        </main>
       )}
     </>
   );
@@ -106,7 +99,10 @@ function titleOf(data: Overview): string {
   return `${wrong && `(${wrong}) `}${plain(data.title, 80)}`;
 }
 
-function Tabs({ store }: { store: Store }) {
+function Tabs({ store, data }: { store: Store; data: Overview }) {
+  // Events and metrics have only a timeline.
+  if (data.rows.id.length === 0) return <FindingOverview store={store} data={data} />;
+
   const { tab } = store.view;
   return (
     <>
@@ -124,6 +120,8 @@ function Tabs({ store }: { store: Store }) {
           </button>
         ))}
       </div>
+      {tab === "overview" && <FindingOverview store={store} data={data} />}
+      {tab !== "overview" && tab !== "flow" && <Heatmap store={store} isLow={tab !== "requests"} />}
       {tab === "requests" && <Table store={store} />}
       {tab === "flow" && <Flow store={store} />}
       {tab === "compare" && <Compare store={store} />}
@@ -229,7 +227,7 @@ function key(store: Store, event: KeyboardEvent, means: Means) {
     "?": means.help,
   };
   TABS.forEach(([tab], index) => {
-    actions[index + 1] = () => store.go({ tab, request: "", beside: "" });
+    actions[index] = () => store.go({ tab, request: "", beside: "" });
   });
   const isOnControl =
     event.target instanceof Element && event.target.closest("button, a, [role=button]");

@@ -17,7 +17,7 @@ export function Breakdown({ store }: { store: Store }) {
     const attributes = data?.columns.filter((it) => it.key !== "operation") ?? [];
     return data ? [operations(data), ...attributes.sort((a, b) => a.key.localeCompare(b.key))] : [];
   }, [data]);
-  const wanted = view.by || data?.answers?.[0]?.key;
+  const wanted = view.by || data?.answers[0]?.key;
   const column = columns.find((it) => it.key === wanted) ?? columns[0];
   const groups = useMemo(
     () => (data && column ? byValue(data, rows, column) : []),

@@ -71,12 +71,12 @@ export function Compare({ store }: { store: Store }) {
         <p class="nothing">All requests are selected: nothing is left to compare them with.</p>
       )}
       {view.against && isEverything(view.selection) && (
-        <p class="nothing">Now select A, with the filter, a cause or the heatmap.</p>
+        <p class="nothing">Now select A, with the filter, a finding or the heatmap.</p>
       )}
       <table>
         <thead>
           <tr>
-            <th scope="col">Mean self time per request</th>
+            <th scope="col">Mean self time or wait per request</th>
             <th scope="col" class="number">
               A
             </th>
@@ -130,7 +130,7 @@ function perRequest(mine: Share, of: number, theirs: Share | undefined, othersOf
 function describe(data: Overview, { time, took, why, answer, find }: Selection): string {
   const base = BigInt(data.base_ns);
   const words = [
-    data.answers?.find((it) => it.word === answer)?.headline,
+    data.answers.find((it) => it.word === answer)?.headline,
     data.whys.find((it) => it.cause === why)?.title,
     time && period(base, time),
     took && `${duration(took[0])} to ${duration(took[1])}`,

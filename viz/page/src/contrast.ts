@@ -65,7 +65,7 @@ export function contrast(
     if (range) found.push(range);
   }
   // Of attributes that select the same requests, show the one that a finding names.
-  const named = new Set(data.answers?.map((answer) => answer.key));
+  const named = new Set(data.answers.map((answer) => answer.key));
   const rank = ({ key, lead }: Candidate) => lead + (named.has(key) ? 1 - SAME : 0);
   found.sort((a, b) => rank(b) - rank(a));
   const told: Candidate[] = [];

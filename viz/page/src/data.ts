@@ -30,10 +30,10 @@ export interface Overview {
   reads?: { requests: number; slow: number };
   /** Where the logs of a request are, with `{trace_id}`, `{span_id}` and `{service}` in it. */
   log_url?: string;
-  /** The counts and latency of each population, as in `raftlens slow`. Empty on a live page. */
+  /** The counts and latency of each population, as in `raftlens slow`.  */
   budgets: Budget[];
-  /** The findings of `raftlens slow`, in its order. Absent on a live page. */
-  answers?: Answer[];
+  /** The findings of `raftlens slow`, in its order.  */
+  answers: Answer[];
   /** The latency of the input given with `--baseline`. */
   baseline?: { requests: number; p50: number; p95: number; p99: number };
   columns: Column[];
@@ -106,6 +106,10 @@ export interface Answer {
   /** The kind of finding: `regression`, `N+1`, `stall`. */
   label: string;
   headline: string;
+  /** Its confidence, size and episodes, and what a fix would gain. `evidence` starts with them. */
+  summary: string[];
+  /** The number of its requests. */
+  affected: number;
   /** Label and headline, as in the JSON of `raftlens slow`. */
   sentence: string;
   evidence: string[];
@@ -202,8 +206,8 @@ export interface Chart {
   boxes: ChartBox[];
   clusters: ChartCluster[];
   arrows: ChartArrow[];
-  /** The chart as `raftlens draw` writes it; a live page has none. */
-  svg?: string;
+  /** The chart as `raftlens draw` writes it. */
+  svg: string;
 }
 
 export interface ChartBox {
@@ -213,6 +217,8 @@ export interface ChartBox {
   service: string;
   /** How many operations are folded into it; 0 for a box that is one. */
   folded: number;
+  /** The name by which a collapsed group is expanded. */
+  identity: string;
   ops: number[];
   x: number;
   y: number;
@@ -250,7 +256,7 @@ export interface Timeline extends Bars {
   verdict: Verdict | null;
   lanes: Lane[];
   /** A file has it only for the slowest requests and the examples. */
-  sequence?: { title: string; svg: string; mermaid: string };
+  sequence?: { title: string; svg: string; mermaid: string; strip: string };
 }
 
 /** What one process served while the request ran. */
@@ -322,4 +328,22 @@ export interface Budget {
   failed: number;
   p50_ns: number | null;
   p99_ns: number | null;
+  /** The time of all requests, and its components, the most important first. */
+  time_ns: number;
+  rows: { name: string; time_ns: number; findings: number[] }[];
+}
+
+/** The incident timeline of a finding, as `raftlens slow -o` draws it. Positions are in pixels. */
+export interface Incident {
+  title: string;
+  svg: string;
+  width: number;
+  height: number;
+  /** The ends of the time axis, and their times in nanoseconds since the Unix epoch. */
+  plot: [number, number];
+  time_ns: [string, string];
+  /** The drawn requests: x, y and trace ID. */
+  dots: [number, number, string][];
+  /** Each lane selects the requests with `key=value`. */
+  lanes: { name: string; key: string; value: string; y: number; h: number }[];
 }

@@ -280,9 +280,11 @@ function calls(
 ): Test | null {
   found.needsWork = true;
   if (!work) return null;
-  const name = value.toLowerCase();
+  // Charts write a placeholder such as {id} for the part of a name that varies.
+  const literals = value.split(/\{\w*\}/).map((it) => it.replace(/[^\w\s]/g, "\\$&"));
+  const pattern = new RegExp(`^${literals.join("[^/ ]+")}$`, "i");
   const isMeant = data.ops.map((op) =>
-    [op.name, `${op.service} ${op.name}`, op.service].some((it) => it.toLowerCase() === name),
+    [op.name, `${op.service} ${op.name}`, op.service].some((it) => pattern.test(it)),
   );
   if (!isMeant.includes(true)) {
     found.fault = nowhere("calls", value, [...names(data, "operation"), ...names(data, "service")]);
@@ -313,7 +315,7 @@ function word(text: string, { data, work, values }: Sources, found: Filter): Tes
   const has = (it: string) => it.toLowerCase().includes(wanted);
   const ops = data.ops.map((op) => has(op.name) || has(op.service));
   const calls = ops.includes(true) ? calling(work, ops) : () => false;
-  const titles = data.whys.map((it) => has(it.title));
+  const titles = data.whys.map((it) => has(it.title) || has(it.cause));
   const sentences = data.sentences.map(has);
   const marks = values.containing(wanted);
   const test: Test = (row) =>

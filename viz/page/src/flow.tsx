@@ -1,70 +1,30 @@
-/** The call-flow chart: where the time of the selected requests went. */
+/** The call flow of `raftlens draw`, with zoom and search. A click on a node selects its requests. */
 
-import { useEffect, useRef, useState } from "preact/hooks";
-import { isEverything } from "./address.ts";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Chart, ChartBox } from "./data.ts";
 import { condition } from "./filter.ts";
-import { Picture } from "./picture.tsx";
-import { type Share, shares } from "./selection.ts";
+import { useLoaded } from "./loaded.ts";
+import { dataUrl } from "./picture.tsx";
 import type { Store } from "./store.ts";
-import { count, counted, duration, percent, plain } from "./units.ts";
+import { plain } from "./units.ts";
 
-const HEATS = 5;
 const ZOOM = 1.25;
-/** Below this the names of the boxes cannot be read. */
+/** Below this scale the names of the nodes cannot be read. */
 const READABLE = 0.62;
-/** Room around the whole chart. */
+/** Room around the whole chart, in pixels. */
 const MARGIN = 8;
-/** Height of a line of a title. */
-const TITLE_LINE = 15;
-
-/** What can be asked for beside one service: as much as fits, all, or none. */
-const FOLDS: [string, string][] = [
-  ["", "What fits"],
-  ["*", "Expand all"],
-  ["-", "Collapse all"],
-];
 
 export function Flow({ store }: { store: Store }) {
-  const { data, work, view } = store;
-  const [chart, setChart] = useState<Chart | null>(null);
+  const { open } = store.view;
+  const chart = useLoaded(store, open, () => store.source.chart(open));
+  const image = useMemo(() => dataUrl("image/svg+xml", chart?.svg ?? ""), [chart]);
   const [find, setFind] = useState("");
-  const [isExploring, setExploring] = useState(false);
-  const version = data?.version;
-  useEffect(() => {
-    let isWanted = true;
-    store.source
-      .chart(view.open)
-      .then((loaded) => isWanted && setChart(loaded))
-      .catch((error) => store.fail(error));
-    return () => {
-      isWanted = false;
-    };
-  }, [store, view.open, version]);
-  if (!data || !work || !chart) return <p class="nothing">Drawing…</p>;
-  if (chart.svg && !isExploring && isEverything(view.selection)) {
-    return (
-      <section class="flow" aria-label="Call flow">
-        <div class="tools">
-          <span class="detail">All requests; select some to see where their time went</span>
-          <button type="button" onClick={() => setExploring(true)}>
-            Zoom and search
-          </button>
-        </div>
-        <Picture title="Call flow of all requests" name="call-flow" svg={chart.svg} />
-      </section>
-    );
-  }
-  const { rows, words } = store.subject();
-  const taken = shares(data, work, rows);
-  const total = taken.reduce((sum, share) => sum + share.ns, 0);
-  const services = [...new Set(chart.boxes.map((box) => box.service))];
+  if (!chart) return <p class="nothing">{chart === null ? "Nothing to draw." : "Drawing…"}</p>;
+
   return (
     <section class="flow" aria-label="Call flow">
       <div class="tools">
-        <span class="detail">
-          Self time on the critical paths of {count(rows.length)} requests ({words})
-        </span>
+        <span class="detail">All requests. Click a node to select those that passed it.</span>
         <input
           type="search"
           placeholder="Find in the chart"
@@ -72,17 +32,24 @@ export function Flow({ store }: { store: Store }) {
           value={find}
           onInput={(event) => setFind(event.currentTarget.value)}
         />
-        {services.length > 1 &&
-          FOLDS.filter(([open]) => open !== view.open).map(([open, title]) => (
-            <button key={open} type="button" onClick={() => store.go({ open })}>
-              {title}
-            </button>
-          ))}
+        {open !== "*" && chart.boxes.some((box) => box.folded > 0) && (
+          <button type="button" onClick={() => store.go({ open: "*" })}>
+            Expand all
+          </button>
+        )}
+        {open !== "" && (
+          <button type="button" onClick={() => store.go({ open: "" })}>
+            Collapse
+          </button>
+        )}
+        <a href={image} download="call-flow.svg">
+          Download SVG
+        </a>
       </div>
       <Canvas
         key={chart.open}
         chart={chart}
-        look={(box) => lookOf(box, taken, total, rows.length)}
+        image={image}
         find={find.trim().toLowerCase()}
         onChoose={(box) => choose(store, box)}
       />
@@ -90,36 +57,16 @@ export function Flow({ store }: { store: Store }) {
   );
 }
 
-/** A fold opens; an operation selects the requests that called it. */
+/** Expands a collapsed group, or selects the requests of an operation, a wait or a Raft message. */
 function choose(store: Store, box: ChartBox) {
-  if (box.folded > 0) return store.go({ open: box.service || "*" });
+  if (box.folded > 0) return store.go({ open: box.identity });
+
   const op = store.data?.ops[box.ops[0] ?? -1];
-  if (!op) return;
-  store.toggle(condition("calls", `${op.service} ${op.name}`.trim()));
-}
-
-interface Look {
-  heat: number;
-  share: number;
-  words: string;
-  title: string;
-}
-
-function lookOf(box: ChartBox, taken: Share[], total: number, requests: number): Look {
-  const sum: Share = { ns: 0, calls: 0, requests: 0 };
-  for (const op of box.ops) {
-    const share = taken[op];
-    if (!share) continue;
-    sum.ns += share.ns;
-    sum.calls += share.calls;
-    sum.requests = Math.max(sum.requests, share.requests);
-  }
-  const share = total > 0 ? sum.ns / total : 0;
-  const heat = share >= 0.005 ? Math.min(HEATS, Math.ceil(Math.sqrt(share) * HEATS)) : 0;
-  const each = duration(sum.ns / Math.max(requests, 1));
-  const words = sum.calls === 0 ? "not called" : `${percent(share)} · ${each}`;
-  const title = `${plain(box.title, 48)} ${words}, ${counted(sum.calls, "call")} of ${count(requests)} requests${box.service && `, ${plain(box.service, 60)}`}`;
-  return { heat, share, words, title };
+  if (op)
+    store.toggle(
+      condition("calls", box.ops.length > 1 ? box.title : `${op.service} ${op.name}`.trim()),
+    );
+  else if (box.service) store.toggle(JSON.stringify(box.title));
 }
 
 /** What the chart begins with: called by nothing, and calling most. */
@@ -133,7 +80,7 @@ function rootOf({ boxes, arrows }: Chart): ChartBox | undefined {
 
 interface CanvasProps {
   chart: Chart;
-  look: (box: ChartBox) => Look;
+  image: string;
   find: string;
   onChoose: (box: ChartBox) => void;
 }
@@ -144,7 +91,7 @@ interface Frame {
   scale: number;
 }
 
-function Canvas({ chart, look, find, onChoose }: CanvasProps) {
+function Canvas({ chart, image, find, onChoose }: CanvasProps) {
   const place = useRef<HTMLDivElement>(null);
   const [frame, setFrame] = useState<Frame | null>(null);
   const isFound = (box: ChartBox) =>
@@ -193,7 +140,7 @@ function Canvas({ chart, look, find, onChoose }: CanvasProps) {
       };
     });
   };
-  useEffect(begin, [chart]);
+  useEffect(begin, []);
   useEffect(() => reveal(chart.boxes.find(isFound)), [find]);
   const zoom = (by: number, x: number, y: number) => {
     setFrame((old) => {
@@ -231,7 +178,7 @@ function Canvas({ chart, look, find, onChoose }: CanvasProps) {
     event.preventDefault();
     event.stopPropagation();
   };
-  const looks = chart.boxes.map(look);
+
   const { x, y, scale } = frame ?? { x: 0, y: 0, scale: 1 };
   return (
     <div
@@ -252,72 +199,27 @@ function Canvas({ chart, look, find, onChoose }: CanvasProps) {
     >
       <svg width="100%" height="100%" role="group" aria-label="Call graph">
         <title>Call flow</title>
-        <defs>
-          <marker
-            id="tip"
-            viewBox="0 0 8 8"
-            refX="7"
-            refY="4"
-            markerWidth="7"
-            markerHeight="7"
-            orient="auto-start-reverse"
-            markerUnits="userSpaceOnUse"
-          >
-            <path d="M0 0.5 L8 4 L0 7.5 z" />
-          </marker>
-        </defs>
+
         <g transform={`translate(${x} ${y}) scale(${scale})`}>
-          {chart.clusters.map((cluster) => (
-            <g class="cluster" key={`${cluster.title} ${cluster.x} ${cluster.y}`}>
-              <rect x={cluster.x} y={cluster.y} width={cluster.w} height={cluster.h} rx="5" />
-              <text x={cluster.x + 8} y={cluster.y + 14}>
-                {plain(cluster.title, 60)}
-              </text>
-            </g>
-          ))}
-          {chart.arrows.map((arrow) => (
-            <path
-              key={`${arrow.from} ${arrow.to} ${arrow.kind}`}
-              class={`arrow ${arrow.kind} heat${looks[arrow.to]?.heat ?? 0} ${arrow.failed ? "failed" : ""}`}
-              d={arrow.d}
-              marker-end="url(#tip)"
+          <image href={image} width={chart.width} height={chart.height} />
+          {chart.boxes.map((box) => (
+            <rect
+              key={`${box.x} ${box.y}`}
+              class={`box hit ${isFound(box) ? "match" : ""}`}
+              x={box.x}
+              y={box.y}
+              width={box.w}
+              height={box.h}
+              rx="4"
+              role="button"
+              tabIndex={0}
+              onFocus={() => reveal(box)}
+              onClick={() => held.current?.isDrag || onChoose(box)}
+              onKeyDown={(event) => event.key === "Enter" && onChoose(box)}
             >
-              <title>
-                {`${chart.boxes[arrow.from]?.title} → ${chart.boxes[arrow.to]?.title}: ${counted(arrow.count, "call")}${arrow.failed ? `, ${count(arrow.failed)} failed` : ""}`}
-              </title>
-            </path>
+              <title>{plain(box.title)}</title>
+            </rect>
           ))}
-          {chart.boxes.map((box, index) => {
-            const { heat, words, title } = looks[index] ?? { heat: 0, words: "", title: "" };
-            return (
-              <g
-                key={`${box.service} ${box.title}`}
-                class={`box heat${heat} ${box.folded ? "fold" : ""} ${isFound(box) ? "found" : ""} ${find && !isFound(box) ? "faint" : ""}`}
-                transform={`translate(${box.x} ${box.y})`}
-                role="button"
-                tabIndex={0}
-                onFocus={() => reveal(box)}
-                onClick={() => held.current?.isDrag || onChoose(box)}
-                onKeyDown={(event) => event.key === "Enter" && onChoose(box)}
-              >
-                {box.folded > 0 && (
-                  <rect class="behind" x="3" y="3" width={box.w} height={box.h} rx="4" />
-                )}
-                <rect class="shape" width={box.w} height={box.h} rx="4" />
-                <text class="title">
-                  {box.lines.map((line, at) => (
-                    <tspan key={at} x={box.w / 2} y={17 + TITLE_LINE * at}>
-                      {plain(line)}
-                    </tspan>
-                  ))}
-                </text>
-                <text class="note" x={box.w / 2} y={box.h - 7}>
-                  {words}
-                </text>
-                <title>{box.folded ? `Open ${title}` : title}</title>
-              </g>
-            );
-          })}
         </g>
       </svg>
       <div class="zoom">

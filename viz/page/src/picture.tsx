@@ -29,6 +29,6 @@ export function Picture({ title, name, svg, mermaid }: PictureProps) {
   );
 }
 
-function dataUrl(type: string, text: string): string {
+export function dataUrl(type: string, text: string): string {
   return `data:${type};charset=utf-8,${encodeURIComponent(text)}`;
 }

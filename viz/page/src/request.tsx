@@ -44,7 +44,7 @@ interface Loaded {
   state: "loading" | "there" | "missing";
 }
 
-function useTimeline(store: Store, id: string): Loaded {
+export function useTimeline(store: Store, id: string): Loaded {
   const [loaded, setLoaded] = useState<Loaded>({ id: "", timeline: null, state: "loading" });
   useEffect(() => {
     if (!id) return;
@@ -82,7 +82,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
   const close = () =>
     isFirst ? store.close({ request: view.beside, beside: "" }) : store.close({ beside: "" });
   const limit_ns = data?.rows.slow[row] ? limitOf(data, row) : null;
-  const finding = data?.answers?.find((it) => it.example === row || rowsOf(data, it.word).has(row));
+  const finding = data?.answers.find((it) => it.example === row || rowsOf(data, it.word).has(row));
   const diagram = view.sequence ? timeline?.sequence : undefined;
   return (
     <article>

@@ -35,7 +35,8 @@ export function select(sources: Sources, selection: Selection): Selected {
   }
   const { needsWork, needsValues } = found;
   let fault = found.fault;
-  if (isGone || answered?.size === 0) fault = "no request has this cause any more";
+  if (isGone || (answered?.size === 0 && !sources.data.answers.some((it) => it.word === answer)))
+    fault = "no request has this cause any more";
   else if (length === 0 && !fault && found.terms.length > 1)
     fault = apart(found.terms, rows.id.length);
   return { rows: all.subarray(0, length), fault, needsWork, needsValues };
@@ -51,11 +52,24 @@ function apart(terms: { words: string; test: (row: number) => boolean }[], rows:
   return `no request has all of this at once: ${counts.join(", ")}`;
 }
 
+/** Selects the slow and failed requests that are part of no finding. */
+export const TAIL = "tail";
+
+function tailRows(data: Overview): Set<number> {
+  const found = new Set([...data.rows.id.keys()].filter((row) => isWrong(data, row)));
+  for (const { word } of data.answers) {
+    for (const row of rowsOf(data, word)) found.delete(row);
+  }
+  return found;
+}
+
 /** The requests that an answer is about. */
 export function rowsOf(data: Overview, word: string): Set<number> {
+  if (word === TAIL) return tailRows(data);
+
   const found = new Set<number>();
   let row = 0;
-  for (const distance of data.answers?.find((it) => it.word === word)?.rows ?? []) {
+  for (const distance of data.answers.find((it) => it.word === word)?.rows ?? []) {
     row += distance;
     found.add(row);
   }

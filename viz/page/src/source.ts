@@ -1,6 +1,6 @@
 /** Where the data comes from: parts of this very file, or the command that serves the page. */
 
-import type { Chart, Overview, Timeline, Values, Work } from "./data.ts";
+import type { Chart, Incident, Overview, Timeline, Values, Work } from "./data.ts";
 
 /** What is of one version, and fits together. */
 export interface Everything {
@@ -18,6 +18,7 @@ export interface Source {
   /** All of it, for a page that changes; `null` if nothing has since `version`. */
   everything(version: number | null, hasValues: boolean): Promise<Everything | null>;
   chart(open: string): Promise<Chart | null>;
+  incident(finding: number): Promise<Incident | null>;
   /** `null` if the spans of this request are not there. */
   timeline(id: string): Promise<Timeline | null>;
   /** Where the whole page can be had as a file. */
@@ -53,7 +54,13 @@ class Embedded implements Source {
 
   async chart(open: string): Promise<Chart | null> {
     const charts = (await this.part("charts")) as Chart[];
-    return charts.find((chart) => chart.open === open) ?? null;
+    // A file has only some of the expanded charts.
+    const named = (name: string) => charts.find((chart) => chart.open === name);
+    return named(open) ?? named("*") ?? charts[0] ?? null;
+  }
+
+  async incident(finding: number): Promise<Incident | null> {
+    return ((await this.part("incidents")) as Incident[])[finding] ?? null;
   }
 
   async timeline(id: string): Promise<Timeline | null> {
@@ -112,6 +119,10 @@ class Served implements Source {
 
   chart(open: string): Promise<Chart | null> {
     return this.get<Chart>("api/chart", { open });
+  }
+
+  incident(finding: number): Promise<Incident | null> {
+    return this.get<Incident>("api/incident", { finding });
   }
 
   timeline(id: string): Promise<Timeline | null> {

@@ -10,7 +10,7 @@ import {
   writeAddress,
 } from "./address.ts";
 import type { Overview, Work } from "./data.ts";
-import { end, isSameId, terms } from "./filter.ts";
+import { isSameId, terms } from "./filter.ts";
 import { type Selected, type Subject, select, subject } from "./selection.ts";
 import type { Everything, Source } from "./source.ts";
 import { Index } from "./values.ts";
@@ -42,8 +42,7 @@ export class Store {
   isPaused = false;
   /** How far the list of requests was scrolled when one was opened. */
   scrolled = 0;
-  /** When each cause came first, since the page was opened. */
-  private readonly firsts = new Map<string, bigint>();
+
   private readonly listeners = new Set<() => void>();
   private readonly found = new Map<string, Found>();
   private isAsking = false;
@@ -115,6 +114,7 @@ export class Store {
   /** What is typed is one step, however many letters it has. */
   type(find: string) {
     this.select({ find }, isEverything(this.view.selection) || this.view.request !== "");
+    if (this.view.tab === "overview") this.go({ tab: "requests" }, false);
   }
 
   /** Adds a word to the filter, or takes it away. */
@@ -165,29 +165,6 @@ export class Store {
       if (moved) this.view = { ...this.view, selection };
     }
     this.data = data;
-    const { at, why } = data.rows;
-    const firsts = new Map<number, number>();
-    why.forEach((cause, row) => {
-      const began = at[row] ?? 0;
-      if (cause >= 0 && began < (firsts.get(cause) ?? Number.POSITIVE_INFINITY)) {
-        firsts.set(cause, began);
-      }
-    });
-    for (const [cause, began] of firsts) {
-      const name = data.whys[cause]?.cause ?? "";
-      const moment = base + BigInt(began);
-      const known = this.firsts.get(name);
-      if (known === undefined || moment < known) this.firsts.set(name, moment);
-    }
-  }
-
-  /** Whether a cause came first within the last `window_ns`, and there was time before in which it could
-   * have come. */
-  isNew(cause: string, window_ns: number): boolean {
-    const first = this.firsts.get(cause);
-    if (!this.data || first === undefined) return false;
-    const begin = end(this.data) - window_ns;
-    return begin >= window_ns / 3 && Number(first - BigInt(this.data.base_ns)) >= begin;
   }
 
   /** Looks for what has come since, as often as that takes little of the time. */
@@ -241,9 +218,12 @@ export class Store {
     return this.find("selection", this.view.selection);
   }
 
-  /** The selected rows, whatever their cause. */
-  rowsOfAnyCause(): Selected {
-    return this.find("causes", { ...this.view.selection, why: "" });
+  /** The index of the finding that is shown: the selected one, or else the first. */
+  finding(): number {
+    return Math.max(
+      0,
+      this.data?.answers.findIndex((it) => it.word === this.view.selection.answer) ?? 0,
+    );
   }
 
   /** Whether the filter still waits for what it looks through. */

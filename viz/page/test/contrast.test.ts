@@ -104,6 +104,8 @@ test("selections and their work add up", () => {
       headline: "",
       help: [],
       at_fault: [],
+      summary: [],
+      affected: 0,
       sentence: "",
       evidence: [],
       example: 1,

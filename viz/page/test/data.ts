@@ -44,6 +44,7 @@ export function overview(made: Made[]): Overview {
     ],
     whys: [{ cause: "disk_sync", title: "Disk sync", next: "" }],
     budgets: [],
+    answers: [],
     sentences: ["store 3 waited for its disk"],
     limits: [],
     columns,

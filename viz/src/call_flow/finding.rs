@@ -17,6 +17,8 @@ use super::CallFlowOptions;
 
 /// Maximum number of nodes with the accent; a finding on a whole service names all of its entry points.
 const MAX_MARKED: usize = 3;
+/// Maximum number of places in a note: a Raft group of five.
+const MAX_PLACES: usize = 5;
 
 /// Whether a finding is about the spans that the user selected.
 pub(super) fn is_about(finding: &Finding, assembly: &Assembly<'_>, scope: &Scope<'_>) -> bool {
@@ -148,10 +150,16 @@ pub(super) fn mark_wait(graph: &mut FlowGraph, finding: &Finding) {
     }
 }
 
-/// Gives a node the accent, and the cause of a finding on a Raft store as its note. The title has the
-/// place of the cause, which need not be the store that waited.
+/// Gives a node the accent, and the cause of a finding on a Raft store and its places as its note.
 pub(super) fn mark_store_node(graph: &mut FlowGraph, id: NodeId, finding: &Finding) {
     graph.node_mut(id).add_note(finding.label.to_owned());
+    for place in finding.at_fault.iter().take(MAX_PLACES) {
+        graph.node_mut(id).add_note(format!("at {place}"));
+    }
+    if finding.at_fault.len() > MAX_PLACES {
+        graph.node_mut(id).add_note(format!("and {} more", finding.at_fault.len() - MAX_PLACES));
+    }
+
     graph.emphasis.finding_nodes.insert(id);
     graph.emphasis.main_targets.insert(id);
 }

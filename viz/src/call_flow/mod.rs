@@ -5,6 +5,7 @@
 //! its operations (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
 //! latencies that are plotted beside the graph.
 
+mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;

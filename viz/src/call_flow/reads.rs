@@ -8,15 +8,16 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_graph::internal::{Distribution, Mark, PlotKind, span_to_node, units};
-use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind};
+use raftlens_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::analysis::details::{Attribution, WaitState, is_read};
-use raftlens_tracer::analysis::{Cause, Finding};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, TraceId};
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
+use super::blocking_work::add_blocking_work;
 use super::requests::in_time_order;
 use super::{CallFlowOptions, distribution, finding};
 
@@ -49,14 +50,24 @@ const FOR_READ_INDEX: [WaitState; 7] = [
     WaitState::Install,
     WaitState::HeadOfLine,
 ];
+/// Successive steps that share a column. The twelve of a ReadIndex read would not fit a screen.
+const STACKED: [(&str, &str); 6] = [
+    ("async_snapshot", "inspect"),
+    ("route", "mailbox wait"),
+    ("propose", "inspect"),
+    ("apply wait", "apply_reads"),
+    ("MsgReadIndex", "MsgHeartbeat"),
+    ("ReadIndex request in transit", "ReadIndex message queued"),
+];
+const LEASE_VALID: &str = "lease valid";
+/// Maximum number of conditions on one edge: the four that a healthy store has.
+const MAX_CONDITIONS: usize = 4;
 /// The cluster of the steps.
 const MESSAGES: &str = "Raft messages";
 /// An edge is rare if it brings less than 1/N of a message's steps.
 const RARE_DIVISOR: u64 = 20;
 /// Maximum number of distinct messages and logged operations; a faulty input may have any number.
 const MAX_KINDS: usize = 8;
-/// Maximum number of stores in the record of background work.
-const MAX_STORES: usize = 7;
 
 /// Whether a span is a read or one of its stages.
 pub(super) fn is_stage(span: &Span) -> bool {
@@ -82,6 +93,7 @@ impl ReadFlow {
         let mut builder = Builder::new(assembly, reads, state, min_wait_share);
         reads.iter().for_each(|read| builder.add_read(read));
         builder.add_legend();
+        builder.label_conditions();
         builder.drop_rare_message_edges();
         let Builder { mut graph, state_nodes, .. } = builder;
         if let Some(finding) = finding.filter(|_| graph.node_count() > 0) {
@@ -104,12 +116,23 @@ impl ReadFlow {
         let names = [others, finding.map_or("", |finding| finding.label)].map(str::to_owned);
         let distribution =
             distribution::split(title.to_owned(), PlotKind::OverTime, names, samples);
+        stack_pairs(&mut graph);
         ReadFlow { graph: in_time_order(&graph), distribution }
     }
 
     /// Sets the title, the subtitle and the plot.
     pub(super) fn describe(&mut self, finding: Option<&Finding>, options: &CallFlowOptions) {
         finding::describe(&mut self.graph, finding, options, self.distribution.take());
+    }
+}
+
+/// Puts the [`STACKED`] steps above each other.
+fn stack_pairs(graph: &mut FlowGraph) {
+    let edges = graph.edges().filter(|(_, from, to, _)| {
+        STACKED.contains(&(&graph.node(*from).title, &graph.node(*to).title))
+    });
+    for edge in edges.map(|(id, ..)| id).collect::<Vec<_>>() {
+        graph.emphasis.keep_in_rank(edge);
     }
 }
 
@@ -131,12 +154,27 @@ fn marked_state(
     named.filter(|state| totals_ns.contains_key(state)).or_else(largest)
 }
 
+/// Returns the condition on which `inspect` sent a read to a stage.
+fn condition(read: &Attribution, stage: &str) -> String {
+    match read.facts.reject.as_deref() {
+        _ if stage == "read_local" => LEASE_VALID.to_owned(),
+        Some("replica_read") => "follower read".to_owned(),
+        Some("read_quorum") => "quorum read".to_owned(),
+        Some("suspect") => "lease suspect".to_owned(),
+        Some("lease_expire") => "lease expired".to_owned(),
+        Some(other) if stage == "route" => other.replace('_', " "),
+        _ => "no valid lease".to_owned(),
+    }
+}
+
 /// The drawn stages of one read, by span name.
 #[derive(Default)]
 struct Stages<'a> {
     nodes: HashMap<&'a str, NodeId>,
     /// The stage that started last, other than a message.
     last: Option<(u64, NodeId)>,
+    /// The last `inspect`, until the stage that it chose is drawn.
+    decision: Option<NodeId>,
     /// The number of stages and messages so far.
     count: usize,
 }
@@ -154,6 +192,8 @@ struct Builder<'a> {
     named: HashMap<(&'a str, Option<&'a str>), NodeId>,
     /// The number of messages and logged operations among them.
     kinds: usize,
+    /// How often each condition led along an edge from `inspect`.
+    conditions: HashMap<EdgeId, BTreeMap<String, u64>>,
 }
 
 impl<'a> Builder<'a> {
@@ -177,7 +217,16 @@ impl<'a> Builder<'a> {
         };
         let drawn = totals_ns.into_iter().filter(is_drawn).map(|(state, _)| state).collect();
         let (state_nodes, named) = (BTreeMap::new(), HashMap::new());
-        Builder { assembly, graph, drawn, state_nodes, undrawn_ns: 0, named, kinds: 0 }
+        Builder {
+            assembly,
+            graph,
+            drawn,
+            state_nodes,
+            undrawn_ns: 0,
+            named,
+            kinds: 0,
+            conditions: HashMap::new(),
+        }
     }
 
     fn add_read(&mut self, read: &Attribution) {
@@ -190,7 +239,9 @@ impl<'a> Builder<'a> {
             None => self.add_stages(read, root, &mut left),
         };
         let stage = |name: &str| stages.nodes.get(name).copied();
-        let last = stages.last.map_or(root, |(_, id)| id);
+        let mut last = stages.last.map_or(root, |(_, id)| id);
+        // The stages of TiKV follow each other, and those of the span convention are calls of the root.
+        let is_chain = &*spans[read.root].name == "async_snapshot" && read.facts.logged.is_none();
         if let Some(attempt) = stage("raft.read_index") {
             let states = [WaitState::Mailbox].into_iter().chain(FOR_READ_INDEX.into_iter().take(4));
             self.add_chain(attempt, states, read, &mut left);
@@ -219,16 +270,57 @@ impl<'a> Builder<'a> {
                     let position = read.shares.iter().position(|share| share.state == state);
                     let position = STAGES.len() + position.unwrap_or(0);
                     self.connect(
-                        if is_of_root { root } else { from },
+                        if is_of_root && !is_chain { root } else { from },
                         wait,
                         EdgeKind::Data,
                         position,
                     );
+                    if is_chain {
+                        last = wait;
+                    }
                 }
                 None => self.undrawn_ns += u128::from(ns),
             }
         }
-        self.graph.emphasis.main_targets.extend(stage("apply_reads"));
+
+        if is_chain {
+            self.add_response(read, last, stages.decision == Some(last));
+        }
+    }
+
+    /// Ends the way of a read, which comes from the node `last`.
+    fn add_response(&mut self, read: &Attribution, last: NodeId, is_decision: bool) {
+        let id = *self.named.entry(("response", Some(""))).or_insert_with(|| {
+            self.graph.add_node(FlowNode {
+                identity: "response of a read".to_owned(),
+                title: "response".to_owned(),
+                kind: NodeKind::Variable,
+                ..FlowNode::default()
+            })
+        });
+        let failures = u64::from(read.facts.error.is_some());
+        self.graph.node_mut(id).calls += 1;
+        self.graph.add_failures(id, failures);
+
+        let edge = self.connect(last, id, EdgeKind::Data, 2 * STAGES.len());
+        self.graph.add_edge_failures(edge, failures);
+        if is_decision && failures == 0 {
+            self.add_condition(edge, LEASE_VALID.to_owned());
+        }
+    }
+
+    fn add_condition(&mut self, edge: EdgeId, condition: String) {
+        *self.conditions.entry(edge).or_default().entry(condition).or_default() += 1;
+    }
+
+    /// Labels each edge from `inspect` with its most frequent conditions.
+    fn label_conditions(&mut self) {
+        for (edge, counts) in self.conditions.drain() {
+            let mut counts = Vec::from_iter(counts);
+            counts.order_by_key(|(_, count)| std::cmp::Reverse(*count));
+            self.graph.edge_mut(edge).words =
+                counts.into_iter().take(MAX_CONDITIONS).map(|(condition, _)| condition).collect();
+        }
     }
 
     /// Adds the stages and messages that a read caused, each below the nearest one that led to it,
@@ -276,14 +368,27 @@ impl<'a> Builder<'a> {
                     _ if is_step && is_from_propose => from = requester.unwrap_or(from),
                     _ => {}
                 }
+                let decision = stages
+                    .decision
+                    .take_if(|_| !is_step)
+                    .filter(|_| matches!(&*span.name, "route" | "read_index" | "read_local"));
                 let kind_of_edge = if is_step { EdgeKind::Data } else { kind };
                 // Messages come after the waits that they end.
                 let position = stages.count + if is_step { STAGES.len() } else { 0 };
                 stages.count += 1;
-                self.connect(from, id, kind_of_edge, position);
+                let edge = self.connect(decision.unwrap_or(from), id, kind_of_edge, position);
+                if decision.is_some() {
+                    self.add_condition(edge, condition(read, &span.name));
+                }
+                if &*span.name == "inspect" {
+                    self.graph.node_mut(id).kind = NodeKind::Case;
+                    stages.decision = Some(id);
+                }
                 if !is_step {
                     stages.nodes.insert(&span.name, id);
-                    stages.last = stages.last.max(Some((span.start_ns, id)));
+                    if stages.last.is_none_or(|(last_ns, _)| last_ns <= span.start_ns) {
+                        stages.last = Some((span.start_ns, id));
+                    }
                 }
                 (from, kind) = (id, EdgeKind::Call);
             }
@@ -393,9 +498,10 @@ impl<'a> Builder<'a> {
     }
 
     /// Counts one traversal of an edge whose head is at `position` in the order of the read.
-    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, position: usize) {
+    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, position: usize) -> EdgeId {
         let id = self.graph.add_edge(from, to, FlowEdge { count: 1, ..FlowEdge::new(kind) });
         *self.graph.timings.call_positions.entry(id).or_default() += position as u128;
+        id
     }
 
     /// Removes the edges that bring few of a message's steps, such as retries, and notes them in the
@@ -435,49 +541,4 @@ impl<'a> Builder<'a> {
                 .push(format!("not drawn: shorter waits, {percent:.0}% of the time"));
         }
     }
-}
-
-/// Adds the work of other traces that a finding's cause refers to, with its latency on each store,
-/// and an edge to the wait that it prolongs.
-fn add_blocking_work(
-    graph: &mut FlowGraph,
-    assembly: &Assembly<'_>,
-    wait: NodeId,
-    finding: &Finding,
-) {
-    let (name, title) = match finding.cause {
-        Some(Cause::DiskSync) => ("raft.persist", "raft.persist (fsync)"),
-        Some(Cause::ApplyLagLeader | Cause::ApplyLagReplica) => ("raft.apply", "raft.apply"),
-        _ => return,
-    };
-    let mut by_store: BTreeMap<i64, Latency> = BTreeMap::new();
-    for span in assembly.traces().spans.iter().filter(|span| &*span.name == name) {
-        if let Some(store) = span.number(Key::Store) {
-            by_store.entry(store).or_default().record(span.duration_ns());
-        }
-    }
-    let mut stores: Vec<(i64, Latency)> = by_store.into_iter().collect();
-    stores.order_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_ns()));
-    let field = |(store, latency): &(i64, Latency)| {
-        Some(format!(
-            "store {store}: {}× · {}",
-            units::count(latency.count()),
-            units::p50_p99(latency)?
-        ))
-    };
-    let fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
-    if fields.is_empty() {
-        return;
-    }
-    let kind = NodeKind::Struct { fields };
-    let work = graph.add_node(FlowNode {
-        identity: name.to_owned(),
-        title: title.to_owned(),
-        kind,
-        ..FlowNode::default()
-    });
-    let edge = FlowEdge { words: vec!["blocks".to_owned()], ..FlowEdge::new(EdgeKind::Data) };
-    let edge = graph.add_edge(work, wait, edge);
-    graph.emphasis.finding_nodes.insert(work);
-    graph.emphasis.finding_edges.insert(edge);
 }

@@ -5,6 +5,7 @@ use raftlens_tracer::analysis::details::Totals;
 use raftlens_tracer::analysis::{Analysis, Options};
 
 use super::Page;
+use super::content::Content;
 use super::document::RequestCounts;
 
 /// A heatmap bucket: requests with similar start time and duration.
@@ -21,10 +22,12 @@ pub struct CountedRequests {
 impl Page {
     /// Adds analyzed traces that are a sample of the requests counted in `all`.
     pub fn add_counted(&mut self, explained: Totals, all: Vec<CountedRequests>) {
-        self.request_counts = all;
+        self.change().request_counts = all;
         self.show(Analysis::from_totals(explained, &Options::embedded()));
     }
+}
 
+impl Content {
     /// Returns the counts of all requests, with times relative to `base_ns`.
     pub(super) fn counted(&self, base_ns: u64) -> Option<RequestCounts> {
         let mut counted = RequestCounts::default();

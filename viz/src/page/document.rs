@@ -24,8 +24,7 @@ pub(super) struct Overview<'a> {
     pub(super) reads: Option<Reads>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) log_url: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) answers: Option<Vec<PageFinding<'a>>>,
+    pub(super) answers: Vec<PageFinding<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) baseline: Option<&'a BaselineLatency>,
     pub(super) budgets: &'a [Budget],
@@ -107,6 +106,8 @@ pub(super) struct PageFinding<'a> {
     pub(super) label: &'a str,
     pub(super) headline: &'a str,
     pub(super) at_fault: &'a [Place],
+    pub(super) summary: Vec<String>,
+    pub(super) affected: u64,
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,
     pub(super) help: &'a [String],
@@ -220,9 +221,8 @@ pub(super) struct Chart {
     pub(super) boxes: Vec<ChartNode>,
     pub(super) clusters: Vec<ChartCluster>,
     pub(super) arrows: Vec<ChartEdge>,
-    /// The chart of `raftlens draw`, with the first finding marked; only if nothing is expanded.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) svg: Option<String>,
+    /// The chart of `raftlens draw`, with the first finding marked.
+    pub(super) svg: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -231,6 +231,7 @@ pub(super) struct ChartNode {
     pub(super) lines: Vec<String>,
     pub(super) service: String,
     pub(super) folded: usize,
+    pub(super) identity: String,
     pub(super) ops: Vec<u32>,
     pub(super) x: f64,
     pub(super) y: f64,
@@ -279,6 +280,28 @@ pub(super) struct Diagram {
     pub(super) title: String,
     pub(super) svg: String,
     pub(super) mermaid: String,
+    pub(super) strip: String,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct IncidentPicture {
+    pub(super) title: String,
+    pub(super) svg: String,
+    pub(super) width: f64,
+    pub(super) height: f64,
+    pub(super) plot: [f64; 2],
+    pub(super) time_ns: [String; 2],
+    pub(super) dots: Vec<(f64, f64, String)>,
+    pub(super) lanes: Vec<IncidentLane>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct IncidentLane {
+    pub(super) name: String,
+    pub(super) key: &'static str,
+    pub(super) value: String,
+    pub(super) y: f64,
+    pub(super) h: f64,
 }
 
 #[derive(Debug, Serialize)]

@@ -10,16 +10,17 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use raftlens_tracer::sorting::Order as _;
 use serde::Serialize;
 use thiserror::Error;
 
-use raftlens_tracer::sorting::Order as _;
-
+use super::content::Content;
 use super::document::{Chart, ChunkIndex, Timeline};
+use super::incident::incident;
 use super::overview::{MAX_ROWS, Rows};
 use super::requests::Request;
 use super::timeline::{diagram, timeline};
-use super::{Page, chart, search};
+use super::{chart, search};
 
 /// The page's HTML without data. When served, it fetches the data.
 pub const SHELL: &str = include_str!("../../page/dist/page.html");
@@ -41,8 +42,10 @@ const COMPRESSION_RATIO: f64 = 3.0;
 const MAX_SPANS: usize = 4_000;
 /// Number of slow requests per normal request included for comparison.
 const SLOW_PER_NORMAL: usize = 4;
-/// Maximum number of services whose expanded chart is included.
-const MAX_CHARTS: usize = 16;
+/// Maximum number of collapsed groups whose expanded chart is included.
+const MAX_CHARTS: usize = 4;
+/// Maximum number of findings with a timeline; `slow` lists as many.
+const MAX_INCIDENTS: usize = 10;
 
 /// A failure to export the page as a file.
 #[derive(Debug, Error)]
@@ -55,15 +58,18 @@ pub enum FileError {
     Write(#[from] serde_json::Error),
 }
 
-pub(super) fn write(page: &Page, max_bytes: usize) -> Result<String, FileError> {
+pub(super) fn write(page: &Content, max_bytes: usize) -> Result<String, FileError> {
     let budget = max_bytes.saturating_sub(SHELL.len());
     let (rows, work) = fitting_rows(page, (budget as f64 * ROWS_SHARE) as usize)?;
     let charts = compress(&charts(page))?;
+    let incidents: Vec<_> =
+        (0..MAX_INCIDENTS).map_while(|finding| incident(page, &rows, finding)).collect();
     let values = fitting_values(page, &rows, (budget as f64 * VALUES_SHARE) as usize)?;
     let mut parts = vec![
         script_element("work", &work),
         script_element("charts", &charts),
         script_element("values", &values),
+        script_element("incidents", &compress(&incidents)?),
     ];
     let overview_bytes = compress(&rows.overview(page))?.len();
     let used = parts.iter().map(String::len).sum::<usize>() + overview_bytes;
@@ -79,7 +85,7 @@ pub(super) fn write(page: &Page, max_bytes: usize) -> Result<String, FileError> 
 }
 
 /// Returns as many rows as fit, with their time breakdown, compressed.
-fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), FileError> {
+fn fitting_rows(page: &Content, max_bytes: usize) -> Result<(Rows<'_>, String), FileError> {
     let mut max_rows = page.requests.len().clamp(1, MAX_ROWS);
     loop {
         let rows = Rows::select(page, max_rows);
@@ -94,7 +100,7 @@ fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), Fil
 }
 
 /// Returns as much of the search index as fits, compressed.
-fn fitting_values(page: &Page, rows: &Rows<'_>, max_bytes: usize) -> Result<String, FileError> {
+fn fitting_values(page: &Content, rows: &Rows<'_>, max_bytes: usize) -> Result<String, FileError> {
     let mut values = search::values(page, rows);
     let mut target_bytes = max_bytes as f64 * COMPRESSION_RATIO;
     loop {
@@ -107,42 +113,44 @@ fn fitting_values(page: &Page, rows: &Rows<'_>, max_bytes: usize) -> Result<Stri
     }
 }
 
-/// The charts that the page can ask for.
-fn charts(page: &Page) -> Vec<Chart> {
-    let operations = &page.operations;
-    let mut services: BTreeMap<&str, u64> = BTreeMap::new();
-    for operation in &operations.list {
-        *services.entry(&operation.service).or_default() += operation.path_ns;
-    }
-    let mut services: Vec<_> = services.into_iter().collect();
-    services.order_by_key(|(_, ns)| std::cmp::Reverse(*ns));
-    let named =
-        services.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).take(MAX_CHARTS);
-    let requested =
-        [chart::EXPAND_AUTO, chart::EXPAND_ALL, chart::EXPAND_NONE].into_iter().chain(named);
-    requested.filter_map(|open| chart::chart(page, open)).collect()
+/// Returns the call flow, and the expanded ones that the page can ask for.
+fn charts(page: &Content) -> Vec<Chart> {
+    let Some(first) = chart::chart(page, chart::EXPAND_AUTO) else { return Vec::new() };
+    let groups: Vec<&str> =
+        first.boxes.iter().filter(|node| node.folded > 0).map(|node| &*node.identity).collect();
+    let all = (!groups.is_empty()).then_some(chart::EXPAND_ALL);
+
+    let mut charts: Vec<Chart> = groups
+        .into_iter()
+        .take(MAX_CHARTS)
+        .chain(all)
+        .filter_map(|open| chart::chart(page, open))
+        .collect();
+    charts.insert(0, first);
+    charts
 }
 
 /// Adds as many timelines as fit.
 fn timelines(
-    page: &Page,
+    page: &Content,
     rows: &Rows<'_>,
     budget: usize,
     parts: &mut Vec<String>,
 ) -> Result<ChunkIndex, FileError> {
     let mut chunk_index = ChunkIndex::new();
     let mut remaining = budget;
-    for (number, chunk) in by_priority(&rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate() {
+    for (number, chunk) in by_priority(page, &rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate()
+    {
         let found = chunk.iter().filter_map(|request| {
             // Lanes would crowd out other requests.
             let has_lanes = request.reason.is_some();
             let mut found = timeline(page, request, MAX_SPANS, has_lanes)?;
-            let findings = page.findings.iter().flatten();
+            let findings = page.findings.iter();
             let mut examples = findings.filter_map(|finding| finding.examples.first());
             if number < DIAGRAM_CHUNKS && has_lanes || examples.any(|id| *id == request.trace_id) {
                 found.sequence = diagram(page, request);
             }
-            Some((rows.id(request), found))
+            Some((rows.id(request.trace_id), found))
         });
         let found: BTreeMap<String, Timeline<'_>> = found.collect();
         let name = format!("timelines-{number}");
@@ -160,7 +168,7 @@ fn timelines(
 }
 
 /// Orders requests round-robin by cause, slowest first, with normal ones interleaved evenly.
-fn by_priority<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
+fn by_priority<'a>(page: &Content, requests: &[&'a Request]) -> Vec<&'a Request> {
     let mut by_cause: BTreeMap<&str, Vec<&Request>> = BTreeMap::new();
     let mut normal: Vec<&Request> = Vec::new();
     for request in requests.iter().copied().filter(|request| request.is_kept) {
@@ -184,6 +192,11 @@ fn by_priority<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
         order.extend(spread.next());
     }
     order.extend(spread);
+
+    // The page opens with an example.
+    order.order_by_key(|request| {
+        page.findings.iter().all(|finding| finding.examples.first() != Some(&request.trace_id))
+    });
     order
 }
 

@@ -3,6 +3,7 @@
 use foldhash::HashMap;
 use raftlens_tracer::analysis::details::{Pattern, Reason, Reasons, RequestLimit, Totals};
 use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::incident::summary;
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 
@@ -32,6 +33,9 @@ pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
     if let orphans @ 1.. = totals.paths.without_root() {
         notes.push(format!("orphan spans: {orphans}; the input may be incomplete"));
     }
+    notes.extend(
+        analysis.report().gaps.iter().map(|gap| format!("{}; {}", gap.description, gap.help)),
+    );
     notes.extend(analysis.refused_options());
     notes
 }
@@ -93,20 +97,16 @@ pub(super) fn to_page_findings<'a>(
         let example = finding.examples.iter().find_map(|id| row_of.get(id).copied());
         let is_stall = finding.pattern == Some(Pattern::Standstill);
         let Reason { what, sentence, .. } = finding.to_reason();
-        let size = match finding.is_counted() {
-            true => format!("{:.0}% of requests", finding.share * 100.0),
-            false => format!("explains {:.0}% of {}", finding.share * 100.0, finding.share_of),
-        };
-        // Events and metrics have no requests to take a share of.
-        let size = (finding.affected > 0).then_some(size);
-        let summary = [finding.confidence.to_string()].into_iter().chain(size);
+
         PageFinding {
             word: format!("{} {what}", finding.kind.as_str()),
             label: finding.label,
             headline: &finding.headline,
             at_fault: &finding.at_fault,
             sentence,
-            evidence: summary.chain(evidence(finding)).collect(),
+            evidence: summary(finding).into_iter().chain(evidence(finding)).collect(),
+            summary: summary(finding),
+            affected: finding.affected,
             help: &finding.help,
             key: finding.predicate.as_ref().map(|predicate| &*predicate.key),
             culprit: (is_stall || !finding.culprits.is_empty()).then(|| Culprit {

@@ -10,7 +10,7 @@ use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind, Value};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
-use super::Page;
+use super::content::Content;
 use super::document::{Lane, LaneSpan};
 use super::requests::{Batch, Request};
 use super::values::{MAX_CELL, text, truncate};
@@ -25,7 +25,7 @@ const INSTANCE_KEYS: [&str; 4] =
     ["k8s.pod.name", "service.instance.id", "host.name", "process.pid"];
 
 /// Returns the lanes of `request`; none if no other request ran at the same time.
-pub(super) fn lanes(page: &Page, request: &Request) -> Vec<Lane> {
+pub(super) fn lanes(page: &Content, request: &Request) -> Vec<Lane> {
     let end_ns = |request: &Request| request.start_ns.saturating_add(request.duration_ns);
     let overlap_ns = |other: &Request| {
         end_ns(other).min(end_ns(request)).saturating_sub(other.start_ns.max(request.start_ns))

@@ -2,10 +2,10 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::analysis::Place;
-use raftlens_tracer::model::Value;
+use raftlens_tracer::model::{TraceId, Value};
 use raftlens_tracer::sorting::Order as _;
 
-use super::Page;
+use super::content::Content;
 use super::document::{CauseInfo, Cell, Column, Op, Overview, Rows as Columns, Stacks, Work};
 use super::findings::to_page_findings;
 use super::reasons::Reason;
@@ -32,7 +32,7 @@ pub(super) struct Rows<'a> {
 
 impl<'a> Rows<'a> {
     /// Selects all slow and failed requests, and as many others as fit.
-    pub(super) fn select(page: &'a Page, max_rows: usize) -> Rows<'a> {
+    pub(super) fn select(page: &'a Content, max_rows: usize) -> Rows<'a> {
         let flagged = page.requests.iter().filter(|request| request.reason.is_some()).count();
         let normal = page.requests.len() - flagged;
         let sample_interval = normal.div_ceil(max_rows.saturating_sub(flagged).max(1)).max(1);
@@ -46,13 +46,13 @@ impl<'a> Rows<'a> {
         Rows { requests, sample_interval, id_length }
     }
 
-    pub(super) fn id(&self, request: &Request) -> String {
-        let mut id = request.trace_id.to_string();
+    pub(super) fn id(&self, trace: TraceId) -> String {
+        let mut id = trace.to_string();
         id.truncate(self.id_length);
         id
     }
 
-    pub(super) fn overview(&self, page: &'a Page) -> Overview<'a> {
+    pub(super) fn overview(&self, page: &'a Content) -> Overview<'a> {
         let counted = page.request_counts.iter().map(|bucket| bucket.start_ns);
         let base_ns =
             self.requests.iter().map(|request| request.start_ns).chain(counted).min().unwrap_or(0);
@@ -62,7 +62,7 @@ impl<'a> Rows<'a> {
         let mut rows = Columns::default();
         for request in &self.requests {
             let reason = request.reason.as_deref();
-            rows.id.push(self.id(request));
+            rows.id.push(self.id(request.trace_id));
             rows.at.push(request.start_ns - base_ns);
             rows.took.push(request.duration_ns);
             rows.op.push(request.operation);
@@ -102,13 +102,10 @@ impl<'a> Rows<'a> {
                 })
                 .collect(),
             sentences: sentences.reasons.iter().map(|reason| &*reason.sentence).collect(),
-            limits: page.thresholds(),
+            limits: page.thresholds.clone(),
             reads: page.reads(),
             log_url: page.log_url.as_deref(),
-            answers: page
-                .findings
-                .as_deref()
-                .map(|reasons| to_page_findings(reasons, self, base_ns)),
+            answers: to_page_findings(&page.findings, self, base_ns),
             baseline: page.baseline_latency.as_ref(),
             budgets: &page.budgets,
             columns: self.columns(),
@@ -136,7 +133,7 @@ impl<'a> Rows<'a> {
         keys.iter().filter_map(|key| key.column(self.requests.len())).take(MAX_COLUMNS).collect()
     }
 
-    pub(super) fn work(&self, page: &Page) -> Work {
+    pub(super) fn work(&self, page: &Content) -> Work {
         let mut work = Work {
             version: page.version,
             start: vec![0],

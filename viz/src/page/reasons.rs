@@ -30,7 +30,11 @@ pub(super) fn reason(batch: &Batch, request: &Request, root: &Span) -> Option<Re
     match (request.class, request.explanation()) {
         (Class::Slow | Class::Failed, Some(explanation)) => Some(Reason {
             cause: explanation.label.to_owned(),
-            title: title(explanation.cause),
+            title: if request.is_tail() {
+                "Latency tail".to_owned()
+            } else {
+                title(explanation.cause)
+            },
             sentence: explanation.headline.clone(),
             evidence: explanation.evidence.clone(),
             next: explanation.help.to_owned(),

@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
-use raftlens_tracer::analysis::details::{
-    CriticalPath, critical_path, is_store_span, request_path,
-};
+use raftlens_tracer::analysis::details::request_path;
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::conventions::OWNER;
-use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, TraceId, TraceSet, Value};
+use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
+use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sequence::NodeWork;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
@@ -24,8 +23,6 @@ const MAX_VALUES_PER_KEY: usize = 16;
 /// instrumentation.
 const IGNORED_PREFIXES: [&str; 6] =
     ["code.", "thread.", "telemetry.", "otel.", "busy_ns", "idle_ns"];
-/// Maximum number of processes remembered as stores.
-const MAX_STORES: usize = 100;
 
 /// Traces that arrived together.
 #[derive(Debug)]
@@ -156,7 +153,6 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
     let traces = &batch.traces;
     let assembly = Assembly::new(traces);
     let operation_ids = operations.intern_all(traces);
-    operations.count(&assembly, &operation_ids);
 
     let is_about_store = batch
         .analysis
@@ -182,11 +178,27 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
         let (span, is_raft) = (&traces.spans[root], request.waits().is_some());
         let indices = batch.span_indices.get(&span.trace_id).map_or(&[][..], Vec::as_slice);
         let operation = operation_ids.get(root).copied().unwrap_or_default();
-        let path =
-            if is_raft { critical_path(&assembly, root) } else { request_path(&assembly, root).0 };
-        let stacks = match request.waits() {
-            Some(waits) => operations.frames.add_read(waits, operation),
-            None => operations.frames.add_path(&assembly, &path, &operation_ids),
+
+        // Every view attributes time as the report does: by wait state, or else along the critical path.
+        let (stacks, times): (_, Vec<(u32, u64)>) = match request.waits() {
+            Some(waits) => {
+                let states = waits.by_state().filter(|(_, ns)| *ns > 0);
+                let times = states
+                    .map(|(state, ns)| {
+                        (operations.intern(&ArcStr::default(), &wait_label(state).into()), ns)
+                    })
+                    .collect();
+                (operations.frames.add_read(waits, operation), times)
+            }
+            None => {
+                let path = request_path(&assembly, root).0;
+                let times = path
+                    .steps
+                    .iter()
+                    .map(|step| (operation_ids[step.span], step.duration_ns()))
+                    .collect();
+                (operations.frames.add_path(&assembly, &path, &operation_ids), times)
+            }
         };
 
         rows.push(Request {
@@ -205,7 +217,7 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
             is_kept: true,
             reason: super::reasons::reason(batch, request, span).map(Arc::new),
             values: values(traces, span, indices, is_raft),
-            work: work(&path, indices, &operation_ids, operations),
+            work: work(&times, indices, &operation_ids),
             stacks,
         });
     }
@@ -213,34 +225,11 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
     rows
 }
 
-/// Drops the rows for the background work of stores. A second of a stream may have no read that would
-/// show the analysis that a process is a store, so `known` remembers those.
-pub(super) fn drop_store_work(rows: &mut Vec<Request>, batch: &Batch, known: &mut Vec<Resource>) {
-    let TraceSet { resources, spans } = &batch.traces;
-    let process = |row: &Request| resources.get(spans[row.root].resource as usize);
-    for store in rows.iter().filter(|row| row.is_raft).filter_map(process) {
-        if known.len() < MAX_STORES && !known.contains(store) {
-            known.push(store.clone());
-        }
-    }
-    rows.retain(|row| {
-        row.is_raft
-            || !is_store_span(&spans[row.root])
-            || process(row).is_none_or(|own| !known.contains(own))
-    });
-}
-
-/// Returns each operation's critical-path time and call count.
-fn work(
-    path: &CriticalPath,
-    indices: &[u32],
-    operation_ids: &[u32],
-    operations: &mut Operations,
-) -> Vec<OperationTime> {
+/// Adds up the `times` of each operation, and counts its spans.
+fn work(times: &[(u32, u64)], indices: &[u32], operation_ids: &[u32]) -> Vec<OperationTime> {
     let mut work: Vec<OperationTime> = Vec::new();
     let mut at: HashMap<u32, usize> = HashMap::new();
-    let mut add = |span: usize, ns: u64, calls: u32| {
-        let operation = operation_ids.get(span).copied().unwrap_or_default();
+    let mut add = |operation: u32, ns: u64, calls: u32| {
         let index = *at.entry(operation).or_insert_with(|| {
             work.push(OperationTime { operation, ns: 0, calls: 0 });
             work.len() - 1
@@ -250,16 +239,12 @@ fn work(
             entry.calls += calls;
         }
     };
-    for step in &path.steps {
-        add(step.span, step.duration_ns(), 0);
+
+    for (operation, ns) in times {
+        add(*operation, *ns, 0);
     }
     for index in indices {
-        add(*index as usize, 0, 1);
-    }
-    for entry in &work {
-        if let Some(operation) = operations.list.get_mut(entry.operation as usize) {
-            operation.path_ns += entry.ns;
-        }
+        add(operation_ids[*index as usize], 0, 1);
     }
     work
 }

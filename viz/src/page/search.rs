@@ -1,11 +1,12 @@
 //! Inverted index from span and process values to requests, used by the page's filter.
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
+use raftlens_tracer::analysis::Place;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::sorting::Order as _;
 
-use super::Page;
+use super::content::Content;
 use super::document::{KeyIndex, Values};
 use super::overview::Rows;
 use super::requests::{Batch, Request};
@@ -20,11 +21,18 @@ const MAX_KEYS: usize = 5_000;
 const MAX_TEXT: usize = 200;
 
 /// Builds the search index for the requests of `rows`.
-pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
+pub(super) fn values(page: &Content, rows: &Rows<'_>) -> Values {
     let mut index = Index::default();
     let mut views = HashMap::new();
     for (row, request) in (0..).zip(&rows.requests) {
         index.row = row;
+        if let Some(reason) = request.reason.as_ref().filter(|_| request.is_raft) {
+            index.add_text("cause", &reason.cause);
+            for place in &reason.at_fault {
+                index.add_text("at_fault", &place_name(place));
+            }
+        }
+
         let Some(batch) = page.batch(request.batch).filter(|_| request.is_kept) else {
             request.values.iter().for_each(|(key, value)| index.add(key, value));
             continue;
@@ -182,5 +190,13 @@ impl KeyBuilder {
         self.index.rows.push(row - std::mem::replace(&mut self.last_row, row));
         self.index.of.push(number);
         true
+    }
+}
+
+/// Returns the value of `at_fault` for a place. Like its lane, that of a link has both directions.
+pub(super) fn place_name(place: &Place) -> String {
+    match place.ends() {
+        [from, to] => format!("{} <-> {}", from.min(to), from.max(to)),
+        _ => place.to_string(),
     }
 }

@@ -43,6 +43,17 @@ fn shop(count: u64) -> TraceSet {
     traces
 }
 
+/// The same requests in the `number`-th minute of a stream, with their own trace IDs.
+fn minute(number: u64, count: u64) -> TraceSet {
+    let mut traces = shop(count);
+    for span in &mut traces.spans {
+        span.trace_id.0 += u128::from(number);
+        span.start_ns += number * 60_000_000_000;
+        span.end_ns += number * 60_000_000_000;
+    }
+    traces
+}
+
 fn parse(text: &str) -> Json {
     serde_json::from_str(text).unwrap()
 }
@@ -54,7 +65,8 @@ fn the_call_flow_is_that_of_draw_with_the_finding_marked() {
     let chart = parse(&page.chart("").unwrap());
     let svg = chart["svg"].as_str().unwrap();
     assert!(svg.contains("box function finding") && svg.contains("region=eu"), "{svg}");
-    assert!(parse(&page.chart("*").unwrap())["svg"].is_null());
+    assert!(page.chart("*").unwrap().contains("box function finding"));
+    assert_eq!(chart["boxes"][1]["ops"], serde_json::json!([1]));
 }
 
 #[test]
@@ -139,10 +151,22 @@ fn a_page_of_a_database_has_all_requests_and_some_traces() {
 }
 
 #[test]
-fn a_stream_has_no_findings() {
-    let mut page = Page::live("live");
-    page.add(shop(100));
-    assert!(parse(&page.overview()).get("answers").is_none());
+fn a_stream_has_the_findings_of_a_file_however_it_is_batched() {
+    let (whole, mut file, mut stream) = (shop(100), Page::new("shop"), Page::live("shop"));
+    for spans in whole.spans.chunks(4) {
+        stream.add(TraceSet { resources: whole.resources.clone(), spans: spans.to_vec() });
+    }
+    // An exporter that retries sends them twice.
+    stream.add(whole.clone());
+    file.add(whole);
+
+    let [found, expected] = [&stream, &file].map(|page| parse(&page.overview()));
+    assert_eq!(found["answers"][0]["key"], "region");
+    assert_eq!(
+        (&found["answers"], &found["budgets"]),
+        (&expected["answers"], &expected["budgets"])
+    );
+    assert_eq!(found["live"]["requests"], 100);
 }
 
 #[test]
@@ -225,10 +249,10 @@ fn a_file_stays_within_its_size_limit_and_keeps_slow_requests() {
 #[test]
 fn a_live_page_is_bounded_and_evicts_slow_requests_last() {
     let mut page = Page::live("live");
-    for _ in 0..12 {
-        page.add(shop(5_000));
+    for number in 0..12 {
+        page.add(minute(number, 5_000));
     }
-    assert!(page.request_count() <= MAX_LIVE_REQUESTS);
+    assert!(page.request_count() <= content::MAX_LIVE_REQUESTS);
     let overview = parse(&page.overview());
     let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|why| **why == 0).count();
     assert_eq!(slow, 12 * 500);
@@ -238,8 +262,8 @@ fn a_live_page_is_bounded_and_evicts_slow_requests_last() {
 #[test]
 fn a_live_page_keeps_normal_requests_beside_slow_ones_and_counts_all() {
     let mut page = Page::live("live");
-    for _ in 0..12 {
-        let mut traces = shop(5_000);
+    for number in 0..12 {
+        let mut traces = minute(number, 5_000);
         for pair in traces.spans.chunks_mut(2).skip(1_000) {
             pair[0].status = Status::Error("no".into());
         }
@@ -249,7 +273,7 @@ fn a_live_page_keeps_normal_requests_beside_slow_ones_and_counts_all() {
     let whys = overview["rows"]["why"].as_array().unwrap();
     let normal = whys.iter().filter(|why| **why == -1).count();
     // Of 60,000 only 10,800 were normal, and all of them stay.
-    assert_eq!((normal, whys.len() <= MAX_LIVE_REQUESTS), (10_800, true));
+    assert_eq!((normal, whys.len() <= content::MAX_LIVE_REQUESTS), (10_800, true));
     assert_eq!(overview["live"]["requests"], 60_000);
     assert_eq!(overview["live"]["failed"], 48_000);
     // What failed may have been slow as well.
@@ -258,7 +282,7 @@ fn a_live_page_keeps_normal_requests_beside_slow_ones_and_counts_all() {
 
 #[test]
 fn a_request_whose_parts_come_one_by_one_stays_one_row() {
-    let whole = shop(40);
+    let whole = minute(1, 40);
     let mut first = whole.clone();
     // The called service has not sent its spans yet.
     first.spans.retain(|span| span.parent_span_id.is_none());
@@ -305,7 +329,7 @@ fn late_spans_change_the_row_of_their_request() {
 #[test]
 fn every_retained_live_request_can_be_opened() {
     let mut page = Page::live("live");
-    page.add(shop(200));
+    page.settled.archive(page.analyze(shop(200)));
     let rows = parse(&page.overview())["rows"].take();
     let mut kept = 0;
     for (id, is_kept) in rows["id"].as_array().unwrap().iter().zip(rows["kept"].as_array().unwrap())
@@ -338,9 +362,9 @@ fn the_first_requests_of_a_stream_are_slow_once_that_is_known() {
     let later = TraceSet { resources: first.resources.clone(), spans: first.spans.split_off(10) };
     let mut page = Page::live("shop");
     page.add(first);
-    assert!(!page.requests[3].is_slow);
+    assert!(!page.content().requests[3].is_slow);
     page.add(later);
-    assert!(page.requests[3].reason.is_some() && page.requests[3].is_kept);
+    assert!(page.content().requests[3].reason.is_some() && page.content().requests[3].is_kept);
     assert_eq!(parse(&page.overview())["live"]["slow"], 10);
 }
 
@@ -380,7 +404,7 @@ fn lanes_have_the_concurrent_requests_of_each_process() {
     let mut page = Page::new("shop");
     page.add(shop(20));
     let lanes = |row: usize| {
-        let id = page.requests[row].trace_id.to_string();
+        let id = page.content().requests[row].trace_id.to_string();
         parse(&page.timeline(&id).unwrap())["lanes"].take()
     };
     assert_eq!(lanes(0), serde_json::json!([]));

@@ -13,7 +13,7 @@ use raftlens_tracer::model::{Link, Value};
 use raftlens_tracer::reader_view::{ReaderView, wait_label};
 use raftlens_tracer::sequence::Sequence;
 
-use super::Page;
+use super::content::Content;
 use super::document::{Diagram, Timeline, Verdict, Waterfall};
 use super::lanes::lanes;
 use super::requests::Request;
@@ -26,7 +26,7 @@ pub(super) const MAX_SPANS: usize = 50_000;
 /// Returns the timeline of `request` with its longest `max_spans` spans; `None` if its spans were
 /// not retained.
 pub(super) fn timeline<'a>(
-    page: &'a Page,
+    page: &'a Content,
     request: &'a Request,
     max_spans: usize,
     has_lanes: bool,
@@ -88,15 +88,27 @@ pub(super) fn timeline<'a>(
 }
 
 /// Returns the sequence diagram of `request`; `None` if its spans were not retained.
-pub(super) fn diagram(page: &Page, request: &Request) -> Option<Diagram> {
+pub(super) fn diagram(page: &Content, request: &Request) -> Option<Diagram> {
     let batch = page.batch(request.batch).filter(|_| request.is_kept)?;
-    let (id, findings) = (request.trace_id, page.findings.as_deref().unwrap_or_default());
+    let (id, findings) = (request.trace_id, &page.findings);
     let mut culprits = findings.iter().flat_map(|found| found.examples.iter().zip(&found.culprits));
     let culprit = culprits.find(|(example, _)| **example == id).map(|(_, culprit)| *culprit);
     let traces = batch.with_linked(id, culprit);
     let drawn = Sequence::from_spans(&batch.analysis, &Assembly::new(&traces), id, &batch.work)?;
     let (svg, mermaid) = (sequence::svg(&drawn), sequence::mermaid(&drawn));
-    Some(Diagram { title: drawn.title, svg, mermaid })
+
+    // The diagram may begin at the application's request around this one.
+    let shown = batch
+        .analysis
+        .requests_in(id)
+        .iter()
+        .min_by_key(|request| request.duration_ns.abs_diff(drawn.duration_ns()));
+    let strip = sequence::strip(
+        &drawn,
+        shown.and_then(|request| request.p50_ns),
+        super::incident::FRAME.width,
+    );
+    Some(Diagram { title: drawn.title, svg, mermaid, strip })
 }
 
 /// Returns the request in the reader's view; `None` if that equals the recorded form.

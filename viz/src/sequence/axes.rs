@@ -5,7 +5,9 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_tracer::sequence::{Activation, ActivationKind, Emphasis, Message, Sequence};
+use raftlens_tracer::sequence::{
+    Activation, ActivationKind, Emphasis, Message, MessageKind, Sequence,
+};
 use raftlens_tracer::sorting::Order as _;
 
 use super::labels::Text;
@@ -140,7 +142,13 @@ impl<'a> TimeAxis<'a> {
                 let shares_space = message.from.min(message.to) < other.from.max(other.to)
                     && other.from.min(other.to) < message.from.max(message.to);
                 let is_cause = other.to == message.from;
-                let room = if shares_space { room } else { f64::from(u8::from(is_cause)) * 5.0 };
+                let room = if other.kind == MessageKind::RoundTrip {
+                    0.0
+                } else if shares_space {
+                    room
+                } else {
+                    f64::from(u8::from(is_cause)) * 5.0
+                };
                 distances.extend(earlier.map(|earlier| (sent, earlier, room)));
             }
         }

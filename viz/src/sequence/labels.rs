@@ -8,16 +8,14 @@ use raftlens_graph::internal::{Line, wrap};
 use raftlens_graph::{Point, Rect};
 use raftlens_tracer::sequence::{Emphasis, Label};
 
+use crate::canvas::{Anchor, BOLD_FACTOR, FALLBACK_FACTOR};
+
 /// Font sizes in pixels: of the cause, of other labels, and of details.
 const FINDING_SIZE: f64 = 19.0;
 pub(super) const LABEL_SIZE: f64 = 14.5;
 pub(super) const DETAIL_SIZE: f64 = 13.5;
 /// Line height as a multiple of the font size.
 pub(super) const LINE_HEIGHT: f64 = 1.28;
-/// The width of Liberation Sans Bold relative to the regular face, on English text.
-pub(super) const BOLD_FACTOR: f64 = 1.08;
-/// [`wrap`] measures in the widest fallback font, which is about this much wider than ours.
-pub(super) const FALLBACK_FACTOR: f64 = 1.15;
 /// Maximum number of details under one label.
 const MAX_DETAILS: usize = 3;
 
@@ -65,14 +63,6 @@ impl Text {
         text.height = text.rows.iter().map(|row| row.size * LINE_HEIGHT).sum();
         text
     }
-}
-
-/// The horizontal alignment of the lines of a label.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Anchor {
-    Start,
-    Middle,
-    End,
 }
 
 /// A label at its position.

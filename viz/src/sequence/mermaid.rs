@@ -1,11 +1,16 @@
 //! Writes a sequence diagram in Mermaid's `sequenceDiagram` syntax.
 //!
-//! Mermaid has an order but no time axis, so a labelled activation becomes a note.
+//! Mermaid has an order but no time axis, so a labelled activation becomes a note with its start and
+//! end, beside an activation box. The boxes of overlapping waits overlap.
+
+use std::ops::Range;
 
 use raftlens_graph::internal::printable;
 use raftlens_tracer::sequence::{Emphasis, Label, MessageKind, Sequence};
 use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::write_duration;
 
+const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.
 const MAX_LENGTH: usize = 200;
 /// The background of the cause: the accent colour, light enough for text in either theme.
@@ -18,32 +23,11 @@ pub fn mermaid(sequence: &Sequence) -> String {
         let name = joined([&lifeline.name, &lifeline.role]);
         lines.push(format!("participant p{at} as {name}"));
     }
-    // The time, the rank at that time, the message's index, the emphasis and the statement.
-    let mut statements = Vec::new();
-    for (at, message) in sequence.messages.iter().enumerate() {
-        let arrow = match message.kind {
-            MessageKind::Response => "-->>",
-            MessageKind::Lost => "-x",
-            _ => "->>",
-        };
-        let text = if message.label.text.is_empty() {
-            "response".to_owned()
-        } else {
-            text(&message.label)
-        };
-        let statement = format!("p{}{arrow}p{}: {text}", message.from, message.to);
-        statements.push((message.time_ns.start, Some(at), message.emphasis, statement));
-    }
-    for bar in sequence.activations.iter().filter(|bar| !bar.label.text.is_empty()) {
-        let statement = format!("Note over p{}: {}", bar.lifeline, text(&bar.label));
-        statements.push((bar.time_ns.start, None, bar.emphasis, statement));
-    }
-    // A note follows the message that starts it.
-    statements.order_by_key(|(ns, message, ..)| (*ns, message.unwrap_or(usize::MAX)));
+
     // The last message of each open loop; `None` once it is written. Blocks must nest, so a loop
     // stays open until those that began within it have ended.
     let mut open: Vec<Option<usize>> = Vec::new();
-    for (_, message, emphasis, statement) in statements {
+    for Statement { message, emphasis, text: statement, .. } in statements(sequence) {
         for repeated in sequence.loops.iter().filter(|repeated| Some(repeated.first) == message) {
             let text = repeated.text.strip_prefix("loop: ").unwrap_or(&repeated.text);
             lines.push(format!("loop {}", escaped(text)));
@@ -67,8 +51,79 @@ pub fn mermaid(sequence: &Sequence) -> String {
     lines.iter().fold("sequenceDiagram\n".to_owned(), |out, line| out + "  " + line + "\n")
 }
 
-fn text(label: &Label) -> String {
-    joined([&label.text].into_iter().chain(&label.details))
+/// One line of the diagram.
+struct Statement {
+    at_ns: u64,
+    /// Its rank at that time: a box ends, messages are sent, and then a box begins.
+    rank: u8,
+    /// The index of its message.
+    message: Option<usize>,
+    emphasis: Emphasis,
+    text: String,
+}
+
+/// Returns the messages, notes and activation boxes in time order.
+fn statements(sequence: &Sequence) -> Vec<Statement> {
+    let mut all = Vec::new();
+    for (at, message) in sequence.messages.iter().enumerate() {
+        let (from, to) = (message.from, message.to);
+        let head = match message.kind {
+            MessageKind::RoundTrip => format!("Note over p{},p{}", from.min(to), from.max(to)),
+            MessageKind::Response => format!("p{from}-->>p{to}"),
+            MessageKind::Lost => format!("p{from}-xp{to}"),
+            _ if message.is_inferred => format!("p{from}--)p{to}"),
+            _ => format!("p{from}->>p{to}"),
+        };
+        let label = match message.kind {
+            MessageKind::Response if message.label.text.is_empty() => "response".to_owned(),
+            _ => text(&message.label, message.is_inferred.then(|| INFERRED.to_owned())),
+        };
+        all.push(Statement {
+            at_ns: message.time_ns.start,
+            rank: 1,
+            message: Some(at),
+            emphasis: message.emphasis,
+            text: format!("{head}: {label}"),
+        });
+    }
+
+    for bar in sequence.activations.iter().filter(|bar| !bar.label.text.is_empty()) {
+        let (Range { start, end }, lifeline) = (bar.time_ns.clone(), bar.lifeline);
+        let mut add = |at_ns, rank, emphasis, text| {
+            all.push(Statement { at_ns, rank, message: None, emphasis, text })
+        };
+        let when = match bar.is_inferred {
+            true => INFERRED.to_owned(),
+            false => format!("{} to {}", offset(sequence, start), offset(sequence, end)),
+        };
+
+        if start < end {
+            add(start, 2, Emphasis::Critical, format!("activate p{lifeline}"));
+            add(end, 0, Emphasis::Critical, format!("deactivate p{lifeline}"));
+        }
+        add(
+            start,
+            2,
+            bar.emphasis,
+            format!(
+                "Note over p{lifeline}: {}",
+                text(&bar.label, (start < end || bar.is_inferred).then_some(when))
+            ),
+        );
+    }
+
+    all.order_by_key(|statement| (statement.at_ns, statement.rank));
+    all
+}
+
+/// Writes a time relative to the start of the request.
+fn offset(sequence: &Sequence, ns: u64) -> String {
+    let start_ns = sequence.time_ns.start;
+    format!("{}{}", if ns < start_ns { "-" } else { "" }, write_duration(ns.abs_diff(start_ns)))
+}
+
+fn text(label: &Label, remark: Option<String>) -> String {
+    joined([&label.text].into_iter().chain(&label.details).chain(&remark))
 }
 
 fn joined<'a>(lines: impl IntoIterator<Item = &'a String>) -> String {

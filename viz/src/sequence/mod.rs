@@ -13,7 +13,8 @@
 //!
 //! In the SVG, each `activation`, `message` and `loop` is a group of that class with its label. It
 //! also has the class `finding` if it shows the cause, `critical` if it is on the critical path, or
-//! else `context`. The colours are CSS variables on `.raftlens-sequence`.
+//! else `context`, and `inferred` unless it was recorded.
+//! The colours are CSS variables on `.raftlens-sequence`.
 //!
 //! `axes.rs` maps lifelines to x and time to y, `scene.rs` places the shapes, and `labels.rs` their
 //! text.
@@ -22,8 +23,10 @@ mod axes;
 mod labels;
 mod mermaid;
 mod scene;
+mod strip;
 mod svg;
 
 pub use mermaid::mermaid;
 pub use raftlens_tracer::sequence::Sequence;
+pub(crate) use strip::strip;
 pub use svg::svg;

@@ -8,7 +8,8 @@ use raftlens_tracer::sequence::{Activation, ActivationKind, Emphasis, MessageKin
 use raftlens_tracer::sorting::Order as _;
 
 use super::axes::{AXIS_X, TimeAxis, WIDTH, columns, prefers_left};
-use super::labels::{Anchor, DETAIL_SIZE, Obstacles, Placed, Text, extent};
+use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};
+use crate::canvas::Anchor;
 
 const BAR_WIDTH: f64 = 18.0;
 /// The least length of a lifeline, which leaves room for the label of a single instant.
@@ -132,7 +133,13 @@ impl Scene {
             canvas: Rect { x, y: top, width: WIDTH - x - 12.0, height },
             lifelines: self.columns.clone(),
             bars: self.bars.iter().map(|(rect, _)| *rect).collect(),
-            arrows: self.arrows.iter().map(|(ends, _)| *ends).collect(),
+            arrows: self
+                .arrows
+                .iter()
+                .zip(&sequence.messages)
+                .filter(|(_, message)| message.kind != MessageKind::RoundTrip)
+                .map(|((ends, _), _)| *ends)
+                .collect(),
             labels: self.frames.iter().flatten().map(|[_, text]| *text).collect(),
         };
         let arrows = sequence.messages.iter().enumerate().map(|(at, it)| (it.emphasis, true, at));
@@ -154,6 +161,19 @@ impl Scene {
     fn arrow_labels(&self, sequence: &Sequence, at: usize) -> Vec<(f64, Placed)> {
         let (message, ends @ [from, to]) = (&sequence.messages[at], &self.arrows[at].0);
         let length = (to.x - from.x).abs();
+        if message.kind == MessageKind::RoundTrip {
+            let text = Text::new(&message.label, message.emphasis, (length - 30.0).max(130.0));
+            return vec![(
+                0.0,
+                Placed::new(
+                    &text,
+                    Anchor::Middle,
+                    (from.x + to.x) / 2.0,
+                    (from.y + to.y - text.height) / 2.0,
+                ),
+            )];
+        }
+
         let mut candidates = Vec::new();
         for (cost, width) in [(0.0, (length - 16.0).clamp(130.0, 420.0)), (30.0, 210.0)] {
             let text = Text::new(&message.label, message.emphasis, width);
@@ -233,13 +253,14 @@ fn has_two_lanes(sequence: &Sequence, axis: &TimeAxis<'_>, lifeline: usize) -> b
 }
 
 /// Chooses the marks of the time axis: the ends of the request, of the cause, and of the other long
-/// intervals, as far as they have room.
+/// intervals, as far as they were recorded and have room.
 fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
     let bars = sequence
         .activations
         .iter()
+        .filter(|bar| !bar.is_inferred)
         .map(|activation| (activation.emphasis, &activation.time_ns, axis.bar(activation)));
-    let arrows = sequence.messages.iter().enumerate();
+    let arrows = sequence.messages.iter().enumerate().filter(|(_, message)| !message.is_inferred);
     let arrows = arrows.map(|(at, it)| (it.emphasis, &it.time_ns, axis.message(at, it)));
     let length = |time_ns: &std::ops::Range<u64>| time_ns.end.saturating_sub(time_ns.start);
     let mut long: Vec<_> = bars

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use raftlens_model::TraceSet;
 
 use crate::change::annotate::documented_identity;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId, NodeKind};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId, NodeKind};
 use crate::graph::units;
 use crate::input::from_trace::{FromTraceError, Options, Scope, apply_node_filter, graph_of_scope};
 
@@ -15,7 +15,7 @@ impl FlowGraph {
     /// Only calls that come from the chart's entry points are counted, so counts add up along edges.
     /// If that would lose a node, all calls are counted, and a node states how many had other
     /// callers. The reference adds what spans do not record: notes, data edges and the calls of
-    /// branches. Its direction, routing hints and bold edges, which are the main path, apply too.
+    /// branches. Its direction and routing hints apply too, and its bold edges where most calls took them.
     ///
     /// # Errors
     /// Fails if `options` selects no span, or the traces executed no node of the chart.
@@ -53,6 +53,7 @@ impl FlowGraph {
         graph.timings.waits.clear();
         graph.annotate_from(reference);
         note_other_callers(&mut graph);
+        graph.emphasis.main_edges = common_path(&graph);
         graph.set_direction(reference.direction().unwrap_or_default());
         Ok(graph)
     }
@@ -66,7 +67,7 @@ fn is_data(edge: &FlowEdge) -> bool {
 }
 
 /// Pairs the nodes of `reference`, in their order, with those of `measured`.
-fn matching_nodes(reference: &FlowGraph, measured: &FlowGraph) -> Vec<(NodeId, NodeId)> {
+pub(super) fn matching_nodes(reference: &FlowGraph, measured: &FlowGraph) -> Vec<(NodeId, NodeId)> {
     let find = |name: &str| {
         let by_title = || measured.nodes().find(|(_, node)| node.title == name).map(|(id, _)| id);
         measured.find_identity(name).or_else(by_title)
@@ -130,6 +131,29 @@ fn with_documented_edges(measured: &FlowGraph, reference: &FlowGraph) -> FlowGra
         }
     }
     graph
+}
+
+/// Follows the documented main path while at least half of the calls did, and ends it with the
+/// longest call that they took instead.
+fn common_path(graph: &FlowGraph) -> HashSet<EdgeId> {
+    let documented = &graph.emphasis.main_edges;
+    let first = graph.edges().find(|(id, ..)| documented.contains(id)).map(|(_, from, ..)| from);
+
+    let (mut path, mut open) = (HashSet::new(), Vec::from_iter(first));
+    while let Some(at) = open.pop() {
+        let count = |(_, _, to, edge): &(EdgeId, NodeId, NodeId, &FlowEdge)| {
+            if edge.count > 0 { edge.count } else { graph.node(*to).calls }
+        };
+        let all: Vec<_> = graph.edges().filter(|(_, from, ..)| *from == at).collect();
+        let common = || all.iter().filter(|edge| count(edge) * 2 >= graph.node(at).calls);
+
+        let mut next: Vec<_> = common().filter(|(id, ..)| documented.contains(id)).collect();
+        if next.is_empty() && all.iter().any(|(id, ..)| documented.contains(id)) {
+            next.extend(common().max_by_key(|(.., edge)| edge.latency.sum_ns()));
+        }
+        open.extend(next.into_iter().filter(|(id, ..)| path.insert(*id)).map(|(_, _, to, _)| *to));
+    }
+    path
 }
 
 /// Notes on each called function how many of its calls came from outside the chart.

@@ -9,4 +9,5 @@ pub mod diff;
 mod documented;
 #[cfg(feature = "source")]
 pub mod merge;
+mod phases;
 mod waits;

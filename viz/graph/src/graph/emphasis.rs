@@ -46,6 +46,20 @@ impl Emphasis {
         self.routing.extend(other.routing.get(&from).map(|hints| (to, *hints)));
     }
 
+    /// Says which path is bold.
+    pub(crate) fn main_path_name(&self) -> &'static str {
+        match (self.main_targets.is_empty(), self.finding_nodes.is_empty()) {
+            (true, _) => "common path",
+            (false, true) => "slow path, to the most time",
+            (false, false) => "path to the finding",
+        }
+    }
+
+    /// Lets the head of an edge stay in the rank of its tail, which shortens a long chain.
+    pub fn keep_in_rank(&mut self, edge: EdgeId) {
+        self.routing.entry(edge).or_default().min_len = 0;
+    }
+
     pub(crate) fn has_main_path(&self) -> bool {
         !self.main_targets.is_empty() || !self.main_edges.is_empty()
     }

@@ -284,7 +284,8 @@ impl FlowGraph {
     }
 
     /// Returns an edge for updating its counts.
-    pub(crate) fn edge_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
+    #[doc(hidden)]
+    pub fn edge_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
         &mut self.graph[id]
     }
 

@@ -26,7 +26,7 @@ pub(crate) fn place_to_fit(
 }
 
 /// Like `place_to_fit`, for a custom viewport.
-pub fn place_to_fit_viewport(
+fn place_to_fit_viewport(
     engine: &dyn Layout,
     graph: &mut SizedGraph,
     viewport: Size,

@@ -23,7 +23,6 @@ use crate::graph::geometry;
 
 pub use embedded::Embedded;
 pub(crate) use fit::place_to_fit;
-pub use fit::place_to_fit_viewport;
 pub use geometry::{
     Direction, EdgeHints, Hints, Outline, Placed, PlacedEdge, Point, RankKind, Rect, Side, Size,
     SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
@@ -33,7 +32,7 @@ pub use json::layout_json;
 pub use lanes::Lanes;
 pub use quality::{Quality, quality};
 pub(crate) use rounding::Corner;
-pub use rounding::corners;
+pub(crate) use rounding::corners;
 pub use verify::layout_violations;
 
 /// Maximum width or height of a node or label, in points.

@@ -4,13 +4,14 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::layout::{self, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph};
-use crate::output::call_order;
-pub use crate::output::draw_options::{DrawOptions, Engine, Format};
+use crate::layout::{
+    self, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, Point, Size, SizedGraph,
+};
 use crate::output::legible::place_on_screen;
 use crate::output::measure::measure;
-use crate::output::mermaid;
-use crate::output::svg;
+use crate::output::{call_order, mermaid, svg};
+
+pub use crate::output::draw_options::{DrawOptions, Engine, Format};
 
 /// A rendering failure.
 #[derive(Debug, Error)]
@@ -53,6 +54,37 @@ pub fn draw_with(
     engine: &dyn Layout,
 ) -> Result<String, DrawError> {
     draw_placed(graph, options, &|_, sized| engine.place(sized))
+}
+
+/// The positions in an SVG.
+pub struct Geometry {
+    /// The size of its view box.
+    pub size: Size,
+    /// The point that the coordinates of `placed` start from.
+    pub origin: Point,
+    /// The nodes, clusters and edges.
+    pub placed: Placed,
+}
+
+/// Renders a flow chart as [`draw`] does by default, and also returns where its elements are.
+///
+/// # Errors
+/// Fails if the layout fails.
+pub fn draw_with_geometry(
+    graph: &FlowGraph,
+    options: &DrawOptions,
+) -> Result<(String, Geometry), DrawError> {
+    let graph = &*graph.labelled();
+    let mut scene = measure(graph);
+    let placed = match graph.direction() {
+        Some(_) => Embedded.place(&scene.sized),
+        None => place_on_screen(graph, &mut scene.sized),
+    }?;
+
+    let numbered = call_order::number(graph, &mut scene, &placed);
+    let graph = numbered.as_ref().unwrap_or(graph);
+    let (size, origin) = svg::frame(graph, &placed, options);
+    Ok((svg::write(graph, &scene, &placed, options), Geometry { size, origin, placed }))
 }
 
 fn draw_placed(

@@ -70,7 +70,8 @@ pub(super) fn place_on_screen(
         let leaves_cluster = cluster(from).is_some() && cluster(from) != cluster(to);
         // Several such edges into one cluster would run over each other.
         let is_alone = is_main[id.index()] || entries.get(&cluster(to)) == Some(&1);
-        if leaves_cluster && is_alone && callers.contains(&to) {
+        if leaves_cluster && is_alone && graph.emphasis.routing.is_empty() && callers.contains(&to)
+        {
             edge.hints.min_len = 0;
         }
     }

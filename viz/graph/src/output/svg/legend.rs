@@ -265,7 +265,7 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
         entries.push(Entry::new(Sample::Error, caption));
     }
     if graph.main_path().contains(&true) {
-        entries.push(Entry::new(Sample::MainPath, "main path"));
+        entries.push(Entry::new(Sample::MainPath, graph.emphasis.main_path_name()));
     } else if graph.edges().any(|(.., edge)| edge.latency.count() > 0) {
         let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "edge width: share of time"));

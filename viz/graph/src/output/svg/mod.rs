@@ -285,3 +285,9 @@ fn x_range_between(one: Point, other: Point, (top, bottom): (f64, f64)) -> Optio
 
 #[cfg(test)]
 mod tests;
+
+/// Returns the size of the SVG of a graph, and the position of the graph in it.
+pub(crate) fn frame(graph: &FlowGraph, placed: &Placed, options: &DrawOptions) -> (Size, Point) {
+    let page = PageLayout::new(graph, placed, &Shading::new(graph, options.heat));
+    (page.size, page.graph_at)
+}

@@ -1,0 +1,191 @@
+//! Writes the shapes and text of timelines and sequence diagrams as SVG, in a light and a dark theme.
+
+use raftlens_graph::internal::{
+    BACKGROUND, Color, FONT_STACK, Line, Markup, SECONDARY_TEXT, TEXT, number, wrap,
+};
+use raftlens_graph::{Point, Rect};
+
+/// A colour and the name of its CSS variable.
+#[derive(Clone, Copy)]
+pub(crate) struct Paint(pub(crate) &'static str, pub(crate) Color);
+
+pub(crate) const GROUND: Paint = Paint("ground", BACKGROUND);
+pub(crate) const INK: Paint = Paint("ink", TEXT);
+pub(crate) const QUIET: Paint = Paint("quiet", SECONDARY_TEXT);
+pub(crate) const FINDING: Paint = Paint("finding", Color { light: "#c2410c", dark: "#fb923c" });
+pub(crate) const FAINT: Paint = Paint("faint", Color { light: "#9aa8b5", dark: "#66757f" });
+pub(crate) const WAIT: Paint = Paint("wait", Color { light: "#d5e0ea", dark: "#3a4856" });
+pub(crate) const GRID: Paint = Paint("grid", Color { light: "#e9edf1", dark: "#252d36" });
+
+pub(crate) const FAILED: Paint = Paint("failed", Color { light: "#9f1239", dark: "#f472b6" });
+pub(crate) const EPISODE: Paint = Paint("episode", Color { light: "#fdeee3", dark: "#3a2718" });
+pub(crate) const OTHER: Paint = Paint("other", Color { light: "#6d4fc2", dark: "#b4a0f5" });
+pub(crate) const PAINTS: [Paint; 10] =
+    [GROUND, INK, QUIET, FINDING, FAINT, WAIT, GRID, FAILED, EPISODE, OTHER];
+
+/// The width of Liberation Sans Bold relative to the regular face, on English text.
+pub(crate) const BOLD_FACTOR: f64 = 1.08;
+
+/// [`wrap`] measures in the widest fallback font, which is about this much wider than ours.
+pub(crate) const FALLBACK_FACTOR: f64 = 1.15;
+
+/// The horizontal alignment of the lines of a label.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Anchor {
+    Start,
+    Middle,
+    End,
+}
+
+/// The font of a line of text.
+#[derive(Clone, Copy)]
+pub(crate) struct Font {
+    pub(crate) size: f64,
+    pub(crate) paint: Paint,
+    is_bold: bool,
+}
+
+impl Font {
+    pub(crate) const fn new(size: f64, paint: Paint) -> Font {
+        Font { size, paint, is_bold: false }
+    }
+
+    pub(crate) const fn bold(size: f64, paint: Paint) -> Font {
+        Font { size, paint, is_bold: true }
+    }
+
+    /// Returns the width of one line of text, in pixels.
+    pub(crate) fn width(self, text: &str) -> f64 {
+        Line::new(text, self.size).width * if self.is_bold { BOLD_FACTOR } else { 1.0 }
+    }
+
+    pub(crate) fn wrap(self, text: &str, width: f64, max_lines: usize) -> Vec<Line> {
+        let factor = if self.is_bold { BOLD_FACTOR } else { 1.0 };
+        let lines = wrap(text, self.size, width * FALLBACK_FACTOR / factor, max_lines).into_iter();
+        lines.map(|line| Line { width: line.width * factor, ..line }).collect()
+    }
+}
+
+/// An SVG document that is being written.
+pub(crate) struct Svg(pub(crate) Markup);
+
+impl Svg {
+    /// Starts a document whose colours are CSS variables on `class`.
+    pub(crate) fn new(class: &str, title: &str, width: f64, height: f64) -> Svg {
+        let mut out = Svg(Markup::new());
+        let [width_text, height_text] = [width, height].map(number);
+        out.0.open(
+            "svg",
+            &[
+                ("xmlns", "http://www.w3.org/2000/svg"),
+                ("class", class),
+                ("width", &width_text),
+                ("height", &height_text),
+                ("viewBox", &format!("0 0 {width_text} {height_text}")),
+                ("font-family", FONT_STACK),
+                ("role", "img"),
+            ],
+        );
+
+        out.0.element("title", &[], &title.replace('\n', " "));
+        out.0.raw(&stylesheet(class));
+        out.rect(&Rect { x: 0.0, y: 0.0, width, height }, 0.0, GROUND);
+        out
+    }
+
+    pub(crate) fn finish(mut self) -> String {
+        self.0.close("svg");
+        self.0.finish()
+    }
+
+    /// Draws a rectangle in the style of everything inferred: a dashed outline around a tint.
+    pub(crate) fn inferred(&mut self, rect: &Rect, Paint(name, color): Paint) {
+        let style = [
+            ("fill", color.light),
+            ("fill-opacity", "0.2"),
+            ("stroke", color.light),
+            ("stroke-width", "1.4"),
+            ("stroke-dasharray", "3 2"),
+        ];
+        self.0.rect(&format!("fill-{name} stroke-{name}"), rect, 0.0, &style);
+    }
+
+    /// Draws one line of text, cut to `width`, and returns its width.
+    pub(crate) fn label(
+        &mut self,
+        text: &str,
+        font: Font,
+        anchor: Anchor,
+        at: Point,
+        width: f64,
+    ) -> f64 {
+        let Some(line) = font.wrap(&with_arrows(text), width, 1).pop() else { return 0.0 };
+        self.text(&line, font, anchor, at);
+        line.width
+    }
+
+    pub(crate) fn rect(&mut self, rect: &Rect, radius: f64, Paint(name, color): Paint) {
+        self.0.rect(&format!("fill-{name}"), rect, radius, &[("fill", color.light)]);
+    }
+
+    /// Draws a polyline; `dashes` is a dash array, or empty.
+    pub(crate) fn line(
+        &mut self,
+        points: &[Point],
+        Paint(name, color): Paint,
+        width: f64,
+        dashes: &str,
+    ) {
+        let (class, points, width) = (format!("stroke-{name}"), coordinates(points), number(width));
+        let mut attributes = vec![("class", &*class), ("points", &points), ("fill", "none")];
+        attributes.extend([("stroke", color.light), ("stroke-width", &width)]);
+        attributes.extend(Some(("stroke-dasharray", dashes)).filter(|_| !dashes.is_empty()));
+        self.0.empty("polyline", &attributes);
+    }
+
+    /// Draws a line of text on the baseline at `at`. It is pinned to its measured width.
+    pub(crate) fn text(&mut self, line: &Line, font: Font, anchor: Anchor, at: Point) {
+        let Paint(name, color) = font.paint;
+        let [x, y, size, width] = [at.x, at.y, font.size, line.width].map(number);
+        let class = format!("fill-{name}");
+        let mut attributes = vec![("class", &*class), ("x", &x), ("y", &y)];
+        attributes.extend([("font-size", &*size), ("fill", color.light)]);
+        attributes.extend([("textLength", &*width), ("lengthAdjust", "spacingAndGlyphs")]);
+        attributes.extend(font.is_bold.then_some(("font-weight", "bold")));
+        match anchor {
+            Anchor::Start => {}
+            Anchor::Middle => attributes.push(("text-anchor", "middle")),
+            Anchor::End => attributes.push(("text-anchor", "end")),
+        }
+        if !line.text.is_empty() {
+            self.0.element("text", &attributes, &line.text);
+        }
+    }
+}
+
+/// Replaces the ASCII arrows of reports.
+pub(crate) fn with_arrows(text: &str) -> String {
+    text.replace(" <-> ", " ↔ ").replace(" -> ", " → ")
+}
+
+pub(crate) fn coordinates(points: &[Point]) -> String {
+    let pairs = points.iter().map(|point| format!("{},{}", number(point.x), number(point.y)));
+    pairs.collect::<Vec<_>>().join(" ")
+}
+
+/// Viewers without CSS variables skip the style sheet, and use the presentation attributes.
+fn stylesheet(class: &str) -> String {
+    let variables = |pick: fn(Color) -> &'static str| {
+        PAINTS.map(|Paint(name, color)| format!("--{name}:{}", pick(color))).join(";")
+    };
+    let rules = PAINTS.map(|Paint(name, _)| {
+        format!(".fill-{name}{{fill:var(--{name})}}.stroke-{name}{{stroke:var(--{name})}}")
+    });
+    format!(
+        " <style>\n@supports (fill:var(--ink)) {{\n.{class}{{{}}}\n\
+         @media (prefers-color-scheme:dark){{.{class}{{{}}}}}\n{}\n}}\n </style>\n",
+        variables(|color| color.light),
+        variables(|color| color.dark),
+        rules.join("\n"),
+    )
+}

@@ -1,0 +1,411 @@
+//! Draws the lanes of a timeline, their table and their legend.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::ops::Range;
+
+use raftlens_graph::internal::{Line, units};
+use raftlens_graph::{Point, Rect};
+use raftlens_tracer::incident::{Incident, Lane, Mark, MarkKind};
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::write_duration;
+
+use super::{NAME_WIDTH, SMALL, TABLE_WIDTH, draw_cells};
+use crate::canvas::{
+    Anchor, EPISODE, FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
+};
+use crate::scale::{Scale, round_duration};
+use crate::short_names::shorten;
+
+/// The heights of a line of text and of the table's header, in pixels.
+const LINE: f64 = 17.0;
+const HEADER: f64 = 20.0;
+/// The least and the greatest height of the marks of a lane, in pixels.
+const TRACK_HEIGHTS: [f64; 2] = [26.0, 70.0];
+/// Maximum number of rows of labels below the marks of a lane.
+const MAX_LABEL_ROWS: usize = 3;
+/// Maximum number of marks in all lanes. Each takes about 25 bytes, and a file should stay below 1 MB.
+const MAX_MARKS: usize = 24_000;
+
+const UNOBSERVED: &str = "nothing recorded (quiet or down)";
+
+/// The text of one lane.
+struct Texts<'a> {
+    /// The lines above its marks.
+    captions: Vec<(Line, Font)>,
+    /// The rows of labels below them, each label with its horizontal extent.
+    labels: Vec<Vec<(&'a Mark, Range<f64>)>>,
+}
+
+/// Marks that look the same: whether they show the cause, their kind, and whether they are inferred.
+type Style = (bool, MarkKind, bool);
+
+/// The layout of all lanes.
+pub(super) struct Lanes<'a> {
+    incident: &'a Incident,
+    scale: &'a Scale,
+    texts: Vec<Texts<'a>>,
+    track_height: f64,
+    /// The length of a bar of full height, in nanoseconds.
+    longest_ns: u64,
+    /// The width within which marks of one style are drawn once, in pixels.
+    column: f64,
+}
+
+impl<'a> Lanes<'a> {
+    /// Lays the lanes out, within `height` if they fit.
+    pub(super) fn new(incident: &'a Incident, scale: &'a Scale, height: f64) -> Lanes<'a> {
+        let texts: Vec<Texts<'_>> = incident.lanes.iter().map(|lane| texts(lane, scale)).collect();
+        let lines: usize =
+            texts.iter().map(|texts| texts.captions.len() + texts.labels.len()).sum();
+
+        // Bars that are all short stay low, and their lanes leave the room to the others.
+        let longest_ns =
+            incident.lanes.iter().map(longest_bar_ns).chain(incident.limit_ns).max().unwrap_or(0);
+        let high =
+            incident.lanes.iter().filter(|lane| longest_bar_ns(lane) > longest_ns / 2).count();
+        let low = (texts.len() - high) as f64 * (TRACK_HEIGHTS[0] + 8.0);
+        let room = (height - HEADER - low - lines as f64 * LINE) / high.max(1) as f64 - 8.0;
+        let track_height = room.clamp(TRACK_HEIGHTS[0], TRACK_HEIGHTS[1]).floor();
+
+        let mut lanes = Lanes { incident, scale, texts, track_height, longest_ns, column: 1.0 };
+        while incident.lanes.iter().map(|lane| lanes.thinned(lane).len()).sum::<usize>() > MAX_MARKS
+            && lanes.column < scale.right
+        {
+            lanes.column *= 2.0;
+        }
+        lanes
+    }
+
+    pub(super) fn height(&self) -> f64 {
+        HEADER
+            + self
+                .incident
+                .lanes
+                .iter()
+                .zip(&self.texts)
+                .map(|(lane, texts)| self.height_of(lane, texts))
+                .sum::<f64>()
+    }
+
+    fn height_of(&self, lane: &Lane, texts: &Texts<'_>) -> f64 {
+        (texts.captions.len() + texts.labels.len()) as f64 * LINE + self.track_of(lane) + 8.0
+    }
+
+    /// Returns the height of the marks of a lane.
+    fn track_of(&self, lane: &Lane) -> f64 {
+        self.bar_height(longest_bar_ns(lane)).max(TRACK_HEIGHTS[0])
+    }
+
+    fn bar_height(&self, ns: u64) -> f64 {
+        (ns as f64 / self.longest_ns.max(1) as f64 * self.track_height).round().max(4.0)
+    }
+
+    /// Returns the longest mark of each style and column.
+    fn thinned<'m>(&self, lane: &'m Lane) -> BTreeMap<(Style, i64), &'m Mark> {
+        let mut kept = BTreeMap::new();
+        for mark in &lane.marks {
+            let column = (self.scale.x(mark.time_ns.start) / self.column) as i64;
+            let longest: &mut &Mark =
+                kept.entry(((mark.is_cause, mark.kind, mark.is_inferred), column)).or_insert(mark);
+            if length_ns(mark) > length_ns(longest) {
+                *longest = mark;
+            }
+        }
+        kept
+    }
+
+    /// Draws the lanes from `top`, and returns their rectangles.
+    pub(super) fn draw(&self, out: &mut Svg, top: f64) -> Vec<Rect> {
+        let Lanes { incident, scale, .. } = *self;
+        if incident.lanes.iter().any(|lane| lane.lengths.count() > 0) {
+            let last =
+                incident.limit_ns.map_or("n".to_owned(), |ns| format!("≥ {}", round_duration(ns)));
+            draw_cells(
+                out,
+                scale,
+                [&format!("{} p50", incident.measure), "max", &last],
+                SMALL,
+                top + 14.0,
+            );
+        }
+
+        let names: Vec<String> =
+            incident.lanes.iter().map(|lane| with_arrows(&lane.name)).collect();
+        let names = shorten(&Vec::from_iter(names.iter().map(String::as_str)), |_, name| {
+            Font::bold(14.0, INK).width(name) < NAME_WIDTH - 8.0
+        });
+        let roles =
+            shorten(&Vec::from_iter(incident.lanes.iter().map(|lane| &*lane.role)), |_, role| {
+                SMALL.width(role) < NAME_WIDTH - 8.0
+            });
+
+        let (x, mut y, mut rects) = (scale.left - NAME_WIDTH, top + HEADER, Vec::new());
+        for (at, (lane, texts)) in incident.lanes.iter().zip(&self.texts).enumerate() {
+            let (class, paint) =
+                if lane.is_at_fault() { ("lane finding", FINDING) } else { ("lane", INK) };
+            out.0.open("g", &[("class", class)]);
+            out.0.element(
+                "title",
+                &[],
+                &format!("{} {}", lane.name, lane.role).chars().take(500).collect::<String>(),
+            );
+            out.line(&[x, scale.right + TABLE_WIDTH].map(|x| Point { x, y }), WAIT, 1.0, "");
+            out.label(
+                &names[at],
+                Font::bold(14.0, paint),
+                Anchor::Start,
+                Point { x, y: y + 15.0 },
+                scale.right,
+            );
+            out.label(&roles[at], SMALL, Anchor::Start, Point { x, y: y + 30.0 }, scale.right);
+            self.draw_lane(out, lane, texts, y);
+            out.0.close("g");
+
+            rects.push(Rect {
+                x,
+                y,
+                width: scale.right + TABLE_WIDTH - x,
+                height: self.height_of(lane, texts),
+            });
+            y += self.height_of(lane, texts);
+        }
+        rects
+    }
+
+    fn draw_lane(&self, out: &mut Svg, lane: &Lane, texts: &Texts<'_>, mut y: f64) {
+        for (line, font) in &texts.captions {
+            y += LINE;
+            out.text(line, *font, Anchor::Start, Point { x: self.scale.left, y: y - 2.0 });
+        }
+
+        let (top, bottom) = (y.round() + 4.0, y.round() + 4.0 + self.track_of(lane));
+        self.draw_unobserved(out, lane, top);
+        let marks: Vec<_> = self.thinned(lane).into_iter().collect();
+        for alike in marks.chunk_by(|((one, _), _), ((other, _), _)| one == other) {
+            let rects = alike.iter().map(|(_, mark)| self.rect(mark, top, bottom - top));
+            draw_marks(out, alike[0].0.0, rects.collect());
+        }
+        self.draw_figures(out, lane, bottom - 4.0);
+
+        for (at, row) in texts.labels.iter().enumerate() {
+            for (mark, extent) in row {
+                let at = Point { x: extent.start, y: bottom + LINE * (at + 1) as f64 - 3.0 };
+                out.label(
+                    &mark.label,
+                    Font::new(13.0, if mark.is_cause { FINDING } else { INK }),
+                    Anchor::Start,
+                    at,
+                    self.scale.right - self.scale.left,
+                );
+            }
+        }
+    }
+
+    fn draw_unobserved(&self, out: &mut Svg, lane: &Lane, y: f64) {
+        for period in lane.unobserved.iter().filter(|period| !period.is_empty()) {
+            let x = self.scale.x(period.start);
+            let rect =
+                Rect { x, y, width: self.scale.x(period.end) - x, height: self.track_of(lane) };
+            out.rect(&rect, 0.0, GRID);
+
+            let is_empty = lane
+                .marks
+                .iter()
+                .all(|mark| !(x + 8.0..x + 220.0).contains(&self.scale.x(mark.time_ns.end)));
+            if rect.width > 225.0 && is_empty {
+                out.label(
+                    UNOBSERVED,
+                    SMALL,
+                    Anchor::Start,
+                    Point { x: x + 12.0, y: y + rect.height / 2.0 + 4.0 },
+                    rect.width,
+                );
+            }
+        }
+    }
+
+    /// Returns the rectangle of a mark on a track that begins at `top` and is `full` high.
+    fn rect(&self, mark: &Mark, top: f64, full: f64) -> Rect {
+        let x = self.scale.x(mark.time_ns.start).round();
+        let width =
+            (self.scale.x(mark.time_ns.end).round() - x).max(if mark.is_cause { 2.0 } else { 1.0 });
+        let (y, height) = match mark.kind {
+            MarkKind::Bar | MarkKind::Series => {
+                let height = self.bar_height(length_ns(mark));
+                (top + full - height, height)
+            }
+            MarkKind::Fsync => (top + full - 3.0, 3.0),
+            MarkKind::Stall => (top - 3.0, 2.0),
+            MarkKind::Failure => (top, 6.0),
+            MarkKind::Wait => (top + 3.0, full - 7.0),
+            MarkKind::Event | MarkKind::Election => (top + full - 12.0, 12.0),
+        };
+        Rect { x, y, width, height }
+    }
+
+    fn draw_figures(&self, out: &mut Svg, lane: &Lane, y: f64) {
+        let Some(p50_ns) = lane.lengths.quantile_ns(0.5) else { return };
+        let all = units::count(lane.lengths.count());
+        let count = match self.incident.limit_ns {
+            Some(ns) => {
+                format!("{} of {all}", units::count(lane.lengths.count_above(ns.saturating_sub(1))))
+            }
+            None => all,
+        };
+
+        let is_cause = lane.marks.iter().any(|mark| mark.is_cause && mark.kind == MarkKind::Bar);
+        let font = if is_cause { Font::bold(13.0, FINDING) } else { SMALL };
+        draw_cells(out, self.scale, [&write_duration(p50_ns), "", ""], SMALL, y);
+        draw_cells(out, self.scale, ["", &write_duration(lane.lengths.most_ns()), &count], font, y);
+    }
+
+    /// Draws a key for each style that occurs, on the baseline at `at`.
+    pub(super) fn draw_legend(&self, out: &mut Svg, mut at: Point) {
+        let Incident { lanes, measure, episodes, .. } = self.incident;
+        let mut styles: BTreeMap<(MarkKind, bool), bool> = BTreeMap::new();
+        for mark in lanes.iter().flat_map(|lane| &lane.marks) {
+            *styles.entry((mark.kind, mark.is_inferred)).or_insert(true) &= mark.is_cause;
+        }
+
+        out.0.open("g", &[("class", "legend")]);
+        for ((kind, is_inferred), is_cause) in styles {
+            let (name, offset, height) = match kind {
+                MarkKind::Bar => {
+                    (format!("{measure} (height: duration; orange: cause)"), 0.0, 12.0)
+                }
+                MarkKind::Series => {
+                    ("all calls of one request, and their wait".to_owned(), 0.0, 12.0)
+                }
+                MarkKind::Failure => ("failed call".to_owned(), 6.0, 6.0),
+                MarkKind::Wait => {
+                    ("request waits that the finding blames on it".to_owned(), 0.0, 12.0)
+                }
+                MarkKind::Fsync => ("fsync".to_owned(), 0.0, 3.0),
+                MarkKind::Stall => ("Raft loop late".to_owned(), 0.0, 3.0),
+                MarkKind::Event => ("log line".to_owned(), 6.0, 12.0),
+                MarkKind::Election => ("election".to_owned(), 6.0, 12.0),
+            };
+            let name = if is_inferred { format!("{name} (inferred)") } else { name };
+            draw_marks(
+                out,
+                (is_cause, kind, is_inferred),
+                vec![Rect { x: at.x + offset, y: at.y - 4.5 - height / 2.0, width: 12.0, height }],
+            );
+            at.x += out.label(
+                &name,
+                SMALL,
+                Anchor::Start,
+                Point { x: at.x + 18.0, ..at },
+                self.scale.right,
+            ) + 36.0;
+        }
+
+        let has_holes = lanes.iter().any(|lane| !lane.unobserved.is_empty());
+        for (paint, name, is_used) in
+            [(EPISODE, "episode", !episodes.is_empty()), (GRID, UNOBSERVED, has_holes)]
+        {
+            if is_used {
+                out.rect(&Rect { x: at.x, y: at.y - 10.5, width: 12.0, height: 12.0 }, 0.0, paint);
+                at.x += out.label(
+                    name,
+                    SMALL,
+                    Anchor::Start,
+                    Point { x: at.x + 18.0, ..at },
+                    self.scale.right,
+                ) + 36.0;
+            }
+        }
+        out.0.close("g");
+    }
+}
+
+fn longest_bar_ns(lane: &Lane) -> u64 {
+    lane.marks
+        .iter()
+        .filter(|mark| matches!(mark.kind, MarkKind::Bar | MarkKind::Series))
+        .map(length_ns)
+        .max()
+        .unwrap_or(0)
+}
+
+fn length_ns(mark: &Mark) -> u64 {
+    mark.time_ns.end.saturating_sub(mark.time_ns.start)
+}
+
+/// Wraps the captions of a lane, and puts each label into the first row that has room at its mark.
+fn texts<'a>(lane: &'a Lane, scale: &Scale) -> Texts<'a> {
+    let right = scale.right + TABLE_WIDTH;
+    let details = Font::new(13.0, INK);
+    let mut captions = Vec::new();
+    for (text, font) in
+        [(lane.fault.clone(), Font::bold(14.0, FINDING)), (lane.details.join(" · "), details)]
+    {
+        let lines = font.wrap(&with_arrows(&text), right - scale.left - 10.0, 2);
+        captions.extend(lines.into_iter().map(|line| (line, font)));
+    }
+
+    let mut marks: Vec<&Mark> = lane.marks.iter().filter(|mark| !mark.label.is_empty()).collect();
+    marks.order_by_key(|mark| Reverse((mark.is_cause, mark.kind)));
+    let mut labels: Vec<Vec<(&Mark, Range<f64>)>> = vec![Vec::new(); MAX_LABEL_ROWS];
+    for mark in marks {
+        let width = SMALL.width(&mark.label).min(scale.right - scale.left);
+        let x = (scale.x(mark.time_ns.start) - 4.0).min(right - width);
+        let is_apart = |(_, other): &(&Mark, Range<f64>)| {
+            other.end + 12.0 < x || x + width + 12.0 < other.start
+        };
+        if let Some(row) = labels.iter_mut().find(|row| row.iter().all(is_apart)) {
+            row.push((mark, x..x + width));
+        }
+    }
+
+    labels.retain(|row| !row.is_empty());
+    Texts { captions, labels }
+}
+
+/// Draws marks of one style, which are sorted from left to right, as one path.
+fn draw_marks(out: &mut Svg, (is_cause, kind, is_inferred): Style, mut rects: Vec<Rect>) {
+    // Outlines that cross would look solid.
+    if kind == MarkKind::Wait {
+        rects.dedup_by(|next, last| {
+            let touches = next.x <= last.x + last.width + 3.0;
+            if touches {
+                last.width = last.width.max(next.x + next.width - last.x);
+            }
+            touches
+        });
+    }
+
+    let mut path = String::new();
+    for Rect { x, y, width, height } in rects {
+        let _ = match kind {
+            MarkKind::Event => write!(path, "M{x:.0} {y:.0}l4 12h-8z"),
+            MarkKind::Failure => write!(path, "M{x:.0} {y:.0}m-3 0h6l-3 6z"),
+            MarkKind::Election => write!(path, "M{x:.0} {y:.0}l6 6-6 6-6-6z"),
+            _ => write!(path, "M{x:.0} {y:.0}h{width}v{height}h-{width}z"),
+        };
+    }
+
+    let Paint(name, color) = match kind {
+        _ if is_cause => FINDING,
+        MarkKind::Failure => FAILED,
+        MarkKind::Stall | MarkKind::Election => INK,
+        MarkKind::Event => QUIET,
+        _ => FAINT,
+    };
+    let class = if is_inferred {
+        format!("inferred fill-{name} stroke-{name}")
+    } else {
+        format!("fill-{name}")
+    };
+    let mut attributes = vec![("class", &*class), ("d", &path), ("fill", color.light)];
+    if is_inferred {
+        attributes.extend([
+            ("fill-opacity", "0.2"),
+            ("stroke", color.light),
+            ("stroke-dasharray", "3 2"),
+        ]);
+    }
+    out.0.empty("path", &attributes);
+}
