@@ -9,7 +9,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 #[path = "../../tracer/tests/synthetic_services/mod.rs"]
-mod synthetic_services;
+pub(crate) mod synthetic_services;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -20,13 +20,13 @@ use serde_json::Value;
 const MS: u64 = 1_000_000;
 
 /// One simulated run.
-struct Run {
+pub(crate) struct Run {
     truth: Value,
-    traces: TraceSet,
+    pub(crate) traces: TraceSet,
 }
 
 impl Run {
-    fn new(seed: u64, cause: &str, conditions: &str) -> Run {
+    pub(crate) fn new(seed: u64, cause: &str, conditions: &str) -> Run {
         let directory = tempfile::tempdir().unwrap();
         let arguments = [
             "sim",
@@ -105,7 +105,7 @@ fn analyze(traces: TraceSet) -> Report {
     Analysis::from_traces(traces, &Options::default()).report().clone()
 }
 
-fn seeds(default: &str) -> std::ops::RangeInclusive<u64> {
+pub(crate) fn seeds(default: &str) -> std::ops::RangeInclusive<u64> {
     let text = std::env::var("SEEDS").unwrap_or_else(|_| default.to_owned());
     let (first, last) = text.split_once("..").unwrap();
     first.parse().unwrap()..=last.parse().unwrap()

@@ -1,0 +1,281 @@
+//! The five rules of `docs/pictures.md`, on simulated clusters and generated services. `SEEDS=A..B`
+//! runs other seeds, and `UPDATE_GOLDENFILES=1` redraws the tutorial.
+
+use std::collections::{BTreeSet, HashSet};
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+
+use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
+use raftlens_tracer::incident::{Incident, MarkKind};
+use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_tracer::sequence::{ActivationKind, MessageKind, Sequence};
+use raftlens_tracer::view::SpanView as _;
+use raftlens_viz::{call_flow, incident_timeline, sequence};
+use roxmltree::{Document, Node};
+
+use crate::injected_services::synthetic_services;
+use crate::production::{Run, seeds};
+use crate::sequence::{accented, assert_legible, stdout};
+
+const MS: u64 = 1_000_000;
+
+fn analysis_of(traces: TraceSet) -> Analysis {
+    let mut options = Options::default();
+    options.retain = Retain::Requests;
+    Analysis::from_traces(traces, &options)
+}
+
+/// Returns the lines of text of each element of a class.
+fn texts(svg: &str, class: &str) -> Vec<Vec<String>> {
+    let document = Document::parse(svg).unwrap();
+    let has_class = |node: &Node<'_, '_>| {
+        node.attribute("class").is_some_and(|all| all.split(' ').any(|it| it == class))
+    };
+    let lines = |group: Node<'_, '_>| {
+        group
+            .descendants()
+            .filter(|it| it.has_tag_name("text"))
+            .filter_map(|it| it.text().map(str::to_owned))
+            .collect()
+    };
+    document.descendants().filter(has_class).map(lines).collect()
+}
+
+/// Returns the durations in a text, such as `25.3 ms`.
+fn durations(text: &str) -> Vec<String> {
+    let words: Vec<&str> = text.split([' ', ',', ':', ';', '(', ')']).collect();
+    let pairs = words
+        .windows(2)
+        .filter(|pair| pair[0].parse::<f64>().is_ok() && ["µs", "ms", "s"].contains(&pair[1]));
+    pairs.map(|pair| pair.join(" ")).collect()
+}
+
+/// The times that the spans of an input have, with the start or end of a recorded mailbox wait.
+struct Recorded(HashSet<u64>);
+
+impl Recorded {
+    fn new(traces: &TraceSet) -> Recorded {
+        let mut times = HashSet::new();
+        for span in &traces.spans {
+            let queued_ns =
+                span.attribute("wait.mailbox_ns").and_then(Value::as_int).unwrap_or(0) as u64;
+            times.extend([
+                span.start_ns,
+                span.end_ns,
+                span.start_ns - queued_ns,
+                span.start_ns + queued_ns,
+            ]);
+            times.extend(span.events.iter().map(|event| event.time_ns));
+        }
+        Recorded(times)
+    }
+
+    fn has(&self, time_ns: &Range<u64>) -> bool {
+        self.0.contains(&time_ns.start) && self.0.contains(&time_ns.end)
+    }
+}
+
+/// Rule 2: the figures of the title are in the drawing. Rule 5: names are distinct.
+fn check_text(svg: &str, title: &str, names: &str, parts: &[&str]) {
+    let drawn =
+        parts.iter().flat_map(|class| texts(svg, class)).flatten().collect::<Vec<_>>().join(" ");
+    for figure in durations(title) {
+        assert!(drawn.contains(&figure), "{figure} of `{title}` is not in: {drawn}");
+    }
+
+    let all = texts(svg, names);
+    let distinct: BTreeSet<_> = all.iter().map(|lines| &lines[..lines.len().min(2)]).collect();
+    assert_eq!(distinct.len(), all.len(), "{all:?}");
+}
+
+fn check_timeline(analysis: &Analysis, finding: &Finding, recorded: &Recorded) {
+    let (incident, svg) =
+        (Incident::new(analysis, analysis.traces(), Some(0)), incident_timeline(analysis).unwrap());
+    check_text(&svg, &incident.title, "lane", &["lane"]);
+
+    // Rule 1: a solid mark was recorded.
+    for mark in incident.lanes.iter().flat_map(|lane| &lane.marks) {
+        assert!(
+            mark.is_inferred || mark.kind != MarkKind::Wait && recorded.has(&mark.time_ns),
+            "{}: {mark:?}",
+            incident.title
+        );
+    }
+    assert_eq!(svg.contains("class=\"inferred"), svg.contains("(inferred)"));
+
+    // Rules 3 and 4: each place at fault has the accent, and so do marks on it.
+    let marked = accented(&svg);
+    let places = if finding.is_on_store() {
+        &finding.at_fault[..]
+    } else {
+        &finding.at_fault[..finding.at_fault.len().min(1)]
+    };
+    for end in places.iter().flat_map(Place::ends) {
+        assert!(marked.contains(&end.to_string()), "{}: {end} is not in: {marked}", incident.title);
+    }
+    let has_cause = incident
+        .lanes
+        .iter()
+        .any(|lane| lane.is_at_fault() && lane.marks.iter().any(|mark| mark.is_cause));
+    assert!(has_cause, "{}", incident.title);
+}
+
+fn check_sequence(analysis: &Analysis, trace: TraceId, recorded: &Recorded) {
+    let diagram = Sequence::new(analysis, Some(trace)).unwrap();
+    let (svg, title) = (sequence::svg(&diagram), &diagram.title);
+    check_text(&svg, title, "lifeline", &["activation", "message", "axis", "legend"]);
+
+    // Rule 1: solid work and arrivals were recorded, and no message is also drawn as inferred.
+    for bar in diagram.activations.iter().filter(|bar| bar.kind != ActivationKind::Wait) {
+        assert!(bar.is_inferred || recorded.has(&bar.time_ns), "{title}: {bar:?}");
+    }
+    let arrows = || diagram.messages.iter().filter(|it| it.kind != MessageKind::RoundTrip);
+    for message in arrows() {
+        assert!(
+            message.is_inferred || recorded.0.contains(&message.time_ns.end),
+            "{title}: {message:?}"
+        );
+        let acks =
+            arrows().filter(|it| it.from == message.from && it.label.text.starts_with("ack"));
+        assert!(acks.count() <= 1, "{title}");
+    }
+    assert_eq!(svg.contains(" inferred\""), svg.contains("dotted: inferred"));
+
+    // Rules 3 and 4: the cause, its places and all failures are visible.
+    let marked = accented(&svg);
+    assert!(diagram.finding_intervals().next().is_some(), "{title}");
+    let verdicts = analysis.requests_in(trace).iter().filter_map(|request| request.explanation());
+    for end in verdicts.flat_map(|verdict| &verdict.at_fault).flat_map(Place::ends) {
+        assert!(marked.contains(&end.to_string()), "{title}: {end} is not in: {marked}");
+    }
+    let has_failure = analysis
+        .traces()
+        .unwrap()
+        .spans
+        .iter()
+        .any(|span| span.trace_id == trace && span.has_failed());
+    assert!(!has_failure || svg.contains("failed") || svg.contains("no response"), "{title}");
+}
+
+/// Checks the three pictures of the first finding, and returns whether there is one.
+fn check(traces: TraceSet) -> bool {
+    let analysis = analysis_of(traces);
+    let Some(finding) = analysis.report().first_finding() else {
+        assert_eq!(accented(&incident_timeline(&analysis).unwrap()), "");
+        return false;
+    };
+
+    let recorded = Recorded::new(analysis.traces().unwrap());
+    check_timeline(&analysis, finding, &recorded);
+    for trace in finding.requests.iter().step_by(finding.requests.len() / 5 + 1) {
+        check_sequence(&analysis, *trace, &recorded);
+    }
+
+    let marked = accented(&call_flow(&analysis).unwrap());
+    assert!(marked.contains(finding.label), "{}: {marked}", finding.headline);
+    for place in finding.at_fault.iter().take(5).filter(|_| finding.is_on_store()) {
+        assert!(marked.contains(&place.ends()[0].to_string()), "{place}: {marked}");
+    }
+    true
+}
+
+#[test]
+fn the_rules_hold_for_simulated_clusters() {
+    let checked = seeds("1..16").filter(|seed| check(Run::new(*seed, "random", "random").traces));
+    assert!(checked.count() > 0);
+}
+
+#[test]
+fn the_rules_hold_for_generated_services_with_long_names() {
+    let checked = seeds("1..22").filter(|seed| {
+        let mut traces = synthetic_services::make(*seed).traces;
+        for attribute in traces
+            .resources
+            .iter_mut()
+            .flat_map(|it| &mut it.attributes)
+            .filter(|it| &*it.key == "service.name")
+        {
+            attribute.value = Value::Str(
+                format!("retail-platform-europe-{}", attribute.value.as_str().unwrap()).into(),
+            );
+        }
+        check(traces)
+    });
+    assert!(checked.count() > 0);
+}
+
+#[test]
+fn logs_without_traces_have_a_timeline_with_the_member_at_fault() {
+    let analysis = analyze(["tracer/tests/store_logs/3.6-slow-disk"], &Options::default()).unwrap();
+    let svg = incident_timeline(&analysis).unwrap();
+
+    assert!(accented(&svg).contains(&analysis.report().findings[0].at_fault[0].to_string()));
+    assert_eq!(texts(&svg, "lane").len(), 3);
+    assert_legible(&svg);
+}
+
+/// Returns writes on 50 stores, whose fsyncs are all slow now and then.
+fn many_members(writes: u64) -> TraceSet {
+    let mut traces = TraceSet { resources: vec![Resource::default()], spans: Vec::new() };
+    for number in 0..writes {
+        let took_ns = if number / 50 % 7 == 0 {
+            30 * MS + number % 23 * MS
+        } else {
+            MS / 2 + number % 17 * 10_000
+        };
+        let store =
+            Attribute { key: "raft.store_id".into(), value: Value::Int(number as i64 % 50 + 1) };
+        for (name, id) in [("raft.write", 1), ("raft.persist", 2)] {
+            let start_ns = 1_700_000_000_000 * MS + number * 2 * MS;
+            traces.spans.push(Span {
+                trace_id: TraceId((2 * number + id).into()),
+                span_id: SpanId(id),
+                name: name.into(),
+                start_ns: start_ns + id,
+                end_ns: start_ns + took_ns - id,
+                attributes: vec![store.clone()],
+                ..Span::default()
+            });
+        }
+    }
+    traces
+}
+
+#[test]
+fn a_timeline_of_fifty_members_counts_everything_and_stays_small() {
+    let analysis = analysis_of(many_members(60_000));
+    let (incident, svg) =
+        (Incident::new(&analysis, None, Some(0)), incident_timeline(&analysis).unwrap());
+
+    assert_eq!(incident.requests.iter().map(|it| it.latencies.count()).sum::<u64>(), 60_000);
+    assert!(incident.lanes.iter().all(|lane| lane.lengths.count() == 1_200));
+    assert_eq!(
+        incident.lanes.iter().filter(|lane| lane.is_at_fault()).count(),
+        analysis.report().findings[0].at_fault.len()
+    );
+    assert!(svg.len() < 1_000_000, "{} bytes", svg.len());
+}
+
+#[test]
+fn the_tutorial_has_current_pictures_and_a_small_window_draws_the_same_lanes() {
+    let directory = tempfile::tempdir().unwrap();
+    let page = fs::read_to_string("docs/tutorial.md").unwrap();
+    for command in
+        page.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("raftlens "))
+    {
+        stdout(directory.path(), command);
+    }
+
+    let drawn = |name: &str| fs::read_to_string(directory.path().join(name)).unwrap();
+    for name in ["when.svg", "why.svg", "where.svg"] {
+        let path = Path::new("docs/tutorial").join(name);
+        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+            fs::write(&path, drawn(name)).unwrap();
+        }
+        assert!(fs::read_to_string(path).unwrap() == drawn(name), "{name}: UPDATE_GOLDENFILES=1");
+    }
+
+    stdout(directory.path(), "slow run/seed-3.otlp.jsonl --window 1MiB -o streamed.svg");
+    assert_eq!(accented(&drawn("streamed.svg")), accented(&drawn("when.svg")));
+}
