@@ -55,7 +55,10 @@ async function answer(input: string, expected: Expected) {
     // On a busy machine others may cost more.
     if ((await cause.count()) === 0) await click(".answers .more");
     await cause.first().waitFor();
-    assert.match((await page.locator(".incident image").getAttribute("href")) ?? "", /\d\d%3A\d\d%3A\d\d/);
+    assert.match(
+      (await page.locator(".incident image").getAttribute("href")) ?? "",
+      /\d\d%3A\d\d%3A\d\d/,
+    );
     // Something says why before anything is clicked.
     assert.notEqual(await page.locator(".headline .sentence").first().innerText(), "");
     clicks += 1;

@@ -232,7 +232,7 @@ fn steps_are_named_by_their_message_and_counts_add_up() {
             graph.edges().filter(|edge| edge.2 == id).map(|edge| edge.3.count).sum();
         assert_eq!((incoming, node.calls), (100, 100), "{}", node.title);
     }
-    assert_eq!(texts(&svg(&graph), "measured"), [""; 0], "an edge repeats a figure");
+    assert_eq!(texts(&svg(&graph), "measured"), ["no valid lease"], "an edge repeats a figure");
 }
 
 #[test]

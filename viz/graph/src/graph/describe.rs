@@ -25,6 +25,7 @@ pub(crate) fn measurement_line(node: &FlowNode) -> Option<String> {
     match units::p50_p99(&node.latency) {
         Some(time) if node.calls == 1 => Some(time),
         Some(times) => Some(format!("{calls} · {times}")),
+        None if node.calls == 1 && node.kind == NodeKind::Variable => None,
         None => Some(calls),
     }
 }

@@ -109,7 +109,9 @@ fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> O
     // The estimate is for reads, unless only writes would gain a tenth.
     let estimates = parts.iter().filter_map(|part| estimate(key.cause, part.all));
     let estimate = estimates.min_by_key(|found| found.p99_without_ns > found.p99_ns / 10 * 9);
-    parts.order_by_key(|part| Reverse(part.totals.excess_ns));
+
+    // The first part provides the example, which should show a caller if the finding names any.
+    parts.order_by_key(|part| (part.totals.callers.is_empty(), Reverse(part.totals.excess_ns)));
     let mut totals = CauseTotals::default();
     parts.iter().for_each(|part| totals.merge(part.totals));
 

@@ -161,9 +161,11 @@ impl Drawing<'_> {
         sequence.subtitle = vec![request, trace(calls.span(root).trace_id)];
         if let Some(finding) = reasons.findings.first() {
             let Finding { affected, confidence, headline, .. } = finding;
-            sequence
-                .subtitle
-                .push(format!("one of {affected} such requests ({confidence}): {headline}"));
+            let mut line = format!("one of {affected} such requests ({confidence})");
+            if !matches!(reasons.lead(), Some(Lead::Own(_))) {
+                line += &format!("; typically {headline}");
+            }
+            sequence.subtitle.push(line);
         }
     }
 
