@@ -62,6 +62,7 @@ impl Font {
     pub(crate) fn wrap(self, text: &str, width: f64, max_lines: usize) -> Vec<Line> {
         let factor = if self.is_bold { BOLD_FACTOR } else { 1.0 };
         let lines = wrap(text, self.size, width * FALLBACK_FACTOR / factor, max_lines).into_iter();
+        let lines = lines.filter(|line| !line.text.is_empty());
         lines.map(|line| Line { width: line.width * factor, ..line }).collect()
     }
 }

@@ -45,7 +45,7 @@ test("every value is found, and where there is none the page says what there is"
 });
 
 test("slow is what raftlens slow calls slow, everywhere", async () => {
-  const { page } = await visit(served.url);
+  const { page } = await visit(`${served.url}#tab=requests`);
   const said = /(\d+) slow/.exec(raftlens("slow", path))?.[1];
   await page.waitForSelector(".row");
   assert.ok((await page.title()).startsWith(`(${said} slow)`));

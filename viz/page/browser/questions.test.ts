@@ -21,7 +21,7 @@ interface Expected {
 
 const SHOP: Expected = {
   what: /payment POST bank/,
-  whom: /region eu-2/,
+  whom: /region=eu-2/,
   why: /payment POST bank has \d+ ms of self time \(\d+%\)/,
   one: /POST bank/,
 };
@@ -64,7 +64,6 @@ async function answer(input: string, expected: Expected) {
     clicks += 1;
     await cause.first().locator("button").first().click();
     await page.waitForSelector(".answers .chosen");
-    if (expected === SHOP) await page.waitForSelector(".common .what");
     const whom = page.locator(".headline .sentence, .common .what");
     assert.match((await whom.allInnerTexts()).join("\n"), expected.whom);
     await click(".example .open");

@@ -13,6 +13,7 @@ const ZOOM = 1.25;
 const READABLE = 0.62;
 /** Room around the whole chart, in pixels. */
 const MARGIN = 8;
+const BLOCKING_WORK = ["raft.persist", "raft.apply"];
 
 export function Flow({ store }: { store: Store }) {
   const { open } = store.view;
@@ -60,6 +61,11 @@ export function Flow({ store }: { store: Store }) {
 /** Expands a collapsed group, or selects the requests of an operation, a wait or a Raft message. */
 function choose(store: Store, box: ChartBox) {
   if (box.folded > 0) return store.go({ open: box.identity });
+
+  // The work that blocked the requests of the finding is part of no request.
+  const finding = store.data?.answers[0];
+  if (finding && BLOCKING_WORK.includes(box.identity))
+    return store.select({ answer: finding.word });
 
   const op = store.data?.ops[box.ops[0] ?? -1];
   if (op)

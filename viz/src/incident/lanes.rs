@@ -28,6 +28,9 @@ const MAX_LABEL_ROWS: usize = 3;
 /// Maximum number of marks in all lanes. Each takes about 25 bytes, and a file should stay below 1 MB.
 const MAX_MARKS: usize = 24_000;
 
+/// An fsync is slow from etcd's guideline for its p99, in nanoseconds.
+const SLOW_FSYNC_NS: u64 = 10_000_000;
+
 const UNOBSERVED: &str = "nothing recorded (quiet or down)";
 
 /// The text of one lane.
@@ -236,6 +239,7 @@ impl<'a> Lanes<'a> {
                 let height = self.bar_height(length_ns(mark));
                 (top + full - height, height)
             }
+            MarkKind::Fsync if length_ns(mark) >= SLOW_FSYNC_NS => (top + full - 16.0, 16.0),
             MarkKind::Fsync => (top + full - 3.0, 3.0),
             MarkKind::Stall => (top - 3.0, 2.0),
             MarkKind::Failure => (top, 6.0),
@@ -282,7 +286,7 @@ impl<'a> Lanes<'a> {
                 MarkKind::Wait => {
                     ("request waits that the finding blames on it".to_owned(), 0.0, 12.0)
                 }
-                MarkKind::Fsync => ("fsync".to_owned(), 0.0, 3.0),
+                MarkKind::Fsync => ("fsync (high: ≥ 10 ms)".to_owned(), 0.0, 3.0),
                 MarkKind::Stall => ("Raft loop late".to_owned(), 0.0, 3.0),
                 MarkKind::Event => ("log line".to_owned(), 6.0, 12.0),
                 MarkKind::Election => ("election".to_owned(), 6.0, 12.0),

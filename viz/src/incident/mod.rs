@@ -168,7 +168,9 @@ fn draw_time_axis(out: &mut Svg, incident: &Incident, scale: &Scale, [top, botto
     {
         let x = scale.x(ns);
         out.line(&[top, bottom + 3.0].map(|y| Point { x, y }), GRID, 1.0, "");
-        out.label(&write(ns), SMALL, Anchor::Middle, Point { x, y: bottom + 17.0 }, NAME_WIDTH);
+        let is_midnight = step_ns >= SECOND_NS && ns > 0 && ns.is_multiple_of(DAY_NS);
+        let label = if is_midnight { date(ns) } else { write(ns) };
+        out.label(&label, SMALL, Anchor::Middle, Point { x, y: bottom + 17.0 }, NAME_WIDTH);
     }
 
     out.label(

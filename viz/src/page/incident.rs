@@ -53,6 +53,7 @@ fn selectable(lane: &Lane, rect: &Rect) -> Option<IncidentLane> {
         (Place::Node(name), _) if !lane.is_at_fault() => ("service.instance.id", name.clone()),
         (place, _) => ("at_fault", place_name(place)),
     };
+    let (key, value) = lane.instance.clone().unwrap_or((key, value));
     Some(IncidentLane {
         name: format!("{} {}", lane.name, lane.role),
         key,

@@ -114,10 +114,13 @@ impl<'a> TimeAxis<'a> {
             .filter(|(_, it)| it.to == bar.lifeline && it.time_ns.end == bar.time_ns.start)
             .map(|(at, it)| ends(at, it)[1])
             .next();
-        let departure = messages()
+        let departures = messages()
             .filter(|(_, it)| it.from == bar.lifeline && it.time_ns.start == bar.time_ns.end)
-            .map(|(at, it)| ends(at, it)[0])
-            .next_back();
+            .map(|(at, it)| ends(at, it)[0]);
+        // What a request does after the cause must not seem to overlap it.
+        let departure =
+            if bar.emphasis == Emphasis::Finding { departures.min() } else { departures.max() };
+
         let start = self.index(arrival.unwrap_or((bar.time_ns.start, 0)));
         [start, self.index(departure.unwrap_or((bar.time_ns.end, 0))).max(start)]
     }
@@ -212,6 +215,12 @@ impl<'a> TimeAxis<'a> {
     }
 }
 
+/// Returns the moments of a message. Of those at one time, arrivals from earlier come first, and
+/// departures for later come last.
 fn ends(at: usize, message: &Message) -> [Moment; 2] {
-    [(message.time_ns.start, 2 * at + 1), (message.time_ns.end, 2 * at + 2)]
+    /// More than any diagram has ends of messages.
+    const PHASE: usize = 1 << 24;
+
+    let [sent, arrived] = if message.time_ns.is_empty() { [PHASE; 2] } else { [2 * PHASE, 0] };
+    [(message.time_ns.start, sent + 2 * at + 1), (message.time_ns.end, arrived + 2 * at + 2)]
 }

@@ -43,7 +43,9 @@ impl Logs {
             for event in
                 node.all(Happening::NewLeader).iter().filter(|event| event.region.is_none())
             {
-                let leader = event.peer.as_ref().and_then(|peer| self.member(peer));
+                let leader = event.peer.as_ref().and_then(|peer| {
+                    self.member(peer).or_else(|| self.all().find(|node| node.name.name == *peer))
+                });
                 elections.extend(leader.map(|leader| {
                     (corrected(node, event.window()).end, event.term_number(), leader)
                 }));

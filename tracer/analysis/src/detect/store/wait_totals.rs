@@ -34,6 +34,13 @@ impl WaitSite {
         let facts = &read.facts;
         match (&facts.logged, state, facts.store, facts.leader) {
             (Some(logged), ..) => WaitSite::Node(logged.node.name.clone()),
+            (_, WaitState::HopMailbox, own, _) => {
+                let longest = facts.hop_stays.iter().max_by_key(|stay| stay.wait_ns);
+                longest
+                    .and_then(|stay| stay.store)
+                    .or(own)
+                    .map_or(WaitSite::Unknown, WaitSite::Store)
+            }
             (_, WaitState::AskLeader, Some(store), Some(leader)) => WaitSite::Link(store, leader),
             (_, WaitState::LeaderAnswer, Some(store), Some(leader)) => {
                 WaitSite::Link(leader, store)

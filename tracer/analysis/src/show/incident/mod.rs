@@ -9,6 +9,7 @@ mod model;
 mod operations;
 
 use raftlens_model::TraceSet;
+use raftlens_model::sorting::Order as _;
 
 use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
@@ -20,6 +21,8 @@ pub use model::{Incident, Lane, Mark, MarkKind, Requests};
 
 /// Maximum number of lanes that are not at fault: a Raft group of seven, and its links.
 const MAX_OTHER_LANES: usize = 12;
+/// The number of lanes that fit a window of 800 pixels. With more, those at fault come first.
+const VISIBLE_LANES: usize = 7;
 /// Maximum number of lanes at fault.
 const MAX_FAULTY_LANES: usize = 60;
 
@@ -71,6 +74,10 @@ impl Incident {
     }
 
     fn limit_lanes(&mut self) {
+        if self.lanes.len() > VISIBLE_LANES {
+            self.lanes.order_by_key(|lane| !lane.is_at_fault());
+        }
+
         let (mut faulty, mut others) = (0, 0);
         self.lanes.retain(|lane| {
             let (seen, limit) = if lane.is_at_fault() {

@@ -69,6 +69,8 @@ pub struct Lane {
     pub place: Option<Place>,
     /// The operation, on the lane of a service.
     pub operation: Option<String>,
+    /// The resource attribute and the value that identify it, if its service has several instances.
+    pub instance: Option<(&'static str, String)>,
     /// What is wrong with it; empty if it is not at fault.
     pub fault: String,
     /// Its metrics, and the log lines without a mark.

@@ -13,6 +13,7 @@ use super::model::{Incident, Lane, Mark, MarkKind, Requests};
 use crate::analysis::{Analysis, Finding, Place, Population};
 use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
+use crate::results::figures::count;
 use crate::results::finding::{Part, Pattern};
 use crate::show::sequence::locate;
 use crate::stats::peaks::Peaks;
@@ -22,6 +23,8 @@ use crate::stats::periods::{Period, hull};
 const MAX_LOCATED: usize = 50;
 /// Maximum number of operations of a finding, and of those that are drawn for comparison.
 const MAX_OPERATIONS: usize = 3;
+/// Maximum number of healthy instances of one operation: enough to show what is normal.
+const MAX_HEALTHY_INSTANCES: usize = 3;
 /// Resource attributes that tell the instances of a service apart, the most readable first.
 const INSTANCE_KEYS: [&str; 3] = ["k8s.pod.name", "service.instance.id", "host.name"];
 
@@ -31,6 +34,8 @@ type Operation = (String, String);
 /// The calls of one operation on one instance.
 #[derive(Default)]
 struct Calls {
+    /// The one of [`INSTANCE_KEYS`] that names the instance.
+    instance_key: &'static str,
     affected: Peaks,
     others: Peaks,
     failed: Peaks,
@@ -48,6 +53,12 @@ pub(super) fn draw(
     if let Some(traces) = traces {
         let finding = index.and_then(|index| Some((index, analysis.report().findings.get(index)?)));
         incident.lanes = Drawing { analysis, assembly: Assembly::new(traces), finding }.lanes();
+        limit_instances(&mut incident);
+        if finding.is_some_and(|(_, finding)| finding.component.part == Part::Queue) {
+            incident.notes.push(
+                "A queue wait after the response is not part of the request latency.".to_owned(),
+            );
+        }
     }
     if traces.is_none_or(|traces| (traces.spans.len() as u64) < analysis.totals().spans / 10 * 9) {
         incident.notes.push("The lanes have only a part of the spans.".to_owned());
@@ -59,6 +70,25 @@ pub(super) fn draw(
         marks.map(|mark| mark.time_ns.clone()).chain(incident.request_period()).reduce(hull),
     );
     incident
+}
+
+/// Keeps the instances with a fault or with failures, and a few healthy ones of each operation.
+fn limit_instances(incident: &mut Incident) {
+    let (all, mut healthy) = (incident.lanes.len(), BTreeMap::new());
+    incident.lanes.retain(|lane| {
+        if lane.is_at_fault() || !lane.details.is_empty() {
+            return true;
+        }
+        let seen = healthy.entry((lane.place.clone(), lane.operation.clone())).or_insert(0);
+        *seen += 1;
+        *seen <= MAX_HEALTHY_INSTANCES
+    });
+
+    if let omitted @ 1.. = all - incident.lanes.len() {
+        incident
+            .notes
+            .push(format!("Not drawn: {} without a fault.", count(omitted, "more instance")));
+    }
 }
 
 fn requests(analysis: &Analysis, index: Option<usize>) -> Vec<Requests> {
@@ -119,6 +149,7 @@ impl Drawing<'_> {
                 role: operation.clone(),
                 place: Some(Place::Service(service.clone())),
                 operation: Some(operation.clone()),
+                instance: has_instances.then(|| (own.instance_key, instance.clone())),
                 ..Lane::default()
             };
 
@@ -236,12 +267,15 @@ impl Drawing<'_> {
                 continue;
             };
 
-            let mut names = INSTANCE_KEYS
-                .iter()
-                .map(|key| resource_text(traces.resources.get(span.resource as usize), key));
-            let instance =
-                names.find(|name| index < faulty && !name.is_empty()).unwrap_or_default();
-            let calls = all.entry((index, instance.to_string())).or_default();
+            let resource = traces.resources.get(span.resource as usize);
+            let mut names = INSTANCE_KEYS.iter().map(|key| (*key, resource_text(resource, key)));
+            let is_split = index < faulty || self.is_about_an_instance();
+            let (instance_key, instance) =
+                names.find(|(_, name)| is_split && !name.is_empty()).unwrap_or_default();
+            let calls = all
+                .entry((index, instance.to_string()))
+                .or_insert_with(|| Calls { instance_key, ..Calls::default() });
+
             let period = if index < faulty { self.period(at) } else { span.start_ns..span.end_ns };
             if span.has_failed() {
                 calls.failed.add(&(span.end_ns..span.end_ns), span.trace_id);
@@ -256,6 +290,11 @@ impl Drawing<'_> {
             (*all, *count) = (hull(all.clone(), period), *count + 1);
         }
         all
+    }
+
+    fn is_about_an_instance(&self) -> bool {
+        let predicate = self.finding.and_then(|(_, finding)| finding.predicate.as_ref());
+        predicate.is_some_and(|predicate| INSTANCE_KEYS.contains(&&*predicate.key))
     }
 
     fn is_affected(&self, span: &Span) -> bool {

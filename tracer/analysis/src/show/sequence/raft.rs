@@ -4,7 +4,7 @@ use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 
-use super::model::{ActivationKind, Label, Sequence};
+use super::model::{ActivationKind, Emphasis, Label, Sequence};
 use super::stages::Callers;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork, blockers, messages};
@@ -90,6 +90,13 @@ fn add_titles(sequence: &mut Sequence, request: &Request, read: &Attribution) {
     let headline = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     let times = (sequence.finding_ns().min(read.duration_ns), read.duration_ns);
     sequence.title = verdict_title(&capitalized(headline), what, times, request);
+
+    // The time in the title is that of all marked messages.
+    let marked =
+        || sequence.messages.iter().filter(|message| message.emphasis == Emphasis::Finding);
+    if marked().any(|out| marked().any(|back| (back.from, back.to) == (out.to, out.from))) {
+        sequence.title = sequence.title.replace(" -> ", " <-> ");
+    }
 
     let mode = facts
         .mode

@@ -152,7 +152,7 @@ impl Drawing<'_> {
                 format!(
                     "{}: {}, {part}this {total} trace",
                     capitalized(finding.label),
-                    finding.subject()
+                    subject(finding)
                 )
             }
             None => format!("{request}; no step dominates"),
@@ -517,5 +517,17 @@ impl Drawing<'_> {
                 self.sequence.notes.push(format!("Not drawn: {calls} and {services}."));
             }
         }
+    }
+}
+
+/// Returns what a finding is about, including the place that its diagram marks.
+fn subject(finding: &Finding) -> String {
+    let (subject, component) = (finding.subject(), &finding.component);
+    match (&component.backend, finding.kind) {
+        (Some(backend), ReasonKind::Changed) => format!("{} in {backend}", component.operation),
+        (_, ReasonKind::Attribute) if !component.operation.is_empty() => {
+            format!("{subject} in {component}")
+        }
+        _ => subject,
     }
 }

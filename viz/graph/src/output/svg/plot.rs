@@ -97,10 +97,24 @@ fn caption(out: &mut Markup, (group, series): (usize, &Series), at: Point, width
         if p50_ns > 0 { format!(", p50 {}", units::duration(p50_ns)) } else { String::new() };
     let figures = format!(": {}×{median}", units::count(latency.count()));
     let name_width = width - LINE - Line::new(&figures, FONT.size).max_width;
-    let name = Line::truncated(&series.name, FONT.size, name_width).text;
+    let name = without_middle(&series.name, name_width);
     let swatch = Rect { x: at.x, y: at.y - 8.0, width: 8.0, height: 8.0 };
     out.rect(CLASSES[group], &swatch, 4.0, &[("fill", color(group))]);
     out.text(FONT, &Line::new(&(name + &figures), FONT.size), Point { x: at.x + 12.0, ..at });
+}
+
+/// Shortens a name to a width in points. Its end stays, because that tells pods and hosts apart.
+fn without_middle(name: &str, width: f64) -> String {
+    /// The length of a pod's random suffix, with its hyphen.
+    const END_LENGTH: usize = 6;
+
+    let whole = Line::truncated(name, FONT.size, width).text;
+    if !whole.ends_with('…') {
+        return whole;
+    }
+    let (start, end) =
+        name.split_at(name.char_indices().nth_back(END_LENGTH - 1).map_or(0, |(at, _)| at));
+    Line::truncated(start, FONT.size, width - Line::new(end, FONT.size).max_width).text + end
 }
 
 fn grid_line(out: &mut Markup, from: Point, to: Point) {
@@ -163,9 +177,10 @@ fn time_axis(
     /// Width that a label needs, in points.
     const LABEL_WIDTH: f64 = 100.0;
     const MS: u64 = 1_000_000;
+    const DAY_MS: u64 = 86_400_000;
     const STEPS_MS: [u64; 20] = [
         1, 10, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 20_000, 30_000, 60_000,
-        120_000, 300_000, 900_000, 3_600_000, 21_600_000, 86_400_000,
+        120_000, 300_000, 900_000, 3_600_000, 21_600_000, DAY_MS,
     ];
     let bottom = frame.bottom();
     grid_line(out, Point { x: frame.x, y: bottom }, Point { x: frame.right(), y: bottom });
@@ -178,8 +193,12 @@ fn time_axis(
         let second = ms / 1_000 % 86_400;
         let fraction = if step_ms < 1_000 { format!(".{:03}", ms % 1_000) } else { String::new() };
         let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
-        let label =
-            format!("{hour:02}:{minute:02}:{second:02}{fraction}{}", std::mem::take(&mut zone));
+        let label = match step_ms {
+            DAY_MS.. => format!("day {}", ms / DAY_MS - first_ns / MS / DAY_MS + 1),
+            _ => {
+                format!("{hour:02}:{minute:02}:{second:02}{fraction}{}", std::mem::take(&mut zone))
+            }
+        };
         let (label, x) = (Line::new(&label, FONT.size), x_of(ms * MS));
         grid_line(out, Point { x, y: bottom }, Point { x, y: bottom + 4.0 });
         let x = x.min(frame.right() - label.width / 2.0);

@@ -106,7 +106,7 @@ impl Case<'_> {
         {
             return self.leaderless().map(|diagnosis| self.planned_restart().unwrap_or(diagnosis));
         }
-        let lines = [(lost, "lost the leader"), (elected, "new leader")];
+        let lines = [(lost, "lost the leader"), (elected, "learned of the new leader")];
         let lines = lines
             .into_iter()
             .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));

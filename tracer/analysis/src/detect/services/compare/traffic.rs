@@ -4,12 +4,13 @@ use raftlens_model::sorting::Order as _;
 
 use super::candidate::{Basis, Blame, Candidate, Context, Periods};
 use super::effect::{Claim, Rate};
+use crate::detect::services::extract::row::Call;
 use crate::detect::services::extract::series::{
     ComponentKey, Observation, log_ratio, stratum_quantiles,
 };
 use crate::prepare::attributes::NONE;
 use crate::results::confidence::Confidence;
-use crate::results::finding::Part;
+use crate::results::finding::{Part, Pattern};
 use crate::stats::significance::Distribution;
 use crate::tuning::TUNING;
 
@@ -56,7 +57,12 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
         let Some(side) = periods.side(data, index) else { continue };
         requests[side] += row.weight;
         reference_ns += side as f64 * row.weight * row.net_ns() as f64;
-        for (at, call) in (0..).zip(&row.calls).filter(|entry| entry.1.part != Part::Queue) {
+
+        // Failed attempts belong to the finding on retries.
+        let has_retries = row.labels.iter().any(|label| label.pattern == Pattern::Retries);
+        let is_counted =
+            |call: &Call| call.part != Part::Queue && !(has_retries && call.has_failed);
+        for (at, call) in (0..).zip(&row.calls).filter(|(_, call)| is_counted(call)) {
             calls
                 .get_mut(call.operation as usize)
                 .into_iter()

@@ -17,6 +17,7 @@ use super::select::attributes::Scope;
 use super::select::slow::Slow;
 use crate::detect::services::render::details::Details;
 use crate::prepare::attributes::NONE;
+use crate::results::confidence::Confidence;
 use crate::results::finding::{
     ChangedPart, Component, Finding, FindingTable, Novelty, Part, Pattern, ReasonKind, ShareOf,
 };
@@ -29,6 +30,8 @@ use crate::tuning::TUNING;
 const EXAMPLES_MAX: usize = 3;
 /// Most components that are listed for a regression.
 const PARTS_MAX: usize = 32;
+/// The least share of a `possible` finding beside others: what the report would print as 1%.
+const MIN_GUESSED_SHARE: f64 = 0.01;
 
 /// Returns the rows that a candidate fails or slows noticeably, with their excess time in nanoseconds.
 pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32, f64)> {
@@ -56,6 +59,16 @@ pub(super) fn findings(
         let sum = own.map(|finding| finding.share).sum::<f64>().max(1.0);
         let own = findings.iter_mut().filter(|finding| finding.share_of == total);
         own.for_each(|finding| finding.share /= sum);
+    }
+
+    // A guess about the edge of another finding is no second cause.
+    let is_remainder = |finding: &Finding| {
+        finding.confidence == Confidence::Possible
+            && finding.share_of == ShareOf::ExcessTime
+            && finding.share < MIN_GUESSED_SHARE
+    };
+    if !findings.iter().all(is_remainder) {
+        findings.retain(|finding| !is_remainder(finding));
     }
     findings
 }
@@ -242,7 +255,19 @@ fn windows_ns(cx: &Context<'_>, affected: &[(u32, f64)]) -> Vec<Range<u64>> {
     for row in affected.iter().map(|(row, _)| cx.data.row(*row)) {
         bursts.add(row.start_ns..row.start_ns.saturating_add(row.duration_ns));
     }
-    bursts.windows_ns()
+
+    // Without a request between two bursts, nothing shows that the fault had ended.
+    let rows = cx.data.current();
+    let before = |ns: u64| rows.partition_point(|row| row.start_ns < ns);
+    let mut windows = bursts.windows_ns();
+    windows.dedup_by(|next, last| {
+        let is_continued = before(last.end) == before(next.start);
+        if is_continued {
+            last.end = next.end;
+        }
+        is_continued
+    });
+    windows
 }
 
 /// Returns the process that stalled, the service that regressed, or else where the time went.

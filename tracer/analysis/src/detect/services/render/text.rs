@@ -12,7 +12,8 @@ use crate::detect::services::compare::regression::added_legs;
 use crate::detect::services::extract::row::{Detail, Label};
 use crate::detect::services::extract::series::{ComponentKey, Observation};
 use crate::detect::services::keys;
-use crate::results::finding::{Finding, Part, Pattern, ReasonKind, Test};
+use crate::results::figures::dated_time_range;
+use crate::results::finding::{Finding, Part, Pattern, ReasonKind, Test, Window};
 use crate::tuning::TUNING;
 
 /// Most attributes, components or operations in one list.
@@ -56,7 +57,7 @@ pub(super) fn describe(
 ) {
     let text = Text { cx, candidate, details };
     let (label, headline) = text.headline(finding);
-    let window = finding.window.map(|window| format!(", {window}")).unwrap_or_default();
+    let window = finding.window.map(|window| when(cx, window)).unwrap_or_default();
     (finding.label, finding.headline) = (label, format!("{headline}{window}"));
     let versions = text.versions(finding);
     if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
@@ -99,6 +100,22 @@ pub(super) fn describe(
     let of_query = (finding.component.statement.is_some() && !candidate.is_outcome())
         .then_some("run EXPLAIN ANALYZE on the statement; look for a missing index, a changed plan or lock waits");
     finding.help.extend(other.or(timeout).or(of_pattern).or(of_query).map(str::to_owned));
+}
+
+/// Returns the clause for a period, with its date if the input is longer than a day.
+fn when(cx: &Context<'_>, window: Window) -> String {
+    const DAY_NS: u64 = 86_400_000_000_000;
+
+    let rows = cx.data.current();
+    let length_ns = rows
+        .first()
+        .zip(rows.last())
+        .map_or(0, |(first, last)| last.start_ns.abs_diff(first.start_ns));
+    match window.until_ns {
+        _ if length_ns < DAY_NS => format!(", {window}"),
+        Some(until_ns) => format!(", {}", dated_time_range(window.since_ns, until_ns)),
+        None => format!(", since {}", dated_time_range(window.since_ns, window.since_ns)),
+    }
 }
 
 struct Text<'a> {
