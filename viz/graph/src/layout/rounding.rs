@@ -22,15 +22,15 @@ const MERGE_DISTANCE: f64 = 0.25;
 
 /// A corner drawn as the quadratic curve from `enter` to `leave` with its control point in `at`.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Corner {
-    pub enter: Point,
-    pub at: Point,
-    pub leave: Point,
+pub(crate) struct Corner {
+    pub(crate) enter: Point,
+    pub(crate) at: Point,
+    pub(crate) leave: Point,
 }
 
 /// Returns the rounding at each interior vertex of a polyline, in order; `None` where it is nearly
 /// straight.
-pub fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> {
+pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> {
     points.windows(3).enumerate().map(|(index, three)| {
         let [before, at, after] = [three[0], three[1], three[2]];
         let (back, forward) = (Leg::new(at, before), Leg::new(at, after));
