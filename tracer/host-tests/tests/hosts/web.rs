@@ -87,8 +87,8 @@ fn the_sampled_flag_and_tracestate_go_downstream_unchanged() {
 }
 
 #[test]
-fn a_trace_that_starts_in_the_recorder_is_not_sampled() {
-    assert!(!sent_downstream(&Dispatch::new(recorder()), &[]).0.is_sampled());
+fn a_trace_that_starts_in_the_recorder_is_sampled() {
+    assert!(sent_downstream(&Dispatch::new(recorder()), &[]).0.is_sampled());
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::sync::{Mutex, OnceLock};
 
 use tracing::Span;
 
+use crate::context::SAMPLED;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{HEAD_FOLLOWS, HEAD_ROOT};
 use crate::recorder::recording::Recording;
@@ -39,14 +40,14 @@ pub(crate) fn set(span: &Span, state: &str) {
 
 /// Returns the trace flags and the `tracestate` to send downstream, if a recorder has `span`.
 ///
-/// A trace that starts here is not `sampled`: tail sampling defers the decision, and W3C Trace
-/// Context then asks for 0.
+/// A trace that starts here is `sampled`, although it is kept or dropped only when it ends. With 0,
+/// the parent-based samplers of other services would drop the requests that they recorded before.
 pub(crate) fn outgoing(span: &Span) -> Option<(u8, Option<String>)> {
     with_recorder(span, |recorder, address| {
         let recording = &recorder.0.recording;
         let root = SpanRef(recording.span(address)?.0.get(HEAD_ROOT));
         let origin = SpanRef(recording.pool.block(root.block()).get(HEAD_FOLLOWS));
         let state = recording.trace_state(root).or_else(|| recording.trace_state(origin));
-        Some((recording.given_flags(root).unwrap_or(0), state))
+        Some((recording.given_flags(root).unwrap_or(SAMPLED), state))
     })?
 }
