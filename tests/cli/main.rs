@@ -28,4 +28,5 @@ mod sim;
 mod store_writes;
 mod suggestions;
 mod tempo;
+mod upstream_names;
 mod views;

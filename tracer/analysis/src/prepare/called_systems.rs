@@ -35,7 +35,8 @@ pub(super) fn system_part(key: &str, what: &AttributeValue) -> Option<SystemPart
 /// Returns the kind of backend that a client span with these attributes calls, such as `redis`.
 pub(crate) fn backend_of(ids: &[u32], all: &AttributeIds) -> Option<String> {
     let kind = CalledSystem::new(ids, all).and_then(|system| system.kind);
-    kind.or_else(|| all.find(ids, |key| key == "peer.service")).map(|id| all.text(id))
+    kind.or_else(|| all.find(ids, |key| matches!(key, "service.peer.name" | "peer.service")))
+        .map(|id| all.text(id))
 }
 
 /// A backend, as the attribute ids of its parts.

@@ -15,7 +15,8 @@ use crate::prepare::names::operation_of;
 use crate::stats::periods::{length, overlap};
 
 /// The attributes that name the peer of a client span, in the semantic conventions, best first.
-const PEER_KEYS: [&str; 7] = [
+const PEER_KEYS: [&str; 8] = [
+    "service.peer.name",
     "peer.service",
     "db.system.name",
     "db.system",
