@@ -37,6 +37,7 @@ var (
 	fault     = flag.String("fault", "none", fmt.Sprint("one of ", faultNames))
 	delay     = flag.Duration("delay", 250*time.Millisecond, "the delay that the fault adds")
 	directory = flag.String("o", "out", "the directory for the traces")
+	writer    = flag.Uint64("writer", 1, "the store that gets the writes; 2 and 3 forward them to the leader")
 	storeID   = flag.Uint64("store", 0, "internal: run this store; the arguments are the addresses of all")
 )
 
@@ -56,6 +57,9 @@ func main() {
 func runCluster() error {
 	if !slices.Contains(faultNames, *fault) {
 		return fmt.Errorf("-fault %s: use one of %v", *fault, faultNames)
+	}
+	if *writer < 1 || *writer > 3 {
+		return fmt.Errorf("-writer %d: use 1, 2 or 3", *writer)
 	}
 	executable, err := os.Executable()
 	if err = errors.Join(err, os.MkdirAll(*directory, 0o755)); err != nil {
@@ -168,7 +172,7 @@ func awaitLeader(s *store) (err error) {
 }
 
 // load sends requests at a fixed rate, whether or not earlier ones have finished: reads on every store,
-// and writes on the leader.
+// and writes on one.
 func load(s *store) {
 	var requests sync.WaitGroup
 	send := func(request func(context.Context) error) {
@@ -181,7 +185,7 @@ func load(s *store) {
 	}
 	for end := time.Now().Add(loadTime); time.Now().Before(end); time.Sleep(11 * time.Millisecond) {
 		send(s.Read)
-		if s.id == 1 {
+		if s.id == *writer {
 			send(s.Write)
 		}
 	}

@@ -161,11 +161,13 @@ func (s *store) handleReady(ready raft.Ready) error {
 		_, span := s.tracer.Start(context.Background(), "raft.persist") // raftlens
 		s.faults.sleepIfDue("slow-leader-disk", 1)
 		s.faults.sleepIfDue("slow-disk", 2, 3)
-		err := s.log.Append(ready.Entries)
+		err := s.save(ready)
 		span.End() // raftlens
 		if err != nil {
 			return err
 		}
+	} else if err := s.save(ready); err != nil {
+		return err
 	}
 	for _, m := range ready.Messages {
 		if err := s.send(m); err != nil {
@@ -184,6 +186,17 @@ func (s *store) handleReady(ready raft.Ready) error {
 	}
 	s.node.Advance(ready)
 	return nil
+}
+
+// save writes the entries and then the HardState, as Raft requires before any message is sent.
+func (s *store) save(ready raft.Ready) error {
+	if err := s.log.Append(ready.Entries); err != nil {
+		return err
+	}
+	if raft.IsEmptyHardState(ready.HardState) {
+		return nil
+	}
+	return s.log.SetHardState(ready.HardState)
 }
 
 func (s *store) respond(key []byte, index uint64) {

@@ -48,6 +48,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// The variable that tells a child process its id and the parent's arguments.
 const ROLE_VARIABLE: &str = "CLUSTER_PROCESS";
 
+/// Whether the client sends its requests to store 2, and waits for the writes that it forwards.
+pub(crate) fn is_via_follower() -> bool {
+    env::var_os("CLUSTER_VIA_FOLLOWER").is_some()
+}
+
 /// The settings of a run.
 #[derive(Clone)]
 pub(crate) struct Run {
@@ -147,7 +152,7 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
     let (id, arguments) = lines.split_first().context(ROLE_VARIABLE)?;
     let (id, run): (u64, _) = (id.parse()?, Run::parse(arguments)?);
     // An election delays the reads on a follower; those on the old leader just fail.
-    let reader = if run.fault == Fault::Election { 2 } else { 1 };
+    let reader = if run.fault == Fault::Election || is_via_follower() { 2 } else { 1 };
     let guard = run.record(id)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // The parent closes stdin to stop a store, and so does its death.

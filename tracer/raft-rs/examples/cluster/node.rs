@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use crate::fault::{DELAY, Injector};
-use crate::harness::{GET, Network, PUT, RAFT};
+use crate::harness::{GET, Network, PUT, RAFT, is_via_follower};
 
 const TICK: Duration = Duration::from_millis(50);
 
@@ -41,7 +41,7 @@ async fn read(
     applied.wait_for(|applied| *applied >= index).await.ok().map(drop)
 }
 
-/// Serves one write, on the leader.
+/// Serves one write.
 #[tracing::instrument(name = "raft.write", skip_all)] // raftlens
 async fn write(
     raft: mpsc::UnboundedSender<Request>,
@@ -74,6 +74,8 @@ struct Store {
     network: Network,
     /// The reads that wait for their index, by request context.
     reads: HashMap<Vec<u8>, oneshot::Sender<u64>>,
+    /// The forwarded writes that wait for their index, by the data of their entry.
+    forwarded: HashMap<Vec<u8>, oneshot::Sender<u64>>,
     committed: blocking::Sender<Vec<Entry>>,
 }
 
@@ -94,7 +96,7 @@ impl Store {
                 let _ = respond.send(state.index);
             }
         }
-        self.committed.send(ready.take_committed_entries())?;
+        self.commit(ready.take_committed_entries())?;
         let persisting = self.node.persist_span(&ready); // raftlens
         self.node.store().wl().append(ready.entries())?;
         if let Some(state) = ready.hs() {
@@ -107,7 +109,16 @@ impl Store {
         self.send(ready.take_persisted_messages());
         let mut light = self.node.advance(ready);
         self.send(light.take_messages());
-        Ok(self.committed.send(light.take_committed_entries())?)
+        self.commit(light.take_committed_entries())
+    }
+
+    fn commit(&mut self, entries: Vec<Entry>) -> Result<()> {
+        for entry in &entries {
+            if let Some(respond) = self.forwarded.remove(&entry.data[..]) {
+                let _ = respond.send(entry.index);
+            }
+        }
+        Ok(self.committed.send(entries)?)
     }
 }
 
@@ -128,7 +139,13 @@ pub(crate) async fn run(network: Network) -> Result<()> {
     thread::spawn(move || apply(&to_apply, &publish, &tracer, &faults));
 
     let (sender, mut requests) = mpsc::unbounded_channel();
-    let mut store = Store { node, network: network.clone(), reads: HashMap::new(), committed };
+    let mut store = Store {
+        node,
+        network: network.clone(),
+        reads: HashMap::new(),
+        forwarded: HashMap::new(),
+        committed,
+    };
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for serial in 0_u64.. {
@@ -141,9 +158,12 @@ pub(crate) async fn run(network: Network) -> Result<()> {
                     store.node.read_index(context, attempt); // raftlens
                 }
                 Request::Write(respond, attempt) => {
-                    let result = store.node.propose_traced(Vec::new(), vec![1], attempt); // raftlens
+                    let data = [network.id.to_be_bytes(), serial.to_be_bytes()].concat();
+                    let result = store.node.propose_traced(Vec::new(), data.clone(), attempt); // raftlens
                     if result.is_ok() && store.node.raft.state == StateRole::Leader {
                         let _ = respond.send(store.node.raft.raft_log.last_index());
+                    } else if result.is_ok() && is_via_follower() {
+                        store.forwarded.insert(data, respond);
                     }
                 }
             },
