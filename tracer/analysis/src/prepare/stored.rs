@@ -2,18 +2,22 @@
 //!
 //! An export has neither the typical requests nor the concurrent activity, so analyzing it again would
 //! give other causes. Its resources therefore have the attribute [`MARKER`], each exported request
-//! has its classification in attributes with the prefix [`PREFIX`], and the first and last also
-//! have the whole report as JSON. Strings survive every trace format, and each can be redacted by itself.
+//! has its classification and its findings in attributes with the prefix [`PREFIX`], and the first and
+//! last also have the whole report as JSON. Strings survive every trace format, and each can be redacted
+//! by itself. A long one is split into [`parts`].
 //!
 //! `show/export.rs` writes them, and `report/exports.rs` decides how much of them still applies.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_formats::format::enclosed::{self, parts};
 use raftlens_model::stored_verdicts::{self, StoredVerdict, Verdicts};
-use raftlens_model::{Resource, Span, TraceId, TraceSet, Value, find};
+use raftlens_model::{Resource, Span, TraceId, TraceSet, find};
 use serde::{Deserialize, Serialize};
 
 use crate::results::cause::Cause;
+use crate::results::finding::Finding;
 use crate::results::place::Place;
 use crate::results::report::Report;
 
@@ -31,6 +35,8 @@ pub(crate) const EVIDENCE: &str = "raftlens.stored.evidence";
 pub(crate) const TAIL: &str = "raftlens.stored.tail";
 /// On the first span of each trace: the indices of its findings, separated by commas.
 pub(crate) const FINDINGS: &str = "raftlens.stored.findings";
+/// On that span, followed by an index: that finding as JSON, unless it is on a Raft store.
+pub(crate) const FINDING: &str = "raftlens.stored.finding_";
 /// On that span, if the trace has a slow request other than a read or write.
 pub(crate) const SLOW: &str = "raftlens.stored.slow";
 /// On that span: the ID of the export, which says whose findings are meant when exports are merged.
@@ -56,7 +62,9 @@ pub(crate) struct StoredTrace {
 #[derive(Debug, Default)]
 pub(crate) struct Export {
     /// Its distinct reports. Earlier releases wrote no ID, so merged exports of theirs have several.
-    reports: Vec<Value>,
+    reports: Vec<String>,
+    /// The findings that its traces carry, by their index in the report.
+    pub(crate) findings: BTreeMap<usize, Finding>,
     pub(crate) traces: BTreeMap<TraceId, StoredTrace>,
 }
 
@@ -64,7 +72,35 @@ impl Export {
     /// Returns the report of its source, if that is present and unambiguous.
     pub(crate) fn report(&self) -> Option<StoredReport> {
         let [json] = &self.reports[..] else { return None };
-        serde_json::from_str(json.as_str()?).ok()
+        serde_json::from_str(json).ok()
+    }
+
+    /// Adds what the first span of a trace has stored. Returns whether that was intact.
+    fn add(&mut self, span: &Span) -> bool {
+        let indices = span.text(FINDINGS).unwrap_or_default().split(',');
+        let findings: Vec<usize> = indices.filter_map(|index| index.parse().ok()).collect();
+        let mut is_intact = true;
+
+        for index in &findings {
+            if let Entry::Vacant(entry) = self.findings.entry(*index)
+                && let Some(json) = parts::join(&span.attributes, &format!("{FINDING}{index}"))
+            {
+                is_intact &= serde_json::from_str(&json).map(|found| entry.insert(found)).is_ok();
+            }
+        }
+        let is_slow = span.attribute(SLOW).is_some();
+        self.traces.insert(span.trace_id, StoredTrace { is_slow, findings });
+
+        let Some(report) = parts::join(&span.attributes, REPORT) else { return is_intact };
+        if serde_json::from_str::<StoredReport>(&report).is_err() {
+            return false;
+        }
+
+        // A second report is enough to make the first ambiguous.
+        if self.reports.len() < 2 && !self.reports.contains(&report) {
+            self.reports.push(report);
+        }
+        is_intact
     }
 }
 
@@ -79,6 +115,8 @@ pub(crate) struct Stored {
     pub(crate) has_recording: bool,
     /// The number of exported spans that were dropped because their recording had been analyzed.
     pub(crate) late_copies: u64,
+    /// The number of spans whose embedded spans, findings or report are unreadable.
+    pub(crate) damaged: usize,
 }
 
 impl Stored {
@@ -91,6 +129,8 @@ impl Stored {
         verdicts: &mut Verdicts,
         is_analyzed: &dyn Fn(TraceId) -> bool,
     ) {
+        self.damaged += enclosed::damaged(batch);
+
         let mut displayed = Verdicts::default();
         stored_verdicts::take(batch, &mut displayed);
         let has_verdicts = !displayed.is_empty();
@@ -120,12 +160,12 @@ impl Stored {
     }
 
     fn take_from(&mut self, span: &mut Span, verdicts: &mut Verdicts) {
-        let text = |key| span.text(key).unwrap_or_default();
+        let text = |key| parts::join(&span.attributes, key).unwrap_or_default();
         if let Some(class) = span.text(CLASS) {
             let verdict = StoredVerdict {
-                cause: text(CAUSE).to_owned(),
-                at_fault: span.text(AT_FAULT).map(str::to_owned),
-                sentence: text(SENTENCE).to_owned(),
+                cause: text(CAUSE),
+                at_fault: parts::join(&span.attributes, AT_FAULT),
+                sentence: text(SENTENCE),
                 evidence: text(EVIDENCE).lines().map(str::to_owned).collect(),
                 is_slow: class == "slow",
                 is_tail: Some(span.attribute(TAIL).is_some()),
@@ -134,21 +174,8 @@ impl Stored {
         }
 
         if span.attribute(FINDINGS).is_some() {
-            let export = self.exports.entry(text(SOURCE).to_owned()).or_default();
-            let findings =
-                text(FINDINGS).split(',').filter_map(|index| index.parse().ok()).collect();
-            export.traces.insert(
-                span.trace_id,
-                StoredTrace { is_slow: span.attribute(SLOW).is_some(), findings },
-            );
-
-            // A second report is enough to make the first ambiguous.
-            if let Some(report) = span.attribute(REPORT)
-                && export.reports.len() < 2
-                && !export.reports.contains(report)
-            {
-                export.reports.push(report.clone());
-            }
+            let export = self.exports.entry(text(SOURCE)).or_default();
+            self.damaged += usize::from(!export.add(span));
         }
         span.attributes.retain(|attribute| !attribute.key.starts_with(PREFIX));
     }

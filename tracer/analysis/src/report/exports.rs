@@ -24,7 +24,10 @@ pub(crate) fn restore(stored: &Stored, paths: &mut PathTotals) {
     let mut findings = Vec::new();
     for export in stored.exports.values() {
         slow.extend(export.traces.iter().filter(|(_, trace)| trace.is_slow).map(|(id, _)| *id));
-        let Some(StoredReport { traces, mut report }) = export.report() else { continue };
+        let Some(StoredReport { traces, mut report }) = export.report() else {
+            findings.extend(carried(export).filter_map(held_part));
+            continue;
+        };
         complete(&mut report, export);
 
         let on_requests = report.findings.iter().filter(|finding| !finding.is_on_store()).cloned();
@@ -64,6 +67,17 @@ pub(crate) fn restore(stored: &Stored, paths: &mut PathTotals) {
         findings = recounted(findings, reasons);
     }
     reasons.set_findings(findings);
+}
+
+/// Returns the findings that the traces of an export carry themselves, with their requests.
+fn carried(export: &Export) -> impl Iterator<Item = Finding> {
+    let mut findings = export.findings.clone();
+    for (id, trace) in &export.traces {
+        for index in &trace.findings {
+            findings.entry(*index).and_modify(|finding| finding.requests.push(*id));
+        }
+    }
+    findings.into_values()
 }
 
 /// Gives the findings of a stored report their requests, and the places that earlier releases omitted.

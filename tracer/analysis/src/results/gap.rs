@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::figures::count;
 use super::place::list_stores;
 
 /// Something that the input does not show, and that limits its findings.
@@ -10,7 +11,7 @@ use super::place::list_stores;
 pub struct Gap {
     /// What is missing.
     pub kind: GapKind,
-    /// The IDs of the stores that lack it.
+    /// The IDs of the stores that lack it; empty if it concerns the whole input.
     pub stores: Vec<i64>,
     /// The gap in one line.
     pub description: String,
@@ -31,6 +32,10 @@ pub enum GapKind {
     NoFsyncs,
     /// No `raft.stall` span shows that stalls are recorded.
     NoStalls,
+    /// A backend failed, or has more traces than are fetched in one run.
+    NotFetched,
+    /// Data that an export embedded in its attributes is truncated or missing.
+    Damaged,
     /// Only some of the spans outside of requests are in the input.
     #[serde(other)]
     Sampled,
@@ -46,12 +51,33 @@ impl GapKind {
             }
             GapKind::NoFsyncs => "record a span raft.persist around each Raft log append",
             GapKind::NoStalls => "record raft.stall, for example with the adapter's watch_runtime",
+            GapKind::NotFetched => "retry, or narrow the period with --since and --until",
+            GapKind::Damaged => {
+                "export again, and let the pipeline keep events and attributes of 2,048 bytes"
+            }
             GapKind::Sampled => "exempt raft.persist, raft.apply and raft.stall from sampling",
         }
     }
 }
 
 impl Gap {
+    /// Creates the gap for traces that a backend did not return.
+    pub(crate) fn not_fetched(reason: &str) -> Gap {
+        Gap::new(GapKind::NotFetched, Vec::new()).because(reason)
+    }
+
+    /// Creates the gap for a number of spans whose embedded data is unreadable.
+    #[doc(hidden)]
+    pub fn damaged(spans: usize) -> Gap {
+        let reason =
+            format!("the data embedded in {} is truncated or missing", count(spans, "span"));
+        Gap::new(GapKind::Damaged, Vec::new()).because(&reason)
+    }
+
+    fn because(self, reason: &str) -> Gap {
+        Gap { description: format!("{}: {reason}", self.description), ..self }
+    }
+
     pub(crate) fn new(kind: GapKind, stores: Vec<i64>) -> Gap {
         let names = list_stores(&stores);
         let description = match kind {
@@ -59,6 +85,8 @@ impl Gap {
             GapKind::ShortPeriod => format!("the spans of {names} cover only a part of the period"),
             GapKind::NoFsyncs => format!("the fsyncs of {names} are not in the input"),
             GapKind::NoStalls => format!("stalls of {names} would not be in the input"),
+            GapKind::NotFetched => "the report is partial".to_owned(),
+            GapKind::Damaged => "the export is damaged".to_owned(),
             GapKind::Sampled => {
                 format!("the input has only some of the fsyncs and stalls of {names}")
             }

@@ -22,7 +22,7 @@ pub struct Report {
     pub findings: Vec<Finding>,
     /// Which part of the traffic the report describes.
     pub scope: Scope,
-    /// What the input lacks of the Raft stores in it.
+    /// What the input lacks.
     pub gaps: Vec<Gap>,
 }
 

@@ -3,26 +3,29 @@
 use std::collections::{BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_formats::format::enclosed::parts;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value, find};
 
-use crate::analysis::{Analysis, Class, Request};
+use crate::analysis::{Analysis, Class, Finding, Request};
 use crate::prepare::stored::{self, StoredReport};
 use crate::results::budget::Population;
 
-/// Adds their class and verdict to the `exported` requests of a recording, and with a `redaction`
-/// also the report.
+/// Adds their class, verdict and findings to the `exported` requests of a recording, and if
+/// `has_report` also the report.
 pub(super) fn store(
     traces: &mut TraceSet,
     exported: &HashSet<TraceId, RandomState>,
     analysis: &Analysis,
-    redaction: Option<Redaction>,
+    redaction: Redaction,
+    has_report: bool,
 ) {
-    let json = redaction.and_then(|redaction| {
-        let mut report = analysis.report().clone();
-        report.redact(redaction);
-        serde_json::to_string(&StoredReport { traces: exported.len(), report }).ok()
-    });
+    let mut report = analysis.report().clone();
+    report.redact(redaction);
+    let carried: Vec<_> = report.findings.iter().enumerate().map(carried_finding).collect();
+    let report = StoredReport { traces: exported.len(), report };
+    let json = serde_json::to_string(&report).ok().filter(|_| has_report);
+
     let source = exported.iter().fold(0_u128, |sum, trace| sum.wrapping_add(trace.0));
     let source = format!("{}-{source:x}", exported.len());
 
@@ -37,13 +40,13 @@ pub(super) fn store(
         }
 
         span.attributes.push(text(stored::SOURCE, &source));
-        span.attributes.extend(findings(analysis, span.trace_id));
+        span.attributes.extend(findings(analysis, span.trace_id, &carried));
 
         // Two copies survive the loss of any one trace, and of either end of the file.
         if let Some(json) = &json
             && (remaining.is_empty() || remaining.len() + 1 == exported.len())
         {
-            span.attributes.push(text(stored::REPORT, json));
+            span.attributes.extend(parts::split(stored::REPORT, json));
         }
     }
     mark_resources(traces);
@@ -59,23 +62,34 @@ fn verdict(request: &Request) -> Vec<Attribute> {
     let mut attributes = vec![
         text(stored::CLASS, if request.reaches_threshold { "slow" } else { "failed" }),
         text(stored::CAUSE, explanation.cause.as_str()),
-        text(stored::AT_FAULT, &serde_json::json!(explanation.at_fault).to_string()),
-        text(stored::SENTENCE, &explanation.headline),
-        text(stored::EVIDENCE, &explanation.evidence.join("\n")),
     ];
+    let at_fault = serde_json::json!(explanation.at_fault).to_string();
+    attributes.extend(parts::split(stored::AT_FAULT, &at_fault));
+    attributes.extend(parts::split(stored::SENTENCE, &explanation.headline));
+    attributes.extend(parts::split(stored::EVIDENCE, &explanation.evidence.join("\n")));
     if request.findings.is_empty() {
         attributes.push(text(stored::TAIL, "yes"));
     }
     attributes
 }
 
-/// Returns the attributes of the first span of a trace.
-fn findings(analysis: &Analysis, trace: TraceId) -> Vec<Attribute> {
+/// Returns the attributes with which a trace keeps a finding when it is separated from the report.
+/// A read or write needs none, because it has its verdict.
+fn carried_finding((index, finding): (usize, &Finding)) -> Vec<Attribute> {
+    if finding.is_on_store() || finding.basis.is_logged() {
+        return Vec::new();
+    }
+    parts::split(&format!("{}{index}", stored::FINDING), &serde_json::json!(finding).to_string())
+}
+
+/// Returns the attributes of the first span of a trace. `carried` has those of each finding.
+fn findings(analysis: &Analysis, trace: TraceId, carried: &[Vec<Attribute>]) -> Vec<Attribute> {
     let requests = analysis.requests_in(trace);
     let indices: BTreeSet<&usize> = requests.iter().flat_map(|request| &request.findings).collect();
-    let indices: Vec<String> = indices.iter().map(ToString::to_string).collect();
+    let list: Vec<String> = indices.iter().map(ToString::to_string).collect();
 
-    let mut attributes = vec![text(stored::FINDINGS, &indices.join(","))];
+    let mut attributes = vec![text(stored::FINDINGS, &list.join(","))];
+    attributes.extend(indices.into_iter().filter_map(|at| carried.get(*at)).flatten().cloned());
     if requests
         .iter()
         .any(|request| request.population == Population::Requests && request.is_slow())

@@ -76,12 +76,7 @@ impl Selection {
             let cites_logs =
                 analysis.report().findings.iter().any(|finding| finding.basis.is_logged());
             let has_report = self.trace_ids.is_empty() && self.services.is_empty() && !cites_logs;
-            super::export::store(
-                traces,
-                &selected.traces,
-                analysis,
-                has_report.then_some(redaction),
-            );
+            super::export::store(traces, &selected.traces, analysis, redaction, has_report);
         }
         selected
     }

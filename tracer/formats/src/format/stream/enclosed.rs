@@ -5,6 +5,9 @@
 //! conversions work on the recorded spans. The payload is gzipped OTLP protobuf in base64, which
 //! makes about fifty spans as large as three plain ones.
 
+#[doc(hidden)]
+pub mod parts;
+
 use std::io::{Read as _, Write as _};
 
 use base64::Engine as _;
@@ -17,7 +20,7 @@ use super::{ReadOptions, SpanStream};
 use crate::format::file_format::Format;
 use crate::format::write::write;
 use raftlens_model::{
-    ArcStr, Attribute, Resource, Span, SpanEvent, TraceSet, Value, find, stored_verdicts,
+    ArcStr, Attribute, Resource, Span, SpanEvent, SpanKind, TraceSet, Value, stored_verdicts,
 };
 
 /// Instrumentation scope of the display spans, which exist only for viewers.
@@ -26,7 +29,7 @@ pub const SCOPE: &str = "raftlens.reader_view";
 pub const EVENT: &str = "recorded";
 /// Attribute with the number of embedded spans, for display only.
 const SPANS: &str = "recorded.spans";
-/// Attribute with the compressed spans.
+/// Attribute with the compressed spans, or with their first part.
 const PACKED: &str = "recorded.otlp_gzip";
 /// Maximum number of spans per event.
 const MAX_SPANS: usize = 1_000;
@@ -44,18 +47,11 @@ pub fn enclose(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> Vec<SpanEven
 }
 
 fn event(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> SpanEvent {
-    let packed = compress(traces, spans);
-    let attribute = |key: &'static str, value| Attribute { key: key.into(), value };
     let count = i64::try_from(spans.len()).unwrap_or(i64::MAX);
-    SpanEvent {
-        time_ns,
-        name: ArcStr::from(EVENT),
-        attributes: vec![
-            attribute(SPANS, Value::Int(count)),
-            attribute(PACKED, Value::Str(packed.into())),
-        ],
-        dropped_attributes: 0,
-    }
+    let mut attributes = vec![Attribute { key: SPANS.into(), value: Value::Int(count) }];
+    attributes.extend(parts::split(PACKED, &compress(traces, spans)));
+
+    SpanEvent { time_ns, name: ArcStr::from(EVENT), attributes, dropped_attributes: 0 }
 }
 
 fn compress(traces: &TraceSet, spans: &[&Span]) -> String {
@@ -80,7 +76,7 @@ fn compress(traces: &TraceSet, spans: &[&Span]) -> String {
 }
 
 /// Replaces the display spans with the recorded spans that they carry. Other spans are unchanged.
-/// A display span with a corrupt payload is kept as it is.
+/// A display span with a corrupt or missing payload is kept as it is; see [`damaged`].
 #[doc(hidden)]
 pub fn open(traces: TraceSet) -> TraceSet {
     if !traces.spans.iter().any(|span| *span.scope_name == *SCOPE) {
@@ -91,12 +87,7 @@ pub fn open(traces: TraceSet) -> TraceSet {
     let mut explanations = Vec::new();
     let mut bytes_left = MAX_TOTAL_DECOMPRESSED_BYTES;
     for span in spans {
-        let packed = span.events.iter().filter_map(packed);
-        let recorded: Option<Vec<TraceSet>> = match *span.scope_name == *SCOPE {
-            true => packed.map(|text| decompress(text, &mut bytes_left)).collect(),
-            false => None,
-        };
-        match recorded {
+        match recorded(&span, &mut bytes_left) {
             Some(recorded) => {
                 explanations.extend(stored_verdicts::extract(&span));
                 recorded.into_iter().for_each(|set| opened.take(set));
@@ -142,8 +133,33 @@ impl MergedSet {
     }
 }
 
-fn packed(event: &SpanEvent) -> Option<&str> {
-    (*event.name == *EVENT).then(|| find(&event.attributes, PACKED).and_then(Value::as_str))?
+/// Counts the display spans whose payload [`open`] could not read.
+#[doc(hidden)]
+pub fn damaged(opened: &TraceSet) -> usize {
+    let displayed = opened.spans.iter().filter(|span| *span.scope_name == *SCOPE);
+    displayed.filter(|span| is_request(span) || payloads(span).next().is_some()).count()
+}
+
+/// Whether a display span stands for a request, and so was written with a payload.
+fn is_request(span: &Span) -> bool {
+    span.parent_span_id.is_none() || span.kind == SpanKind::Server
+}
+
+fn payloads(span: &Span) -> impl Iterator<Item = &SpanEvent> {
+    span.events.iter().filter(|event| *event.name == *EVENT)
+}
+
+/// Returns the spans that replace a display span; `None` for a damaged one, and for any other span.
+fn recorded(span: &Span, bytes_left: &mut u64) -> Option<Vec<TraceSet>> {
+    if *span.scope_name != *SCOPE {
+        return None;
+    }
+
+    let texts = payloads(span).filter_map(|event| parts::join(&event.attributes, PACKED));
+    let sets: Vec<TraceSet> =
+        texts.map(|text| decompress(&text, bytes_left)).collect::<Option<_>>()?;
+    let is_lost = sets.is_empty() && (is_request(span) || payloads(span).next().is_some());
+    (!is_lost).then_some(sets)
 }
 
 fn decompress(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {

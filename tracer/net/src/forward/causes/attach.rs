@@ -9,6 +9,7 @@ use prost14::Message as _;
 use super::analysis::Found;
 use super::{Cause, Sampler};
 use crate::receiver::sink::{Request, span_count};
+use raftlens_formats::format::enclosed::parts::first_part;
 use raftlens_model::SpanId;
 
 /// IDs of candidate root spans: those without a known parent.
@@ -44,7 +45,8 @@ pub(super) fn finish(
 }
 
 fn attach(span: &mut Span, cause: &Cause) {
-    let text = |value: &str| AnyValue { value: Some(Value::StringValue(value.to_owned())) };
+    let text =
+        |value: &str| AnyValue { value: Some(Value::StringValue(first_part(value).to_owned())) };
     let mut add = |key: &str, value: AnyValue| {
         span.attributes.push(KeyValue {
             key: key.to_owned(),
