@@ -25,7 +25,7 @@ use crate::results::finding::{Basis, Finding, ReasonKind};
 use crate::results::wait_labels::wait_label;
 
 /// A read or write stands for its caller's request from 1/N of that request's time on.
-const MAIN_REQUEST_DIVISOR: u64 = 3;
+pub(crate) const MAIN_REQUEST_DIVISOR: u64 = 3;
 
 /// An interval in which a request waited for one thing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -9,7 +9,7 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
-use crate::show::viewer::enclosed::{SCOPE, enclose};
+use crate::show::viewer::enclosed::{SCOPE, enclose, parts};
 
 /// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;
@@ -81,9 +81,13 @@ fn node_resource(recorded: &Resource) -> Resource {
     resource
 }
 
-/// Builds a string attribute.
+/// Builds a string attribute for display, truncated to what backends store.
 pub(super) fn text(key: impl Into<ArcStr>, value: impl Into<ArcStr>) -> Attribute {
-    Attribute { key: key.into(), value: Value::Str(value.into()) }
+    let mut value: ArcStr = value.into();
+    if value.len() > parts::MAX_BYTES {
+        value = parts::first_part(&value).into();
+    }
+    Attribute { key: key.into(), value: Value::Str(value) }
 }
 
 /// A bar to be drawn.

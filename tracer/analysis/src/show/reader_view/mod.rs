@@ -9,7 +9,7 @@
 //! - a service for each store, so that viewers can colour and filter by store.
 //!
 //! Other store requests, such as writes, become the stages of their critical path. Spans of other
-//! programs are unchanged.
+//! programs are unchanged, except that `raftlens convert` adds the fault to the title (`titles.rs`).
 //!
 //! The conversion is lossless. The recorded spans are embedded in the root span (see
 //! [`enclosed`](crate::show::viewer::enclosed)), and every reader in
@@ -27,6 +27,7 @@ mod owners;
 mod read;
 mod request;
 mod round;
+mod titles;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -63,7 +64,9 @@ impl ReaderView {
     /// Draws recorded spans by their analysis.
     #[doc(hidden)]
     pub fn new(recorded: &TraceSet, analysis: &Analysis) -> ReaderView {
-        draw(recorded, &on_corrected_clocks(recorded, analysis), analysis)
+        let mut view = draw(recorded, &on_corrected_clocks(recorded, analysis), analysis);
+        titles::rename_callers(&mut view.traces, analysis);
+        view
     }
 
     /// Draws any part of the spans that an analysis retained.
@@ -103,7 +106,10 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     }
 
     let options = Options { retain: Retain::Chart, ..Options::embedded() };
-    ReaderView::new(recorded, &Analysis::from_traces(recorded.clone(), &options))
+    let analysis = Analysis::from_traces(recorded.clone(), &options);
+
+    // The flight recorder exports this view, and must not rename the spans of its host.
+    draw(recorded, &on_corrected_clocks(recorded, &analysis), &analysis)
 }
 
 fn unchanged(recorded: &TraceSet) -> ReaderView {
@@ -154,8 +160,8 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
 
         // Use the end time, because viewers sort events by timestamp.
         let root = read::root(span, request, &waits, enclose(recorded, spans, span.end_ns));
-        let cause = read::explanation(request).map(|explanation| explanation.cause);
-        read::draw(&mut TraceBuilder::begin(&mut services, root, waits.facts.store), &waits, cause);
+        let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
+        read::draw(&mut builder, &waits, read::explanation(request));
         if is_write(span) {
             view.requests += 1;
         } else {

@@ -6,21 +6,23 @@ use raftlens_model::{Attribute, Value, WaitState};
 use super::builder::text;
 use crate::account::raft::attribution::Share;
 use crate::account::raft::facts::{Facts, MailboxWait, ReadKind};
+use crate::analysis::{Explanation, Place};
 use crate::results::cause::Cause;
+use crate::results::place::list_stores;
 
 pub use crate::results::wait_labels::wait_label;
 
-/// Names the root span of a read after its cause, if any, and its mode.
+/// Names the root span of a read after its [`fault`], if any, and its mode.
 ///
 /// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
 /// the cause but no durations; the sentence of the verdict is in an attribute.
-pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
+pub(super) fn root_name(facts: &Facts, fault: Option<&str>) -> String {
     let what = match facts.asked {
         _ if facts.is_write() => "write",
         ReadKind::Scan => "scan",
         _ => "read",
     };
-    let why = cause.map(|cause| format!(": {}", cause_label(cause))).unwrap_or_default();
+    let why = fault.map(|fault| format!(": {fault}")).unwrap_or_default();
     match (&facts.mode, &facts.error, &facts.waits_in) {
         (_, Some(_), _) => match facts.leader.filter(|_| facts.asked_leader()) {
             Some(leader) => format!("{what} failed{why} (leader: store {leader})"),
@@ -30,6 +32,21 @@ pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
         (Some(mode), None, _) => format!("{what}{why} ({mode})"),
         (None, None, Some(_)) => format!("{what}{why} (in flight)"),
         (None, None, None) => format!("{what}{why}"),
+    }
+}
+
+/// Returns the cause and the stores at fault. A viewer puts the store that served the request in
+/// front of it, which is often another one.
+pub(super) fn fault(explanation: &Explanation) -> String {
+    let label = cause_label(explanation.cause);
+    let mut stores: Vec<i64> = explanation.at_fault.iter().filter_map(Place::store_id).collect();
+    stores.sort_unstable();
+
+    match explanation.at_fault.first() {
+        None => label,
+        Some(Place::Store(_)) => format!("{label} on {}", list_stores(&stores)),
+        Some(link @ Place::Link(_)) => format!("{label}, {link}"),
+        Some(place) => format!("{label} on {place}"),
     }
 }
 

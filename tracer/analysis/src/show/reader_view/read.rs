@@ -10,6 +10,7 @@ use super::builder::{Bar, TraceBuilder, US, text};
 use super::{names, round};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
+use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::{Class, Explanation, Request};
 use crate::results::cause::Cause;
 
@@ -49,6 +50,12 @@ fn could_be_slow(request: &Request) -> bool {
 /// Returns the explanation that the view shows.
 pub(super) fn explanation(request: &Request) -> Option<&Explanation> {
     if could_be_slow(request) { request.explanation() } else { None }
+}
+
+/// Returns the fault for the title of a request. A list of traces is read as a list of faults, which
+/// the ordinary latency tail is not.
+pub(super) fn fault(request: &Request) -> Option<String> {
+    explanation(request).filter(|_| !request.is_tail()).map(names::fault)
 }
 
 fn verdict_attributes(explanation: &Explanation) -> Vec<Attribute> {
@@ -91,11 +98,8 @@ pub(super) fn root(
         text(format!("time.{}", state.as_str().replace(' ', "_")), write_duration(ns))
     }));
 
-    // A list of traces is read as a list of faults, which the ordinary latency tail is not.
-    let cause =
-        if request.is_tail() { None } else { explanation.map(|explanation| explanation.cause) };
     Span {
-        name: names::root_name(&read.facts, cause).into(),
+        name: names::root_name(&read.facts, fault(request).as_deref()).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
@@ -109,9 +113,15 @@ pub(super) fn root(
     }
 }
 
-/// Draws the intervals of a read under its root span. `cause` is that of its verdict, if it has
-/// one.
-pub(super) fn draw(builder: &mut TraceBuilder<'_, '_>, read: &Attribution, cause: Option<Cause>) {
+/// Draws the intervals of a read under its root span.
+pub(super) fn draw(
+    builder: &mut TraceBuilder<'_, '_>,
+    read: &Attribution,
+    explanation: Option<&Explanation>,
+) {
+    let cause = explanation.map(|explanation| explanation.cause);
+    let blocker = explanation.and_then(|explanation| explanation.blocker.as_ref());
+
     let root = builder.root();
     let shares = intervals(read);
     let last = shares.len().saturating_sub(1);
@@ -128,6 +138,9 @@ pub(super) fn draw(builder: &mut TraceBuilder<'_, '_>, read: &Attribution, cause
         let Some(drawn) = builder.draw(root, bar, at < last) else { continue };
         // Children must not end after their parent.
         let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
+        if let Some(blocker) = blocker {
+            draw_blocker(builder, drawn, blocker, within);
+        }
         match share.state {
             WaitState::Quorum => {
                 let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
@@ -146,6 +159,30 @@ pub(super) fn draw(builder: &mut TraceBuilder<'_, '_>, read: &Attribution, cause
             _ => {}
         }
     }
+}
+
+/// Draws the work of another trace that blocked a wait, as far as the two overlap.
+fn draw_blocker(
+    builder: &mut TraceBuilder<'_, '_>,
+    under: SpanId,
+    blocker: &Activity,
+    (from, to): (u64, u64),
+) {
+    let (from, to) = (from.max(blocker.start_ns), to.min(blocker.end_ns));
+    if to.saturating_sub(from) < builder.min_part_ns {
+        return;
+    }
+
+    let work = match &blocker.kind {
+        ActivityKind::Persist => "Raft log fsync",
+        ActivityKind::Apply => "apply",
+        ActivityKind::Blocked(span) => span,
+        ActivityKind::Busy | ActivityKind::Backlog => "other requests",
+        ActivityKind::Stall => "a stall",
+    };
+    let mut bar = Bar::new(format!("blocked by {work}"), Some(blocker.store), (from, to));
+    bar.attributes.push(text("blocker.duration", write_duration(blocker.length_ns())));
+    builder.draw(under, bar, false);
 }
 
 /// Returns the intervals of a read, merging adjacent ones with the same state.
