@@ -1,16 +1,19 @@
 //! Reads inputs that are Jaeger, Tempo or ClickHouse URLs.
 
 use std::collections::HashSet;
+use std::time::SystemTime;
 
 use anyhow::Result;
+use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::ReadReport;
+use raftlens_tracer::live::gather::{self, Backend, BackendError, Gathered, Purpose};
 use raftlens_tracer::live::{
     self, ClickHouseError, ClickHouseQuery, JaegerQuery, LiveError, TempoError, TempoQuery,
 };
-use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input_names::{backend, source_name};
 use crate::output::note;
+use crate::progress::Progress;
 use crate::usage::Usage;
 
 /// Whether an input is a backend URL instead of a file.
@@ -28,20 +31,58 @@ pub(crate) fn tempo(input: &str) -> Option<TempoQuery> {
     input.strip_prefix(live::TEMPO_SCHEME)?.parse().ok()
 }
 
-/// Fetches a trace that Tempo's search did not return: `slow` cites traces from the whole time
-/// range.
-pub(crate) fn with_trace(mut traces: TraceSet, input: &str, id: Option<&str>) -> Result<TraceSet> {
-    let id = id.filter(|hex| hex.len() >= 16).and_then(|hex| u128::from_str_radix(hex, 16).ok());
-    if let (Some(query), Some(id)) = (tempo(input), id.map(TraceId))
-        && !traces.spans.iter().any(|span| span.trace_id == id)
-    {
-        match query.with_trace_id(id).fetch() {
-            // The digits may be an ID prefix.
-            Err(TempoError::NoTraces(_)) => {}
-            fetched => traces.append(fetched?.traces),
-        }
+/// Parses an input as a Jaeger query; `None` unless it is a valid one.
+pub(crate) fn jaeger(input: &str) -> Option<JaegerQuery> {
+    input.parse().ok()
+}
+
+/// Returns the address of a trace up to its ID, if all inputs are queries to one Jaeger.
+pub(crate) fn trace_url<T: AsRef<str>>(inputs: &[T]) -> Option<String> {
+    let mut urls = inputs.iter().map(|input| Some(jaeger(input.as_ref())?.trace_url()));
+    let first = urls.next()??;
+    urls.all(|url| url.as_ref() == Some(&first)).then_some(first)
+}
+
+/// Whether an input is the URL of a backend with traces.
+pub(crate) fn has_traces(input: &str) -> bool {
+    is_live(input) && !input.starts_with(live::PROMETHEUS_SCHEME)
+}
+
+/// Fetches the traces of a query with their context, and adds how that went to `options`.
+pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -> Result<Gathered> {
+    let backend = if is_database(input) {
+        Backend::ClickHouse(clickhouse(input)?)
+    } else if input.starts_with(live::TEMPO_SCHEME) {
+        Backend::Tempo(input.parse().map_err(tempo_error)?)
+    } else {
+        Backend::Jaeger(input.parse().map_err(jaeger_error)?)
+    };
+
+    let name = source_name(input);
+    let mut progress = Progress::new(name.clone(), 0);
+    let result =
+        gather::gather(backend, purpose, options, SystemTime::now(), &mut |query, spans| {
+            progress.show(format_args!("query {query}, {spans} spans"));
+        });
+    drop(progress);
+
+    let gathered = result.map_err(|error| match error {
+        BackendError::Jaeger(error) => jaeger_error(error),
+        BackendError::Tempo(error) => tempo_error(error),
+        BackendError::ClickHouse(error) => clickhouse_error(error),
+        BackendError::EmptyPeriod { .. } => Usage(error.to_string()).into(),
+    })?;
+    for line in gathered.notes.iter().chain(&gathered.origin.missing) {
+        note!("{name}: {line}");
     }
-    Ok(traces)
+
+    let (all, own) = (&mut options.origin, &gathered.origin);
+    all.missing.extend_from_slice(&own.missing);
+    all.is_selection |= own.is_selection;
+    if let Some(periods) = &own.complete_ns {
+        all.complete_ns.get_or_insert_default().extend_from_slice(periods);
+    }
+    Ok(gathered)
 }
 
 /// Parses a ClickHouse URL; an invalid one is a usage error.
@@ -59,7 +100,7 @@ pub(crate) fn clickhouse_error(error: ClickHouseError) -> anyhow::Error {
     }
 }
 
-/// Fetches traces from a backend, and reports sampling, limits and missing traces.
+/// Fetches only the traces of a query, and reports sampling, limits and missing traces.
 pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     if is_database(input) {
         let fetched = clickhouse(input)?.fetch().map_err(clickhouse_error)?;
@@ -72,19 +113,15 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         return Ok(fetched.report);
     }
     if input.starts_with(live::PROMETHEUS_SCHEME) {
-        let fetch = |query: live::PrometheusQuery| query.fetch(std::time::SystemTime::now());
+        let fetch = |query: live::PrometheusQuery| query.fetch(SystemTime::now());
         return input.parse().and_then(fetch).map_err(|error| match error {
             live::PrometheusError::Address(_) => Usage(error.to_string()).into(),
             other => other.into(),
         });
     }
     if input.starts_with(live::TEMPO_SCHEME) {
-        let usage = |error: TempoError| match error {
-            TempoError::Address(_) | TempoError::Headers => Usage(error.to_string()).into(),
-            other => anyhow::Error::new(other),
-        };
-        let query: TempoQuery = input.parse().map_err(usage)?;
-        let fetched = query.fetch_with_details().map_err(usage)?;
+        let query: TempoQuery = input.parse().map_err(tempo_error)?;
+        let fetched = query.fetch_with_details().map_err(tempo_error)?;
         for id in &fetched.missing {
             note!("Tempo: trace {id} not found");
         }
@@ -94,8 +131,8 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         report_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
         return Ok(fetched.report);
     }
-    let query: JaegerQuery = input.parse().map_err(usage)?;
-    let fetched = query.fetch().map_err(usage)?;
+    let query: JaegerQuery = input.parse().map_err(jaeger_error)?;
+    let fetched = query.fetch().map_err(jaeger_error)?;
     for id in query.trace_ids() {
         if !fetched.report.traces.spans.iter().any(|span| span.trace_id == *id) {
             note!("Jaeger: trace {id} not found");
@@ -112,32 +149,15 @@ fn report_limit(name: &str, limit_reached: bool, limit: u64) {
     }
 }
 
-/// Fetches faster traces as a baseline when `input` selects only slow ones, which cannot be
-/// explained without it. Traces in `selected` are excluded.
-pub(crate) fn fetch_baseline(input: &str, selected: &TraceSet) -> Option<TraceSet> {
-    if is_database(input) || input.starts_with(live::PROMETHEUS_SCHEME) {
-        // These queries have no duration filter.
-        return None;
+fn tempo_error(error: TempoError) -> anyhow::Error {
+    match error {
+        TempoError::Address(_) | TempoError::Headers => Usage(error.to_string()).into(),
+        other => other.into(),
     }
-    let mut faster = if input.starts_with(live::TEMPO_SCHEME) {
-        let query: TempoQuery = input.parse().ok()?;
-        query.faster()?.fetch().ok()?.traces
-    } else {
-        let query: JaegerQuery = input.parse().ok()?;
-        query.faster()?.fetch().ok()?.report.traces
-    };
-    let selected: HashSet<TraceId> = selected.spans.iter().map(|span| span.trace_id).collect();
-    faster.spans.retain(|span| !selected.contains(&span.trace_id));
-    let ids: HashSet<TraceId> = faster.spans.iter().map(|span| span.trace_id).collect();
-    if !ids.is_empty() {
-        let (name, count) = (source_name(input), ids.len());
-        note!("{name}: compared with {count} traces that were faster than minDuration");
-    }
-    Some(faster).filter(|faster| !faster.spans.is_empty())
 }
 
 /// Maps invalid queries to usage errors, which have their own exit status.
-fn usage(error: LiveError) -> anyhow::Error {
+fn jaeger_error(error: LiveError) -> anyhow::Error {
     match error {
         LiveError::Address { .. }
         | LiveError::UnknownParameter { .. }

@@ -1,5 +1,6 @@
 //! Reads traces from a file, a directory, stdin or a backend.
 
+use std::collections::HashSet;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -8,17 +9,16 @@ use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::details::{
     Directory, InputNote, Observer, Reader, describe_warning,
 };
-use raftlens_tracer::analysis::{Analysis, Input, InputError, Options};
+use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
 use raftlens_tracer::document::terminal;
 use raftlens_tracer::format::{
     self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
 };
+use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::logs::{Deduplicator, name_file};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 
-use crate::backend::{
-    clickhouse, clickhouse_error, fetch_baseline, is_database, is_live, read_live, with_trace,
-};
+use crate::backend::{gather, has_traces, is_live, read_live, trace_url};
 use crate::input_names::{source_name, source_names};
 use crate::input_options::InputOptions;
 use crate::output::{error_chain, note};
@@ -28,8 +28,12 @@ use crate::{redaction, suggest};
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
 pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
+    accept(input, read_partial(input, options)?, options)
+}
+
+/// Fails on the error of a report, or prints its warnings and prepares its spans.
+fn accept(input: &str, mut report: ReadReport, options: &InputOptions) -> Result<TraceSet> {
     let name = source_name(input);
-    let mut report = read_partial(input, options)?;
     if let Some(error) = report.error.take() {
         return Err(read_error(input, error));
     }
@@ -41,8 +45,17 @@ pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
     for warning in &report.warnings {
         note!("{name}: {}", describe_warning(warning, &report.traces));
     }
+    warn_of_damage(&name, &report.traces);
     raftlens_tracer::assemble::remove_superseded(&mut report.traces);
     Ok(prepare(report.traces, options))
+}
+
+/// Warns if the spans that an export embedded could not be read.
+pub(crate) fn warn_of_damage(name: &str, traces: &TraceSet) {
+    if let spans @ 1.. = format::enclosed::damaged(traces) {
+        let Gap { description, help, .. } = Gap::damaged(spans);
+        note!("{name}: {description}; {help}");
+    }
 }
 
 /// The error for an input with nothing to analyze. Beside other inputs it is only a note.
@@ -92,13 +105,19 @@ pub(crate) const OBSERVER: Observer = Observer {
 
 /// Streams inputs through the analysis, in bounded memory.
 pub(crate) fn analyze<T: AsRef<str>>(inputs: &[T], options: &Options) -> Result<Analysis> {
-    let inputs: Vec<Input> =
-        inputs.iter().map(|input| open(input.as_ref())).collect::<Result<_>>()?;
-    raftlens_tracer::analyze(inputs, options).map_err(input_error)
+    let mut options = options.clone();
+    let inputs = open_all(inputs, &mut options)?;
+    raftlens_tracer::analyze(inputs, &options).map_err(input_error)
 }
 
-/// Turns an argument into an input of the analysis. The traces of a backend are fetched now.
-pub(crate) fn open(input: &str) -> Result<Input> {
+/// Turns arguments into inputs of the analysis. The traces of a backend are fetched now.
+pub(crate) fn open_all<T: AsRef<str>>(inputs: &[T], options: &mut Options) -> Result<Vec<Input>> {
+    let opened = inputs.iter().map(|input| open(input.as_ref(), options)).collect();
+    options.origin.trace_url = trace_url(inputs);
+    opened
+}
+
+fn open(input: &str, options: &mut Options) -> Result<Input> {
     let name = source_name(input);
     if input == "-" {
         return Ok(Input::Reader(name, reader(input)?));
@@ -107,12 +126,13 @@ pub(crate) fn open(input: &str) -> Result<Input> {
         return Ok(input.into());
     }
 
-    let mut report = read_live(input)?;
+    if has_traces(input) {
+        return Ok(Input::Traces(name, gather(input, Purpose::Report, options)?.traces));
+    }
+
+    let report = read_live(input)?;
     if let Some(error) = report.error {
         return Err(anyhow::Error::new(error).context(name));
-    }
-    if let Some(faster) = fetch_baseline(input, &report.traces) {
-        report.traces.append(faster);
     }
 
     // The analysis reports the anomalies of the spans itself.
@@ -195,28 +215,44 @@ fn merge(traces: &mut TraceSet, name: &str) {
     format::split_shared_ids(traces);
 }
 
-/// Reads the inputs for explaining one trace: the one with ID `id`, or else the slowest. A
-/// database is queried only for that.
-pub(crate) fn read_to_explain(
+/// The spans for an analysis in memory.
+pub(crate) struct WithContext {
+    pub(crate) traces: TraceSet,
+    /// The traces that no query asked for, and that were only fetched to explain the others.
+    pub(crate) context: HashSet<TraceId>,
+}
+
+/// Reads several inputs as [`read_all`] does, and fetches the context of the traces of backends.
+pub(crate) fn read_with_context(
     inputs: &[String],
-    id: Option<&str>,
+    purpose: Purpose<'_>,
     options: &InputOptions,
-) -> Result<TraceSet> {
-    let [input] = inputs else { return read_all(inputs, options) };
-    if !is_database(input) {
-        let traces = read_all(inputs, options)?;
-        return if is_live(input) {
-            with_trace(traces, input, id).map(|traces| prepare(traces, options))
-        } else {
-            Ok(traces)
-        };
+    analysis: &mut Options,
+) -> Result<WithContext> {
+    // Of several inputs, any one may have the trace.
+    let purpose = if inputs.len() > 1 { Purpose::Report } else { purpose };
+    let (mut context, mut selected) = (HashSet::new(), HashSet::new());
+
+    let mut traces = combine(inputs, |input| {
+        if !has_traces(input) {
+            return read(input, options);
+        }
+        let gathered = gather(input, purpose, analysis)?;
+        context.extend(gathered.traces.spans.iter().map(|span| span.trace_id));
+        selected.extend(gathered.selected);
+        accept(input, report_of(gathered.traces), options)
+    })?;
+    if inputs.len() > 1 {
+        options.repairs.apply(&mut traces);
     }
-    let query = clickhouse(input)?;
-    let query = match id {
-        Some(digits) => query.with_id_prefix(digits),
-        None => query.slowest(),
-    };
-    Ok(prepare(query.fetch().map_err(clickhouse_error)?.report.traces, options))
+
+    analysis.origin.trace_url = trace_url(inputs);
+    Ok(WithContext { traces, context: &context - &selected })
+}
+
+/// Returns spans in memory with their anomalies.
+pub(crate) fn report_of(traces: TraceSet) -> ReadReport {
+    ReadReport { warnings: format::anomalies(&traces), traces, ..empty_report() }
 }
 
 /// Reads the intact part of an input and records any error in the report. An input without spans is

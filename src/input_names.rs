@@ -8,7 +8,10 @@ use raftlens_tracer::live;
 use crate::redaction;
 
 /// URL prefixes of the backends, with their display names.
-const BACKENDS: [(&str, &str); 4] = [
+const BACKENDS: [(&str, &str); 6] = [
+    // An address from the browser.
+    ("http://", "Jaeger"),
+    ("https://", "Jaeger"),
     (live::SCHEME, "Jaeger"),
     (live::TEMPO_SCHEME, "Tempo"),
     (live::PROMETHEUS_SCHEME, "Prometheus"),

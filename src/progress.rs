@@ -29,16 +29,22 @@ impl Progress {
     /// Advances by `bytes`.
     fn add(&mut self, bytes: usize) {
         self.done += bytes as u64;
+        let megabytes = self.done >> 20;
+        match (100 * self.done).checked_div(self.total) {
+            Some(share) => self.show(format_args!("{megabytes} MB ({}%)", share.min(100))),
+            None => self.show(format_args!("{megabytes} MB")),
+        }
+    }
+
+    /// Replaces the line, if it is time for that.
+    pub(crate) fn show(&mut self, state: std::fmt::Arguments<'_>) {
         if !self.is_terminal || self.started.elapsed() < INITIAL_DELAY {
             return;
         }
         if self.shown.is_none_or(|shown| shown.elapsed() >= REFRESH_INTERVAL) {
             self.shown = Some(Instant::now());
-            let megabytes = self.done >> 20;
-            let share = (100 * self.done).checked_div(self.total);
-            let share = share.map_or(String::new(), |share| format!(" ({}%)", share.min(100)));
             // Progress output is best-effort.
-            let _ = write!(io::stderr(), "\r\x1b[Kraftlens: {}: {megabytes} MB{share}", self.name);
+            let _ = write!(io::stderr(), "\r\x1b[Kraftlens: {}: {state}", self.name);
         }
     }
 

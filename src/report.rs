@@ -50,5 +50,10 @@ impl ReportArgs {
 /// Returns the `raftlens explain` command for `inputs`, with `options` that decide what is slow.
 pub(crate) fn explain_command<T: AsRef<str>>(inputs: &[T], options: String) -> ExplainCommand {
     let needs_full_id = inputs.iter().any(|input| backend(input.as_ref()).is_some());
-    ExplainCommand { inputs: to_paste(inputs), options, needs_full_id }
+    ExplainCommand {
+        inputs: to_paste(inputs),
+        options,
+        needs_full_id,
+        trace_url: crate::backend::trace_url(inputs),
+    }
 }

@@ -7,10 +7,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::is_store_span;
+use raftlens_tracer::analysis::details::{Origin, is_store_span};
+use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, Format, Loss, Losses, Warning};
+use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::ReaderView;
@@ -18,6 +19,7 @@ use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
 use serde_json::json;
 
+use crate::backend::{gather, has_traces};
 use crate::cmd::Usage;
 use crate::input_names::{source_name, source_names};
 use crate::input_options::ParseArgs;
@@ -116,13 +118,23 @@ struct ReadSummary {
     warnings: Vec<Warning>,
     /// The first error that `--partial` let pass.
     damage: Option<String>,
+    origin: Origin,
 }
 
 /// Reads and merges the inputs without redacting them, and prints their warnings.
 fn read(args: &ConvertArgs) -> Result<(TraceSet, ReadSummary)> {
     let (options, mut summary) = (args.parse.options()?, ReadSummary::default());
+    let mut fetching = Options::embedded();
     let traces = input::combine(args.inputs(), |input| {
-        let (source, report) = (source_name(input), input::read_partial(input, &options)?);
+        // An export stores verdicts, which need the context of the requests.
+        let report = if args.slow.is_some() && has_traces(input) {
+            input::report_of(gather(input, Purpose::Report, &mut fetching)?.traces)
+        } else {
+            input::read_partial(input, &options)?
+        };
+        let source = source_name(input);
+        input::warn_of_damage(&source, &report.traces);
+
         let spans = report.traces.spans.len();
         match report.error {
             // Without a complete span there is nothing to convert.
@@ -143,7 +155,7 @@ fn read(args: &ConvertArgs) -> Result<(TraceSet, ReadSummary)> {
         summary.warnings.extend(report.warnings);
         Ok(report.traces)
     })?;
-    Ok((traces, summary))
+    Ok((traces, ReadSummary { origin: fetching.origin, ..summary }))
 }
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
@@ -153,7 +165,8 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     raftlens_tracer::logs::strip_details(&mut traces);
     // A progress line would interleave with output on stdout.
     let busy = (args.output != "-").then(|| Spinner::with(format!("{source}: writing {target}")));
-    let converted = convert(args, traces, target).with_context(|| source.clone())?;
+    let converted =
+        convert(args, traces, &report.origin, target).with_context(|| source.clone())?;
     write(&converted.written, &args.output, target)?;
     drop(busy);
     converted.print_diagnostics(&args.output, target);
@@ -164,12 +177,19 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
 }
 
 /// Applies the filters and, for Jaeger output, builds the reader view.
-fn convert(args: &ConvertArgs, mut traces: TraceSet, target: Format) -> Result<Converted> {
+fn convert(
+    args: &ConvertArgs,
+    mut traces: TraceSet,
+    origin: &Origin,
+    target: Format,
+) -> Result<Converted> {
     let selection = args.selection(&traces)?;
     let has_view =
         target == Format::JaegerJson && !args.full_record && traces.spans.iter().any(is_store_span);
+    let mut options = selection.options();
+    options.origin.clone_from(origin);
     let analysis = (has_view || selection.slow.is_some())
-        .then(|| Analysis::from_traces(traces.clone(), &selection.options()));
+        .then(|| Analysis::from_traces(traces.clone(), &options));
     let selected = selection.for_export(&mut traces, analysis.as_ref(), &[], redaction::selected());
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));

@@ -12,7 +12,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{self, duration};
 use raftlens_tracer::document::{Document, Table};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::{budget, findings};
 use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
@@ -22,6 +22,7 @@ use raftlens_viz::{
 };
 use serde_json::{Value, json};
 
+use crate::backend::jaeger;
 use crate::cmd::Usage;
 use crate::input_names::{short_name, source_name, to_paste};
 use crate::input_options::InputOptions;
@@ -42,10 +43,10 @@ const BUDGET_ROWS: usize = 4;
 /// The arguments of `raftlens diff`.
 #[derive(Debug, Args)]
 pub(crate) struct DiffArgs {
-    /// The earlier traces, or a DOT chart.
+    /// The earlier traces, a DOT chart, or the address of a comparison in Jaeger.
     before: String,
     /// The later traces or chart.
-    after: String,
+    after: Option<String>,
     /// Compare only what starts at this span name or function.
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::INPUT)]
     root: Option<String>,
@@ -82,6 +83,34 @@ enum FormatArg {
 }
 
 impl DiffArgs {
+    fn after(&self) -> &str {
+        self.after.as_deref().unwrap_or(&self.before)
+    }
+
+    /// Reads both inputs, or the two traces of a comparison in Jaeger.
+    fn traces(&self, options: &InputOptions) -> Result<[TraceSet; 2]> {
+        let before = input::read(&self.before, options)?;
+        let Some(ids) = self.compared_ids()? else {
+            return Ok([before, input::read(self.after(), options)?]);
+        };
+
+        Ok(ids.map(|id| {
+            let mut one = before.clone();
+            one.spans.retain(|span| span.trace_id == id);
+            one
+        }))
+    }
+
+    /// Returns the trace IDs of a comparison in Jaeger, which a single input must be.
+    fn compared_ids(&self) -> Result<Option<[TraceId; 2]>> {
+        if self.after.is_some() {
+            return Ok(None);
+        }
+        let ids = jaeger(&self.before).and_then(|query| query.trace_ids().try_into().ok());
+        let message = "give two inputs, or a comparison in Jaeger: http://HOST:16686/trace/ID...ID";
+        Ok(Some(ids.ok_or_else(|| Usage(message.to_owned()))?))
+    }
+
     /// Returns where and how to write the chart, if one is wanted. Standard output has the report.
     fn picture(&self) -> Result<Option<PictureArgs>> {
         let format = match self.format {
@@ -107,11 +136,12 @@ impl DiffArgs {
 
 /// Exits with status 0 if nothing differs and 1 otherwise, like `diff`.
 pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    args.compared_ids()?;
     let picture = args.picture()?;
     let Read { graphs: [before, after], runs } = read(args, input_options)?;
     let title =
         args.appearance.title.clone().unwrap_or_else(|| {
-            format!("{} to {}", short_name(&args.before), short_name(&args.after))
+            format!("{} to {}", short_name(&args.before), short_name(args.after()))
         });
     let mut difference = diff(&title, &before, &after);
     let compared = runs.as_ref().map(|runs| runs.compare(args.root.as_deref())).unwrap_or_default();
@@ -149,8 +179,10 @@ pub(crate) fn run(args: &DiffArgs, input_options: &InputOptions) -> Result<ExitC
 
 fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) -> Document {
     let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
-    document.explain =
-        Some(explain_command(&[&args.after], format!(" --baseline {}", to_paste(&[&args.before]))));
+    document.explain = Some(explain_command(
+        &[args.after()],
+        format!(" --baseline {}", to_paste(&[&args.before])),
+    ));
 
     // For two single requests, a time breakdown is more useful than per-node samples.
     if let Some(reads) = &compared.reads {
@@ -249,9 +281,9 @@ fn is_as_long(requests: &Comparison) -> bool {
 }
 
 fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
-    let are_charts = [&args.before, &args.after].map(|input| charts::is_dot(input));
+    let are_charts = [&*args.before, args.after()].map(charts::is_dot);
     if are_charts[0] != are_charts[1] {
-        let [before, after] = [&args.before, &args.after].map(|input| to_paste(&[input]));
+        let [before, after] = [&*args.before, args.after()].map(|input| to_paste(&[input]));
         let (chart, traces) = if are_charts[0] { (before, after) } else { (after, before) };
         let message = format!(
             "cannot compare a DOT chart with traces; `raftlens draw --chart {chart} --trace {traces}` \
@@ -259,7 +291,7 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
         );
         return Err(Usage(message).into());
     }
-    if args.before == "-" && args.after == "-" {
+    if args.before == "-" && args.after() == "-" {
         return Err(Usage("only one input can be standard input".to_owned()).into());
     }
     if are_charts[0] {
@@ -268,19 +300,18 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
             return Err(Usage(format!("{option}: charts are compared as a whole")).into());
         }
         let graphs =
-            [charts::read_authored(&args.before, &[])?, charts::read_authored(&args.after, &[])?];
+            [charts::read_authored(&args.before, &[])?, charts::read_authored(args.after(), &[])?];
         return Ok(Read { graphs, runs: None });
     }
     let documented = overlay::read_charts(&args.chart)?;
     let boxes: Option<Vec<String>> =
         (!documented.is_empty()).then(|| documented.iter().flat_map(charts::node_ids).collect());
     let options = Options { root: args.root.clone(), boxes: boxes.clone(), ..Options::default() };
-    let traces =
-        [input::read(&args.before, input_options)?, input::read(&args.after, input_options)?];
+    let traces = args.traces(input_options)?;
     let [before, after] = FlowGraph::from_two_runs([&traces[0], &traces[1]], &options);
     let graphs = [
         before.with_context(|| source_name(&args.before))?,
-        after.with_context(|| source_name(&args.after))?,
+        after.with_context(|| source_name(args.after()))?,
     ];
     Ok(Read { graphs, runs: boxes.is_none().then(|| Runs::new(traces, input_options)) })
 }

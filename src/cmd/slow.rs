@@ -31,7 +31,8 @@ const MIN_WINDOW: usize = 1 << 20;
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
     /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. `-` is
-    /// standard input, and Jaeger is jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
+    /// standard input, and Jaeger is a link from its UI or
+    /// jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
     /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
     #[arg(required_unless_present = "from", value_name = "INPUT")]
     inputs: Vec<String>,

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::{CountedRequests, Page};
 
@@ -13,7 +14,7 @@ use crate::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
 use crate::backend::is_database;
 use crate::cmd::Usage;
 use crate::help;
-use crate::input::read_all;
+use crate::input::read_with_context;
 use crate::input_names::short_name;
 use crate::input_options::InputOptions;
 use crate::output::{self, MAX_PAGE_BYTES};
@@ -77,14 +78,14 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
 
 fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
     let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
-    let analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
+    let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
     let mut page = Page::new(names.join(", "));
     args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
         && is_unrestricted(&analysis_options)
+        && let Some(asked) = database::ask(input, &analysis_options)?
     {
-        let asked = database::ask(input, &analysis_options)?;
         let cells = asked.cells.iter();
         let counted = cells.map(|cell| CountedRequests {
             start_ns: cell.start_ns,
@@ -101,7 +102,8 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
         return Ok(page);
     }
 
-    let analysis = Analysis::from_traces(read_all(&args.inputs, options)?, &analysis_options);
+    let read = read_with_context(&args.inputs, Purpose::Report, options, &mut analysis_options)?;
+    let analysis = Analysis::from_traces(read.traces, &analysis_options);
     check_selection(&analysis)?;
     page.show(analysis);
     Ok(page)

@@ -20,13 +20,15 @@ pub(crate) fn analyze(inputs: &[&str], options: &Options) -> Result<Analysis> {
         _ => return read(),
     };
     if is_database(input) {
-        return Ok(Analysis::from_totals(ask(input, options)?.explained, options));
+        let Some(asked) = ask(input, options)? else { return read() };
+        return Ok(Analysis::from_totals(asked.explained, options));
     }
 
     let Some(query) = tempo(input) else { return read() };
     match database::explain_tempo(&query, &options.into(), &mut |preliminary| {
         report_preliminary("Tempo", preliminary)
     }) {
+        Ok(Some(asked)) if has_store(&asked) => read(),
         Ok(Some(mut asked)) => {
             asked.explained.redact(redaction::selected());
             report_fetched("Tempo", &asked);
@@ -38,6 +40,11 @@ pub(crate) fn analyze(inputs: &[&str], options: &Options) -> Result<Analysis> {
             note!("{error}, so counts cover only the fetched traces");
         }),
     }
+}
+
+/// Whether a result has Raft reads or writes, whose causes are in other traces.
+fn has_store(asked: &Asked) -> bool {
+    asked.explained.reads.count() + asked.explained.writes.count() > 0
 }
 
 fn report_preliminary(
@@ -61,20 +68,26 @@ fn report_fetched(name: &str, result: &Asked) {
     caveats.iter().for_each(|caveat| note!("warning: {caveat}"));
 }
 
-/// Analyses a ClickHouse input, including its request counts over time.
-pub(crate) fn ask(input: &str, options: &Options) -> Result<Asked> {
+/// Analyses a ClickHouse input, including its request counts over time. Returns `None` for a part of
+/// the traces of a Raft cluster, which must be fetched with its context.
+pub(crate) fn ask(input: &str, options: &Options) -> Result<Option<Asked>> {
     let query = clickhouse(input)?;
     let mut asked =
         database::explain_with_preliminary(&query, &options.into(), &mut |preliminary| {
             report_preliminary("ClickHouse", preliminary)
         })
         .map_err(clickhouse_error)?;
+    let is_part = query.is_restricted() || !asked.is_counted || asked.fetched < asked.requests;
+    if is_part && has_store(&asked) {
+        return Ok(None);
+    }
+
     asked.explained.redact(redaction::selected());
     report_fetched("ClickHouse", &asked);
     if !asked.is_bounded {
         note!("ClickHouse: this user cannot set query limits, so only the server's apply");
     }
-    Ok(asked)
+    Ok(Some(asked))
 }
 
 /// Prints the queries that would be sent.

@@ -4,7 +4,7 @@ use raftlens_tracer::analysis::details::{
     ClockPair, Difference, Group, JudgedRead, Operation, Outcome, Reasons, Sketch, StateTotal,
     Totals,
 };
-use raftlens_tracer::analysis::{Analysis, Budget, Request};
+use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
 use serde_json::{Map, Value, json};
 
 /// The verdict on a normal request.
@@ -96,11 +96,23 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
         None => with_requests(reads(totals, top), totals, top),
     };
 
-    object["findings"] = json!(report.findings.iter().take(top).collect::<Vec<_>>());
+    object["findings"] =
+        report.findings.iter().take(top).map(|found| finding(analysis, found)).collect();
     object["budgets"] = budgets(&report.budgets, top);
     object["gaps"] = json!(report.gaps);
     object["scope"] = json!(report.scope);
     object["refused_options"] = json!(analysis.refused_options());
+    object
+}
+
+/// A finding, with the links to its examples if the input is a Jaeger.
+pub(crate) fn finding(analysis: &Analysis, finding: &Finding) -> Value {
+    let mut object = json!(finding);
+    let urls: Vec<String> =
+        finding.examples.iter().filter_map(|id| analysis.trace_url(*id)).collect();
+    if !urls.is_empty() {
+        object["example_urls"] = json!(urls);
+    }
     object
 }
 

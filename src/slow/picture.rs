@@ -143,7 +143,7 @@ fn read_again(
     let hash =
         |id: TraceId| ((id.0 ^ (id.0 >> 64)) as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
     let mut kept = TraceSet::default();
-    let inputs = inputs.iter().map(|input| crate::input::open(input)).collect::<Result<_>>()?;
+    let inputs = crate::input::open_all(inputs, &mut options.clone())?;
     let mut open = options.open(inputs)?;
     while let Some(mut batch) = open.next_batch()? {
         batch.spans.retain(|span| {

@@ -154,7 +154,10 @@ impl DrawArgs {
 
     /// Reads all inputs, joins logged requests to their spans, and applies `--service`.
     fn traces(&self, options: &InputOptions) -> Result<TraceSet> {
-        let mut traces = read_all(self.inputs(), options)?;
+        self.select(read_all(self.inputs(), options)?)
+    }
+
+    fn select(&self, mut traces: TraceSet) -> Result<TraceSet> {
         join(&mut traces);
         if self.service.is_empty() {
             return Ok(traces);

@@ -4,19 +4,32 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::live::gather::Purpose;
 use raftlens_viz::sequence::Sequence;
 
 use super::DrawArgs;
+use crate::input::read_with_context;
 use crate::input_names::source_name;
 use crate::input_options::InputOptions;
 use crate::trace_id;
 
 pub(super) fn draw(args: &DrawArgs, options: &InputOptions) -> Result<ExitCode> {
     args.picture.check_sequence()?;
-    let (traces, input) = (args.traces(options)?, source_name(args.input()));
+    let mut analysis_options = options.analysis(Retain::Requests);
+    let purpose = Purpose::Explain(args.trace_id.as_deref());
+    let read = read_with_context(args.inputs(), purpose, options, &mut analysis_options)?;
+    let (traces, input) = (args.select(read.traces)?, source_name(args.input()));
     let trace =
         args.trace_id.as_deref().map(|digits| trace_id::find(&traces, digits)).transpose()?;
-    let analysis = Analysis::from_traces(traces, &options.analysis(Retain::Requests));
+    let analysis = Analysis::from_traces(traces, &analysis_options);
+
+    // The example of the first finding might be a trace that the query did not ask for.
+    let queried =
+        analysis.requests().iter().filter(|request| !read.context.contains(&request.trace_id));
+    let slowest =
+        queried.max_by_key(|request| request.duration_ns).filter(|_| !read.context.is_empty());
+    let trace = trace.or(slowest.map(|request| request.trace_id));
+
     let diagram = Sequence::new(&analysis, trace).with_context(|| match trace {
         Some(id) => format!("{input}: trace {id} not found"),
         None => format!("{input}: no requests found"),

@@ -14,9 +14,10 @@ use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use others::Choice;
 use raftlens_tracer::analysis::details::{MainRequest, critical_path, is_store_span};
-use raftlens_tracer::analysis::{Analysis, Request, Retain};
+use raftlens_tracer::analysis::{Analysis, GapKind, Request, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;
+use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
@@ -27,7 +28,7 @@ use serde_json::{Value, json};
 
 use crate::analysis_args::{AnalysisArgs, check_selection};
 use crate::backend::is_live;
-use crate::input::read_to_explain;
+use crate::input::{WithContext, read_with_context};
 use crate::input_names::source_names;
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
@@ -39,8 +40,8 @@ use crate::{help, trace_id};
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// Traces or logs, and optionally a trace ID or its first digits, first or last. The default is the
-    /// example of the first finding; the slowest trace if there is none, or with --json.
+    /// Traces, logs or a Jaeger link, and optionally a trace ID or its first digits, first or last. The
+    /// default is the example of the first finding; the slowest trace if there is none, or with --json.
     #[arg(required = true, value_name = "INPUT")]
     arguments: Vec<String>,
     /// The trace to explain: its ID or the first digits.
@@ -125,14 +126,13 @@ impl ExplainArgs {
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
     let (digits, inputs) = args.parse();
-    let mut traces = read_to_explain(inputs, digits, options)?;
+    let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
+    let WithContext { mut traces, context } =
+        read_with_context(inputs, Purpose::Explain(digits), options, &mut analysis_options)?;
     let selected = digits.map(|digits| trace_id::find(&traces, digits)).transpose()?;
     let joined = join(&mut traces);
 
-    let analysis = Analysis::from_traces(
-        traces,
-        &args.analysis.apply(options.analysis(Retain::Requests), &[])?,
-    );
+    let analysis = Analysis::from_traces(traces, &analysis_options);
     check_selection(&analysis)?;
     for line in analysis.refused_options() {
         note!("warning: {line}");
@@ -141,7 +141,7 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     let assembly = Assembly::new(analysis.traces().context("no spans were retained")?);
     let choice = match selected {
         Some(id) => Choice::given(analysis.joined_trace(joined.get(&id).copied().unwrap_or(id))),
-        None => Choice::automatic(&analysis, &assembly, args.is_json())
+        None => Choice::automatic(&analysis, &assembly, &context, args.is_json())
             .with_context(|| source_names(inputs))?,
     };
 
@@ -160,16 +160,29 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
         .transpose()
         .with_context(|| source_names(inputs))?;
     if args.is_json() {
-        output::pretty_json(&as_json(&analysis, trace.as_ref(), &choice));
+        let mut object = as_json(&analysis, trace.as_ref(), &choice);
+        object["gaps"] = json!(analysis.report().gaps);
+        if let Some(url) = choice.trace.and_then(|id| analysis.trace_url(id)) {
+            object["trace_url"] = json!(url);
+        }
+        output::pretty_json(&object);
         return Ok(ExitCode::SUCCESS);
     }
 
     let mut document = Document::new(args.report.options(args.format == FormatArg::Markdown));
     document.explain = Some(explain_command(inputs, args.analysis.to_paste(&[])));
     match trace {
-        Some(trace) => trace.render(&mut document, &options.repairs),
+        Some(trace) => {
+            trace.render(&mut document, &options.repairs);
+            document.link(trace.id);
+        }
         None => findings::without_request(&mut document, &analysis),
     }
+
+    // A verdict names the other gaps itself, where they matter.
+    let mut gaps = analysis.report().gaps.clone();
+    gaps.retain(|gap| matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged));
+    caveats::gaps(&mut document, &gaps);
     caveats::clock_skew(&mut document, &analysis.totals().clocks);
     choice.render_others(&mut document);
     output::document(&document);

@@ -1,5 +1,7 @@
 //! Chooses the trace when no ID is given, and lists the slowest others.
 
+use std::collections::HashSet;
+
 use anyhow::{Result, bail};
 use raftlens_tracer::analysis::details::last_end_ns;
 use raftlens_tracer::analysis::{Analysis, Population, Request};
@@ -35,13 +37,15 @@ impl Choice {
         Choice { trace: Some(trace), others: Vec::new(), is_slowest: false }
     }
 
-    /// Chooses the example of the first finding, or else the slowest trace.
+    /// Chooses the example of the first finding, or else the slowest trace, but none of `context`.
     pub(super) fn automatic(
         analysis: &Analysis,
         assembly: &Assembly<'_>,
+        context: &HashSet<TraceId>,
         is_json: bool,
     ) -> Result<Choice> {
         let mut others = by_duration(analysis, assembly);
+        others.retain(|other| !context.contains(&other.id));
 
         // Scripts rely on `--json` describing the slowest trace.
         let finding =

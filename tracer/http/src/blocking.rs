@@ -35,6 +35,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(30);
 pub struct BlockingClient {
     client: Client,
     io: Arc<IoThread>,
+    stays_on_host: bool,
 }
 
 /// A runtime on its own thread, which exits when this is dropped.
@@ -87,7 +88,14 @@ impl BlockingClient {
         let client = Client::new(options)?;
         let io = IoThread::start(timeout)
             .map_err(|error| Error::Connect(format!("cannot start the I/O thread: {error}")))?;
-        Ok(BlockingClient { client, io: Arc::new(io) })
+        Ok(BlockingClient { client, io: Arc::new(io), stays_on_host: false })
+    }
+
+    /// Makes a redirect to another host an error.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn staying_on_host(self) -> BlockingClient {
+        BlockingClient { stays_on_host: true, ..self }
     }
 
     /// Sends a request and follows redirects. A user and password in the URI become basic
@@ -113,7 +121,8 @@ impl BlockingClient {
                     chunk: Bytes::new(),
                 }));
             };
-            if (next.scheme() == "https") != self.client.is_tls() {
+            let is_refused = self.stays_on_host && next.host() != url.host();
+            if is_refused || (next.scheme() == "https") != self.client.is_tls() {
                 let origin = next.origin().ascii_serialization();
                 return Err(Error::Request(format!("redirected to {origin}; use that address")));
             }

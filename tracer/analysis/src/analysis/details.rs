@@ -37,6 +37,7 @@ pub use crate::detect::totals::Totals;
 pub use crate::prepare::clocks::{ClockPair, Clocks};
 pub use crate::prepare::defects::{self, Defect};
 pub use crate::prepare::inputs::directory::Directory;
+pub use crate::prepare::inputs::origin::Origin;
 pub use crate::prepare::inputs::{
     InputNote, MAX_NAMED, Observer, Reader, describe_warning, list_names,
 };

@@ -29,6 +29,7 @@ use crate::detect::logs::report::LogReport;
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::InputNote;
 use crate::report;
+use crate::results::report::Scope;
 
 pub use crate::detect::explanation::Explanation;
 pub(crate) use crate::detect::explanation::Subject;
@@ -107,6 +108,7 @@ impl Analysis {
                 None => totals.paths.explain_few(totals.whole.as_ref()),
             }
             report = report::build(&totals, logs.as_ref());
+            add_input_gaps(&mut report, &totals, options);
 
             requests = totals.paths.take_requests();
             requests.extend(mem::take(&mut totals.reads.requests));
@@ -208,9 +210,31 @@ impl Analysis {
         &self.options
     }
 
+    /// Returns the address of a trace in the UI of the backend that it was fetched from.
+    #[doc(hidden)]
+    pub fn trace_url(&self, trace: TraceId) -> Option<String> {
+        self.options.origin.trace_url.as_ref().map(|prefix| format!("{prefix}{trace}"))
+    }
+
     /// Returns the repairs that were made while reading.
     #[doc(hidden)]
     pub fn repairs(&self) -> &Repairs {
         &self.repairs
+    }
+}
+
+/// Adds what was lost before the analysis. That also applies to the report stored in an export.
+fn add_input_gaps(report: &mut Report, totals: &Totals, options: &Options) {
+    for gap in totals.reads.gaps.iter().filter(|gap| gap.kind == GapKind::Damaged) {
+        if !report.gaps.contains(gap) {
+            report.gaps.push(gap.clone());
+        }
+    }
+    for reason in &options.origin.missing {
+        report.gaps.push(Gap::not_fetched(&options.redaction.text(reason)));
+    }
+
+    if options.origin.is_selection && report.scope == Scope::All {
+        report.scope = Scope::Selection;
     }
 }

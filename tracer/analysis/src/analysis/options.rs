@@ -11,6 +11,7 @@ use crate::analysis::Analysis;
 use crate::detect::store::read_totals::GroupBy;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::batches::Inputs;
+use crate::prepare::inputs::origin::Origin;
 use crate::prepare::inputs::{Input, InputError, Observer, Reading};
 use crate::prepare::mapping::SpanMapping;
 use crate::prepare::period::{Moment, Period};
@@ -78,6 +79,8 @@ pub struct Options {
     pub counted_thresholds_ns: Vec<([String; 2], u64)>,
     #[doc(hidden)]
     pub observer: Option<Observer>,
+    #[doc(hidden)]
+    pub origin: Origin,
 }
 
 impl Default for Options {
@@ -109,6 +112,7 @@ impl Options {
             is_baseline: false,
             counted_thresholds_ns: Vec::new(),
             observer: None,
+            origin: Origin::default(),
         }
     }
 
@@ -123,6 +127,7 @@ impl Options {
             retain: Retain::Report,
             keeps_stacks: false,
             is_baseline: true,
+            origin: Origin::default(),
             ..self.clone()
         }
     }

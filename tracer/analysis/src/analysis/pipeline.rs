@@ -46,6 +46,7 @@ use crate::prepare::inputs::InputError;
 use crate::prepare::inputs::batches::Inputs;
 use crate::prepare::period::Period;
 use crate::report::exports::restore;
+use crate::results::gap::Gap;
 
 /// The number of pending spans, or batches, that justifies a handoff to another thread.
 const WAITING_SPANS: usize = 4_096;
@@ -77,6 +78,7 @@ impl Pipeline {
             is_default: options.threshold_ns.is_none(),
         };
         pipeline.set_filter(options.filter.clone());
+        pipeline.rounds.get().spans.timelines.fetched.clone_from(&options.origin.complete_ns);
         if let Some(baseline) = &options.baseline {
             pipeline.set_baseline(baseline.totals());
         }
@@ -196,6 +198,10 @@ impl Pipeline {
             if self.is_default {
                 restore(&intake.stored, &mut paths);
             }
+        }
+
+        if intake.stored.damaged > 0 {
+            reads.gaps.push(Gap::damaged(intake.stored.damaged));
         }
 
         Totals {

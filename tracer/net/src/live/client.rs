@@ -1,9 +1,10 @@
 //! Jaeger query client. It distinguishes traces, an empty result, an error, and a server that is
 //! not Jaeger.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::io::{self, BufRead, BufReader, Read};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::ops::Range;
+use std::time::{Duration, SystemTime};
 
 use raftlens_http::header::HeaderMap;
 use raftlens_http::{Body, Error, Response, StatusCode, Url};
@@ -13,12 +14,10 @@ use super::http::Http;
 use super::{Api, JaegerQuery, LiveError, time};
 use raftlens_formats::format::{Format, ReadReport, enclosed, read_shown_as};
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{Span, Status, TraceId, Value as Attribute};
+use raftlens_model::{Span, Status, TraceId, TraceSet, Value as Attribute};
 
 /// Prefix of the certificate variables.
 const VARIABLES: &str = "RAFTLENS_JAEGER_";
-/// Allowance for clock skew: the traced host's clock may be ahead of ours.
-const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
 /// Number of trailing bytes of a response that are searched for an error.
 const TAIL_BYTES: usize = 8 << 10;
 /// Maximum number of characters shown from an error response.
@@ -35,9 +34,34 @@ pub struct Fetched {
     pub is_limit_reached: bool,
 }
 
+/// The traces of one or more responses.
+pub(super) struct Found {
+    pub(super) fetched: Fetched,
+    /// The services under which Jaeger has display spans. Those of their recorded spans may differ.
+    pub(super) displayed: BTreeSet<String>,
+}
+
+impl Found {
+    fn merge(&mut self, more: Found) {
+        let Fetched { mut report, is_limit_reached, .. } = more.fetched;
+        let all = &mut self.fetched.report;
+        let known = trace_ids(&all.traces);
+        report.traces.spans.retain(|span| !known.contains(&span.trace_id));
+
+        all.traces.append(report.traces);
+        all.warnings.extend(report.warnings);
+        self.fetched.is_limit_reached |= is_limit_reached;
+        self.displayed.extend(more.displayed);
+    }
+}
+
+pub(super) fn trace_ids(traces: &TraceSet) -> HashSet<TraceId> {
+    traces.spans.iter().map(|span| span.trace_id).collect()
+}
+
 /// Outcome of one HTTP request.
 enum Reply {
-    Traces(ReadReport),
+    Traces(Found),
     /// Jaeger returned an empty result.
     Nothing,
     /// The server does not have this API.
@@ -51,29 +75,64 @@ impl JaegerQuery {
     ///
     /// [`LiveError`], including when there are no traces.
     pub fn fetch(&self) -> Result<Fetched, LiveError> {
-        let client = Http::new(&self.base, VARIABLES, HeaderMap::new(), self.timeout)
-            .map_err(|error| self.unreachable(&error))?;
-        let session = Session { query: self, client };
-        if self.trace_ids.is_empty() && self.service.is_none() {
+        match self.find()? {
+            Some(found) => Ok(found.fetched),
+            None => Err(self.why_empty()),
+        }
+    }
+
+    /// Fetches the traces, with one request per ID or service. Returns `None` if there are none.
+    pub(super) fn find(&self) -> Result<Option<Found>, LiveError> {
+        let session = self.session()?;
+        if self.trace_ids.is_empty() && self.services.is_empty() {
             return Err(LiveError::NoService { services: session.services()? });
         }
+
         let mut absent = None;
         for api in self.apis() {
             match session.traces(*api)? {
-                Reply::Traces(report) => return Ok(self.fetched(report, *api)),
-                Reply::Nothing => return Err(session.empty_result_error()?),
+                Reply::Traces(found) => return Ok(Some(found)),
+                Reply::Nothing => return Ok(None),
                 Reply::Absent(error) => absent = absent.or(Some(error)),
             }
         }
-        Err(absent.unwrap_or_else(|| LiveError::NoTraces { query: self.to_string() }))
+        absent.map_or(Ok(None), Err)
     }
 
-    fn fetched(&self, report: ReadReport, api: Api) -> Fetched {
-        let mut ids: Vec<TraceId> = report.traces.spans.iter().map(|span| span.trace_id).collect();
-        ids.order();
-        ids.dedup();
-        let is_limit_reached = self.trace_ids.is_empty() && ids.len() >= self.limit as usize;
-        Fetched { report, api, is_limit_reached }
+    /// Builds the error for an empty result.
+    pub(super) fn why_empty(&self) -> LiveError {
+        self.check_services()
+            .err()
+            .unwrap_or_else(|| LiveError::NoTraces { query: self.to_string() })
+    }
+
+    /// Fails if a search names a service that Jaeger does not know.
+    pub(super) fn check_services(&self) -> Result<(), LiveError> {
+        if !self.trace_ids.is_empty() {
+            return Ok(());
+        }
+
+        let services = self.session()?.services()?;
+        match self.services.iter().find(|service| !services.contains(service)) {
+            Some(service) => Err(LiveError::UnknownService { service: service.clone(), services }),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the address of a trace in the Jaeger UI up to its ID, without credentials.
+    #[doc(hidden)]
+    pub fn trace_url(&self) -> String {
+        shown_url(&self.url("/trace/"))
+    }
+
+    fn session(&self) -> Result<Session<'_>, LiveError> {
+        let client = Http::new(&self.base, VARIABLES, HeaderMap::new(), self.timeout)
+            .map_err(|error| self.unreachable(&error))?;
+        Ok(Session {
+            query: self,
+            client,
+            period_ns: self.period_ns(time::epoch_ns(SystemTime::now())),
+        })
     }
 
     fn address(&self) -> String {
@@ -94,41 +153,26 @@ impl JaegerQuery {
 struct Session<'a> {
     query: &'a JaegerQuery,
     client: Http,
+    period_ns: Range<u64>,
 }
 
 impl Session<'_> {
     fn traces(&self, api: Api) -> Result<Reply, LiveError> {
-        if self.query.trace_ids.is_empty() {
-            let url = match api {
-                Api::V3 => self.search_v3(),
-                Api::Legacy => self.search_legacy(),
-            };
-            let mut reply = self.request(url, api)?;
-            if let (Reply::Traces(report), Api::V3, false) =
-                (&mut reply, api, self.query.tags.is_empty())
-            {
-                keep_tagged(report, &self.query.tags);
-                if report.traces.spans.is_empty() {
-                    return Ok(Reply::Nothing);
-                }
-            }
-            return Ok(reply);
-        }
         // One request per trace: only the legacy API supports several IDs at once.
-        let mut all: Option<ReadReport> = None;
-        for id in &self.query.trace_ids {
-            let (path, raw) = match api {
-                Api::V3 => (format!("/api/v3/traces/{id}"), "raw_traces"),
-                Api::Legacy => (format!("/api/traces/{id}"), "raw"),
-            };
-            let mut url = self.query.url(&path);
-            url.query_pairs_mut().append_pair(raw, "true");
+        let mut urls: Vec<Url> =
+            self.query.trace_ids.iter().map(|id| self.lookup(*id, api)).collect();
+        if urls.is_empty() {
+            urls.extend(self.query.services.iter().map(|service| match api {
+                Api::V3 => self.search_v3(service),
+                Api::Legacy => self.search_legacy(service),
+            }));
+        }
+
+        let mut all: Option<Found> = None;
+        for url in urls {
             match (self.request(url, api)?, &mut all) {
-                (Reply::Traces(report), None) => all = Some(report),
-                (Reply::Traces(report), Some(all)) => {
-                    all.traces.append(report.traces);
-                    all.warnings.extend(report.warnings);
-                }
+                (Reply::Traces(found), None) => all = Some(found),
+                (Reply::Traces(found), Some(all)) => all.merge(found),
                 (Reply::Nothing, _) => {}
                 (absent @ Reply::Absent(_), _) => return Ok(absent),
             }
@@ -136,45 +180,62 @@ impl Session<'_> {
         Ok(all.map_or(Reply::Nothing, Reply::Traces))
     }
 
-    fn search_v3(&self) -> Url {
+    fn lookup(&self, id: TraceId, api: Api) -> Url {
+        let (path, raw) = match api {
+            Api::V3 => (format!("/api/v3/traces/{id}"), "raw_traces=true&rawTraces=true"),
+            Api::Legacy => (format!("/api/traces/{id}"), "raw=true"),
+        };
+        let mut url = self.query.url(&path);
+        url.set_query(Some(raw));
+        url
+    }
+
+    /// Each parameter is sent under all of its names: Jaeger 1.75 reads only those in snake case, which
+    /// later releases have deprecated.
+    fn search_v3(&self, service: &str) -> Url {
         let query = self.query;
-        let (start_ns, end_ns) = self.window_ns();
         let mut url = query.url("/api/v3/traces");
         let mut pairs = url.query_pairs_mut();
-        let mut add = |name: &str, value: &str| {
-            pairs.append_pair(&format!("query.{name}"), value);
+        let mut add = |names: &[&str], value: &str| {
+            pairs.extend_pairs(names.iter().map(|name| (format!("query.{name}"), value)));
         };
-        query.service.iter().for_each(|service| add("service_name", service));
-        query.operation.iter().for_each(|operation| add("operation_name", operation));
-        add("start_time_min", &time::rfc3339(start_ns));
-        add("start_time_max", &time::rfc3339(end_ns));
-        add("num_traces", &query.limit.to_string());
-        add("search_depth", &query.limit.to_string());
-        query.min_duration.iter().for_each(|min| add("duration_min", &in_ns(*min)));
-        query.max_duration.iter().for_each(|max| add("duration_max", &in_ns(*max)));
+
+        add(&["service_name", "serviceName"], service);
+        query.operation.iter().for_each(|name| add(&["operation_name", "operationName"], name));
+        add(&["start_time_min", "startTimeMin"], &time::rfc3339(self.period_ns.start));
+        add(&["start_time_max", "startTimeMax"], &time::rfc3339(self.period_ns.end));
+        add(&["num_traces", "search_depth", "searchDepth"], &query.limit().to_string());
+        query
+            .min_duration
+            .iter()
+            .for_each(|min| add(&["duration_min", "durationMin"], &in_ns(*min)));
+        query
+            .max_duration
+            .iter()
+            .for_each(|max| add(&["duration_max", "durationMax"], &in_ns(*max)));
         if !query.tags.is_empty() {
             let tags = query.tags.iter();
             let tags = tags.map(|(key, value)| (key.clone(), Value::from(value.as_str())));
-            add("attributes", &Value::Object(tags.collect()).to_string());
+            add(&["attributes"], &Value::Object(tags.collect()).to_string());
         }
-        add("raw_traces", "true");
+        add(&["raw_traces", "rawTraces"], "true");
         drop(pairs);
         url
     }
 
-    fn search_legacy(&self) -> Url {
+    fn search_legacy(&self, service: &str) -> Url {
         let query = self.query;
-        let (start_ns, end_ns) = self.window_ns();
+        let Range { start: start_ns, end: end_ns } = self.period_ns;
         let mut url = query.url("/api/traces");
         let mut pairs = url.query_pairs_mut();
         let mut add = |name: &str, value: &str| {
             pairs.append_pair(name, value);
         };
-        query.service.iter().for_each(|service| add("service", service));
+        add("service", service);
         query.operation.iter().for_each(|operation| add("operation", operation));
         add("start", &(start_ns / 1_000).to_string());
-        add("end", &(end_ns / 1_000).to_string());
-        add("limit", &query.limit.to_string());
+        add("end", &end_ns.div_ceil(1_000).to_string());
+        add("limit", &query.limit().to_string());
         query.min_duration.iter().for_each(|min| add("minDuration", &in_ns(*min)));
         query.max_duration.iter().for_each(|max| add("maxDuration", &in_ns(*max)));
         if !query.tags.is_empty() {
@@ -185,13 +246,6 @@ impl Session<'_> {
         add("raw", "true");
         drop(pairs);
         url
-    }
-
-    /// Queried range of span start times, in nanoseconds since the Unix epoch.
-    fn window_ns(&self) -> (u64, u64) {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let ns = |moment: Duration| u64::try_from(moment.as_nanos()).unwrap_or(u64::MAX);
-        (ns(now.saturating_sub(self.query.lookback)), ns(now + CLOCK_TOLERANCE))
     }
 
     fn get(&self, url: &Url) -> Result<Response<Body>, LiveError> {
@@ -230,21 +284,41 @@ impl Session<'_> {
                 return Ok(Reply::Nothing);
             }
         }
-        let returned: HashSet<TraceId> =
-            report.traces.spans.iter().map(|span| span.trace_id).collect();
-        report.traces = enclosed::open(report.traces);
-        if self.query.selects_traces() {
-            // Drop the stores' background traces that were enclosed in the requested ones.
-            report.traces.spans.retain(|span| returned.contains(&span.trace_id));
-        }
         match report.error.take() {
             Some(raftlens_formats::format::FormatError::Io(error)) => {
                 Err(self.truncated(&url, error))
             }
             Some(error) => Err(LiveError::Format { url: shown_url(&url), source: Box::new(error) }),
-            None if report.traces.spans.is_empty() => Ok(Reply::Nothing),
-            None => Ok(Reply::Traces(report)),
+            None => Ok(self.open(report, api)),
         }
+    }
+
+    /// Replaces the display spans of a response with the recorded ones.
+    fn open(&self, mut report: ReadReport, api: Api) -> Reply {
+        let (query, is_search) = (self.query, self.query.trace_ids.is_empty());
+        let is_limit_reached =
+            is_search && trace_ids(&report.traces).len() >= query.limit() as usize;
+        if is_search && api == Api::V3 && !query.tags.is_empty() {
+            keep_tagged(&mut report, &query.tags);
+        }
+
+        let TraceSet { resources, spans } = &report.traces;
+        let displayed = spans.iter().filter(|span| *span.scope_name == *enclosed::SCOPE);
+        let displayed =
+            displayed.filter_map(|span| resources.get(span.resource as usize)?.service_name());
+        let displayed = displayed.map(str::to_owned).collect();
+
+        let returned = trace_ids(&report.traces);
+        report.traces = enclosed::open(report.traces);
+        if query.selects_traces() {
+            // Drop the stores' background traces that were enclosed in the requested ones.
+            report.traces.spans.retain(|span| returned.contains(&span.trace_id));
+        }
+
+        if report.traces.spans.is_empty() {
+            return Reply::Nothing;
+        }
+        Reply::Traces(Found { fetched: Fetched { report, api, is_limit_reached }, displayed })
     }
 
     /// The error for a truncated response.
@@ -275,17 +349,6 @@ impl Session<'_> {
             });
         }
         Err(LiveError::Status { url, status: code, body })
-    }
-
-    /// Builds the error for an empty result, checking whether the service exists.
-    fn empty_result_error(&self) -> Result<LiveError, LiveError> {
-        if let (Some(service), true) = (&self.query.service, self.query.trace_ids.is_empty()) {
-            let services = self.services()?;
-            if !services.contains(service) {
-                return Ok(LiveError::UnknownService { service: service.clone(), services });
-            }
-        }
-        Ok(LiveError::NoTraces { query: self.query.to_string() })
     }
 
     /// Lists Jaeger's services, using whichever API is available.

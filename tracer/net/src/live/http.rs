@@ -31,7 +31,7 @@ impl Http {
         let load = || Certificates::from_variables(prefix, |name| variable(prefix, name));
         let certificates = (base.scheme() == "https").then(load).transpose()?;
         let options = Options { certificates, ..Options::default() };
-        Ok(Http { client: BlockingClient::new(&options, timeout)?, headers })
+        Ok(Http { client: BlockingClient::new(&options, timeout)?.staying_on_host(), headers })
     }
 
     /// Sends a GET request for JSON.

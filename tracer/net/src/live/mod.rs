@@ -15,15 +15,18 @@
 //!
 //! | name | meaning | default |
 //! |---|---|---|
-//! | `service` | the service's name; needed unless `traceID` is there | |
+//! | `service` | the service's name; needed unless `traceID` is there; may be repeated | |
 //! | `operation` | the name of a span | any |
 //! | `lookback` | how far back a span may have started, e.g. `90s`, `15m`, `2h`, `3d` | `1h` |
-//! | `limit` | maximum number of traces | 1000 |
+//! | `start`, `end` | the period instead, in microseconds since the Unix epoch | |
+//! | `limit` | maximum number of traces per service | 1000 |
 //! | `minDuration`, `maxDuration` | how long a span took, e.g. `500us`, `20ms` | any |
 //! | `tags` | `key=value` that a span must have; may be repeated | any |
 //! | `traceID` | this trace and no search; may be repeated | |
 //! | `api` | `v3` or `legacy` | `v3` if it is there |
 //! | `timeout` | response timeout | `60s` |
+//!
+//! The address of a trace, a comparison or a search in the Jaeger UI is a query too.
 //!
 //! `https://` uses the system trust store, or `RAFTLENS_JAEGER_CERTIFICATE`; for mutual TLS there are
 //! `RAFTLENS_JAEGER_CLIENT_CERTIFICATE` and `RAFTLENS_JAEGER_CLIENT_KEY`. A user and password in the
@@ -32,8 +35,7 @@
 //! # The two Jaeger APIs
 //!
 //! - `v3` returns OTLP JSON, with everything that Jaeger stored. It supports `tags` only since
-//!   Jaeger 2.19, so a query with tags uses `legacy` unless `api=v3` is set. (The limit is
-//!   documented as `query.search_depth`, but 1.x servers read `query.num_traces`; both are sent.)
+//!   Jaeger 2.19, so a query with tags uses `legacy` unless `api=v3` is set.
 //! - `legacy` is the API of the Jaeger UI. It truncates span and event times to microseconds, omits
 //!   flags, and keeps only the target of a link, so `link.kind` is lost unless the span carries
 //!   raftlens' own tags (see [`format`](mod@raftlens_formats::format)). Everything else
@@ -43,10 +45,14 @@
 //!
 //! The client is blocking; do not call it from an async runtime thread.
 
+mod browser;
 #[cfg(feature = "clickhouse")]
 pub(crate) mod clickhouse;
 mod client;
 mod error;
+#[cfg(feature = "clickhouse")]
+#[doc(hidden)]
+pub mod gather;
 mod http;
 mod prometheus;
 mod query;

@@ -1,19 +1,23 @@
-//! Parses a `jaeger:` URL into a query.
+//! Parses a `jaeger:` URL, or the address of a page of the Jaeger UI, into a query.
 
 use std::fmt;
+use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
 use raftlens_http::Url;
+use serde_json::{Map, Value};
 
-use super::{LiveError, SCHEME};
+use super::{LiveError, SCHEME, browser, time};
 use raftlens_model::{TraceId, redact};
 
 /// The supported URL parameters.
-pub(super) const PARAMETERS: [&str; 10] = [
+pub(super) const PARAMETERS: [&str; 12] = [
     "service",
     "operation",
     "lookback",
+    "start",
+    "end",
     "limit",
     "minDuration",
     "maxDuration",
@@ -48,10 +52,13 @@ impl fmt::Display for Api {
 pub struct JaegerQuery {
     /// Base URL of Jaeger's APIs, without parameters.
     pub(super) base: Url,
-    pub(super) service: Option<String>,
+    pub(super) services: Vec<String>,
     pub(super) operation: Option<String>,
     pub(super) lookback: Duration,
-    pub(super) limit: u32,
+    /// The ends of the period in nanoseconds since the Unix epoch, instead of `lookback` and now.
+    pub(super) start_ns: Option<u64>,
+    pub(super) end_ns: Option<u64>,
+    pub(super) limit: Option<u32>,
     pub(super) min_duration: Option<Duration>,
     pub(super) max_duration: Option<Duration>,
     pub(super) tags: Vec<(String, String)>,
@@ -81,15 +88,15 @@ impl FromStr for JaegerQuery {
             "http" | "https" => {}
             other => return Err(invalid(format!("{other}: is not http: or https:"))),
         }
-        let pairs: Vec<(String, String)> = base.query_pairs().into_owned().collect();
-        base.set_query(None);
-        base.set_fragment(None);
+        let pairs = browser::take_parameters(&mut base);
         let mut query = JaegerQuery {
             base,
-            service: None,
+            services: Vec::new(),
             operation: None,
             lookback: DEFAULT_LOOKBACK,
-            limit: DEFAULT_LIMIT,
+            start_ns: None,
+            end_ns: None,
+            limit: None,
             min_duration: None,
             max_duration: None,
             tags: Vec::new(),
@@ -113,9 +120,16 @@ impl JaegerQuery {
         Some(JaegerQuery { min_duration: None, max_duration: Some(min), ..self.clone() })
     }
 
-    /// Maximum number of traces requested.
+    /// Maximum number of traces requested for each service.
     pub fn limit(&self) -> u32 {
-        self.limit
+        self.limit.unwrap_or(DEFAULT_LIMIT)
+    }
+
+    /// Queried range of span start times, in nanoseconds since the Unix epoch.
+    pub(super) fn period_ns(&self, now_ns: u64) -> Range<u64> {
+        let back_ns = self.end_ns.unwrap_or(now_ns).saturating_sub(time::ns(self.lookback));
+        self.start_ns.unwrap_or(back_ns)
+            ..self.end_ns.unwrap_or(now_ns.saturating_add(time::CLOCK_TOLERANCE_NS))
     }
 
     /// The explicitly requested trace IDs.
@@ -125,7 +139,10 @@ impl JaegerQuery {
 
     fn set(&mut self, name: String, value: String) -> Result<(), LiveError> {
         match name.as_str() {
-            "service" => self.service = Some(value),
+            "service" if self.services.contains(&value) => {}
+            "service" => self.services.push(value),
+            "start" => self.start_ns = Some(timestamp_ns("start", &value)?),
+            "end" => self.end_ns = Some(timestamp_ns("end", &value)?),
             "operation" => self.operation = Some(value),
             "lookback" => self.lookback = duration("lookback", &value)?,
             "minDuration" => self.min_duration = Some(duration("minDuration", &value)?),
@@ -134,8 +151,9 @@ impl JaegerQuery {
             "limit" => {
                 let limit = value.parse().ok().filter(|limit| *limit > 0);
                 self.limit =
-                    limit.ok_or_else(|| bad("limit", &value, "expected a positive integer"))?;
+                    Some(limit.ok_or_else(|| bad("limit", &value, "expected a positive integer"))?);
             }
+            "tags" if value.starts_with('{') => self.tags.extend(json_tags(&value)?),
             "tags" => match value.split_once('=') {
                 Some((key, value)) if !key.is_empty() => {
                     self.tags.push((key.to_owned(), value.to_owned()));
@@ -156,6 +174,11 @@ impl JaegerQuery {
     }
 
     fn check(&self) -> Result<(), LiveError> {
+        if let (Some(start_ns), Some(end_ns)) = (self.start_ns, self.end_ns)
+            && end_ns < start_ns
+        {
+            return Err(bad("end", &(end_ns / 1_000).to_string(), "it is before start"));
+        }
         if let (Some(min), Some(max)) = (self.min_duration, self.max_duration)
             && max < min
         {
@@ -191,11 +214,17 @@ impl fmt::Display for JaegerQuery {
                 self.trace_ids.iter().map(|id| format!("traceID={id}")).collect();
             return f.write_str(&ids.join("&"));
         }
-        write!(f, "service={}", self.service.as_deref().unwrap_or_default())?;
+        write!(f, "service={}", self.services.join("&service="))?;
         if let Some(operation) = &self.operation {
             write!(f, "&operation={operation}")?;
         }
-        write!(f, "&lookback={:?}", self.lookback)?;
+        match self.start_ns {
+            Some(start_ns) => write!(f, "&start={}", time::rfc3339(start_ns))?,
+            None => write!(f, "&lookback={:?}", self.lookback)?,
+        }
+        if let Some(end_ns) = self.end_ns {
+            write!(f, "&end={}", time::rfc3339(end_ns))?;
+        }
         for (name, limit) in
             [("minDuration", self.min_duration), ("maxDuration", self.max_duration)]
         {
@@ -217,6 +246,24 @@ fn duration(name: &'static str, value: &str) -> Result<Duration, LiveError> {
         .ok_or_else(|| {
             bad(name, value, "expected a number with ns, us, ms, s, m, h or d, like 15m")
         })
+}
+
+fn timestamp_ns(name: &'static str, value: &str) -> Result<u64, LiveError> {
+    let ns = value.parse().ok().and_then(|us: u64| us.checked_mul(1_000));
+    ns.ok_or_else(|| {
+        bad(name, value, "expected microseconds since the Unix epoch; or use --since and --until")
+    })
+}
+
+/// Parses tags as the Jaeger UI writes them: `{"slow":"true"}`.
+fn json_tags(json: &str) -> Result<Vec<(String, String)>, LiveError> {
+    let tags: Map<String, Value> = serde_json::from_str(json)
+        .map_err(|_| bad("tags", json, "expected key=value, or a JSON object"))?;
+    let pairs = tags.into_iter().map(|(key, value)| match value {
+        Value::String(text) => (key, text),
+        other => (key, other.to_string()),
+    });
+    Ok(pairs.collect())
 }
 
 fn trace_id(value: &str) -> Result<TraceId, LiveError> {
@@ -242,9 +289,9 @@ mod tests {
              &minDuration=1.5ms&maxDuration=2s&tags=read.mode=lease&tags=a=b=c&timeout=5s",
         )
         .unwrap();
-        assert_eq!(query.service.as_deref(), Some("store 1"));
+        assert_eq!(query.services, ["store 1"]);
         assert_eq!(query.operation.as_deref(), Some("read"));
-        assert_eq!((query.lookback, query.limit), (Duration::from_secs(172_800), 7));
+        assert_eq!((query.lookback, query.limit()), (Duration::from_secs(172_800), 7));
         assert_eq!(query.min_duration, Some(Duration::from_micros(1_500)));
         assert_eq!(query.max_duration, Some(Duration::from_secs(2)));
         assert_eq!(query.timeout, Duration::from_secs(5));
@@ -255,6 +302,24 @@ mod tests {
         assert_eq!(query.url("/api/traces").as_str(), "http://h:1/ui/api/traces");
         let one = parse("http://h:1?traceID=0aB&api=v3").unwrap();
         assert_eq!((one.trace_ids.as_slice(), one.apis()), (&[TraceId(0xab)][..], &[Api::V3][..]));
+    }
+
+    #[test]
+    fn browser_addresses_equal_their_queries() {
+        for (page, query) in [
+            ("/trace/a1?uiFind=fsync#x", "?traceID=a1"),
+            ("/ops/jaeger/trace/a1/", "/ops/jaeger?traceID=a1"),
+            ("/trace/a1...b2?cohort=a1&cohort=b2&cohort=c3", "?traceID=a1&traceID=b2"),
+            ("/trace/ui/search?traceID=a1", "/trace/ui?traceID=a1"),
+            (
+                "/search?end=9&limit=20&lookback=custom&maxDuration&operation=all&service=s&start=5",
+                "?service=s&start=5&end=9",
+            ),
+            ("/search?service=s&tags=%7B%22slow%22%3A%22true%22%7D", "?service=s&tags=slow=true"),
+        ] {
+            let expected = parse(&format!("jaeger:http://h{query}")).unwrap();
+            assert_eq!(parse(&format!("http://h{page}")).unwrap(), expected);
+        }
     }
 
     #[test]

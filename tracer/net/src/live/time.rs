@@ -1,4 +1,20 @@
-//! Timestamp formatting for Jaeger's APIs.
+//! Timestamps in the queries to backends.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+pub(super) const SECOND_NS: u64 = 1_000_000_000;
+/// Allowance for clock skew, in nanoseconds: the traced host's clock may be ahead of ours.
+pub(super) const CLOCK_TOLERANCE_NS: u64 = 60 * SECOND_NS;
+
+/// Converts a duration to nanoseconds, saturating.
+pub(super) fn ns(duration: Duration) -> u64 {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
+}
+
+/// Converts a time to nanoseconds since the Unix epoch.
+pub(super) fn epoch_ns(time: SystemTime) -> u64 {
+    ns(time.duration_since(UNIX_EPOCH).unwrap_or_default())
+}
 
 /// Formats a timestamp as RFC 3339 in UTC, with nanoseconds.
 pub(super) fn rfc3339(epoch_ns: u64) -> String {

@@ -152,11 +152,29 @@ impl Totals {
     }
 }
 
+/// Whether a backend returned all traces of `period`.
+fn is_fetched(fetched: Option<&[Period]>, period: &Period) -> bool {
+    fetched
+        .is_none_or(|all| all.iter().any(|one| one.start <= period.start && period.end <= one.end))
+}
+
 impl Timelines {
+    /// Keeps the writes whose fsyncs were never fetched from counting as a sign of sampling.
+    pub(super) fn forget_unfetched_writes(&mut self) {
+        for Timeline { seen, .. } in self.stores.values_mut() {
+            seen.new_writes.retain(|write| is_fetched(self.fetched.as_deref(), write));
+        }
+    }
+
     /// Returns whether an fsync on `store` that explains `wait` would be in the input.
     pub(crate) fn fsyncs_observed(&self, store: i64, wait: &Period) -> Observed {
         let Some(timeline) = self.covering(store, wait) else { return Observed::NoSpans };
         let Totals { has_fsyncs, has_writes, is_sampled, .. } = self.totals;
+
+        if !is_fetched(self.fetched.as_deref(), wait) {
+            let has_some = timeline.fsync_lengths.count() > 0;
+            return if has_some { Observed::Sampled } else { Observed::Missing };
+        }
 
         // A dump has only the fsyncs above the recorder's threshold.
         if timeline.seen.is_dump && has_fsyncs {
@@ -181,6 +199,7 @@ impl Timelines {
         match self.totals.shortest_stall_ns {
             _ if self.covering(store, wait).is_none() => Observed::NoSpans,
             _ if self.totals.is_sampled => Observed::Sampled,
+            _ if !is_fetched(self.fetched.as_deref(), wait) => Observed::Sampled,
             Some(stall_ns) if stall_ns <= length(wait).max(LONG_NS) => Observed::Complete,
             _ => Observed::Unknown,
         }
@@ -219,7 +238,9 @@ impl Timelines {
             .map(|(apply, _)| overlap(apply, wait))
             .fold(0, u64::saturating_add);
 
-        !self.totals.is_sampled && applying_ns < length(wait) / 3
+        !self.totals.is_sampled
+            && is_fetched(self.fetched.as_deref(), wait)
+            && applying_ns < length(wait) / 3
     }
 
     /// Returns the timeline of a store, if its recording includes `wait`.

@@ -68,6 +68,8 @@ pub(crate) struct Timelines {
     pub(crate) is_self_accounting: bool,
     /// Whether a flight recorder kept some spans regardless of their latency.
     pub(crate) has_baseline_samples: bool,
+    /// The periods for which a backend returned all traces of the stores; `None` for files.
+    pub(crate) fetched: Option<Vec<std::ops::Range<u64>>>,
     totals: coverage::Totals,
 }
 
@@ -100,6 +102,7 @@ impl Timelines {
         }
         blockers::infer(self, parts, &processes);
 
+        self.forget_unfetched_writes();
         let limit = MAX_ENTRIES / self.stores.len().max(1);
         self.stores.values_mut().for_each(|timeline| timeline.settle(limit));
         self.totals = coverage::Totals::new(&self.stores);

@@ -2,6 +2,7 @@
 
 pub(crate) mod batches;
 pub(crate) mod directory;
+pub(crate) mod origin;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};

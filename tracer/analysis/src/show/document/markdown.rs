@@ -16,6 +16,8 @@ pub(super) fn render(blocks: &[Block]) -> String {
             Block::Paragraph(text) | Block::Detail(text) => escape(text),
             Block::Item(text) | Block::Line(text) => format!("- {}", escape(text)),
             Block::Code(text) => code_block(&terminal::line(text)),
+            // A serialized URL has no spaces or angle brackets.
+            Block::Link(url) => format!("trace: <{url}>"),
             Block::Command { label, command } => {
                 format!("{}: {}", escape(label), code_span(&terminal::line(command)))
             }

@@ -52,6 +52,8 @@ pub struct ExplainCommand {
     pub options: String,
     /// Whether an input is a backend; Jaeger and Tempo cannot look a trace up by a prefix.
     pub needs_full_id: bool,
+    /// The address of a trace in the backend's UI, up to its ID.
+    pub trace_url: Option<String>,
 }
 
 /// The kind of a remark, which is also its label.
@@ -83,6 +85,7 @@ enum Block {
     Item(String),
     Code(String),
     Command { label: String, command: String },
+    Link(String),
     Table(Table),
     Remark(Level, String),
     Blank,
@@ -159,14 +162,22 @@ impl Document {
         self.push(Block::Command { label: label.into(), command: command.into() })
     }
 
-    /// Adds the command that explains one trace.
+    /// Adds the command that explains one trace, and its link.
     pub fn example(&mut self, label: &str, id: TraceId) -> &mut Self {
-        let Some(ExplainCommand { inputs, options, needs_full_id }) = &self.explain else {
+        let Some(ExplainCommand { inputs, options, needs_full_id, .. }) = &self.explain else {
             return self.command(label, format!("trace {id}"));
         };
-        let id = if *needs_full_id { id.to_string() } else { figures::short_id(id) };
-        let command = format!("raftlens explain {inputs} {id}{options}");
-        self.command(label, command)
+        let digits = if *needs_full_id { id.to_string() } else { figures::short_id(id) };
+        let command = format!("raftlens explain {inputs} {digits}{options}");
+        self.command(label, command).link(id)
+    }
+
+    /// Adds the link to a trace, if the input is a backend with a UI.
+    pub fn link(&mut self, id: TraceId) -> &mut Self {
+        match self.explain.as_ref().and_then(|explain| explain.trace_url.as_ref()) {
+            Some(prefix) => self.push(Block::Link(format!("{prefix}{id}"))),
+            None => self,
+        }
     }
 
     /// Adds an indented table, unless it has no rows.

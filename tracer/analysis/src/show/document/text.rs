@@ -44,6 +44,7 @@ pub(super) fn render(blocks: &[Block], width: usize, has_color: bool) -> String 
             Block::Detail(text) => wrap("  ", &escape(text), 4, width),
             Block::Item(text) => wrap("  - ", &escape(text), 4, width),
             Block::Code(text) => vec![format!("  {}", escape(text))],
+            Block::Link(url) => vec![format!("  trace: {}", escape(url))],
             Block::Command { label, command } => {
                 vec![format!("  {}: {}", escape(label), paint(BOLD, &escape(command)))]
             }

@@ -51,7 +51,7 @@ pub fn explain_tempo(
     let min_ns =
         query.min_duration.map(|duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
     let settings = &Settings { threshold_ns: settings.threshold_ns.or(min_ns), ..settings.clone() };
-    let selected = Requests { service: query.service.as_deref() };
+    let selected = Requests { service: query.services.first().map(String::as_str) };
     let (all, limit) = (selected.all(), query.limit());
     let buckets =
         metrics.series(&format!("{all} | histogram_over_time(duration) by ({SERVICE}, name)"))?;

@@ -37,13 +37,15 @@ enum Time {
 
 /// Selects the traces to fetch.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Selection {
+pub(crate) enum Selection {
     /// A sample of all traces.
     Some,
     Traces(Vec<TraceId>),
     /// Traces whose ID has this prefix.
     Prefix(String),
     Slowest,
+    /// Up to `limit` whole traces with a span that meets this SQL condition.
+    Matching(String),
 }
 
 /// Per-query resource limits, enforced by ClickHouse.
@@ -72,14 +74,14 @@ pub struct ClickHouseQuery {
     pub(super) base: Url,
     pub(super) database: Option<String>,
     pub(super) table: String,
-    pub(super) service: Option<String>,
-    pub(super) operation: Option<String>,
+    pub(crate) services: Vec<String>,
+    pub(crate) operation: Option<String>,
     since: Time,
     until: Option<Time>,
-    pub(super) limit: usize,
+    pub(crate) limit: usize,
     /// Maximum number of spans per fetch.
     pub(super) max_spans: usize,
-    pub(super) wanted: Selection,
+    pub(crate) wanted: Selection,
     pub(super) bounds: Bounds,
 }
 
@@ -113,7 +115,7 @@ impl FromStr for ClickHouseQuery {
             base,
             database,
             table: TABLE.to_owned(),
-            service: None,
+            services: Vec::new(),
             operation: None,
             since: Time::Ago(Duration::from_secs(3_600)),
             until: None,
@@ -166,7 +168,7 @@ impl ClickHouseQuery {
             None => Err(bad("a positive integer")),
         };
         match name {
-            "service" => self.service = Some(value),
+            "service" => self.services.push(value),
             "operation" => self.operation = Some(value),
             "since" | "lookback" => {
                 self.since = time_value(&value).ok_or_else(|| bad(TIME_FORMS))?;
@@ -205,7 +207,7 @@ impl ClickHouseQuery {
     }
 
     /// Queried range of span start times, in nanoseconds since the Unix epoch.
-    pub(super) fn period_ns(&self, now_ns: u64) -> Range<u64> {
+    pub(crate) fn period_ns(&self, now_ns: u64) -> Range<u64> {
         let at = |time_value: Time| match time_value {
             Time::At(ns) => ns,
             Time::Ago(time) => {
@@ -214,6 +216,17 @@ impl ClickHouseQuery {
         };
         let since_ns = at(self.since);
         since_ns..self.until.map_or(now_ns, at).max(since_ns)
+    }
+
+    /// Replaces that range.
+    pub(crate) fn set_period(&mut self, period_ns: Range<u64>) {
+        (self.since, self.until) = (Time::At(period_ns.start), Some(Time::At(period_ns.end)));
+    }
+
+    /// Whether the query leaves out some traces of its time range.
+    #[doc(hidden)]
+    pub fn is_restricted(&self) -> bool {
+        !self.services.is_empty() || self.operation.is_some() || self.wanted != Selection::Some
     }
 
     /// Quoted name of the span table.
@@ -259,14 +272,16 @@ impl fmt::Display for ClickHouseQuery {
                 return f.write_str(&ids.join("&"));
             }
             Selection::Prefix(digits) => return write!(f, "traceID={digits}..."),
-            Selection::Some | Selection::Slowest => {}
+            Selection::Some | Selection::Slowest | Selection::Matching(_) => {}
         }
         let since = match self.since {
             Time::Ago(time) => write_duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),
             Time::At(ns) => crate::live::time::rfc3339(ns),
         };
         write!(f, "table {}, since {since}", self.table)?;
-        for (name, value) in [("service", &self.service), ("operation", &self.operation)] {
+        for (name, value) in
+            [("service", &self.services[..]), ("operation", self.operation.as_slice())]
+        {
             value.iter().try_for_each(|value| write!(f, ", {name} {value}"))?;
         }
         Ok(())
@@ -293,7 +308,7 @@ mod tests {
             "clickhouse:http://h:8123/otel?service=cart&since=2h&until=1h&limit=7&timeout=5s&maxRows=9",
         )
         .unwrap();
-        assert_eq!(query.service.as_deref(), Some("cart"));
+        assert_eq!(query.services, ["cart"]);
         assert_eq!(query.spans(), "`otel`.`otel_traces`");
         assert_eq!(query.base.as_str(), "http://h:8123/");
         let hour_ns = 3_600_000_000_000;

@@ -14,7 +14,7 @@
 //! | parameter | meaning | default |
 //! |---|---|---|
 //! | the path | the database | `default` |
-//! | `service` | requests to this service; without it, root spans | all |
+//! | `service` | requests to this service; without it, root spans; may be repeated | all |
 //! | `operation` | the name of their root span | any |
 //! | `since`, `until` | range of start times: `15m` ago, or `2026-03-01T14:02:10Z` | `1h`, now |
 //! | `limit` | number of requests fetched, from twelve time windows | 1500 |
@@ -31,7 +31,7 @@
 //!
 //! The client is blocking; do not call it from an async runtime thread.
 
-mod address;
+pub(crate) mod address;
 pub(crate) mod connection;
 pub(crate) mod durations;
 mod error;

@@ -92,12 +92,12 @@ impl<'a> Source<'a> {
     ) -> Result<Source<'a>, ClickHouseError> {
         let table = Table::look_up(database, query)?;
         // With a service filter, requests are that service's entry spans.
-        let is_root = match &query.service {
-            None => "ParentSpanId = ''".to_owned(),
-            Some(service) => format!(
-                "ServiceName = {} AND (SpanKind IN ('Server', 'Consumer', 'server', 'consumer', \
+        let is_root = match &query.services[..] {
+            [] => "ParentSpanId = ''".to_owned(),
+            services => format!(
+                "ServiceName IN ({}) AND (SpanKind IN ('Server', 'Consumer', 'server', 'consumer', \
                  'SPAN_KIND_SERVER', 'SPAN_KIND_CONSUMER') OR ParentSpanId = '')",
-                sql::text(service)
+                sql::texts(services)
             ),
         };
         let (period_ns, caveats) = (query.period_ns(now_ns), RefCell::default());
@@ -154,6 +154,9 @@ impl<'a> Source<'a> {
             Selection::Some => None,
             Selection::Traces(ids) => Some(ids.iter().map(ToString::to_string).collect()),
             Selection::Prefix(digits) => Some(self.ids_with_prefix(digits)?),
+            Selection::Matching(condition) => {
+                return Ok(Fetched { traces: self.matching(condition)?, of: None });
+            }
             Selection::Slowest => {
                 self.include_orphans()?;
                 let requests = self.slowest()?;
@@ -165,8 +168,9 @@ impl<'a> Source<'a> {
             let traces = self.spans_of(&ids, &periods)?;
             return Ok(Fetched { traces, of: None });
         }
-        let selects = self.query.service.is_some() || self.query.operation.is_some();
-        if !selects && self.count_spans()? <= UNSAMPLED_SPANS_MAX.min(self.query.max_spans as u64) {
+        if !self.query.is_restricted()
+            && self.count_spans()? <= UNSAMPLED_SPANS_MAX.min(self.query.max_spans as u64)
+        {
             return Ok(Fetched { traces: self.all_spans()?, of: None });
         }
         self.include_orphans()?;
@@ -187,7 +191,7 @@ impl<'a> Source<'a> {
 
     /// Extends the requests by those whose parent span was exported elsewhere.
     fn include_orphans(&mut self) -> Result<(), ClickHouseError> {
-        if self.query.service.is_none() {
+        if self.query.services.is_empty() {
             let around_ns = self.around_ns();
             self.is_root =
                 roots::condition(self.database, &self.table, &self.period_ns, &around_ns)?;
@@ -227,6 +231,24 @@ impl<'a> Source<'a> {
             }
             false => Ok(in_order(builder.traces)),
         }
+    }
+
+    /// Fetches up to `limit` traces with a span in the time range that meets `condition`.
+    fn matching(&self, condition: &str) -> Result<TraceSet, ClickHouseError> {
+        let condition = format!(
+            "{} AND TraceId GLOBAL IN (SELECT TraceId FROM {} WHERE {} AND {condition} \
+             GROUP BY TraceId ORDER BY cityHash64(TraceId) LIMIT {})",
+            sql::starts_in(&self.around_ns()),
+            self.table.name,
+            sql::starts_in(&self.period_ns),
+            self.query.limit
+        );
+
+        let mut builder = Builder::default();
+        if !self.read_spans(&condition, &mut builder)? {
+            self.span_limit_caveat("traces are truncated");
+        }
+        Ok(in_order(builder.traces))
     }
 
     /// Builds the error for an empty result, listing the services that do have spans.
@@ -324,7 +346,7 @@ impl<'a> Source<'a> {
             });
         }
         let traces = self.spans_of(&ids, &periods)?;
-        if self.query.service.is_none() {
+        if self.query.services.is_empty() {
             return Ok(traces);
         }
         let entry = |request: &RequestRow| {

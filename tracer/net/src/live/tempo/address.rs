@@ -1,5 +1,6 @@
 //! Parses a `tempo:` URL into a query.
 
+use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -7,20 +8,23 @@ use raftlens_http::Url;
 use serde_json::Value;
 
 use super::{TEMPO_SCHEME, TempoError};
+use crate::live::time;
 use raftlens_model::TraceId;
 
 /// A Tempo endpoint and query parameters, parsed with [`FromStr`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TempoQuery {
-    pub(super) base: Url,
-    pub(crate) service: Option<String>,
+    pub(crate) base: Url,
+    pub(crate) services: Vec<String>,
     pub(crate) min_duration: Option<Duration>,
-    pub(super) max_duration: Option<Duration>,
-    pub(super) query: Option<String>,
-    pub(super) lookback: Duration,
-    pub(super) limit: usize,
-    pub(super) trace_ids: Vec<TraceId>,
-    pub(super) timeout: Duration,
+    pub(crate) max_duration: Option<Duration>,
+    pub(crate) query: Option<String>,
+    pub(crate) lookback: Duration,
+    /// The period instead of `lookback`, in nanoseconds since the Unix epoch.
+    pub(crate) fixed_period_ns: Option<Range<u64>>,
+    pub(crate) limit: usize,
+    pub(crate) trace_ids: Vec<TraceId>,
+    pub(crate) timeout: Duration,
 }
 
 impl FromStr for TempoQuery {
@@ -37,7 +41,8 @@ impl FromStr for TempoQuery {
         base.set_fragment(None);
         let mut query = TempoQuery {
             base,
-            service: None,
+            services: Vec::new(),
+            fixed_period_ns: None,
             min_duration: None,
             max_duration: None,
             query: None,
@@ -50,7 +55,7 @@ impl FromStr for TempoQuery {
             let bad = || TempoError::Address(format!("invalid value in {name}={value}"));
             let duration = || raftlens_model::duration::parse_duration(&value).ok_or_else(bad);
             match name.as_str() {
-                "service" => query.service = Some(value),
+                "service" => query.services.push(value),
                 "q" => query.query = Some(value),
                 "minDuration" => query.min_duration = Some(duration()?),
                 "maxDuration" => query.max_duration = Some(duration()?),
@@ -73,16 +78,29 @@ impl FromStr for TempoQuery {
 }
 
 impl TempoQuery {
+    /// Queried range of span start times, in nanoseconds since the Unix epoch.
+    pub(crate) fn period_ns(&self, now_ns: u64) -> Range<u64> {
+        let start_ns = now_ns.saturating_sub(time::ns(self.lookback));
+        self.fixed_period_ns
+            .clone()
+            .unwrap_or(start_ns..now_ns.saturating_add(time::CLOCK_TOLERANCE_NS))
+    }
+
     /// The query in TraceQL.
-    pub(super) fn trace_ql(&self) -> String {
+    pub(crate) fn trace_ql(&self) -> String {
         if let Some(query) = &self.query {
             return query.clone();
         }
         // TraceQL strings use JSON escaping.
-        let service = self
-            .service
-            .as_ref()
-            .map(|name| format!("resource.service.name = {}", Value::from(name.as_str())));
+        let services = self.services.iter().map(|name| Value::from(name.as_str()));
+        let mut services: Vec<String> =
+            services.map(|name| format!("resource.service.name = {name}")).collect();
+        let service = if services.len() > 1 {
+            Some(format!("({})", services.join(" || ")))
+        } else {
+            services.pop()
+        };
+
         let limit = |sign: &str, duration: Option<Duration>| {
             duration.map(|duration| format!("traceDuration {sign} {}ns", duration.as_nanos()))
         };

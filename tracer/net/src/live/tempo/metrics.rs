@@ -135,7 +135,11 @@ pub(crate) struct Metrics<'a> {
 impl<'a> Metrics<'a> {
     /// Returns `None` if the URL has its own trace filter and so does not cover all requests.
     pub(crate) fn open(query: &'a TempoQuery) -> Result<Option<Self>, TempoError> {
-        if query.query.is_some() || query.max_duration.is_some() || !query.trace_ids.is_empty() {
+        if query.query.is_some()
+            || query.max_duration.is_some()
+            || !query.trace_ids.is_empty()
+            || query.services.len() > 1
+        {
             return Ok(None);
         }
         let end_s = now_s().saturating_sub(RECENT_S);

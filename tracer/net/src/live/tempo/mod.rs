@@ -12,7 +12,7 @@
 //!
 //! | parameter | meaning | default |
 //! |---|---|---|
-//! | `service` | the service of a span in the trace | any |
+//! | `service` | the service of a span in the trace; may be repeated | any |
 //! | `minDuration`, `maxDuration` | how long the trace took, e.g. `500ms` | any |
 //! | `q` | a TraceQL query, instead of these three | |
 //! | `lookback` | how far back, e.g. `15m`, `3d` | `1h` |
@@ -40,6 +40,7 @@ mod tests;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use super::time::SECOND_NS;
 use connection::Connection;
 use raftlens_formats::format::ReadReport;
 
@@ -50,9 +51,6 @@ pub use error::TempoError;
 pub const TEMPO_SCHEME: &str = "tempo:";
 /// Prefix of the variables for headers and certificates.
 const VARIABLES: &str = "RAFTLENS_TEMPO_";
-
-/// Allowance for clock skew, in seconds: the traced host's clock may be ahead of ours.
-const CLOCK_TOLERANCE_S: u64 = 60;
 
 /// Traces fetched from Tempo.
 #[derive(Debug)]
@@ -85,8 +83,8 @@ impl TempoQuery {
     /// [`TempoError`], including when there are no traces.
     pub fn fetch_with_details(&self) -> Result<TempoFetched, TempoError> {
         let connection = Connection::new(self)?;
-        let now_s = now_s();
-        let period_s = now_s.saturating_sub(self.lookback.as_secs())..now_s + CLOCK_TOLERANCE_S;
+        let period_ns = self.period_ns(now_s().saturating_mul(SECOND_NS));
+        let period_s = period_ns.start / SECOND_NS..period_ns.end.div_ceil(SECOND_NS);
         let ids = match self.trace_ids.is_empty() {
             true => connection.search_newest(&self.trace_ql(), period_s.clone(), self.limit)?,
             false => self.trace_ids.iter().map(ToString::to_string).collect(),
@@ -95,17 +93,15 @@ impl TempoQuery {
         let period_s = self.trace_ids.is_empty().then_some(&period_s);
         let (report, missing) = connection.traces(&ids, period_s)?;
         let oversized = connection.oversized.take();
-        let Some(report) = report else {
-            let named = self.trace_ids.iter().map(|id| format!("traceID={id}"));
-            let query = if self.trace_ids.is_empty() {
-                self.trace_ql()
-            } else {
-                named.collect::<Vec<_>>().join("&")
-            };
-            return Err(TempoError::NoTraces(query));
-        };
+        let report = report.ok_or_else(|| self.no_traces())?;
         let is_limit_reached = self.trace_ids.is_empty() && ids.len() >= self.limit;
         Ok(TempoFetched { report, missing, oversized, is_limit_reached })
+    }
+
+    /// Builds the error for an empty result.
+    pub(super) fn no_traces(&self) -> TempoError {
+        let named: Vec<String> = self.trace_ids.iter().map(|id| format!("traceID={id}")).collect();
+        TempoError::NoTraces(if named.is_empty() { self.trace_ql() } else { named.join("&") })
     }
 
     /// Former name of [`Self::fetch_with_details`].
