@@ -78,6 +78,7 @@ pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -
 
     let (all, own) = (&mut options.origin, &gathered.origin);
     all.missing.extend_from_slice(&own.missing);
+    all.context_spans += own.context_spans;
     all.is_selection |= own.is_selection;
     if let Some(periods) = &own.complete_ns {
         all.complete_ns.get_or_insert_default().extend_from_slice(periods);

@@ -99,6 +99,10 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
     object["findings"] =
         report.findings.iter().take(top).map(|found| finding(analysis, found)).collect();
     object["budgets"] = budgets(&report.budgets, top);
+    if let added @ 1.. = analysis.options().origin.context_spans {
+        object["spans"] = json!(totals.spans.saturating_sub(added));
+        object["context_spans"] = json!(added);
+    }
     object["gaps"] = json!(report.gaps);
     object["scope"] = json!(report.scope);
     object["refused_options"] = json!(analysis.refused_options());

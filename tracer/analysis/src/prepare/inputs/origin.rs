@@ -10,6 +10,8 @@ pub struct Origin {
     pub complete_ns: Option<Vec<Range<u64>>>,
     /// What could not be fetched, one line each.
     pub missing: Vec<String>,
+    /// The number of spans that were fetched besides those of the query.
+    pub context_spans: u64,
     /// Whether the query chose requests by their ID, latency or tags.
     pub is_selection: bool,
     /// The address of a trace in the backend's UI, up to its ID. It has no credentials.

@@ -240,7 +240,9 @@ impl Fetcher<'_> {
         self.all.traces.spans.iter().filter(|span| self.all.selected.contains(&span.trace_id))
     }
 
-    fn finish(self) -> Gathered {
+    fn finish(mut self) -> Gathered {
+        self.all.origin.context_spans =
+            (self.all.traces.spans.len() - self.selected().count()) as u64;
         let Fetcher { mut all, backend, queries, .. } = self;
         all.traces.spans.order_by_key(|span| span.start_ns);
 
