@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod clickhouse;
+mod context;
 mod etcd;
 mod jaeger;
 mod prometheus;

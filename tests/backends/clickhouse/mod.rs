@@ -1,6 +1,7 @@
 //! Tests against ClickHouse's engine: raftlens reports its counts, and a database and a file give
 //! the same findings. `make test-clickhouse` downloads the engine and runs them.
 
+mod context;
 mod coverage;
 mod server;
 

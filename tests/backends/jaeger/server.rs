@@ -7,7 +7,11 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::live::{JaegerQuery, LiveError};
+use raftlens_tracer::model::TraceSet;
+
+use crate::context::server::Server;
 
 /// A running Jaeger.
 pub(crate) struct Jaeger {
@@ -64,10 +68,7 @@ impl Jaeger {
 
     /// Returns the response to a GET of `path`, as the UI sends it.
     pub(crate) fn get(&self, path: &str) -> Vec<u8> {
-        let mut stream = TcpStream::connect(("127.0.0.1", self.ports.query_http)).unwrap();
-        write!(stream, "GET {path} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).unwrap();
+        let mut answer = exchange(self.ports.query_http, &format!("GET {path}"), &[]);
         let head = answer.windows(4).position(|window| window == b"\r\n\r\n").unwrap();
         assert!(
             answer.starts_with(b"HTTP/1.0 200"),
@@ -75,6 +76,28 @@ impl Jaeger {
             String::from_utf8_lossy(&answer[..head])
         );
         answer.split_off(head + 4)
+    }
+
+    /// Starts a proxy to the UI and its APIs, which counts the requests.
+    pub(crate) fn ui(&self) -> Server {
+        let port = self.ports.query_http;
+        Server::start(move |_, target| exchange(port, &format!("GET {target}"), &[]))
+    }
+
+    /// Sends spans over OTLP/HTTP, in batches of the default size of the SDKs.
+    pub(crate) fn send(&self, traces: &TraceSet) {
+        for spans in traces.spans.chunks(512) {
+            let batch = TraceSet { resources: traces.resources.clone(), spans: spans.to_vec() };
+            let mut body = Vec::new();
+            format::write(&batch, &mut body, Format::OtlpJson).unwrap();
+
+            let response = exchange(self.ports.otlp_http, "POST /v1/traces", &body);
+            assert!(
+                response.starts_with(b"HTTP/1.0 200"),
+                "{}",
+                String::from_utf8_lossy(&response)
+            );
+        }
     }
 
     fn try_start(exporters: &[(&str, String)]) -> Option<Jaeger> {
@@ -112,6 +135,18 @@ impl Jaeger {
             std::thread::sleep(Duration::from_millis(20));
         }
     }
+}
+
+/// Sends one HTTP request, and returns the response with its head.
+fn exchange(port: u16, request: &str, body: &[u8]) -> Vec<u8> {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let headers = format!("Content-Type: application/json\r\nContent-Length: {}", body.len());
+    write!(stream, "{request} HTTP/1.0\r\nHost: 127.0.0.1\r\n{headers}\r\n\r\n").unwrap();
+    stream.write_all(body).unwrap();
+
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).unwrap();
+    response
 }
 
 impl Ports {

@@ -2,6 +2,7 @@
 
 mod agreement;
 pub(crate) mod command;
+mod exports;
 mod joined;
 mod matrix;
 mod one_report;
