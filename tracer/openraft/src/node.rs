@@ -38,6 +38,16 @@ pub(crate) struct Append {
     pub(crate) max_reads: usize,
 }
 
+/// An `AppendEntries` request that awaits its response.
+#[derive(Debug)]
+pub(crate) struct SentAppend {
+    target: u64,
+    writes: Vec<TraceContext>,
+    reads: Vec<TraceContext>,
+    /// Its own span, if no request waits for it.
+    heartbeat: Option<Call>,
+}
+
 impl Node {
     pub(crate) fn new(node_id: u64) -> Node {
         Node {
@@ -134,13 +144,22 @@ impl Node {
         result
     }
 
-    /// Runs the `rpc` of an `AppendEntries` request. Each read and write that waits for it gets a step
-    /// for the ack, and the oldest one also that of the follower.
+    /// Runs the `rpc` of an `AppendEntries` request.
     pub(crate) async fn append_rpc<T, E, F: Future<Output = Result<T, E>>>(
         &self,
-        Append { target, first_index, entries, committed, max_reads }: Append,
+        append: Append,
         rpc: impl FnOnce(String) -> F,
     ) -> Result<T, E> {
+        let (header, sent) = self.start_append(append);
+        let response = rpc(header).await;
+        self.finish_append(sent, response.is_ok());
+        response
+    }
+
+    /// Starts an `AppendEntries` request, and returns its header. The follower's step joins the trace of
+    /// the oldest read or write that waits for it.
+    pub(crate) fn start_append(&self, append: Append) -> (String, SentAppend) {
+        let Append { target, first_index, entries, committed, max_reads } = append;
         let writes = {
             let mut writes = lock(&self.writes);
             // The leader announces a commit at once, and has no other hook for it.
@@ -155,14 +174,10 @@ impl Node {
         if oldest.is_some() {
             // A span around the RPC would outlast the request whenever the quorum does not need this
             // voter, and the flight recorder would keep every such trace as slow.
-            let response = rpc(self.header(target, origin, oldest)).await?;
-            for (kind, requests) in [("append_response", writes), ("heartbeat_response", reads)] {
-                for request in requests {
-                    self.step(kind, attribute(target), request);
-                }
-            }
-            return Ok(response);
+            let sent = SentAppend { target, writes, reads, heartbeat: None };
+            return (self.header(target, origin, oldest), sent);
         }
+
         let span = info_span!(
             parent: None,
             "raft.heartbeat",
@@ -173,10 +188,25 @@ impl Node {
             "error.type" = Empty
         );
         let header = self.header(target, Origin::None, TraceContext::of(&span));
-        let mut call = Call { span, error_type: Some(CANCELLED) };
-        let response = rpc(header).await;
-        call.error_type = response.is_err().then_some("unavailable");
-        response
+        let heartbeat = Some(Call { span, error_type: Some(CANCELLED) });
+        (header, SentAppend { target, writes, reads, heartbeat })
+    }
+
+    /// Records the outcome of that request. Each read and write that waits for it gets a step for the ack.
+    pub(crate) fn finish_append(&self, sent: SentAppend, has_response: bool) {
+        let SentAppend { target, writes, reads, heartbeat } = sent;
+        if let Some(mut call) = heartbeat {
+            call.error_type = (!has_response).then_some("unavailable");
+        }
+        if !has_response {
+            return;
+        }
+
+        for (kind, requests) in [("append_response", writes), ("heartbeat_response", reads)] {
+            for request in requests {
+                self.step(kind, attribute(target), request);
+            }
+        }
     }
 
     /// Returns the span `raft.step` of a received `AppendEntries` request, in the trace that `header`
@@ -312,6 +342,7 @@ impl Drop for WaitingWrite<'_> {
 }
 
 /// The span of a call. Its future may be dropped, so the outcome is recorded on drop.
+#[derive(Debug)]
 struct Call {
     span: Span,
     error_type: Option<&'static str>,

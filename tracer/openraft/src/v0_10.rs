@@ -17,7 +17,7 @@ use raftlens_record::stall::record_stalls_on;
 use raftlens_record::stopwatch::Stopwatch;
 use tracing::Span;
 
-use crate::node::{Append, Node, apply_wait_span};
+use crate::node::{Append, Node, SentAppend, apply_wait_span};
 
 /// The error of a linearizable read.
 pub type ReadError<C> = RaftError<C, LinearizableReadError<C>>;
@@ -28,6 +28,11 @@ pub type WriteError<C> = RaftError<C, ClientWriteError<C>>;
 /// Records the spans of one node of openraft 0.10. Clones share their state.
 #[derive(Clone, Debug)]
 pub struct Tracer(Node);
+
+/// A request from [`Tracer::start_append`] that awaits its response. Dropping it records a cancellation.
+#[derive(Debug)]
+#[must_use = "pass it to `Tracer::finish_append`"]
+pub struct PendingAppend(SentAppend);
 
 impl Tracer {
     /// Creates the tracer of the node that verdicts call `store {node_id}`. If the store's node ids
@@ -172,6 +177,22 @@ impl Tracer {
         request: AppendEntriesRequest<C>,
         rpc: impl FnOnce(AppendEntriesRequest<C>, String) -> F,
     ) -> Result<T, E> {
+        let (header, pending) = self.start_append(target, &request);
+        let response = rpc(request, header).await;
+        self.finish_append(pending, &response);
+        response
+    }
+
+    /// Starts one request of a pipelined `RaftNetworkV2::stream_append`, and returns the header to send
+    /// with it. Responses arrive in order, so keep the pending requests in a queue.
+    ///
+    /// The default `stream_append` calls `append_entries`, and needs only
+    /// [`append_entries_rpc`](Self::append_entries_rpc).
+    pub fn start_append<C: RaftTypeConfig>(
+        &self,
+        target: u64,
+        request: &AppendEntriesRequest<C>,
+    ) -> (String, PendingAppend) {
         let append = Append {
             target,
             first_index: request.prev_log_id.next_index(),
@@ -180,13 +201,25 @@ impl Tracer {
             // Any ack confirms all reads that started before its request.
             max_reads: usize::MAX,
         };
-        self.0.append_rpc(append, |header| rpc(request, header)).await
+        let (header, sent) = self.0.start_append(append);
+        (header, PendingAppend(sent))
+    }
+
+    /// Records the response to a request from [`start_append`](Self::start_append), or its RPC error.
+    pub fn finish_append<T, E>(&self, pending: PendingAppend, response: &Result<T, E>) {
+        self.0.finish_append(pending.0, response.is_ok());
+    }
+
+    /// Returns the span `raft.step` of a request for [`Raft::stream_append`]. Create it when the request
+    /// arrives with `header`, and drop it when its response is ready.
+    pub fn append_span(&self, header: &str) -> Span {
+        self.0.receive_append(header)
     }
 
     /// Runs `call`, which is [`Raft::append_entries`], in a span `raft.step` in the trace that `header`
     /// names. It takes the call because its result type differs between the releases of 0.10.
     pub async fn append_entries<T>(&self, call: impl Future<Output = T>, header: &str) -> T {
-        let _span = self.0.receive_append(header);
+        let _span = self.append_span(header);
         call.await
     }
 
