@@ -21,7 +21,7 @@ interface Expected {
 
 const SHOP: Expected = {
   what: /payment POST bank/,
-  whom: /region eu-2/,
+  whom: /region=eu-2/,
   why: /payment POST bank has \d+ ms of self time \(\d+%\)/,
   one: /POST bank/,
 };
@@ -55,13 +55,15 @@ async function answer(input: string, expected: Expected) {
     // On a busy machine others may cost more.
     if ((await cause.count()) === 0) await click(".answers .more");
     await cause.first().waitFor();
-    assert.match((await page.locator(".incident image").getAttribute("href")) ?? "", /\d\d%3A\d\d%3A\d\d/);
+    assert.match(
+      (await page.locator(".incident image").getAttribute("href")) ?? "",
+      /\d\d%3A\d\d%3A\d\d/,
+    );
     // Something says why before anything is clicked.
     assert.notEqual(await page.locator(".headline .sentence").first().innerText(), "");
     clicks += 1;
     await cause.first().locator("button").first().click();
     await page.waitForSelector(".answers .chosen");
-    if (expected === SHOP) await page.waitForSelector(".common .what");
     const whom = page.locator(".headline .sentence, .common .what");
     assert.match((await whom.allInnerTexts()).join("\n"), expected.whom);
     await click(".example .open");

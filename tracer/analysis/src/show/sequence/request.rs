@@ -152,7 +152,7 @@ impl Drawing<'_> {
                 format!(
                     "{}: {}, {part}this {total} trace",
                     capitalized(finding.label),
-                    finding.subject()
+                    subject(finding)
                 )
             }
             None => format!("{request}; no step dominates"),
@@ -161,9 +161,11 @@ impl Drawing<'_> {
         sequence.subtitle = vec![request, trace(calls.span(root).trace_id)];
         if let Some(finding) = reasons.findings.first() {
             let Finding { affected, confidence, headline, .. } = finding;
-            sequence
-                .subtitle
-                .push(format!("one of {affected} such requests ({confidence}): {headline}"));
+            let mut line = format!("one of {affected} such requests ({confidence})");
+            if !matches!(reasons.lead(), Some(Lead::Own(_))) {
+                line += &format!("; typically {headline}");
+            }
+            sequence.subtitle.push(line);
         }
     }
 
@@ -515,5 +517,17 @@ impl Drawing<'_> {
                 self.sequence.notes.push(format!("Not drawn: {calls} and {services}."));
             }
         }
+    }
+}
+
+/// Returns what a finding is about, including the place that its diagram marks.
+fn subject(finding: &Finding) -> String {
+    let (subject, component) = (finding.subject(), &finding.component);
+    match (&component.backend, finding.kind) {
+        (Some(backend), ReasonKind::Changed) => format!("{} in {backend}", component.operation),
+        (_, ReasonKind::Attribute) if !component.operation.is_empty() => {
+            format!("{subject} in {component}")
+        }
+        _ => subject,
     }
 }
