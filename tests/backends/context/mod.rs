@@ -5,7 +5,10 @@ pub(crate) mod server;
 
 use std::process::{Command, Output};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use cluster::{SLOW_WRITE, slow_follower_disks};
+use flate2::read::GzDecoder;
 use serde_json::Value;
 use server::{Server, response};
 
@@ -69,6 +72,18 @@ fn a_search_for_slow_requests_gets_typical_ones_and_links_back() {
 
     let link = report["findings"][0]["example_urls"][0].as_str().unwrap();
     assert!(stdout(&["slow", &search]).contains(&format!("trace: {link}\n")));
+}
+
+#[test]
+fn the_page_links_back() {
+    let traces = format!("{}/ui/trace/", jaeger(220, 600).url);
+    let page = stdout(&["view", &format!("{traces}{SLOW_WRITE}"), "-o", "-"]);
+
+    let element = page.split("<script type=\"text/plain\"").nth(1).unwrap();
+    let packed = STANDARD.decode(element.split(['>', '<']).nth(1).unwrap()).unwrap();
+    let overview: Value = serde_json::from_reader(GzDecoder::new(&packed[..])).unwrap();
+    assert_eq!(overview["trace_url"], traces);
+    assert_eq!(overview["rows"]["id"][0].as_str().unwrap().len(), 32);
 }
 
 #[test]

@@ -30,6 +30,8 @@ export interface Overview {
   reads?: { requests: number; slow: number };
   /** Where the logs of a request are, with `{trace_id}`, `{span_id}` and `{service}` in it. */
   log_url?: string;
+  /** The address of a trace in Jaeger, up to its ID. */
+  trace_url?: string;
   /** The counts and latency of each population, as in `raftlens slow`.  */
   budgets: Budget[];
   /** The findings of `raftlens slow`, in its order.  */

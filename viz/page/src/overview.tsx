@@ -6,7 +6,7 @@ import type { Overview } from "./data.ts";
 import { IncidentTimeline } from "./incident.tsx";
 import { useLoaded } from "./loaded.ts";
 import { dataUrl } from "./picture.tsx";
-import { useTimeline } from "./request.tsx";
+import { TraceLink, useTimeline } from "./request.tsx";
 import { rowsOf, slowFirst } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { count, duration, plain } from "./units.ts";
@@ -91,6 +91,7 @@ function Example({ store, data, id, ids, onShow }: ExampleProps) {
         <button type="button" class="open" onClick={() => open(false)}>
           Spans
         </button>
+        <TraceLink store={store} id={id} />
       </figcaption>
       {timeline?.sequence && (
         <img

@@ -64,6 +64,17 @@ export function useTimeline(store: Store, id: string): Loaded {
   return loaded.id === id ? loaded : { id, timeline: null, state: "loading" };
 }
 
+/** Links to a trace in the Jaeger that it was fetched from. */
+export function TraceLink({ store, id }: { store: Store; id: string }) {
+  const prefix = store.data?.trace_url;
+  if (!prefix) return null;
+  return (
+    <a class="button" href={prefix + encodeURIComponent(id)} target="_blank" rel="noreferrer">
+      Jaeger ↗
+    </a>
+  );
+}
+
 interface OneProps {
   store: Store;
   id: string;
@@ -98,6 +109,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
           trace <Copied text={timeline?.id ?? id} />
         </span>
         <span class="tools">
+          <TraceLink store={store} id={timeline?.id ?? id} />
           {timeline?.sequence && (
             <button
               type="button"

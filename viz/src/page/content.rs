@@ -48,6 +48,8 @@ pub(super) struct Content {
     pub(super) thresholds: Vec<Threshold>,
     /// URL template for a request's logs.
     pub(super) log_url: Option<String>,
+    /// The address of a trace in Jaeger, up to its ID.
+    pub(super) trace_url: Option<String>,
     pub(super) baseline_latency: Option<BaselineLatency>,
     /// Database counts of all requests, if the page holds only a sample.
     pub(super) request_counts: Vec<CountedRequests>,

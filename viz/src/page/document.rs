@@ -24,6 +24,8 @@ pub(super) struct Overview<'a> {
     pub(super) reads: Option<Reads>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) log_url: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) trace_url: Option<&'a str>,
     pub(super) answers: Vec<PageFinding<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) baseline: Option<&'a BaselineLatency>,

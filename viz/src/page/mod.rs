@@ -154,6 +154,7 @@ impl Page {
     /// Shows an analysis. The page has a row for each trace whose [requests](Retain::Requests) and spans
     /// it retained.
     pub fn show(&mut self, analysis: Analysis) {
+        self.settled.trace_url.clone_from(&analysis.options().origin.trace_url);
         self.change().show(analysis);
     }
 

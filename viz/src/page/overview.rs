@@ -42,7 +42,8 @@ impl<'a> Rows<'a> {
             request.reason.is_some() || number % sample_interval == 0
         };
         let requests: Vec<_> = page.requests.iter().filter(&mut has_row).collect();
-        let id_length = id_length(&requests);
+        // Jaeger cannot look a trace up by a prefix.
+        let id_length = if page.trace_url.is_some() { usize::MAX } else { id_length(&requests) };
         Rows { requests, sample_interval, id_length }
     }
 
@@ -105,6 +106,7 @@ impl<'a> Rows<'a> {
             limits: page.thresholds.clone(),
             reads: page.reads(),
             log_url: page.log_url.as_deref(),
+            trace_url: page.trace_url.as_deref(),
             answers: to_page_findings(&page.findings, self, base_ns),
             baseline: page.baseline_latency.as_ref(),
             budgets: &page.budgets,

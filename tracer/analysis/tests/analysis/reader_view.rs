@@ -116,7 +116,7 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
         ReaderView::new(&recorded, &Analysis::from_traces(recorded.clone(), &options)).traces;
     assert_eq!(
         &*strict.spans.iter().find(is_slow).unwrap().name,
-        "read: network delay to the quorum (read_index)"
+        "read: network delay to the quorum, store 1 -> store 2 (read_index)"
     );
 
     assert!(root.text("cause.detail").unwrap().contains("store 2"));
