@@ -113,6 +113,7 @@ mod tests {
     use super::*;
     use crate::recorder::FlightRecorder;
     use raftlens_model::SpanKind;
+    use raftlens_model::view::SpanView as _;
 
     /// Responds with the status in the request's body.
     struct Echo;
