@@ -5,9 +5,6 @@
 //! conversions work on the recorded spans. The payload is gzipped OTLP protobuf in base64, which
 //! makes about fifty spans as large as three plain ones.
 
-#[doc(hidden)]
-pub mod parts;
-
 use std::io::{Read as _, Write as _};
 
 use base64::Engine as _;
@@ -22,6 +19,9 @@ use crate::format::write::write;
 use raftlens_model::{
     ArcStr, Attribute, Resource, Span, SpanEvent, SpanKind, TraceSet, Value, stored_verdicts,
 };
+
+#[doc(hidden)]
+pub use super::parts;
 
 /// Instrumentation scope of the display spans, which exist only for viewers.
 pub const SCOPE: &str = "raftlens.reader_view";

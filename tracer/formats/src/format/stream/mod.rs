@@ -3,6 +3,8 @@
 
 pub mod enclosed;
 mod members;
+#[doc(hidden)]
+pub mod parts;
 mod pending;
 mod sections;
 mod whole;
