@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use raftlens_model::{ArcStr, Span};
 
-use super::{Fetcher, HOUR_NS, Purpose, SECOND_NS, Search, is_store_request, median, service_of};
+use super::{
+    Fetcher, Gathered, HOUR_NS, Purpose, SECOND_NS, Search, is_store_request, median, service_of,
+};
 
 /// How long before the first selected request the earlier searches end, in nanoseconds.
 const STEPS_BACK_NS: [u64; 2] = [60 * SECOND_NS, 600 * SECOND_NS];
@@ -51,8 +53,23 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>, purpose: Purpose<'_>) {
         let page = fetcher.try_send(faster).unwrap_or_default();
         return fetcher.add(page);
     }
-    for (service, selected) in by_service(fetcher, has_store) {
-        fetch_like(fetcher, &service, &selected, has_store);
+    let services = by_service(fetcher, has_store);
+    for (service, selected) in &services {
+        fetch_like(fetcher, service, selected, has_store);
+    }
+
+    // If the selected requests are typical themselves, any finding would be about those that the user excluded.
+    let is_subset = is_search
+        && !has_store
+        && fetcher.options.since.is_none()
+        && matches!(purpose, Purpose::Report);
+    if is_subset
+        && services.values().all(|selected| {
+            median(selected.durations_ns.clone()) <= median_of_all(fetcher, selected) / 4 * 5
+        })
+    {
+        let Gathered { traces, selected, .. } = &mut fetcher.all;
+        traces.spans.retain(|span| selected.contains(&span.trace_id));
     }
 }
 
@@ -110,13 +127,18 @@ fn fetch_like(fetcher: &mut Fetcher<'_>, service: &str, selected: &Selected, has
 
 /// Whether the selected requests are slow among all fetched requests of their operations.
 fn stands_out(fetcher: &Fetcher<'_>, selected: &Selected) -> bool {
-    let alike =
-        fetcher.all.traces.spans.iter().filter(|span| selected.operations.contains(&span.name));
-    let all_ns: Vec<u64> = alike.map(Span::duration_ns).collect();
     let has_context = fetcher.selected().count() < fetcher.all.traces.spans.len();
 
     has_context
-        && median(all_ns).saturating_mul(SLOW_FACTOR) <= median(selected.durations_ns.clone())
+        && median_of_all(fetcher, selected).saturating_mul(SLOW_FACTOR)
+            <= median(selected.durations_ns.clone())
+}
+
+/// Returns the median duration of all fetched requests of the selected operations, in nanoseconds.
+fn median_of_all(fetcher: &Fetcher<'_>, selected: &Selected) -> u64 {
+    let alike =
+        fetcher.all.traces.spans.iter().filter(|span| selected.operations.contains(&span.name));
+    median(alike.map(Span::duration_ns).collect())
 }
 
 fn limit(fetcher: &Fetcher<'_>) -> usize {
