@@ -174,6 +174,18 @@ fn is_compound_word(word: &[u8]) -> bool {
     parts.filter(is_word).count() >= 2
 }
 
+/// Whether a name has one of some lower-case words, in any of the usual cases of identifiers.
+#[doc(hidden)]
+pub fn has_word(name: &str, words: &[&str]) -> bool {
+    let continues = |last: &u8, next: &u8| {
+        last.is_ascii_alphabetic() && next.is_ascii_lowercase()
+            || last.is_ascii_uppercase() && next.is_ascii_uppercase()
+    };
+    name.as_bytes()
+        .chunk_by(continues)
+        .any(|part| words.iter().any(|word| part.eq_ignore_ascii_case(word.as_bytes())))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -39,14 +39,59 @@ const GENERIC_WORDS: [&str; 22] = [
 const MESSAGE_KEYS: [&str; 5] =
     ["error.message", "exception.message", "error.msg", "error.type", "exception.type"];
 
+/// The status codes of gRPC from 1 on.
+const GRPC_ERRORS: [&str; 16] = [
+    "CANCELLED",
+    "UNKNOWN",
+    "INVALID_ARGUMENT",
+    "DEADLINE_EXCEEDED",
+    "NOT_FOUND",
+    "ALREADY_EXISTS",
+    "PERMISSION_DENIED",
+    "RESOURCE_EXHAUSTED",
+    "FAILED_PRECONDITION",
+    "ABORTED",
+    "OUT_OF_RANGE",
+    "UNIMPLEMENTED",
+    "INTERNAL",
+    "UNAVAILABLE",
+    "DATA_LOSS",
+    "UNAUTHENTICATED",
+];
+
 /// The start of the ephemeral port range. Such ports differ per connection.
 const MIN_EPHEMERAL_PORT: u16 = 32_768;
 
 /// Returns the first line of the span's status message, exception or error attributes, such as
 /// `KeyError: 'vat_id'`, followed by the root cause if a stack trace names one. Numbers other than
-/// IP addresses become `*`.
+/// IP addresses become `*`. The HTTP or gRPC status follows.
 #[doc(hidden)]
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
+    match (status_code(span), message(span)) {
+        (Some(code), Some(message)) if !is_generic(&message) => {
+            Some(format!("{message} ({code})").into())
+        }
+        (code, message) => code.or(message).map(Into::into),
+    }
+}
+
+/// Returns the HTTP or gRPC status of a span, if it is an error.
+fn status_code(span: &Span) -> Option<String> {
+    let number = |key: &str| {
+        let value = span.attribute(key)?;
+        value.as_int().or_else(|| value.as_str()?.parse().ok())
+    };
+    if let Some(code @ 400..600) =
+        number("http.response.status_code").or_else(|| number("http.status_code"))
+    {
+        return Some(format!("HTTP {code}"));
+    }
+
+    let code = usize::try_from(number("rpc.grpc.status_code")?).ok()?;
+    Some(format!("gRPC {}", GRPC_ERRORS.get(code.checked_sub(1)?)?))
+}
+
+fn message(span: &Span) -> Option<String> {
     let status = match &span.status {
         Status::Error(text) => Some(text.trim()).filter(|text| !text.is_empty()),
         _ => None,
@@ -58,7 +103,7 @@ pub fn failure_of(span: &Span) -> Option<ArcStr> {
     let line = raw.trim().lines().next().unwrap_or_default();
     let cause = root_cause(span, &raw).filter(|cause| !line.contains(cause));
     let text = cause.map_or_else(|| line.to_owned(), |cause| format!("{line}; caused by {cause}"));
-    Some(mask_numbers(&shorten(&text)).into())
+    Some(mask_numbers(&shorten(&text)))
 }
 
 fn is_generic(text: &str) -> bool {

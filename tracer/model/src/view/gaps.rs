@@ -90,6 +90,8 @@ pub fn longest_gap(span: &Span) -> Option<Gap> {
     let is_message = |event: &&SpanEvent| {
         ![EVENT_CASE, EVENT_VARIABLE, EVENT_STRUCT].contains(&&*event.name)
             && !AUTOMATIC_EVENTS.contains(&&*event.name)
+            && (!is_unnamed(event)
+                || MESSAGE_KEYS.iter().any(|key| find(&event.attributes, key).is_some()))
     };
     // Most spans have none.
     span.events.iter().find(is_message)?;
@@ -118,7 +120,7 @@ pub fn longest_gap(span: &Span) -> Option<Gap> {
 /// Returns the text of a message, without the logger's source location and tag prefix.
 fn message_text(event: &SpanEvent) -> ArcStr {
     let mut text: &str = &event.name;
-    if GENERIC_NAMES.contains(&text) {
+    if is_unnamed(event) {
         let summary = MESSAGE_KEYS
             .iter()
             .find_map(|key| find(&event.attributes, key))
@@ -145,6 +147,12 @@ fn message_text(event: &SpanEvent) -> ArcStr {
         Some((at, _)) => format!("{}...", &summary[..at]).into(),
         None => summary.into(),
     }
+}
+
+/// Whether the name of an event says nothing. `tracing` names one by its source line.
+fn is_unnamed(event: &SpanEvent) -> bool {
+    GENERIC_NAMES.contains(&&*event.name)
+        || event.name.starts_with("event ") && event.name.contains(".rs:")
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ mod gaps;
 mod keys;
 #[doc(hidden)]
 pub mod recorded;
+mod streams;
 
 #[doc(hidden)]
 pub use failure::failure_of;
@@ -126,6 +127,12 @@ pub trait SpanView<'a>: Copy {
         None
     }
 
+    /// Whether the span is a long watch or another call that stays open by design.
+    #[doc(hidden)]
+    fn is_stream(self) -> bool {
+        false
+    }
+
     /// Whether the span is a serverless cold start.
     fn is_cold_start(self) -> bool {
         false
@@ -225,6 +232,10 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn failure(self) -> Option<ArcStr> {
         SpanView::has_failed(self).then(|| failure_of(self)).flatten()
+    }
+
+    fn is_stream(self) -> bool {
+        streams::is_stream(self)
     }
 
     fn is_cold_start(self) -> bool {
