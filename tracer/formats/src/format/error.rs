@@ -159,7 +159,21 @@ fn subject(format: &Format) -> String {
     }
 }
 
+/// The dialect of a `tracing` log that has no close events.
+pub(super) const UNCLOSED_SPANS: &str = "a log of tracing-subscriber without ended spans";
+
 impl FormatError {
+    /// Whether the input may be an ordinary file or log that was never meant to have spans.
+    #[doc(hidden)]
+    pub fn is_unrelated(&self) -> bool {
+        matches!(
+            self,
+            FormatError::Empty
+                | FormatError::Unknown { .. }
+                | FormatError::Unsupported { dialect: UNCLOSED_SPANS, .. }
+        )
+    }
+
     /// Returns the number of complete spans before the error.
     pub fn whole_spans(&self) -> usize {
         match self {

@@ -39,6 +39,8 @@ pub enum Notice {
     /// Spans with a duration but no timestamp. They are laid out sequentially, or start with their
     /// parent if they would not fit into it that way.
     StartsInTurn(usize),
+    /// Spans of a `tracing` log that fit several overlapping parents equally well.
+    AmbiguousParents(usize),
     /// Objects with a name and times that were not read as spans, next to or enclosing objects that
     /// were.
     TimesLeftOut(usize),
@@ -182,6 +184,12 @@ impl fmt::Display for Notice {
                 f,
                 "{} with a duration and no start; assumed sequential, or concurrent where their \
                  parent is too short",
+                spans(count)
+            ),
+            Notice::AmbiguousParents(count) => write!(
+                f,
+                "{} with an ambiguous parent, because requests overlap; give the root span a unique \
+                 field, such as #[instrument(fields(request_id = id))]",
                 spans(count)
             ),
             Notice::TimesLeftOut(count) => write!(

@@ -86,15 +86,10 @@ impl InputError {
     /// Whether the input has nothing to analyze, which is no reason to give up on other inputs.
     #[doc(hidden)]
     pub fn is_unrelated(&self) -> bool {
-        matches!(
-            self,
-            InputError::NoFiles { .. }
-                | InputError::NoSpans { .. }
-                | InputError::Format {
-                    error: FormatError::Empty | FormatError::Unknown { .. },
-                    ..
-                }
-        )
+        match self {
+            InputError::Format { error, .. } => error.is_unrelated(),
+            other => matches!(other, InputError::NoFiles { .. } | InputError::NoSpans { .. }),
+        }
     }
 
     /// Returns the note for an [unrelated](Self::is_unrelated) input.

@@ -15,6 +15,7 @@ pub(crate) mod ruby_spans;
 pub(crate) mod slow_log;
 pub(crate) mod span_log;
 pub(crate) mod span_text_log;
+mod span_tree;
 pub(crate) mod store_log;
 pub(crate) mod tidb_trace;
 pub(crate) mod tidb_trace_rows;

@@ -1,22 +1,21 @@
 //! Reads JSON logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), which have
 //! each span's busy time, idle time and ancestors.
 //!
-//! These logs have no ids. A span's parent is the next span to close that has the expected name and
-//! fields and encloses it in time. Each root span starts a trace.
+//! These logs have no IDs, so `span_tree.rs` finds the parents. Each root span starts a trace.
 
-use std::collections::HashMap;
+use raftlens_model::{Attribute, SpanId, SpanKind, Value, find};
 
+use super::span_tree::{Scope, SpanTree, earliest_ns};
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::generic::next_object;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::parse::ids::foreign_span_id;
 use crate::format::parse::loose::LenientParser;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::{duration_ns, timestamp};
-use raftlens_model::{Attribute, Span, SpanId, SpanKind, TraceId, Value, find};
 
 /// Returns whether the input is such a log and has a close event.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
@@ -27,10 +26,7 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
 /// Line-by-line reader for span close events.
 #[derive(Default)]
 pub(crate) struct SpanLog {
-    /// Indices of closed spans whose parent is still open, by ancestor path.
-    inside: HashMap<String, Vec<usize>>,
-    /// The parent of each span.
-    parents: Vec<Option<usize>>,
+    tree: SpanTree,
 }
 
 impl Reader for SpanLog {
@@ -58,23 +54,12 @@ impl Reader for SpanLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
-        let spans = &mut builder.traces.spans;
-        // Parents close later, so they come after their children.
-        for index in (0..self.parents.len()).rev() {
-            let parent = self.parents[index];
-            let (trace_id, parent) = match parent {
-                Some(parent) => (spans[parent].trace_id, Some(spans[parent].span_id)),
-                None => (TraceId(fnv1a_128(&format!("trace of {}", spans[index].span_id))), None),
-            };
-            (spans[index].trace_id, spans[index].parent_span_id) = (trace_id, parent);
-        }
-        self.parents.clear();
-        self.inside.clear();
+        std::mem::take(&mut self.tree).finish(builder);
     }
 
     /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
-        self.parents.is_empty()
+        self.tree.is_empty()
     }
 }
 
@@ -130,26 +115,16 @@ impl SpanLog {
             .map(|target| builder.interner.text(target))
             .unwrap_or_default();
         span.resource = builder.resource(Vec::new());
-        self.adopt(&inside, index, &span, &builder.traces.spans);
-        self.inside.entry(path).or_default().push(index);
-        self.parents.push(None);
+
+        let [own, parent] = [&inside, &path].map(|path| Scope { path, fields: "" });
+        let earliest_ns = Some(earliest_ns(span.start_ns, span.duration_ns()));
+        self.tree.add(
+            own,
+            (!path.is_empty()).then_some(parent),
+            earliest_ns,
+            &builder.traces.spans,
+        );
         builder.traces.spans.push(span);
         Some(())
-    }
-
-    /// Makes the spans that closed inside `span` its children.
-    fn adopt(&mut self, path: &str, parent: usize, span: &Span, spans: &[Span]) {
-        /// Tolerance in nanoseconds, since two lines are timestamped sequentially.
-        const SLACK_NS: u64 = 1_000_000;
-        let Some(waiting) = self.inside.remove(path) else { return };
-        let begins_inside = |index: &usize| spans[*index].start_ns + SLACK_NS >= span.start_ns;
-        let (inside, others): (Vec<usize>, Vec<usize>) =
-            waiting.into_iter().partition(begins_inside);
-        for index in inside {
-            self.parents[index] = Some(parent);
-        }
-        if !others.is_empty() {
-            self.inside.insert(path.to_owned(), others);
-        }
     }
 }

@@ -10,31 +10,30 @@
 //!     in app::serve with uri: /menu
 //! ```
 //!
-//! These logs have no ids. A span's parent is the next span to close that has the logged names and
-//! fields and started before it. Without timestamps, spans are laid out sequentially.
+//! These logs have no IDs, so `span_tree.rs` finds the parents.
+//! Without timestamps, spans are laid out sequentially.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{Attribute, SpanKind, Value};
+
+use super::span_tree::{Scope, SpanTree, earliest_ns};
 use super::tracing_line::{Line, Time, plain, split_process};
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::chunk::Chunk;
-use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::parse::ids::foreign_span_id;
 use crate::format::probe::prefix::InputPrefix;
 use crate::format::reader::Reader;
 use crate::format::time::values::duration_ns;
-use raftlens_model::conventions::SERVICE_NAME;
-use raftlens_model::{Attribute, Span, SpanKind, TraceId, Value};
 
 const CLOSE: &str = " close time.busy=";
 const PRETTY_CLOSE: &str = " close, time.busy: ";
 /// Common thread names, which may precede the span names.
 const THREAD_NAMES: [&str; 3] = ["main", "tokio-runtime-worker", "tokio-rt-worker"];
 const DAY_NS: u64 = 86_400_000_000_000;
-/// Maximum number of closed spans examined as children of one span. It bounds CPU time on crafted
-/// input.
-const MAX_EXAMINED: usize = 10_000;
 
 /// Returns whether the input has a close event in text form.
 pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
@@ -50,6 +49,42 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
         && (lines().any(|line| Close::parse(&line).is_some()) || is_pretty())
 }
 
+/// Returns whether the input has an event inside a span, as in `INFO serve:load: app::db: text`.
+pub(crate) fn has_events_in_spans(input: &InputPrefix<'_>) -> bool {
+    let is_in_span = |text: &String| {
+        let line = Line::parse(text);
+        let rest = line.after_level();
+        let Some(end) =
+            find_outside(rest, |_, byte| byte == b' ').filter(|_| rest.len() < line.rest.len())
+        else {
+            return false;
+        };
+        let next = rest[end + 1..].split(' ').next().unwrap_or_default();
+        rest[..end].ends_with(':')
+            && is_module(next)
+            && (next.contains("::")
+                || scope(rest).is_some_and(|spans| spans.len() > 1 || !spans[0].1.is_empty()))
+    };
+    input.text.split(|byte| *byte == b'\n').map(plain).any(|line| is_in_span(&line))
+}
+
+/// Whether a word is a module path with its closing colon.
+fn is_module(word: &str) -> bool {
+    word.ends_with(':')
+        && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'))
+}
+
+/// Returns the target in `serve:load: app::db: src/db.rs:7:`.
+fn target(head: &str) -> &str {
+    let after_spans =
+        head.rsplit_once("}: ").or_else(|| head.split_once(": ")).map_or("", |(_, rest)| rest);
+    after_spans
+        .split(' ')
+        .rfind(|word| is_module(word) && word.starts_with(char::is_alphabetic))
+        .unwrap_or_default()
+        .trim_end_matches(':')
+}
+
 /// A close event.
 struct Close<'a> {
     /// The service and the instance that logged it.
@@ -59,6 +94,8 @@ struct Close<'a> {
     scope: Vec<(&'a str, &'a str)>,
     /// The name of that span.
     name: &'a str,
+    /// Its target, by default its module; empty if that is not logged.
+    target: &'a str,
     busy_ns: u64,
     idle_ns: u64,
 }
@@ -79,6 +116,7 @@ impl<'a> Close<'a> {
             process: line.process,
             time: line.time,
             name: scope.last()?.0,
+            target: target(head),
             scope,
             busy_ns: duration_ns(busy)?,
             idle_ns: duration_ns(idle.split_whitespace().next()?)?,
@@ -129,7 +167,15 @@ impl PrettyClose {
         let path = &self.spans.first()?.0;
         let name = path.strip_prefix(&self.target).unwrap_or(path);
         let PrettyClose { time, busy_ns, idle_ns, .. } = *self;
-        Some(Close { process, time, scope: scope.collect(), name, busy_ns, idle_ns })
+        Some(Close {
+            process,
+            time,
+            scope: scope.collect(),
+            name,
+            target: self.target.trim_end_matches(':'),
+            busy_ns,
+            idle_ns,
+        })
     }
 }
 
@@ -202,20 +248,10 @@ fn fields(text: &str) -> Vec<(&str, &str)> {
     pairs.map(|(key, value)| (key, value.trim_end().trim_matches('"'))).collect()
 }
 
-/// A closed span whose parent is still open.
-struct Child {
-    index: usize,
-    /// The fields that its line showed for the parent, which may record more before it closes.
-    parent_fields: String,
-}
-
 /// Line-by-line reader for close events.
 #[derive(Default)]
 pub(crate) struct SpanTextLog {
-    /// By the names of their ancestors, in the order in which they closed.
-    waiting: HashMap<String, Vec<Child>>,
-    /// The parent of each span.
-    parents: Vec<Option<usize>>,
+    tree: SpanTree,
     /// The end of the latest span without a timestamp, in nanoseconds.
     clock_ns: u64,
     /// The latest time of day, in nanoseconds since the first midnight.
@@ -248,20 +284,12 @@ impl Reader for SpanTextLog {
         while let Some(instance) = self.pretty.keys().next().cloned() {
             self.end_pretty(&instance, builder);
         }
-        let spans = &mut builder.traces.spans;
-        // Parents close later, so they come after their children.
-        for (index, parent) in std::mem::take(&mut self.parents).into_iter().enumerate().rev() {
-            (spans[index].trace_id, spans[index].parent_span_id) = match parent {
-                Some(parent) => (spans[parent].trace_id, Some(spans[parent].span_id)),
-                None => (TraceId(fnv1a_128(&format!("trace of {}", spans[index].span_id))), None),
-            };
-        }
-        self.waiting.clear();
+        std::mem::take(&mut self.tree).finish(builder);
     }
 
     /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
-        self.parents.is_empty()
+        self.tree.is_empty()
     }
 }
 
@@ -314,11 +342,10 @@ impl SpanTextLog {
         let names = std::iter::once(instance).chain(ancestors.iter().map(|(name, _)| *name));
         let path: String = names.flat_map(|name| [name, "\n"]).collect();
         let start_ns = close.time.map(|end| self.time_ns(end).saturating_sub(length_ns).max(1));
-        // Durations are logged with three significant digits.
-        let earliest_ns = start_ns.unwrap_or(0).saturating_sub(length_ns / 100 + 1_000_000);
-        let own_path = format!("{path}{name}\n");
-        let first_child_ns =
-            self.adopt(&own_path, own_fields, (index, earliest_ns), &builder.traces.spans);
+        let own = Scope { path: &format!("{path}{name}\n"), fields: own_fields };
+        let parent = ancestors.last().map(|(_, fields)| Scope { path: &path, fields });
+        let earliest_ns = start_ns.map(|start_ns| earliest_ns(start_ns, length_ns));
+        let first_child_ns = self.tree.add(own, parent, earliest_ns, &builder.traces.spans);
 
         let mut span = new_span();
         // Next to dated spans, zero would mean a missing start.
@@ -329,6 +356,7 @@ impl SpanTextLog {
             builder.notices.sequential += 1;
         }
         span.name = builder.interner.text(close.name);
+        span.scope_name = builder.interner.text(close.target);
         span.kind = SpanKind::Internal;
         span.span_id = foreign_span_id(&format!("{index} {seed}"));
         let process = [(SERVICE_NAME, service), ("service.instance.id", instance)];
@@ -348,36 +376,8 @@ impl SpanTextLog {
             let value = Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
             span.attributes.push(Attribute { key: builder.interner.text(key), value });
         }
-        if let Some((_, parent_fields)) = ancestors.last() {
-            let child = Child { index, parent_fields: (*parent_fields).to_owned() };
-            self.waiting.entry(path).or_default().push(child);
-        }
-        self.parents.push(None);
-        builder.traces.spans.push(span);
-    }
 
-    /// Gives `parent` the waiting spans that name it and started from `earliest_ns` on. Returns the
-    /// earliest of their starts.
-    fn adopt(
-        &mut self,
-        path: &str,
-        fields: &str,
-        (parent, earliest_ns): (usize, u64),
-        spans: &[Span],
-    ) -> Option<u64> {
-        let waiting = self.waiting.get_mut(path)?;
-        let recent = waiting.iter().rev().take(MAX_EXAMINED);
-        let recent = recent.take_while(|child| spans[child.index].end_ns >= earliest_ns).count();
-        let is_child = |child: &mut Child| {
-            let later_fields = fields.strip_prefix(&child.parent_fields);
-            spans[child.index].start_ns >= earliest_ns
-                && later_fields.is_some_and(|rest| {
-                    rest.is_empty() || rest.starts_with(' ') || child.parent_fields.is_empty()
-                })
-        };
-        let children = waiting.extract_if(waiting.len() - recent.., is_child);
-        let adopted = children.inspect(|child| self.parents[child.index] = Some(parent));
-        adopted.map(|child| spans[child.index].start_ns).min()
+        builder.traces.spans.push(span);
     }
 }
 

@@ -1,7 +1,8 @@
 //! Formats that are recognized but unsupported, each with advice for the user.
 
 use super::PREFIX_BYTES;
-use crate::format::error::FormatError;
+use crate::format::adapters::span_text_log::has_events_in_spans;
+use crate::format::error::{FormatError, UNCLOSED_SPANS};
 use crate::format::generic::{MAX_DEPTH, can_be_spans};
 use crate::format::input::decompress::detect_compression;
 use crate::format::probe::prefix::InputPrefix;
@@ -93,10 +94,11 @@ const UNSUPPORTED: &[Unsupported] = &[
         recognizes: |input| !input.is_open() && input.has_inside("log", &["entries", "creator"]),
     },
     Unsupported {
-        dialect: "a log of tracing-subscriber without ended spans",
+        dialect: UNCLOSED_SPANS,
         advice: "add .with_span_events(FmtSpan::CLOSE), which logs the duration of each span",
         recognizes: |input| {
             input.has("level") && input.has("target") && input.has_any(&["fields", "message"])
+                || !input.is_json() && has_events_in_spans(input)
         },
     },
     Unsupported {
