@@ -14,12 +14,12 @@ use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use others::Choice;
 use raftlens_tracer::analysis::details::{MainRequest, critical_path, is_store_span};
-use raftlens_tracer::analysis::{Analysis, GapKind, Request, Retain};
+use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::logs::join;
-use raftlens_tracer::model::TraceId;
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::caveats;
 use raftlens_viz::sequence::Sequence;
@@ -123,6 +123,20 @@ impl ExplainArgs {
     }
 }
 
+/// Analyzes all traces. A selected one that is no request among them, such as a stream, is analyzed alone.
+fn analyze(traces: TraceSet, selected: Option<TraceId>, options: &Options) -> Analysis {
+    let is_selected = |span: &&Span| Some(span.trace_id) == selected;
+    let own = TraceSet {
+        resources: traces.resources.clone(),
+        spans: traces.spans.iter().filter(is_selected).cloned().collect(),
+    };
+
+    let analysis = Analysis::from_traces(traces, options);
+    let is_kept =
+        analysis.traces().is_none_or(|traces| traces.spans.iter().any(|span| is_selected(&span)));
+    if is_kept || own.spans.is_empty() { analysis } else { Analysis::from_traces(own, options) }
+}
+
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
     let (digits, inputs) = args.parse();
@@ -132,7 +146,7 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     let selected = digits.map(|digits| trace_id::find(&traces, digits)).transpose()?;
     let joined = join(&mut traces);
 
-    let analysis = Analysis::from_traces(traces, &analysis_options);
+    let analysis = analyze(traces, selected, &analysis_options);
     check_selection(&analysis)?;
     for line in analysis.refused_options() {
         note!("warning: {line}");

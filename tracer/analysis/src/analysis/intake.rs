@@ -9,6 +9,8 @@ use raftlens_model::threads::{Background, Threads};
 
 use crate::account::logs::details::Details;
 use crate::analysis::rounds::{Round, Rounds};
+use crate::prepare::defects::{Defects, workers};
+use crate::prepare::modules::Modules;
 use crate::prepare::stored::Stored;
 use crate::prepare::window::linked_traces::Parts;
 use crate::prepare::window::open_traces::OpenTraces;
@@ -22,6 +24,9 @@ pub(super) struct Intake {
     /// What an export of slow requests has stored about its source.
     pub(super) stored: Stored,
     log_details: Details,
+    modules: Modules,
+    /// The defects that are repaired on arrival.
+    pub(super) defects: Defects,
     /// Whether the window is full and its round has not started.
     is_due: bool,
 }
@@ -35,6 +40,8 @@ impl Intake {
             stored_verdicts: Verdicts::default(),
             stored: Stored::default(),
             log_details: Details::default(),
+            modules: Modules::default(),
+            defects: Defects::default(),
             is_due: false,
         }
     }
@@ -48,6 +55,8 @@ impl Intake {
                 self.open.evicted.contains(trace)
             });
             self.log_details.collect(&batch);
+            self.modules.qualify(&mut batch);
+            workers::attach(&mut batch, &mut self.defects);
             self.open.add(batch);
             self.is_due = self.open.is_full();
         }

@@ -185,6 +185,9 @@ impl Pipeline {
         }
 
         let mut paths = found.paths;
+        for defect in mem::take(&mut intake.defects).into_list() {
+            paths.add_defect(defect);
+        }
         paths.finish(found.attributes, &self.threads);
         paths.set_judged_reads(judged);
         if !found.spare.filter.is_empty() {

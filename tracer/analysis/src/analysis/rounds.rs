@@ -270,8 +270,7 @@ impl Rounds {
         round: &Round,
     ) -> Vec<(u32, Repair)> {
         let mut repairs = Vec::new();
-        for (assembly, found) in assemblies.iter().zip(round.threads.map(assemblies, defects::find))
-        {
+        for (assembly, found) in assemblies.iter().zip(defects::find(assemblies, &round.threads)) {
             let set = assembly.traces();
             for occurrence in found {
                 repairs.extend(

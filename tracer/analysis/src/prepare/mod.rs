@@ -15,6 +15,7 @@ pub mod defects;
 pub(crate) mod filter;
 pub(crate) mod inputs;
 pub(crate) mod mapping;
+pub(crate) mod modules;
 pub(crate) mod names;
 pub(crate) mod period;
 pub(crate) mod processes;

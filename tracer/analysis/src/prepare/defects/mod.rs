@@ -7,6 +7,9 @@
 //! | leaked context | many calls are scattered over the time after their parent ended | they leave the trace |
 //! | flat hierarchy | siblings nest in time, three or more deep | each is a child of the one around it |
 //! | open parent | spans long apart share one missing parent | none |
+//! | duplicate root | childless roots of one name each enclose a server span of another trace | they are no requests |
+//! | stream | a watch, an upgrade or a subscription far longer than the requests | it is no request |
+//! | worker thread | the roots of other threads fill an idle span of the main thread | they are its children |
 //!
 //! Repairs come before clock correction, which would take an idle poll for clock skew. Spans of Raft
 //! stores follow a convention of their own, and are left alone.
@@ -19,16 +22,18 @@
 //! }
 //! ```
 
+mod roots;
 mod signs;
+pub(crate) mod workers;
 
 use std::collections::BTreeMap;
 
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
+use raftlens_model::threads::Threads;
+use raftlens_model::view::SpanSet;
 use raftlens_model::{SpanId, TraceId, TraceSet};
 use serde::{Serialize, Serializer};
-
-pub(crate) use crate::prepare::defects::signs::find;
 
 /// Most distinct defects that are counted.
 const DEFECTS_MAX: usize = 1_000;
@@ -48,6 +53,12 @@ pub enum DefectKind {
     FlatHierarchy,
     /// A parent span has not ended, and so has not been exported.
     OpenParent,
+    /// A root span without children encloses the request of another trace.
+    DuplicateRoot,
+    /// A watch or another call that stays open by design.
+    Stream,
+    /// The spans of worker threads do not name the span that waits for them.
+    WorkerThread,
 }
 
 impl DefectKind {
@@ -59,7 +70,15 @@ impl DefectKind {
             DefectKind::LeakedContext => "leaked context",
             DefectKind::FlatHierarchy => "flat hierarchy",
             DefectKind::OpenParent => "open parent",
+            DefectKind::DuplicateRoot => "duplicate root",
+            DefectKind::Stream => "stream",
+            DefectKind::WorkerThread => "worker thread",
         }
+    }
+
+    /// Whether such spans are sound, and merely no requests.
+    pub(crate) fn is_benign(self) -> bool {
+        matches!(self, DefectKind::DuplicateRoot | DefectKind::Stream | DefectKind::WorkerThread)
     }
 
     /// Returns the usual fix.
@@ -80,6 +99,11 @@ impl DefectKind {
             DefectKind::OpenParent => {
                 "a span is exported when it ends: fetch the trace again later, or link the steps of a long job"
             }
+            DefectKind::DuplicateRoot => {
+                "start the server span first, or end the outer span before the next handler runs"
+            }
+            DefectKind::Stream => "record a span per message to see the latency of a stream",
+            DefectKind::WorkerThread => "pass the current span to each worker as its parent",
         }
     }
 }
@@ -135,9 +159,9 @@ impl Defects {
             ((defect.kind, defect.operation.clone()), self.0.len() < DEFECTS_MAX);
         match self.0.get_mut(&key) {
             Some(known) if (defect.size_ns, defect.example) > (known.size_ns, known.example) => {
-                *known = Defect { count: known.count + 1, ..defect };
+                *known = Defect { count: known.count + defect.count, ..defect };
             }
-            Some(known) => known.count += 1,
+            Some(known) => known.count += defect.count,
             None if has_space => drop(self.0.insert(key, defect)),
             None => {}
         }
@@ -151,12 +175,25 @@ impl Defects {
     }
 }
 
+/// Returns the defects in each part of a window.
+pub(crate) fn find<S: SpanSet + Sync>(
+    parts: &[Assembly<'_, S>],
+    threads: &Threads,
+) -> Vec<Vec<Occurrence>> {
+    let mut found = threads.map(parts, signs::find);
+    roots::find(parts, &mut found);
+    found
+}
+
 /// Repairs whole traces, and returns their defects, the most frequent first.
 pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
     let mut defects = Defects::default();
+    workers::attach(traces, &mut defects);
 
     let mut repairs = Vec::new();
-    for mut occurrence in find(&Assembly::new(&*traces)) {
+    for mut occurrence in
+        find(&[Assembly::new(&*traces)], &Threads::default()).into_iter().flatten()
+    {
         defects.add(occurrence.defect);
         repairs.append(&mut occurrence.repairs);
     }

@@ -49,6 +49,7 @@ struct CompactSpan {
     fields: u8,
     kind: SpanKind,
     has_failed: bool,
+    is_stream: bool,
     sampling: Option<Sampling>,
     busy_percent: Option<u8>,
     /// The size of its Raft message in bytes, or zero.
@@ -205,6 +206,7 @@ impl CompactSpans {
                 fields: fields as u8,
                 kind: span.kind,
                 has_failed: span.has_failed(),
+                is_stream: span.is_stream(),
                 sampling,
                 busy_percent,
                 message_bytes,
@@ -420,6 +422,10 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
     fn attribute_ids(self) -> &'a [u32] {
         let first = self.record.first_id as usize;
         self.all.ids.get(first..first + self.record.ids as usize).unwrap_or_default()
+    }
+
+    fn is_stream(self) -> bool {
+        self.record.is_stream
     }
 
     fn sampling(self) -> Option<Sampling> {

@@ -67,6 +67,14 @@ const DEFECTS_MAX: usize = 3;
 
 /// Adds the most frequent defects to a report, and the fix for each kind.
 pub fn defects(document: &mut Document, defects: &[Defect]) {
+    let (mut benign, defects): (Vec<_>, Vec<_>) =
+        defects.iter().partition(|defect| defect.kind.is_benign());
+    benign.sort_by_key(|defect| defect.kind);
+    for alike in benign.chunk_by(|one, other| one.kind == other.kind) {
+        let all: u64 = alike.iter().map(|defect| defect.count).sum();
+        document.note(format!("{}: {}", count(all, alike[0].kind.label()), alike[0].description));
+    }
+
     let (listed, more) = defects.split_at(defects.len().min(DEFECTS_MAX));
     for (at, defect) in listed.iter().enumerate() {
         let times =
