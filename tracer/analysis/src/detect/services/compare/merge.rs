@@ -14,11 +14,13 @@ use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
 use super::within::is_of_whole_requests;
 use crate::results::confidence::Confidence;
-use crate::results::finding::{Pattern, Window};
+use crate::results::finding::{Part, Pattern, Window};
 use crate::tuning::TUNING;
 
 /// Most findings that are reported.
 const FINDINGS_MAX: usize = 8;
+/// The least impact of a specific finding that leads, relative to the unexplained time.
+const MIN_SPECIFIC_RATIO: f64 = 0.1;
 
 /// Returns the findings in the order of the report.
 pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
@@ -90,8 +92,31 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
     };
     let rank = |candidate: &Candidate| (class(candidate), only_describes(candidate));
     merged.order_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| by_impact(a, b)));
+    put_specific_first(cx, &mut merged);
     merged.truncate(FINDINGS_MAX);
     merged
+}
+
+/// Moves "everything is slower" and bare transit time, which only say that time is unexplained, behind
+/// the findings that name something to fix. One far smaller does not count: it would fix little.
+fn put_specific_first(cx: &Context<'_>, ranked: &mut [Candidate]) {
+    for at in (0..ranked.len()).rev() {
+        if !ranked[at].is_unexplained() {
+            continue;
+        }
+
+        let least_ns = cx.impact_ns(&ranked[at]) * MIN_SPECIFIC_RATIO;
+        let leads = |other: &Candidate| {
+            other.is_new && other.names_a_fix() && cx.impact_ns(other) >= least_ns
+        };
+        let mut place = at;
+        for other in at + 1..ranked.len() {
+            if leads(&ranked[other]) {
+                ranked[place..=other].rotate_right(1);
+                place += 1;
+            }
+        }
+    }
 }
 
 /// Whether additional calls in the same period account for most of a global slowdown. They are not
@@ -144,6 +169,17 @@ fn restrict_to_slow_requests(cx: &Context<'_>, candidate: &mut Candidate) -> boo
 }
 
 impl Candidate {
+    fn is_unexplained(&self) -> bool {
+        let has_pattern = self.pattern.is_some_and(|(pattern, _)| pattern.is_structural());
+        let is_bare = !has_pattern && self.split.is_none() && !self.is_outcome();
+        self.basis == Basis::Global || is_bare && self.key.part == Part::Transit
+    }
+
+    fn names_a_fix(&self) -> bool {
+        let only_describes = matches!(self.basis, Basis::Excess | Basis::Threshold | Basis::Mix(_));
+        !self.is_unexplained() && !only_describes && self.confidence >= Confidence::Likely
+    }
+
     fn is_limit(&self) -> bool {
         self.pattern.is_some_and(|(pattern, _)| pattern == Pattern::ConcurrencyLimit)
     }
