@@ -26,6 +26,10 @@ pub(super) fn render(
     let mut advice: Vec<String> =
         findings.clone().flat_map(|finding| finding.help.iter().cloned()).collect();
 
+    if let Some(failure) = reasons.failure.as_ref().filter(|_| !has_verdict) {
+        report.finding("error", failure);
+    }
+
     let lead = match reasons.lead() {
         Some(Lead::Own(lead)) if !has_verdict => Some(lead),
         _ => None,

@@ -47,6 +47,7 @@ impl<'a> Requests<'a> {
 
     /// Adds each request with its findings and span tree. `has_verdict` is set if a read explains them.
     pub(super) fn render(&self, report: &mut Document, repairs: &RepairLog, has_verdict: bool) {
+        self.render_idle_time(report);
         for (path, outlasted_ns) in self.all.iter().take(MAX_ROOTS) {
             self.render_request(report, repairs, has_verdict, path, *outlasted_ns);
         }
@@ -65,6 +66,28 @@ impl<'a> Requests<'a> {
             report
                 .blank()
                 .note(format!("the trace took {time} and has {roots} root spans{omitted}"));
+        }
+    }
+
+    /// Says so first if a trace with several requests spent most of its time between them.
+    fn render_idle_time(&self, report: &mut Document) {
+        let spans = &self.assembly.traces().spans;
+        let all = self.all.iter().flat_map(|(path, _)| self.assembly.descendants(path.root));
+        let mut periods: Vec<(u64, u64)> =
+            all.map(|at| (spans[at].start_ns, spans[at].end_ns)).collect();
+        periods.sort_unstable();
+        let Some(&(first_ns, _)) = periods.first().filter(|_| self.all.len() > 1) else { return };
+
+        let (mut idle_ns, mut reached_ns) = (0, first_ns);
+        for (start_ns, end_ns) in periods {
+            idle_ns += start_ns.saturating_sub(reached_ns);
+            reached_ns = reached_ns.max(start_ns).max(end_ns);
+        }
+        if idle_ns > (reached_ns - first_ns) / 2 {
+            let [idle, total] = [idle_ns, reached_ns - first_ns].map(duration);
+            report.note(format!(
+                "no span is open for {idle} of this {total} trace, between its requests"
+            ));
         }
     }
 

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
+use raftlens_tracer::analysis::details::last_end_ns;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::Table;
@@ -195,10 +196,10 @@ impl<'a> Tree<'a> {
                 // A short span matters if it failed or started work that outlasts it.
                 let matters = |at: &usize| {
                     let (assembly, end_ns) = (self.assembly, self.span(*at).end_ns);
-                    let outlasts = |child: &usize| self.span(*child).end_ns > end_ns;
+
                     self.span(*at).has_failed()
                         || !assembly.followers(*at).is_empty()
-                        || assembly.children(*at).iter().any(outlasts)
+                        || last_end_ns(assembly, *at) > end_ns
                 };
                 if *total_ns >= min_ns || spans.iter().any(matters) {
                     open.push((*total_ns, Reverse(child)));

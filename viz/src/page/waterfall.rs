@@ -2,7 +2,7 @@
 //! incoming links.
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
-use raftlens_tracer::analysis::details::{WaitState, critical_path};
+use raftlens_tracer::analysis::details::{WaitState, awaited_path};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{ArcStr, Span, SpanEvent, SpanKind, Status, TraceSet};
 use raftlens_tracer::reader_view::wait_label;
@@ -69,7 +69,7 @@ pub(super) fn waterfall<'a>(
                 .collect(),
         })
     };
-    let path = critical_path(assembly, root).steps.into_iter();
+    let path = awaited_path(assembly, root).steps.into_iter();
     let path = path.filter_map(|segment| {
         Some((*rows.get(&segment.span)?, since(segment.from_ns), since(segment.to_ns)))
     });

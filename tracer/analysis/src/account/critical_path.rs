@@ -20,8 +20,9 @@
 //! Steps stay within the root span and never overlap, so they sum to its duration.
 //!
 //! Async work may outlive the root span. The path of a server or client span ends with that span,
-//! because its caller waits no longer. Any other root that lasted at most 1% of the work it caused
-//! only triggered that work, and the path extends to the end of the work ([`request_path`]).
+//! because its caller waits no longer, unless it is too short for a call. Any other root that is far
+//! shorter than the work it caused only triggered that work, and the path extends to the end of the
+//! work ([`request_path`]).
 //!
 //! Clock skew is not corrected here: steps in processes with skewed clocks are clipped, not
 //! shifted.
@@ -35,8 +36,14 @@ use raftlens_model::assemble::{Assembly, HandOver};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
+use super::waits;
+
 /// A root span that lasted at most 1/N of the work it caused only triggered that work.
 const TRIGGER_DIVISOR: u64 = 100;
+/// The same for an internal span that waited for none of its children.
+const SPAWNER_DIVISOR: u64 = 10;
+/// A span that is shorter than a round trip on loopback is no call, in nanoseconds.
+const MIN_CALL_NS: u64 = 100_000;
 
 /// The activity during a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,7 +137,17 @@ pub fn critical_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Cri
 /// Computes the critical path up to the end of the last span that `root` caused, since async work
 /// often continues after the response. The gap before such work is handoff time.
 pub fn whole_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
-    path_until(assembly, root, last_end_ns(assembly, root))
+    let mut path = path_until(assembly, root, last_end_ns(assembly, root));
+    waits::follow(assembly, &mut path);
+    path
+}
+
+/// Computes the critical path over the duration of `root`, and follows its inferred waits.
+#[doc(hidden)]
+pub fn awaited_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
+    let mut path = critical_path(assembly, root);
+    waits::follow(assembly, &mut path);
+    path
 }
 
 /// Returns the latest end time of `root` and the spans it caused, in nanoseconds since the Unix
@@ -163,7 +180,19 @@ fn last_caused<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> usize {
 /// Computes the critical path of the request with root span `root`. It covers the root's duration
 /// or, if the root only triggered the work, everything it caused. Also returns how long async work
 /// continued after the path, in nanoseconds.
+///
+/// Unlike [`critical_path`], it gives the time of a span that only waits to the work that it waits for.
 pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (CriticalPath, u64) {
+    let (mut path, outlasted_ns) = recorded_path(assembly, root);
+    waits::follow(assembly, &mut path);
+    (path, outlasted_ns)
+}
+
+/// Returns what [`request_path`] does, by parents and links alone.
+pub(crate) fn recorded_path<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    root: usize,
+) -> (CriticalPath, u64) {
     let Some(span) = assembly.traces().view(root) else {
         return (CriticalPath { root, steps: Vec::new() }, 0);
     };
@@ -172,13 +201,33 @@ pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (Cri
     let last = assembly.traces().view(last_caused(assembly, root));
     let last = last.filter(|last| !(last.has(Key::Store) && last.has(Key::MessageType)));
     let last_ns = last.map_or(0, SpanView::end_ns).max(end_ns);
-    let is_waited_for = matches!(span.kind(), SpanKind::Server | SpanKind::Client);
-    let is_trigger =
-        span.duration_ns().saturating_mul(TRIGGER_DIVISOR) <= last_ns - span.start_ns();
-    if last_ns > end_ns && is_trigger && !is_waited_for {
+    if last_ns > end_ns && is_trigger(assembly, root, last_ns - span.start_ns()) {
         return (path_until(assembly, root, last_ns), 0);
     }
     (path_until(assembly, root, end_ns), last_ns - end_ns)
+}
+
+/// Whether a root span only started work that took `work_ns` nanoseconds.
+fn is_trigger<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, work_ns: u64) -> bool {
+    let spans = assembly.traces();
+    let Some(span) = spans.view(root) else { return false };
+    let mut children = assembly.children(root).iter().filter_map(|child| spans.view(*child));
+    let is_shorter = |divisor: u64| span.duration_ns().saturating_mul(divisor) <= work_ns;
+
+    match span.kind() {
+        SpanKind::Server | SpanKind::Client => {
+            span.duration_ns() < MIN_CALL_NS
+                && is_shorter(TRIGGER_DIVISOR)
+                && work_ns >= TRIGGER_DIVISOR * MIN_CALL_NS
+                && children.all(|child| child.end_ns() > span.end_ns())
+        }
+        SpanKind::Internal | SpanKind::Unspecified
+            if children.all(|child| child.end_ns() > span.end_ns()) =>
+        {
+            is_shorter(SPAWNER_DIVISOR)
+        }
+        _ => is_shorter(TRIGGER_DIVISOR),
+    }
 }
 
 fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> CriticalPath {

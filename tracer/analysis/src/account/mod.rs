@@ -1,7 +1,8 @@
 //! Stage 2: says where the time of each request went.
 //!
 //! It gets complete traces, and assigns every nanosecond of a request to one thing that the request was
-//! waiting for. For any service that is a span on the critical path (`critical_path.rs`). A Raft store
+//! waiting for. For any service that is a span on the critical path (`critical_path.rs`), which follows
+//! the waits that timestamps reveal (`waits.rs`). A Raft store
 //! records the short steps between its waits, so there it is a wait state (`raft/`). A logged request
 //! gets the same wait states, and the records of one request in several sources are joined (`logs/`).
 //! What the stores and their links did meanwhile goes into one timeline for each (`timeline/`).
@@ -16,6 +17,7 @@ pub(crate) mod raft;
 pub(crate) mod slack;
 pub(crate) mod stacks;
 pub(crate) mod timeline;
+pub(crate) mod waits;
 pub mod what_if;
 
 use raftlens_model::{SpanId, TraceId};

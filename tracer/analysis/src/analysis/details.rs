@@ -9,7 +9,7 @@ use crate::analysis::pipeline::Pipeline;
 pub use super::one_trace::{Lead, MainRequest, RequestReasons, first_failure};
 pub use crate::account::capabilities::{Capability, Coverage};
 pub use crate::account::critical_path::{
-    CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path,
+    CriticalPath, Step, StepKind, awaited_path, critical_path, last_end_ns, request_path,
 };
 pub use crate::account::raft::attribution::{
     Attribution, is_read, is_store_span, is_store_work, is_write,

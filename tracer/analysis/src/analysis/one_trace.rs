@@ -17,7 +17,7 @@ use crate::account::critical_path::request_path;
 use crate::analysis::Analysis;
 use crate::detect::request::{Class, Request};
 use crate::detect::services::diff::{Comparison, compare_requests};
-use crate::detect::services::single::{TimeReason, time_reasons};
+use crate::detect::services::single::{TimeReason, failure, time_reasons};
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::names::label_of;
 use crate::results::budget::Population;
@@ -53,6 +53,8 @@ pub struct RequestReasons<'a> {
     pub findings: Vec<&'a Finding>,
     /// Its own patterns and largest self time, the longest first.
     pub own: Vec<TimeReason>,
+    /// If it failed, the span where that began, with its status and message.
+    pub failure: Option<String>,
 }
 
 /// The first thing to say about a request.
@@ -192,7 +194,11 @@ impl Analysis {
 
         // The findings on one trace alone are its own reasons again.
         let findings = findings.filter(|finding| finding.basis != Basis::OneTrace).collect();
-        RequestReasons { findings, own: time_reasons(assembly, root) }
+        RequestReasons {
+            findings,
+            own: time_reasons(assembly, root),
+            failure: failure(assembly, root),
+        }
     }
 
     /// Compares the longest request of a later input with this one's, or their longest spans named

@@ -8,9 +8,9 @@ use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value
 const EPOCH_NS: i64 = 1_780_000_000_000_000_000;
 
 /// A span: its name, kind, process, parent (counted from 1), and start and end in milliseconds.
-type Spec = (&'static str, SpanKind, u32, u64, i64, i64);
+pub(crate) type Spec = (&'static str, SpanKind, u32, u64, i64, i64);
 
-fn trace(specs: &[Spec]) -> TraceSet {
+pub(crate) fn trace(specs: &[Spec]) -> TraceSet {
     let span = |(id, &(name, kind, resource, parent, from_ms, to_ms)): (u64, &Spec)| Span {
         trace_id: TraceId(1),
         span_id: SpanId(id),

@@ -21,3 +21,4 @@ mod synthetic_reads;
 mod synthetic_services;
 mod threads;
 mod viewer;
+mod waiting;

@@ -25,7 +25,8 @@ const OUTCOME_WORDS: [&str; 17] = [
 const TRACER_NAMESPACES: [&str; 7] =
     ["raftlens", "code", "otel", "telemetry", "sampler", "sampling", "internal"];
 /// Keys that name the service or operation of a span, and so say no more than that it was called.
-const OPERATION_KEYS: [&str; 16] = [
+const OPERATION_KEYS: [&str; 17] = [
+    "chrome.category",
     "service.name",
     "service.namespace",
     "span.kind",

@@ -1,6 +1,6 @@
 //! Explains one request from its own spans: its patterns, and the span with the most self time.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
 use raftlens_model::assemble::Assembly;
@@ -17,8 +17,11 @@ use super::extract::busy_time::SelfTime;
 use super::extract::row::{Detail, Label, Row};
 use super::extract::tree::Request;
 use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
-use crate::account::critical_path::{CriticalPath, StepKind, request_path, whole_path};
+use crate::account::critical_path::{
+    CriticalPath, StepKind, recorded_path, request_path, whole_path,
+};
 use crate::account::raft::attribution::{is_store_work, reads_and_writes};
+use crate::account::waits::{self, InferredWait};
 use crate::prepare::names::{component_of, label_of, operation_of, service_of};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, Part, Pattern, ReasonKind, ShareOf};
@@ -49,6 +52,12 @@ pub struct TimeReason {
     /// The time of the calls that a pattern compares it with, in nanoseconds.
     #[serde(skip)]
     pub(crate) peers_ns: u64,
+    /// The inferred wait that put it on the critical path.
+    #[serde(skip)]
+    pub(crate) inferred: Option<String>,
+    /// Whether it is the self time of all calls of its operation.
+    #[serde(skip)]
+    pub(crate) is_sum: bool,
     #[serde(skip)]
     help: Option<&'static str>,
 }
@@ -71,8 +80,9 @@ impl TimeReason {
 /// Returns why the request that starts at span `root` took its time, the largest share first.
 pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<TimeReason> {
     let spans = assembly.traces();
-    let (path, _) = request_path(assembly, root);
-    let mut request = Request::new(assembly, &path);
+    let (mut path, _) = recorded_path(assembly, root);
+    let waits = waits::follow(assembly, &mut path);
+    let mut request = Request::new(assembly, &path).with_waits(waits);
     let mut ids: HashMap<(&str, ArcStr), u32, RandomState> = HashMap::default();
     for node in &mut request.spans {
         let service = spans.view(node.span).map_or("", |view| service_of(spans, view.resource()));
@@ -82,6 +92,9 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
     }
     let mut row = Row::new(assembly, (&request, &path), &[]);
     detect::label(&mut row, &detect::PER_REQUEST);
+    // Only other requests can show that calls do not depend on each other.
+    row.labels.retain(|label| label.pattern != Pattern::CallsInSequence);
+
     let least_ns = (2 * row.least_label_ns()).max(1);
     // One request cannot show whether the time before a query was work or a wait, and work after
     // the response is not its time.
@@ -92,18 +105,122 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
         .into_iter()
         .filter_map(|label| explain_label(assembly, (&request, &row), label))
         .collect();
-    let most = request.spans.iter().enumerate().max_by_key(|(_, node)| node.own_ns);
-    if let Some((at, node)) = most.filter(|entry| {
-        entry.1.own_ns as f64 >= request.duration_ns as f64 * TUNING.self_time_share
-    }) && !found.iter().any(|reason| reason.span == node.span && reason.ns > node.own_ns / 2)
-    {
+
+    if let Some(most) = most_self_time(&request, &found) {
+        let node = &request.spans[most.longest];
         let is_before_query =
-            gaps.iter().any(|gap| gap.call as usize == at && gap.ns > node.own_ns / 2);
-        found.push(self_time(assembly, &path, (node.span, node.own_ns), is_before_query));
+            gaps.iter().any(|gap| gap.call as usize == most.longest && gap.ns > node.own_ns / 2);
+        let reason = self_time(assembly, &path, (node.span, node.own_ns), is_before_query);
+        found.push(with_other_calls(reason, &most, request.duration_ns));
     }
+    for reason in &mut found {
+        let is_during = |wait: &&InferredWait| {
+            path.steps
+                .iter()
+                .any(|step| step.span == reason.span && wait.time_ns.contains(&step.from_ns))
+        };
+        let is_peer = |wait: &&InferredWait| {
+            assembly.descendants(wait.work).iter().any(|at| label_of(assembly, *at) == reason.what)
+        };
+        let wait = request.waits.iter().find(is_during).or(request.waits.first().filter(is_peer));
+        reason.inferred = wait.map(|wait| wait.describe(assembly));
+        reason.evidence.extend(reason.inferred.clone());
+    }
+
     found.order_by_key(|reason| std::cmp::Reverse(reason.ns));
     found.truncate(REASONS_MAX);
     found
+}
+
+/// The self time of one operation on a critical path.
+#[derive(Clone, Copy)]
+struct OperationTime {
+    ns: u64,
+    calls: usize,
+    /// The index in the request of its call with the most self time.
+    longest: usize,
+}
+
+/// Returns the operation with the most self time, if that is much and no pattern explains it.
+fn most_self_time(request: &Request, patterns: &[TimeReason]) -> Option<OperationTime> {
+    let mut operations: BTreeMap<u32, OperationTime> = BTreeMap::new();
+    for (at, node) in request.spans.iter().enumerate().filter(|(_, node)| node.own_ns > 0) {
+        let time = operations.entry(node.operation).or_insert(OperationTime {
+            ns: 0,
+            calls: 0,
+            longest: at,
+        });
+        time.ns += node.own_ns;
+        time.calls += 1;
+        if node.own_ns >= request.spans[time.longest].own_ns {
+            time.longest = at;
+        }
+    }
+
+    // A pattern states the sum of its calls itself.
+    let mut most = operations.into_values().max_by_key(|time| time.ns)?;
+    let is_sum = |reason: &TimeReason| {
+        reason.kind != ReasonKind::Pattern(Pattern::Queue) && reason.ns > most.ns / 2
+    };
+    if patterns.iter().any(is_sum) || request.spans[most.longest].own_ns > most.ns / 10 * 9 {
+        let (longest, node) =
+            request.spans.iter().enumerate().max_by_key(|(_, node)| node.own_ns)?;
+        most = OperationTime { ns: node.own_ns, calls: 1, longest };
+    }
+
+    let span = request.spans[most.longest].span;
+    let is_explained = patterns.iter().any(|reason| reason.span == span && reason.ns > most.ns / 2);
+    (most.ns as f64 >= request.duration_ns as f64 * TUNING.self_time_share && !is_explained)
+        .then_some(most)
+}
+
+/// Extends the reason about one span to all calls of its operation.
+fn with_other_calls(mut reason: TimeReason, all: &OperationTime, request_ns: u64) -> TimeReason {
+    if all.calls == 1 {
+        return reason;
+    }
+
+    reason.is_sum = true;
+    (reason.ns, reason.share) = (all.ns, all.ns as f64 / request_ns.max(1) as f64);
+    let sentence = format!(
+        "{} has {} of self time ({:.0}%) in {} calls",
+        reason.what,
+        write_duration(all.ns),
+        reason.share * 100.0,
+        all.calls
+    );
+    let longest = std::mem::replace(&mut reason.sentence, sentence);
+    reason.evidence.insert(0, longest.replacen(&reason.what, "the longest", 1));
+    reason
+}
+
+/// Returns where a failed request failed first, with the status and the message.
+pub(crate) fn failure(assembly: &Assembly<'_>, root: usize) -> Option<String> {
+    let spans = &assembly.traces().spans;
+    spans.get(root).filter(|root| root.has_failed())?;
+
+    // A span that only waits repeats the failure of the work.
+    let waits = waits::follow(assembly, &mut recorded_path(assembly, root).0);
+    let rank = |at: &usize| (waits.iter().all(|wait| wait.waiter != *at), spans[*at].end_ns);
+    let failed_child = |at: &usize| {
+        assembly
+            .children(*at)
+            .iter()
+            .copied()
+            .filter(|child| spans[*child].has_failed())
+            .max_by_key(rank)
+    };
+    let chain: Vec<usize> = std::iter::successors(Some(root), failed_child).collect();
+
+    // Wrappers between a request and the call that failed it often have no status.
+    let below = assembly
+        .descendants(*chain.last()?)
+        .into_iter()
+        .filter(|at| spans[*at].has_failed() && !chain.contains(at));
+    let origin = below.max_by_key(rank);
+    let mut messages =
+        origin.iter().chain(chain.iter().rev()).filter_map(|at| Some((*at, spans[*at].failure()?)));
+    messages.next().map(|(at, message)| format!("{} failed: {message}", label_of(assembly, at)))
 }
 
 fn explain_label<S: SpanSet>(
@@ -126,6 +243,8 @@ fn explain_label<S: SpanSet>(
         span,
         ns: label.ns,
         peers_ns: label.peers_ns,
+        inferred: None,
+        is_sum: false,
         share: label.ns as f64 / request.duration_ns.max(1) as f64,
         sentence: pattern_sentence(&what, label, &callee.unwrap_or_default()),
         evidence: evidence.into_iter().collect(),
@@ -196,6 +315,8 @@ fn self_time<S: SpanSet>(
         span,
         ns,
         peers_ns: 0,
+        inferred: None,
+        is_sum: false,
         share,
         sentence,
         evidence,
@@ -277,6 +398,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         let (name, time) = (label_of(&assembly, path.root), write_duration(path.duration_ns()));
         format!("in the slowest of {requests} requests: {name}, {time}")
     });
+    let error = failure(&assembly, path.root).map(|text| format!("error: {text}"));
     let finding = |reason: TimeReason| Finding {
         basis: Basis::OneTrace,
         at_fault: component_of(&assembly, reason.span).place().into_iter().collect(),
@@ -298,7 +420,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
         affected: 1,
         counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
 
-        evidence: context.iter().cloned().chain(reason.evidence).collect(),
+        evidence: error.iter().chain(&context).cloned().chain(reason.evidence).collect(),
         examples: vec![root.trace_id],
         requests: vec![root.trace_id],
         ..Finding::empty()
@@ -327,6 +449,8 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
         span: longest.span,
         ns: longest.duration_ns(),
         peers_ns: 0,
+        inferred: None,
+        is_sum: false,
         share: longest.duration_ns() as f64 / whole.duration_ns().max(1) as f64,
         sentence,
         evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],

@@ -8,7 +8,7 @@ use raftlens_model::{Span, SpanEvent, SpanKind};
 
 use super::builder::{Bar, Services, TraceBuilder, text};
 use super::names;
-use crate::account::critical_path::{StepKind, critical_path};
+use crate::account::critical_path::{StepKind, awaited_path};
 
 /// A segment of the critical path: a stage, or the wait for one.
 #[derive(PartialEq)]
@@ -40,7 +40,7 @@ pub(super) fn draw(
     };
     let mut builder = TraceBuilder::begin(services, whole, own);
     let mut intervals: Vec<(Segment, u64, u64)> = Vec::new();
-    for step in critical_path(assembly, root).steps {
+    for step in awaited_path(assembly, root).steps {
         let stage = stage(assembly, step.span);
         let waits_for = match step.doing {
             StepKind::Running => None,

@@ -130,7 +130,12 @@ impl<'a> Calls<'a> {
         if outer.is_some() && own.is_some() && outer != own {
             return own;
         }
-        (is_concurrent || self.assembly.is_handed_over(at)).then_some(&self.span(at).name)
+
+        // The slices of one thread in a profile overlap only by rounding.
+        let [outer, own] = [parent, at].map(|at| self.span(at).attribute("thread.id"));
+        let is_on_thread = own.is_some() && own == outer && self.span(at).scope_name.is_empty();
+        (is_concurrent && !is_on_thread || self.assembly.is_handed_over(at))
+            .then_some(&self.span(at).name)
     }
 
     fn visit(&mut self, (parent, call): (usize, usize), at: usize, is_concurrent: bool) {

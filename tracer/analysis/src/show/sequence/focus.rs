@@ -72,6 +72,13 @@ impl Focus {
                 false => focus.mark(calls, span, has_failed, part == Some(Part::Queue)),
             }
         }
+        if let Some(own) = own.filter(|own| own.is_sum) {
+            let operation = |span: usize| (calls.service(span), calls.shape(span));
+            let spans = path.by_span().into_iter().map(|(span, _)| span);
+            for span in spans.filter(|span| operation(*span) == operation(own.span)) {
+                focus.mark(calls, span, false, false);
+            }
+        }
         focus
     }
 

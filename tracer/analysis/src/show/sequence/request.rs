@@ -159,6 +159,8 @@ impl Drawing<'_> {
         };
 
         sequence.subtitle = vec![request, trace(calls.span(root).trace_id)];
+        sequence.subtitle.extend(reasons.failure.clone());
+        sequence.subtitle.extend(reasons.own.iter().find_map(|own| own.inferred.clone()));
         if let Some(finding) = reasons.findings.first() {
             let Finding { affected, confidence, headline, .. } = finding;
             let mut line = format!("one of {affected} such requests ({confidence})");

@@ -9,11 +9,13 @@
 //! | `stalls.rs` | pause of a process or backend | all requests |
 //! | `locks.rs` | lock wait and its holder | all requests |
 //! | `limits/` | concurrency limit: a mutex, a pool, a single thread | all requests |
+//! | `holders.rs` | the task that held a mutex or a thread | the calls of a finding |
 //! | `timers.rs` | waits of one constant length | the calls of a finding |
 //!
 //! Delayed ACKs and gaps between log events are labelled when a row is extracted.
 
 pub(super) mod first_calls;
+pub(super) mod holders;
 pub(super) mod limits;
 pub(super) mod locks;
 mod siblings;

@@ -95,7 +95,12 @@ fn straggler(row: &Row, calls: &[Child<'_>]) -> Option<Label> {
 /// parallel would save all but the longest.
 fn sequence(row: &Row, parent: usize, children: &[Child<'_>]) -> Option<Label> {
     let is_long = |(_, call): &&Child<'_>| call.subtree_ns >= row.least_label_ns() / 2;
-    children.iter().filter(is_long).nth(2)?;
+    // Steps that outlive their parent are no calls of it.
+    children
+        .iter()
+        .filter(is_long)
+        .nth(2)
+        .filter(|(_, call)| call.start_ns < row.calls[parent].end_ns())?;
     let long: Vec<Child<'_>> = children.iter().filter(is_long).copied().collect();
     let mut operations: Vec<u32> = long.iter().map(|(_, call)| call.operation).collect();
     operations.sort_unstable();

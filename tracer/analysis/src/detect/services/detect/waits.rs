@@ -6,6 +6,7 @@ use raftlens_model::SpanKind;
 use super::Detector;
 use crate::detect::services::extract::row::{Label, Row};
 use crate::results::finding::{Part, Pattern};
+use crate::tuning::TUNING;
 
 /// The detector of waits.
 pub(super) struct Waits;
@@ -24,7 +25,8 @@ impl Detector for Waits {
                     });
                     let gap_ns =
                         query.map_or(0, |query| query.start_ns.saturating_sub(call.start_ns));
-                    if gap_ns >= least_ns {
+                    // Even a free connection takes a few milliseconds to check out on a busy host.
+                    if gap_ns >= least_ns.max(TUNING.simultaneous_ns) {
                         labels.push(Label::new(
                             Pattern::BeforeFirstCall,
                             at,

@@ -38,6 +38,8 @@ pub(crate) struct Call {
     pub(crate) children: Range<u32>,
     /// The server span of a transit time, or the consumer span of a queue wait.
     pub(crate) callee: u32,
+    /// Whether an inferred wait put it on the critical path.
+    pub(crate) is_awaited: bool,
     /// An index into [`Row::processes`].
     pub(crate) process: u32,
     /// A range of [`Row::ids`].
@@ -189,6 +191,7 @@ impl Row {
                 kind: span.kind(),
                 has_failed: span.has_failed(),
                 has_failed_below: false,
+                is_awaited: false,
                 self_time: (callee.is_none() && node.own_ns >= row.least_label_ns())
                     .then(|| SelfTime::new(assembly, node.span, node.own_ns))
                     .flatten(),
@@ -222,6 +225,11 @@ impl Row {
             let Call { parent, has_failed, has_failed_below, .. } = row.calls[at];
             if let Some(parent) = row.calls.get_mut(parent as usize) {
                 parent.has_failed_below |= has_failed || has_failed_below;
+            }
+        }
+        for wait in &request.waits {
+            if let Some((waiter, work)) = request.place(wait.waiter).zip(request.place(wait.work)) {
+                row.add_inferred_wait(waiter, work, wait.duration_ns());
             }
         }
         for (at, wait) in queue_waits(assembly, request) {
@@ -341,6 +349,18 @@ impl Row {
         }
     }
 
+    /// Takes the time in which one call waited for another from its self time.
+    fn add_inferred_wait(&mut self, waiter: usize, work: usize, ns: u64) {
+        let has_failed = self.calls[work].has_failed;
+        let call = &mut self.calls[waiter];
+        call.has_failed_below |= has_failed;
+        call.self_ns = call.self_ns.saturating_sub(ns);
+
+        for at in self.subtree(work as u32) {
+            self.calls[at as usize].is_awaited = true;
+        }
+    }
+
     /// Adds a call for the wait before a consumer, and takes it from the span that waited meanwhile.
     fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>) {
         let ns = wait.end - wait.start;
@@ -448,8 +468,19 @@ fn queue_waits<S: SpanSet>(
         let mut senders =
             linked.chain(assembly.parent(node.span)).filter_map(|index| spans.view(index));
         let producer = senders.find(|span| span.kind() == SpanKind::Producer)?;
+
+        // Of the steps that one message starts, each is due when the one before it ends.
+        let previous = request.spans[..at].last().filter(|previous| previous.parent == node.parent);
+        let previous = previous.and_then(|previous| spans.view(previous.span)).filter(|previous| {
+            previous.kind() == SpanKind::Consumer
+                && previous.resource() == consumer.resource()
+                && previous.name() != consumer.name()
+        });
+        let due_ns =
+            previous.map(SpanView::end_ns).filter(|ns| *ns <= consumer.start_ns()).unwrap_or(0);
+
         // The consumer may start while the producer still waits for the broker's response.
-        Some((at, producer.end_ns().min(consumer.start_ns())..consumer.start_ns()))
+        Some((at, producer.end_ns().max(due_ns).min(consumer.start_ns())..consumer.start_ns()))
     })
 }
 

@@ -9,6 +9,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
 use crate::account::critical_path::{CriticalPath, StepKind};
+use crate::account::waits::InferredWait;
 use crate::prepare::attributes::NONE;
 
 /// A span of a request.
@@ -35,6 +36,8 @@ pub(crate) struct Request {
     pub(crate) duration_ns: u64,
     /// Parents come before their children.
     pub(crate) spans: Vec<Node>,
+    /// The waits that its critical path follows without a parent or a link.
+    pub(crate) waits: Vec<InferredWait>,
     /// Maps indices of the span set to indices of `spans`.
     places: HashMap<u32, u32, RandomState>,
 }
@@ -47,6 +50,7 @@ impl Request {
         let mut request = Request {
             duration_ns: path.duration_ns(),
             spans: Vec::with_capacity(TYPICAL_SPANS),
+            waits: Vec::new(),
             places: HashMap::with_capacity_and_hasher(TYPICAL_SPANS, RandomState::default()),
         };
         request.add_subtree(assembly, path.root);
@@ -67,6 +71,10 @@ impl Request {
             }
         }
         request
+    }
+
+    pub(crate) fn with_waits(self, waits: Vec<InferredWait>) -> Self {
+        Request { waits, ..self }
     }
 
     fn add_subtree<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, top: usize) {

@@ -3,8 +3,9 @@
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
-use crate::account::critical_path::{CriticalPath, request_path};
+use crate::account::critical_path::{CriticalPath, recorded_path};
 use crate::account::slack::{Times, slacks, times_on_path};
+use crate::account::waits;
 use crate::detect::services::extract::sample::request_hash;
 use crate::detect::services::extract::tree::Request;
 
@@ -30,10 +31,11 @@ pub(crate) fn walk<S: SpanSet>(
     root: usize,
     weight: f64,
 ) -> WalkedRequest {
-    let (path, outlasted_ns) = request_path(assembly, root);
+    let (mut path, outlasted_ns) = recorded_path(assembly, root);
+    let waits = waits::follow(assembly, &mut path);
     let times = times_on_path(&path);
     let slacks = slacks(assembly, root, &times);
-    let request = Request::new(assembly, &path);
+    let request = Request::new(assembly, &path).with_waits(waits);
     let hash = assembly
         .traces()
         .view(root)

@@ -7,6 +7,7 @@ use raftlens_model::sorting::Order as _;
 
 use crate::detect::services::compare::candidate::{Basis, Candidate, Context};
 use crate::detect::services::compare::effect::Claim;
+use crate::detect::services::detect::holders::{self, Holder};
 use crate::detect::services::detect::timers::common_timeout;
 use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::extract::row::{Detail, Label, Row};
@@ -26,6 +27,15 @@ pub(super) struct Details {
     pub(super) position: Option<Label>,
     /// The operation that was running in most pauses of a stall.
     pub(super) running: Option<u32>,
+    /// Whether that operation was busy on its thread, or else whether the process records busy time.
+    pub(super) blocking: Option<SelfTime>,
+    /// The task in the same process that the calls waited for.
+    pub(super) holder: Option<Holder>,
+    /// For a queue wait, the operation of the consumer that slowed down, and its mean self time in
+    /// other and in affected requests, in nanoseconds.
+    pub(super) slow_consumer: Option<(u32, [f64; 2])>,
+    /// Whether an inferred wait put most of the calls on the critical path.
+    pub(super) is_awaited: bool,
     /// The most frequent error message.
     pub(super) error: Option<String>,
     pub(super) timeout_ns: Option<u64>,
@@ -63,12 +73,29 @@ impl Details {
                 callers - affected < others * TUNING.max_unaffected_ratio
             });
         let self_time = common_self_time(cx, own()).filter(|_| key.part == Part::SelfTime);
+
+        let running = running_operation(cx, &labels);
+        let may_have_waited = key.part == Part::SelfTime
+            && self_time != Some(SelfTime::Busy)
+            && !candidate.is_outcome()
+            && median.is_none_or(|(_, label)| !label.pattern.is_structural());
+        let awaited = own().filter(|claim| {
+            cx.data.row(claim.row).call(claim.call).is_some_and(|call| call.is_awaited)
+        });
         Details {
             key,
+            blocking: blocking(&labels, running),
+            holder: may_have_waited
+                .then(|| holders::find(cx.data.current(), &Vec::from_iter(own())))
+                .flatten(),
+            slow_consumer: (key.part == Part::Queue)
+                .then(|| slow_consumer(cx, &Vec::from_iter(own())))
+                .flatten(),
+            is_awaited: awaited.count() * 2 > own().count(),
             pattern: median.map(|(_, label)| label.pattern).or(of_part),
             label: median.map(|(_, label)| (*label).clone()),
             position: median.and_then(|(row, label)| position(row, label)).cloned(),
-            running: running_operation(cx, &labels),
+            running,
             error: common_error(cx, own()),
             timeout_ns: common_timeout(waits_ns).filter(|_| self_time != Some(SelfTime::Busy)),
             self_time,
@@ -100,6 +127,10 @@ impl Details {
 
     /// Returns the trace that held a lock or ran during a stall, for one affected request.
     pub(super) fn culprit(&self, cx: &Context<'_>, row: u32) -> Option<TraceId> {
+        if let Some(holder) = &self.holder {
+            return holder.traces.get(&row).copied();
+        }
+
         let labels =
             cx.data.row(row).labels.iter().filter(|label| Some(label.pattern) == self.pattern);
         match &labels.max_by_key(|label| label.ns)?.detail {
@@ -218,6 +249,45 @@ fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32>
     };
     let causes = running.into_iter().filter_map(covered_ns);
     causes.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(operation, _)| operation)
+}
+
+/// Returns `Busy` if the operation that ran during stalls was, and `Idle` if others record busy time.
+fn blocking(labels: &[(&Row, &Label)], running: Option<u32>) -> Option<SelfTime> {
+    let stalled = labels.iter().filter(
+        |(_, label)| matches!(&label.detail, Detail::Stall(stall, _) if stall.system.is_none()),
+    );
+    let mut calls = stalled.filter_map(|(row, label)| row.call(label.call));
+    if calls
+        .clone()
+        .any(|call| Some(call.operation) == running && call.self_time == Some(SelfTime::Busy))
+    {
+        return Some(SelfTime::Busy);
+    }
+    calls.any(|call| call.self_time.is_some()).then_some(SelfTime::Idle)
+}
+
+/// Returns the part of a consumer that is slower while its messages queue, and both of its times.
+fn slow_consumer(cx: &Context<'_>, claims: &[&Claim]) -> Option<(u32, [f64; 2])> {
+    let queued: BTreeSet<u32> = claims.iter().map(|claim| claim.row).collect();
+    let example = claims.first()?;
+    let row = cx.data.row(example.row);
+    let calls =
+        row.subtree(row.call(example.call)?.callee).into_iter().filter_map(|at| row.call(at));
+
+    let means = |key: ComponentKey| {
+        let mut sums = [(0.0, 0.0); 2];
+        for call in cx.series.get(key)?.current() {
+            let (ns, weight) = &mut sums[usize::from(queued.contains(&call.row))];
+            *ns += call.weight * call.ns;
+            *weight += call.weight;
+        }
+        Some((key.operation, sums.map(|(ns, weight)| ns / weight)))
+    };
+    let keys: BTreeSet<ComponentKey> = calls.map(|call| ComponentKey::new(row, call)).collect();
+    let slower = keys.into_iter().filter_map(means).filter(|(_, [usual, now])| {
+        *now >= usual * TUNING.split_ratio && *now >= TUNING.min_excess_ns
+    });
+    slower.max_by(|(_, a), (_, b)| (a[1] - a[0]).total_cmp(&(b[1] - b[0])))
 }
 
 /// Returns the kind of self time that most of the claimed time has.

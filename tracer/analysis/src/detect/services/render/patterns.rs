@@ -117,7 +117,7 @@ pub(crate) fn pattern_help(pattern: Pattern, callee: Callee) -> &'static str {
         Pattern::RepeatedCalls => match callee {
             Callee::Sql => "fetch the data in one query (JOIN, or WHERE id IN (...))",
             Callee::Redis => "fetch the keys in one round trip (MGET, or a pipeline)",
-            Callee::Backend | Callee::Other => "use a batch API, or make the calls concurrently",
+            Callee::Backend | Callee::Other => "use a batch API, or make fewer calls",
         },
         Pattern::ConcurrencyLimit => {
             "enlarge the pool of workers, threads or connections, or hold each for less time"
@@ -133,7 +133,7 @@ pub(crate) fn pattern_help(pattern: Pattern, callee: Callee) -> &'static str {
         }
         Pattern::OneSlowOfMany => "check the slow shard or replica; hedged requests limit the wait",
         Pattern::CallsInSequence => {
-            "make the calls concurrently if none needs the result of another"
+            "other requests make the same calls concurrently; find out why these do not"
         }
         Pattern::OnTheWay => {
             "traces cannot tell the network from an accept queue or CPU throttling: compare the RTT (ping) \

@@ -9,6 +9,7 @@ use super::patterns::{Callee, label_help, pattern_help, pattern_sentence, timeou
 use crate::detect::services::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
 use crate::detect::services::compare::effect::Effect;
 use crate::detect::services::compare::regression::added_legs;
+use crate::detect::services::extract::busy_time::SelfTime;
 use crate::detect::services::extract::row::{Detail, Label};
 use crate::detect::services::extract::series::{ComponentKey, Observation};
 use crate::detect::services::keys;
@@ -58,7 +59,12 @@ pub(super) fn describe(
     let text = Text { cx, candidate, details };
     let (label, headline) = text.headline(finding);
     let window = finding.window.map(|window| when(cx, window)).unwrap_or_default();
-    (finding.label, finding.headline) = (label, format!("{headline}{window}"));
+    let holder = details
+        .holder
+        .as_ref()
+        .map(|holder| format!(", waiting for {}", cx.data.label(holder.operation)))
+        .unwrap_or_default();
+    (finding.label, finding.headline) = (label, format!("{headline}{holder}{window}"));
     let versions = text.versions(finding);
     if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
         table
@@ -71,6 +77,15 @@ pub(super) fn describe(
     let pattern = finding.pattern.filter(|_| !candidate.is_outcome());
     let timeout = details.timeout_ns.and_then(timeout_help).filter(|_| !candidate.is_outcome());
     let other = match &candidate.basis {
+        _ if details.holder.is_some() => {
+            Some("look for a lock or a thread that both use, and release it before the slow step")
+        }
+        _ if details.blocking == Some(SelfTime::Busy) => Some(
+            "that span computes or blocks on an async worker: move it to spawn_blocking or a thread",
+        ),
+        _ if details.blocking.is_some() => Some(
+            "look for a blocking call on an async worker (tokio-console), and check CPU throttling",
+        ),
         Basis::Global => {
             Some("look for a shared cause: the host, the network, a proxy, or the load")
         }
@@ -390,6 +405,34 @@ impl Text<'_> {
         Some([old.clone(), new.clone()])
     }
 
+    /// Returns what was concluded from the times of other spans.
+    fn inferences(&self) -> Vec<String> {
+        let Text { cx, details, .. } = self;
+        let mut lines = Vec::new();
+        if let Some(holder) = &details.holder {
+            lines.push(format!(
+                "inferred: {} of these calls resume just when {} ends",
+                holder.traces.len(),
+                cx.data.label(holder.operation)
+            ));
+        }
+        if let Some((operation, [usual, now])) = details.slow_consumer {
+            lines.push(format!(
+                "the consumer is slower too: {} {} -> {} on average",
+                cx.data.label(operation),
+                time(usual),
+                time(now)
+            ));
+        }
+        if details.is_awaited {
+            lines.push(
+                "inferred: a concurrent span only waits for it, and resumes when it ends"
+                    .to_owned(),
+            );
+        }
+        lines
+    }
+
     fn evidence(&self, finding: &Finding) -> Vec<String> {
         let Text { cx, candidate, details } = self;
         let mut lines = Vec::new();
@@ -397,6 +440,7 @@ impl Text<'_> {
         let statement = finding.component.statement.as_ref();
         let statement = statement.filter(|text| !is_stall && !finding.headline.contains(*text));
         lines.extend(statement.map(|text| format!("statement: {text}")));
+        lines.extend(self.inferences());
         if !candidate.more_values.is_empty() {
             let values = candidate
                 .more_values

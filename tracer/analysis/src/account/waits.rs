@@ -1,0 +1,258 @@
+//! Infers waits that the span tree does not record, and moves their time to the awaited work.
+//!
+//! A progress stream, a `join` or a task in a queue has self time only because other work is still
+//! running, and ends when that work does. So a long step of the critical path that ends together with
+//! a concurrent span is replaced by the critical path of that span. This is the wake-up edge of a
+//! wait-for graph (Zhou et al., "wPerf", OSDI 2018), found from timestamps in place of the scheduler.
+//!
+//! Parallel calls also end together by chance. A span without children therefore keeps its time
+//! unless the other span is the more likely one to have worked.
+
+use std::ops::Range;
+
+use raftlens_model::SpanKind;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::operation_names::has_word;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+
+use super::critical_path::{CriticalPath, Step, StepKind, critical_path};
+use crate::prepare::names::label_of;
+
+/// Only a step of 1/N of its request is examined, as for the labels of detectors.
+const STEP_DIVISOR: u64 = 10;
+/// The shortest wait in nanoseconds. Below it, a wake-up takes as long as the wait.
+const MIN_WAIT_NS: u64 = 1_000_000;
+/// The work must cover 1/N of the step.
+const COVERAGE_DIVISOR: u64 = 4;
+/// A waiter resumes within 1/N of its wait. Two calls whose times vary by a fifth end that close
+/// once in twenty.
+const RESUME_DIVISOR: u64 = 50;
+/// The same for a call to another process, which usually is work: once in two hundred.
+const CLIENT_RESUME_DIVISOR: u64 = 500;
+/// The same for a sibling that also starts within the gap, and so was probably called from it.
+const ENCLOSED_RESUME_DIVISOR: u64 = 5;
+/// Both limits for a span whose name says that it waits. It may poll, and watch several steps.
+const NAMED_DIVISOR: u64 = 10;
+/// Maximum number of waits per request; each costs one pass over its spans.
+const MAX_WAITS: usize = 32;
+/// A span that was on its thread for this percentage of its time is no async wait.
+const BUSY_PERCENT: u8 = 50;
+/// Words in the names of spans that exist to wait.
+const WAIT_WORDS: [&str; 10] =
+    ["acquire", "await", "join", "lock", "poll", "progress", "recv", "wait", "waiting", "watch"];
+
+/// An interval in which one span probably waited for another. Both are indices into the span set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct InferredWait {
+    pub(crate) waiter: usize,
+    pub(crate) work: usize,
+    /// In nanoseconds since the Unix epoch.
+    pub(crate) time_ns: Range<u64>,
+}
+
+impl InferredWait {
+    pub(crate) fn duration_ns(&self) -> u64 {
+        self.time_ns.end - self.time_ns.start
+    }
+
+    /// States the wait and its evidence in one line.
+    pub(crate) fn describe<S: SpanSet>(&self, assembly: &Assembly<'_, S>) -> String {
+        let [waiter, work] = [self.waiter, self.work].map(|span| label_of(assembly, span));
+        let work = if work == waiter { "another such span".to_owned() } else { work };
+        format!(
+            "inferred: {waiter} waits {} for {work}, and resumes when that ends",
+            write_duration(self.duration_ns())
+        )
+    }
+}
+
+/// Replaces the steps of a path that only wait, and returns those waits, the latest first.
+pub(crate) fn follow<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    path: &mut CriticalPath,
+) -> Vec<InferredWait> {
+    let least_ns = (path.duration_ns() / STEP_DIVISOR).max(MIN_WAIT_NS);
+    let is_long = |step: &Step| step.doing == StepKind::Running && step.duration_ns() >= least_ns;
+    if !path.steps.iter().any(is_long) {
+        return Vec::new();
+    }
+
+    let mut search = Search { assembly, spans: assembly.descendants(path.root), waits: Vec::new() };
+    let mut unseen = path.steps.len();
+    while let Some(at) = path.steps[..unseen].iter().rposition(is_long)
+        && search.waits.len() < MAX_WAITS
+    {
+        unseen = at;
+        let step = path.steps[at];
+        let Some(wait) = search.wait_in(&step) else { continue };
+
+        // The work may itself have waited, so its steps are examined next.
+        let steps = replacement(assembly, &step, &wait);
+        unseen += steps.len();
+        path.steps.splice(at..=at, steps);
+        search.waits.push(wait);
+    }
+    search.waits
+}
+
+/// Returns the steps of the awaited work, between what is left of the waiter's step.
+fn replacement<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    step: &Step,
+    wait: &InferredWait,
+) -> Vec<Step> {
+    let Range { start, end } = wait.time_ns;
+    let of_work = critical_path(assembly, wait.work).steps.into_iter();
+
+    let mut steps = vec![Step { to_ns: start, ..*step }];
+    steps.extend(of_work.map(|inner| Step { from_ns: inner.from_ns.max(start), ..inner }));
+    steps.push(Step { from_ns: end, ..*step });
+    steps.retain(|step| step.duration_ns() > 0);
+    steps
+}
+
+/// The spans of one request, and the waits found so far.
+struct Search<'a, 'b, S> {
+    assembly: &'a Assembly<'b, S>,
+    spans: Vec<usize>,
+    waits: Vec<InferredWait>,
+}
+
+impl<'b, S: SpanSet> Search<'_, 'b, S> {
+    fn view(&self, at: usize) -> Option<S::View<'b>> {
+        self.assembly.traces().view(at)
+    }
+
+    /// Returns the wait that covers most of a step.
+    fn wait_in(&self, step: &Step) -> Option<InferredWait> {
+        let waiter = self.view(step.span)?;
+        let has_children = !self.assembly.children(step.span).is_empty();
+        let is_transit = has_children && waiter.kind() == SpanKind::Client;
+        let is_busy = waiter.busy_percent().is_some_and(|percent| percent >= BUSY_PERCENT)
+            && !has_word(waiter.name(), &WAIT_WORDS);
+        // Raft stores record their waits themselves.
+        if is_transit || is_busy || waiter.has(Key::Store) || waiter.has(Key::LogRequest) {
+            return None;
+        }
+
+        let waits = self.spans.iter().filter_map(|work| self.wait_for(step, *work));
+        waits.max_by_key(|wait| (wait.duration_ns(), wait.time_ns.end))
+    }
+
+    /// Returns the wait of a step for one span, if their times and their kinds suggest one.
+    fn wait_for(&self, step: &Step, at: usize) -> Option<InferredWait> {
+        let work = self.view(at)?;
+        let resume_ns = step.to_ns.checked_sub(work.end_ns())?;
+        let time_ns = work.start_ns().max(step.from_ns)..work.end_ns();
+        if time_ns.end.checked_sub(time_ns.start)? < step.duration_ns() / NAMED_DIVISOR
+            || at == step.span
+        {
+            return None;
+        }
+
+        let waiter = self.view(step.span)?;
+        let is_gap = !self.assembly.children(step.span).is_empty();
+        let is_enclosed = is_gap
+            && work.start_ns() > step.from_ns
+            && work.name() != waiter.name()
+            && self.may_be_call_of(at, step.span);
+        let divisor = match waiter.kind() {
+            SpanKind::Client => CLIENT_RESUME_DIVISOR,
+            _ if is_enclosed => ENCLOSED_RESUME_DIVISOR,
+            _ => RESUME_DIVISOR,
+        };
+
+        let covered_ns = time_ns.end - time_ns.start;
+        let is_close = resume_ns <= step.duration_ns() / divisor
+            && covered_ns >= step.duration_ns() / COVERAGE_DIVISOR
+            || resume_ns <= covered_ns / NAMED_DIVISOR && has_word(waiter.name(), &WAIT_WORDS);
+        let fails_alone =
+            step.to_ns == waiter.end_ns() && waiter.has_failed() && !work.has_failed();
+
+        let is_wait = is_close
+            && !fails_alone
+            && !work.has(Key::Store)
+            && !self.holds_a_waiter(at, step.span)
+            && (is_enclosed || self.is_work(at, waiter, (&time_ns, is_gap)));
+        is_wait.then_some(InferredWait { waiter: step.span, work: at, time_ns })
+    }
+
+    /// Whether a span may be a call of `caller` that was given an outer span as its parent.
+    fn may_be_call_of(&self, span: usize, caller: usize) -> bool {
+        let Some(parent) = self.assembly.parent(span) else { return false };
+        let process = |at: usize| self.view(at).map(SpanView::resource);
+        let is_sibling =
+            self.assembly.parent(caller) == Some(parent) && process(span) == process(caller);
+
+        // A call starts in the process of its true parent.
+        let is_foreign = self.view(span).is_some_and(|span| span.kind() == SpanKind::Client)
+            && process(span) != process(parent);
+        is_sibling || is_foreign && self.holds_a_waiter(parent, caller)
+    }
+
+    /// Whether a span is or encloses `waiter`, or is an earlier waiter, so that a wait for it is a cycle.
+    fn holds_a_waiter(&self, span: usize, waiter: usize) -> bool {
+        /// Deeper ancestors are not visited, which bounds the cost for long chains.
+        const MAX_DEPTH: usize = 256;
+
+        let ancestors = std::iter::successors(Some(waiter), |at| self.assembly.parent(*at));
+        ancestors.take(MAX_DEPTH).any(|at| at == span)
+            || self.waits.iter().any(|wait| wait.waiter == span)
+    }
+
+    /// Whether a span shows more work in an interval than one that has only self time then.
+    fn is_work(
+        &self,
+        at: usize,
+        waiter: S::View<'b>,
+        (time_ns, is_gap): (&Range<u64>, bool),
+    ) -> bool {
+        let Some(work) = self.view(at) else { return false };
+        if !is_gap && waiter.name() == work.name() {
+            return false;
+        }
+
+        // A call that only wraps its server span shows no more than that span does.
+        let children = self.assembly.children(at).iter().filter_map(|child| self.view(*child));
+        let children = children.filter(|child| child.kind() != SpanKind::Server);
+        let overlap_ns = |child: S::View<'b>| {
+            child.end_ns().min(time_ns.end).saturating_sub(child.start_ns().max(time_ns.start))
+        };
+        // In a queue of tasks, each one ahead has mostly waited too.
+        let has_steps = children.map(overlap_ns).fold(0, u64::saturating_add)
+            >= (time_ns.end - time_ns.start) / if is_gap { MAX_WAITS as u64 } else { 2 };
+
+        let is_local = matches!(waiter.kind(), SpanKind::Internal | SpanKind::Unspecified);
+        let is_own_call = work.kind() == SpanKind::Client
+            && work.resource() == waiter.resource()
+            && (is_local || is_gap);
+        let is_busy = work.busy_percent().is_some_and(|percent| percent >= BUSY_PERCENT);
+        let is_named = has_word(waiter.name(), &WAIT_WORDS) && !has_word(work.name(), &WAIT_WORDS);
+        has_steps
+            || is_own_call
+            || is_busy
+            || is_named
+            || is_gap && waiter.name() != work.name()
+            || is_local && self.is_last_of_many(at)
+    }
+
+    /// Whether a span is the last to end of three or more siblings of one name, as in a fork and join.
+    fn is_last_of_many(&self, at: usize) -> bool {
+        /// Siblings that started before this many others are not visited, which bounds the cost.
+        const MAX_SIBLINGS: usize = 64;
+
+        let Some((work, parent)) = self.view(at).zip(self.assembly.parent(at)) else {
+            return false;
+        };
+        let siblings = self
+            .assembly
+            .children(parent)
+            .iter()
+            .rev()
+            .take(MAX_SIBLINGS)
+            .filter_map(|at| self.view(*at));
+        let mut peers = siblings.filter(|sibling| sibling.name() == work.name());
+        peers.clone().count() >= 3 && peers.all(|peer| peer.end_ns() <= work.end_ns())
+    }
+}
