@@ -51,8 +51,20 @@ pub(super) fn is_truncated(text: &str) -> bool {
     text.rfind(['[', ']']).is_some_and(|last| text.as_bytes()[last] == b'[')
 }
 
+/// Returns the message of a line of TiKV's `rocksdb.info` or `raftdb.info`, which has no spaces between
+/// its time, its thread ID and its level, and no fields.
+pub(super) fn rocksdb_message(text: &str) -> Option<&str> {
+    let (head, message) = text.split_once("] ")?;
+    let (_, level) = head.rsplit_once("][")?;
+    ["DEBUG", "INFO", "WARN", "ERROR", "FATAL"].contains(&level).then_some(message)
+}
+
 /// Parses the fields of a bracketed line, with its message as `msg`.
 pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
+    if let Some(message) = rocksdb_message(text) {
+        return Some(vec![(Cow::Borrowed("msg"), Cow::Borrowed(message))]);
+    }
+
     let mut rest = text.get(memchr::memchr(b'[', text.as_bytes())?..)?;
     // Skip to the source location, past the time, the level and any added prefixes.
     loop {

@@ -20,6 +20,10 @@ pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
 /// The tag of a request whose logged wait is queue time plus snapshot time.
 pub const UNDIVIDED_WAIT: &str = "undivided wait";
 
+/// The tag of an API request that spent most of its time in authorization.
+#[doc(hidden)]
+pub const AUTHORIZATION: &str = "authorization";
+
 /// The tag of unrecognized lines whose level is error or higher.
 pub const ERROR_LEVEL: &str = "error";
 /// The peer of an event that is about the node that logged it.

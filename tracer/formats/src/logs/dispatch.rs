@@ -35,6 +35,8 @@ pub(super) struct Dispatcher {
     day_ns: u64,
     /// Whether any statement or request trace was seen.
     has_requests: bool,
+    /// The times of the first and the last audit event, which do not start their lines.
+    audited_ns: Option<(u64, u64)>,
 }
 
 /// A line that matched a message.
@@ -56,6 +58,7 @@ impl Dispatcher {
             utc_offset_ns: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             has_requests: false,
+            audited_ns: None,
         }
     }
 
@@ -220,6 +223,10 @@ impl Dispatcher {
 
     /// Processes a line of a Kubernetes audit log.
     pub(super) fn take_audit_event(&mut self, line: &str, number: u64, traces: &mut TraceSet) {
+        if let Some(ns) = kube_audit::time_ns(line) {
+            let (first_ns, last_ns) = self.audited_ns.unwrap_or((ns, ns));
+            self.audited_ns = Some((first_ns.min(ns), last_ns.max(ns)));
+        }
         if let Some(request) = kube_audit::slow_request(line, number) {
             self.has_requests = true;
             self.traces.emit(request, traces);
@@ -238,6 +245,8 @@ impl Dispatcher {
         self.nodes.finish(traces);
         self.traces.finish(traces);
         self.statements.finish(traces);
+
+        let range_ns = if self.audited_ns.is_some() { self.audited_ns.unzip() } else { range_ns };
         let mut unnamed = service.map(|service| Identity::new(service, None));
         let last_ns = range_ns.1.or(range_ns.0).unwrap_or(self.day_ns);
         if let Some(identity) = self.nodes.only() {

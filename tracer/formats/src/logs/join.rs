@@ -4,11 +4,11 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-
-use super::attributes::{INSTANCE, is_of_log};
-use super::matcher::is_request_of_store;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
+
+use super::attributes::{INSTANCE, is_of_log};
+use super::matcher::{KUBERNETES, is_request_of_store};
 
 /// Matching tolerance in nanoseconds. Logs have millisecond timestamps, and the server span starts
 /// shortly before.
@@ -54,6 +54,11 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
     let is_request =
         |span: &&Span| span.parent_span_id.is_none() && span.attribute("log.request").is_some();
     for request in traces.spans.iter().filter(is_request).filter(|span| is_logged(span)) {
+        // The API server calls etcd, so its request is no part of etcd's span.
+        if resource(request).and_then(Resource::service_name) == Some(KUBERNETES) {
+            continue;
+        }
+
         let of = resource(request).and_then(node);
         let from_ns = request.start_ns.saturating_sub(NEAR_NS);
         let first = servers.partition_point(|server| server.start_ns < from_ns);

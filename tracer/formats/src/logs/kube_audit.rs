@@ -26,6 +26,11 @@ const LAYERS: [(&str, &str); 9] = [
 /// Subresources whose requests stream until the client disconnects.
 const LONG_RUNNING: [&str; 5] = ["exec", "attach", "portforward", "log", "proxy"];
 
+/// Returns the time of the audit event in `line`, in nanoseconds since the Unix epoch.
+pub(super) fn time_ns(line: &str) -> Option<u64> {
+    moment_ns(line.split_once("\"stageTimestamp\"")?.1.split('"').nth(1)?)
+}
+
 /// Returns the request of the audit event in `line`, if it completed and was slow.
 pub(super) fn slow_request(line: &str, number: u64) -> Option<OpenTrace> {
     let json = &line[line.find("{\"")?..];

@@ -310,6 +310,8 @@ impl Traces {
             });
             now = end_ns;
         }
+        let is_authorization =
+            steps.iter().any(|(name, ns)| name == details::AUTHORIZATION && *ns > open.took_ns / 2);
         let mut root = root;
         root.attributes = vec![
             text("log.request", if is_read { "read" } else { "write" }),
@@ -320,6 +322,8 @@ impl Traces {
         root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
         root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));
+        root.attributes
+            .extend(is_authorization.then(|| text(details::TAG, details::AUTHORIZATION)));
         traces.spans.push(root);
         traces.spans.append(&mut spans);
     }

@@ -264,14 +264,19 @@ pub(super) fn last_timestamp(text: &str, year: u64) -> Option<LogTime> {
             })
     };
     let log_time = |at: usize| parse_timestamp(bytes.get(at..)?, year);
-    // Seconds since 1970 look like any number, such as a thread id.
+    // Seconds since 1970 look like any number, such as a thread id or the digits inside a UUID.
     let is_number = |at: &usize| {
         let digits = bytes.iter().skip(*at).take_while(|byte| byte.is_ascii_digit());
         digits.count() > 4
     };
+    let is_word = |at: &usize| {
+        let next = bytes[*at..].iter().find(|byte| !byte.is_ascii_digit());
+        let mut neighbours = bytes[..*at].last().into_iter().chain(next);
+        neighbours.all(|byte| !byte.is_ascii_alphabetic() && !matches!(byte, b'-' | b'_'))
+    };
     let starts = || (0..bytes.len()).rev().filter(is_start);
     let mut dates = starts().filter(|at| !is_number(at)).filter_map(log_time);
-    dates.next().or_else(|| starts().filter(is_number).find_map(log_time))
+    dates.next().or_else(|| starts().filter(is_number).filter(is_word).find_map(log_time))
 }
 
 /// Number of leading bytes searched for a line's timestamp.

@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
+use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 use serde::Deserialize;
 
 use super::attributes::{EVENT, resource, text};
-use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
+use super::matcher::KUBERNETES;
 
 /// Maximum number of instances per dump; further ones are merged with the unnamed one.
 const INSTANCES_MAX: usize = 1_000;
@@ -71,8 +72,15 @@ pub(super) fn is_dump(prefix: &[u8]) -> bool {
         |starts: &[&str]| starts.iter().any(|text| first.starts_with(text.as_bytes()));
     let is_found = |metric: &Metric| memchr::memmem::find(prefix, metric.name.as_bytes()).is_some();
     starts_with(&["# HELP ", "# TYPE "])
-        || starts_with(&["etcd_", "tikv_", "grpc_server_", "vault_", "nomad_", "consul_"])
-            && known_metrics().iter().any(is_found)
+        || starts_with(&[
+            "apiserver_",
+            "etcd_",
+            "tikv_",
+            "grpc_server_",
+            "vault_",
+            "nomad_",
+            "consul_",
+        ]) && known_metrics().iter().any(is_found)
 }
 
 /// Reads a dump line by line.
@@ -156,7 +164,10 @@ impl Metrics {
 impl Instance {
     /// Adds a sample. Series that differ only in labels that are not kept are summed.
     fn add(&mut self, metric: &'static Metric, labels: &str, number: f64) {
-        self.store = Some(&metric.store);
+        // A program that embeds both, as k3s does, counts as the store.
+        if metric.store != KUBERNETES || self.store.is_none() {
+            self.store = Some(&metric.store);
+        }
         let by = metric.by.as_deref().and_then(|name| label(labels, name)).unwrap_or_default();
         let series = (&*metric.key, by.replace([' ', ';'], "_"));
         let count = match label(labels, "le") {

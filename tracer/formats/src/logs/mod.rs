@@ -63,7 +63,7 @@ pub use matcher::event_kinds;
 #[doc(hidden)]
 pub use metrics::{Metric, known_metrics};
 pub use overlap::{Deduplicator, Overlap};
-pub(crate) use reader::{LogReader, SkipCounts, is_log};
+pub(crate) use reader::{LogReader, SkipCounts, has_warnings, is_log, may_become_log};
 #[doc(hidden)]
 pub use schema::EventKind;
 pub(crate) use truncated::{count_truncated, truncation_width};

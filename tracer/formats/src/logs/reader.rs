@@ -37,6 +37,33 @@ pub(crate) fn is_log(prefix: &[u8]) -> bool {
             && (has_wrapped_message(b" ") || has_wrapped_message(b""))
 }
 
+/// The service name of a log that no message table knows.
+const UNKNOWN_PROGRAM: &str = "unknown";
+
+/// Returns whether `prefix` has a warning or an error with a date.
+pub(crate) fn has_warnings(prefix: &[u8]) -> bool {
+    /// Any year serves for timestamps without one.
+    const YEAR: u64 = 2000;
+
+    let mut warnings = Warnings::default();
+    warnings.scan(prefix, 1, YEAR);
+    warnings.take().any(|(_, group)| group.end_ns > 0)
+}
+
+/// Returns whether a log may still follow: `prefix` is a bundle of sections, as `minikube logs` and
+/// `kubectl cluster-info dump` write, or its lines have dates.
+pub(crate) fn may_become_log(prefix: &[u8]) -> bool {
+    /// The most that is searched for a first message, in bytes; such bundles have up to a few megabytes.
+    const SEARCHED_BYTES: usize = 8 << 20;
+
+    let is_sign = |line: &[u8]| {
+        let line = line.strip_prefix(b"* ").unwrap_or(line);
+        line.starts_with(b"==> ") || line.starts_with(b"==== START logs") || is_record_start(line)
+    };
+    prefix.len() < SEARCHED_BYTES
+        && prefix.split(|byte| *byte == b'\n').take(WRAPPED_LINES).any(is_sign)
+}
+
 /// Lines at the start of a file in which a wrapped message is looked for: several records.
 const WRAPPED_LINES: usize = 100;
 
@@ -109,7 +136,8 @@ impl LogReader {
             matcher: Matcher::get(),
             dispatcher: Dispatcher::new(days),
             warnings: Warnings::default(),
-            service: service_by_signature(prefix),
+            service: service_by_signature(prefix)
+                .or_else(|| (!is_log(prefix)).then_some(UNKNOWN_PROGRAM)),
             first_line: line::start_of_last(first_line.as_bytes()).to_vec(),
             lines: 0,
             is_in_long_line: false,
@@ -396,6 +424,9 @@ fn service_by_signature(prefix: &[u8]) -> Option<&'static str> {
     // Four programs share the format, and other programs also put their level in brackets.
     let text = String::from_utf8_lossy(prefix);
     let line = text.lines().find(|line| brackets::fields(line).is_some())?;
+    if brackets::rocksdb_message(line).is_some() {
+        return Some(&store.name);
+    }
     let files =
         [(".rs:", "TiKV"), (".cpp:", "TiFlash"), ("[tso.go:", "PD"), ("[cluster.go:", "PD")];
     let is_pd = text.contains("Placement Driver") || text.contains("[operator_controller.go:");

@@ -15,9 +15,10 @@ use super::line::{self, Body, Line};
 use super::nested::NestedLines;
 use super::node::NodeEvent;
 use super::schema::EventKind;
+use super::time::parse_timestamp;
 
 /// The level of a warning or error in the formats of TiDB, hclog, NATS, zap, capnslog, `tracing`
-/// and slog.
+/// and slog, and in those of Python, PostgreSQL, nginx and logfmt.
 const LEVELS: &[&str] = &[
     "[WARN] ",
     "[ERROR] ",
@@ -42,6 +43,18 @@ const LEVELS: &[&str] = &[
     " C | ",
     ": [warning] ",
     ": [error] ",
+    " WARNING ",
+    " WARNING: ",
+    " ERROR: ",
+    " FATAL ",
+    "[WARNING] ",
+    "[warn] ",
+    "level=warn ",
+    "level=warning ",
+    "level=error ",
+    r#""level":"WARN""#,
+    r#""level":"ERROR""#,
+    r#""level":"warning""#,
 ];
 /// Maximum number of templates per input, which bounds memory. Further ones count as [`OTHERS`].
 const TEMPLATES_MAX: usize = 200;
@@ -62,6 +75,8 @@ impl Warnings {
     /// Counts the warnings among `lines`, the first of which has the 1-based number `first_line`.
     pub(super) fn scan(&mut self, lines: &[u8], first_line: u64, year: u64) {
         let Some(levels) = levels() else { return };
+        self.scan_klog(lines, first_line, year);
+
         let (mut rest, mut number) = (lines, first_line);
         while let Some(found) = levels.find(rest) {
             let start = memchr::memrchr(b'\n', &rest[..found.start()]).map_or(0, |end| end + 1);
@@ -73,6 +88,22 @@ impl Warnings {
             let line = line::unwrap(String::from_utf8_lossy(&rest[start..end]), &nested);
             self.add(&line, is_error, number, year);
             rest = &rest[end..];
+        }
+    }
+
+    /// Counts the lines such as `E0612 09:14:03.190482 1 status.go:71] message`, whose level is one letter.
+    fn scan_klog(&mut self, lines: &[u8], first_line: u64, year: u64) {
+        let starts = [0].into_iter().chain(memchr::memchr_iter(b'\n', lines).map(|end| end + 1));
+        for (number, rest) in (first_line..).zip(starts.map(|start| &lines[start..])) {
+            let [level @ (b'W' | b'E' | b'F'), b'0' | b'1', ..] = rest else { continue };
+            let text =
+                String::from_utf8_lossy(&rest[..memchr::memchr(b'\n', rest).unwrap_or(rest.len())]);
+            if let Some((time, (_, message))) =
+                parse_timestamp(rest, year).zip(text.split_once("] "))
+                && levels().is_none_or(|levels| !levels.is_match(&*text))
+            {
+                self.count((None, template(message)), *level != b'W', number, time.ns);
+            }
         }
     }
 
@@ -89,13 +120,26 @@ impl Warnings {
                     line::last_timestamp(&text[..level.start()], year).or(line.log_time),
                 )
             }
-            Body::Nested(_) => return,
+            Body::Nested(text) => {
+                // `tracing` puts the message into an object of its own.
+                let Some((_, rest)) = text.split_once(r#""fields":{"message":""#) else { return };
+                (template(rest.split('"').next().unwrap_or_default()), line.log_time)
+            }
         };
-        let mut key = (line.source.as_deref().map(str::to_owned), template);
+        let key = (line.source.as_deref().map(str::to_owned), template);
+        self.count(key, is_error, number, log_time.map_or(0, |log_time| log_time.ns));
+    }
+
+    fn count(
+        &mut self,
+        mut key: (Option<String>, String),
+        is_error: bool,
+        number: u64,
+        at_ns: u64,
+    ) {
         if key.1.is_empty() || self.0.len() >= TEMPLATES_MAX && !self.0.contains_key(&key) {
             key = (None, OTHERS.to_owned());
         }
-        let at_ns = log_time.map_or(0, |log_time| log_time.ns);
         let group = self.0.entry(key).or_insert_with_key(|(_, template)| NodeEvent {
             count: 0,
             message: Some(template.clone()),
@@ -115,11 +159,22 @@ impl Warnings {
     }
 }
 
+/// Returns the host of a URL. It names the peer at fault, and a cluster has few.
+fn host_of(word: &str) -> Option<&str> {
+    let authority = word.split_once("://")?.1.split(['/', '?']).next()?;
+    let host = authority.rsplit('@').next()?.split(':').next()?;
+    Some(host).filter(|host| {
+        !host.is_empty()
+            && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-'))
+    })
+}
+
 fn template(message: &str) -> String {
     let is_variable = |word: &str| word.len() > 60 || word.contains(|c: char| c.is_ascii_digit());
     let words = message.split_whitespace().take(WORDS_MAX);
-    let mut words: Vec<&str> =
-        words.map(|word| if is_variable(word) { "<*>" } else { word }).collect();
+    let mut words: Vec<&str> = words
+        .map(|word| if is_variable(word) { host_of(word).unwrap_or("<*>") } else { word })
+        .collect();
     words.dedup();
     words.join(" ").trim_end_matches(':').to_owned()
 }

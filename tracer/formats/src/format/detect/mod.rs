@@ -14,8 +14,10 @@ mod yaml;
 use super::error::FormatError;
 use super::file_format::Format;
 use super::mapped::finds_more;
-
 use super::probe::prefix::InputPrefix;
+use crate::format::adapters::normalized_log::normalized;
+use crate::logs;
+
 pub use input_format::{InputFormat, UnknownInputFormat};
 pub(crate) use kinds::{GENERIC, INFERRED, KINDS, Kind, TABLE};
 
@@ -47,7 +49,13 @@ pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     known_kind(prefix).map(better).or_else(|error| {
         let is_match = unsupported::allows_inference(&error)
             && (INFERRED.recognizes)(&InputPrefix::new(prefix));
-        if is_match { Ok(&INFERRED) } else { Err(error) }
+        if is_match {
+            return Ok(&INFERRED);
+        }
+
+        // The log of any program has at least its warnings to show.
+        let is_log = error.is_unrelated() && logs::has_warnings(&normalized(prefix));
+        KINDS.iter().find(|kind| is_log && kind.id == "store-log").ok_or(error)
     })
 }
 
@@ -63,7 +71,7 @@ pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
 
 /// Returns whether a longer `prefix` may identify the format.
 pub(crate) fn is_open(prefix: &[u8]) -> bool {
-    InputPrefix::new(prefix).is_open()
+    InputPrefix::new(prefix).is_open() || logs::may_become_log(prefix)
 }
 
 #[cfg(test)]

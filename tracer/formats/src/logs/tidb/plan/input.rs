@@ -51,7 +51,7 @@ impl PlanReader {
 /// prompts.
 fn sql(before: &str) -> String {
     let lines = before.lines().map(|line| line.trim().trim_start_matches("-> "));
-    let text = lines.collect::<Vec<_>>().join(" ");
+    let text = lines.filter(|line| !line.starts_with("+--")).collect::<Vec<_>>().join(" ");
     let small = text.to_ascii_lowercase();
     let behind = small.rfind("explain analyze").map(|at| at + "explain analyze".len());
     behind.and_then(|at| text.get(at..)).unwrap_or_default().trim().to_owned()

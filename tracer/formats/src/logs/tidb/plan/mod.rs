@@ -102,7 +102,25 @@ impl Plan {
 
     /// Returns the total duration in nanoseconds.
     pub(super) fn took_ns(&self) -> u64 {
-        self.operators.first().and_then(Operator::took_ns).unwrap_or(0)
+        let roots = [0].into_iter().chain(self.subqueries());
+        roots.filter_map(|at| self.operators.get(at)?.took_ns()).fold(0, u64::saturating_add)
+    }
+
+    /// Returns the first timed operator of each further tree. A subquery runs before the main tree,
+    /// whereas a common table expression is part of the time of its reader.
+    fn subqueries(&self) -> Vec<usize> {
+        let top = self.operators.first().map_or(0, |first| first.depth);
+        let (mut roots, mut is_wanted) = (Vec::new(), false);
+        for (at, operator) in self.operators.iter().enumerate().skip(1) {
+            if operator.depth <= top {
+                is_wanted = operator.name.contains("SubQuery");
+            }
+            if is_wanted && operator.took_ns().is_some() {
+                roots.push(at);
+                is_wanted = false;
+            }
+        }
+        roots
     }
 
     /// Returns whether the plan consists only of point gets.
@@ -132,11 +150,15 @@ impl Plan {
                 }
             }
         }
+        let (subqueries, all_ns) = (self.subqueries(), self.took_ns());
         let mut given_ns = vec![0_u64; self.operators.len()];
         let mut self_times_ns = Vec::with_capacity(self.operators.len());
         for (at, operator) in self.operators.iter().enumerate() {
             let given = match callers[at] {
-                None if at == 0 => took_ns,
+                None if at == 0 && subqueries.is_empty() => took_ns,
+                None if at == 0 || subqueries.contains(&at) => {
+                    share(operator.took_ns().unwrap_or(0), took_ns, all_ns)
+                }
                 None => 0,
                 Some(caller) => {
                     // Concurrent operators share the wall time.
