@@ -16,7 +16,9 @@ use raftlens_model::TraceId;
 use raftlens_model::sorting::Order as _;
 
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, ShareOf};
+use crate::stats::periods::touching;
 
 /// How directly a finding explains lost request time, from the least to the most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +52,7 @@ pub(super) fn rank(proposals: [Vec<Finding>; 3]) -> Vec<Finding> {
     }
 
     raise_above_callers(&mut weighted);
+    join_same_time(&mut weighted);
     weighted.order_by_key(|(weight, _)| Reverse(*weight));
     weighted.into_iter().map(|(_, finding)| finding).collect()
 }
@@ -72,6 +75,54 @@ fn raise_above_callers(weighted: &mut [(Weight, Finding)]) {
             *first = (*first).max(*weight);
         }
     }
+}
+
+/// Joins the first finding in logs or metrics with one in traces that measures the same request time.
+/// The traces say where it went, and the other names what it waited for. Logged requests then lead;
+/// a metric has no requests, and adds its name to the finding that has them.
+fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
+    let Some(at) = weighted.iter().position(|(_, finding)| finding.basis.is_logged()) else {
+        return;
+    };
+    let named = weighted[at].1.clone();
+    let Some(traced) = weighted.iter().position(|(_, finding)| is_same_time(&named, finding))
+    else {
+        return;
+    };
+    if named.basis != Basis::Metrics {
+        weighted[at].0 = weighted[at].0.max(weighted[traced].0);
+        return;
+    }
+
+    let finding = &mut weighted[traced].1;
+    finding.headline = format!("{} (metrics: {})", finding.headline, named.headline);
+    finding.evidence.splice(..0, named.evidence);
+    finding.help = named.help;
+    weighted.remove(at);
+}
+
+/// Whether a finding in logs or metrics explains at least half of the time of one in traces. Only
+/// the metrics of a server's layers are sums of request time.
+fn is_same_time(named: &Finding, traced: &Finding) -> bool {
+    let is_concurrent = match named.basis {
+        Basis::LoggedRequests => {
+            named.windows_ns.iter().any(|window| !touching(&traced.windows_ns, window).is_empty())
+        }
+        Basis::Metrics => {
+            matches!(
+                named.cause,
+                Some(Cause::StoreQueue | Cause::Admission | Cause::Authentication)
+            ) && named.excess_ns / 2 <= traced.excess_ns
+        }
+        _ => false,
+    };
+    let is_specific = named.confidence >= Confidence::Likely
+        && named.cause.is_some_and(|cause| !cause.is_coarse());
+    traced.cause.is_none()
+        && traced.is_current()
+        && is_specific
+        && is_concurrent
+        && named.excess_ns >= traced.excess_ns / 2
 }
 
 fn weight(finding: &Finding) -> Weight {

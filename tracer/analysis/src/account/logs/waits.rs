@@ -3,7 +3,7 @@
 use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
-use raftlens_model::{ArcStr, WaitState};
+use raftlens_model::{ArcStr, StoreStep, WaitState};
 
 use crate::account::raft::attribution::Share;
 
@@ -149,5 +149,42 @@ impl<S: SpanSet> Divider<'_, '_, S> {
                 says: span.text(Key::LogSays).cloned().unwrap_or_default(),
             });
         }
+    }
+}
+
+impl LoggedWait {
+    /// Returns the address of the store that `product` waited for, or `TiKV` if TiDB did not log which.
+    /// It is empty for a step in the product itself.
+    pub(crate) fn place(&self, product: &str) -> &str {
+        use StoreStep::{
+            Apply, ApplyQueue, Blocks, Commit, Coprocessor, CoprocessorQueue, FlowControl,
+            GrpcQueue, Latch, LockKeys, Prewrite, Process, RaftLog, RaftQueue, Replicate, Requests,
+            Snapshot, Suspended,
+        };
+        const IN_TIKV: [StoreStep; 18] = [
+            Apply,
+            ApplyQueue,
+            Blocks,
+            Commit,
+            Coprocessor,
+            CoprocessorQueue,
+            FlowControl,
+            GrpcQueue,
+            Latch,
+            LockKeys,
+            Prewrite,
+            Process,
+            RaftLog,
+            RaftQueue,
+            Replicate,
+            Requests,
+            Snapshot,
+            Suspended,
+        ];
+
+        let is_in_tikv = product == "TiDB"
+            && !self.says.contains("tiflash")
+            && StoreStep::of(&self.step).is_some_and(|step| IN_TIKV.contains(&step));
+        if self.store.is_empty() && is_in_tikv { "TiKV" } else { &self.store }
     }
 }

@@ -18,10 +18,11 @@ use super::metrics::Metrics;
 use super::node_log::NodeLog;
 use super::nodes::Nodes;
 use super::summary::Summary;
+use super::verdict::only_heartbeat_sender;
 use super::waits_of_node::WaitsOfNodes;
-use super::{etcd_metrics, tables, tikv_metrics};
+use super::{etcd_metrics, kube_metrics, tables, tikv_metrics};
 use crate::account::logs::details::{Detail, Details};
-use crate::account::logs::{HASHICORP, KUBERNETES, LIBRARIES, TIKV};
+use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, TIKV};
 use crate::results::evidence::{Evidence, NodeName, resource_text};
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
@@ -50,6 +51,7 @@ impl Dump {
     pub(super) fn diagnose(&self, logs: &Logs) -> Option<(Diagnosis, u64)> {
         let (diagnosis, ns) = match &*self.store {
             TIKV => tikv_metrics::diagnose(self),
+            KUBERNETES => kube_metrics::diagnose(self, logs.has_etcd()),
             _ => etcd_metrics::diagnose(self, logs),
         }?;
         Some((diagnosis.on(&self.name.name), ns))
@@ -60,6 +62,7 @@ impl Dump {
         match &*self.store {
             TIKV => tikv_metrics::describe(&self.metrics),
             HASHICORP => hashicorp::describe(logs, self),
+            KUBERNETES => kube_metrics::describe(&self.metrics),
             _ => etcd_metrics::describe(&self.metrics),
         }
     }
@@ -191,15 +194,22 @@ impl Logs {
         logs.any(|log| log.start_ns <= to_ns && log.end_ns >= from_ns)
     }
 
+    /// Returns whether the input has a log or metrics of etcd.
+    fn has_etcd(&self) -> bool {
+        self.all().any(NodeLog::is_etcd) || self.dumps.iter().any(|dump| *dump.store == *ETCD)
+    }
+
     pub(super) fn dumps(&self) -> &[Dump] {
         &self.dumps
     }
 
     /// Returns the dumps that can be findings by themselves. etcd logs every slow request, so its
-    /// log overrules its metrics; TiKV logs no request that only waited.
+    /// log overrules its metrics; TiKV and the API server do not log every wait.
     pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
         let has_etcd_log = self.all().any(NodeLog::is_etcd);
-        self.dumps.iter().filter(move |dump| *dump.store == *TIKV || !has_etcd_log)
+        self.dumps
+            .iter()
+            .filter(move |dump| [TIKV, KUBERNETES].contains(&&*dump.store) || !has_etcd_log)
     }
 
     /// Returns a node's metrics: the dump has its member id, or its name in the file name.
@@ -360,7 +370,8 @@ impl Logs {
         request: &crate::account::raft::attribution::Attribution,
     ) -> Option<&NodeName> {
         let node = self.node(&request.facts.logged.as_ref()?.node)?;
-        Some(&self.member(self.leader_at(node, request.start_ns)?)?.name)
+        let elected = self.leader_at(node, request.start_ns).and_then(|id| self.member(id));
+        Some(&elected.or_else(|| only_heartbeat_sender(self).filter(|_| node.is_etcd()))?.name)
     }
 
     /// Returns a warning for each part of the input that exceeds a limit.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use raftlens_formats::logs::details::AUTHORIZATION;
 use raftlens_model::{ArcStr, WaitState};
 
 use super::tables;
@@ -102,6 +103,11 @@ impl Diagnosis {
         Diagnosis::possible(Cause::Unknown, reason).with_topic(ORDINARY)
     }
 
+    /// Returns the term in reports. `Cause` is exhaustive, and has one variant for both access checks.
+    pub(crate) fn label(&self) -> &'static str {
+        self.topic.filter(|topic| *topic == AUTHORIZATION).unwrap_or(self.cause.as_str())
+    }
+
     pub(super) fn is_ordinary(&self) -> bool {
         self.topic == Some(ORDINARY)
     }
@@ -196,7 +202,7 @@ impl Diagnosis {
     pub(crate) fn to_explanation(&self, facts: &Facts) -> Explanation {
         Explanation {
             cause: self.cause,
-            label: self.cause.as_str(),
+            label: self.label(),
             confidence: self.confidence,
             at_fault: self.places(),
             wait_state: self.longest_wait.map(|(state, _)| state),

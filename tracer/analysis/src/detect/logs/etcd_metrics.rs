@@ -6,7 +6,7 @@ use raftlens_model::duration::write_duration;
 
 use super::cluster::{Dump, Logs};
 use super::diagnosis::Diagnosis;
-use super::metrics::{Metrics, Quantile, SAMPLES_MIN};
+use super::metrics::{Metrics, Quantile, SAMPLES_MIN, Series};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
@@ -27,12 +27,19 @@ const THROTTLED_PERCENT: u64 = 10;
 /// Describes the first disk histogram whose p99 exceeds etcd's limit.
 pub(super) fn slow_disk(metrics: &Metrics) -> Option<(Quantile, String)> {
     DISK.iter().find_map(|(key, name, limit_ns)| {
-        let p99 = metrics.get(key, "")?.reliable_percentile(99)?;
-        // If the lower buckets were not pasted, the first one is only an upper bound.
-        let is_slow = p99.at_most_ns > *limit_ns && p99.above_ns > 0;
-        is_slow
+        let series = metrics.get(key, "")?;
+        let p99 = series.reliable_percentile(99)?;
+        exceeds(series, p99, *limit_ns)
             .then(|| (p99, format!("{name} p99 {p99}, should be < {}", write_duration(*limit_ns))))
     })
+}
+
+/// Whether a p99 is above a limit. A few samples in the bucket that contains the limit do not show
+/// that, nor does the first bucket if the lower ones were not pasted.
+fn exceeds(series: &Series, p99: Quantile, limit_ns: u64) -> bool {
+    let samples = series.count_above(p99.above_ns).map_or(0, |(_, count)| count);
+    p99.above_ns >= limit_ns
+        || p99.at_most_ns > limit_ns && p99.above_ns > 0 && samples >= OUTLIERS_MIN
 }
 
 /// Describes the fsyncs that were slow enough to delay heartbeats, if there are enough to matter.
@@ -156,12 +163,21 @@ pub(super) fn diagnose(dump: &Dump, logs: &Logs) -> Option<(Diagnosis, u64)> {
 
 /// Summarizes the metrics.
 pub(super) fn describe(metrics: &Metrics) -> Vec<String> {
+    // Every member syncs its WAL when it starts.
+    let has_never_synced =
+        [metrics].into_iter().chain(metrics.earlier()).all(|dump| dump.number("fsync") == Some(0));
+    if has_never_synced && metrics.number("has_leader") == Some(0) {
+        return vec!["not an etcd member; the program only links etcd".to_owned()];
+    }
+
     let disk = DISK.iter().filter_map(|(key, name, limit_ns)| {
-        let p99 = metrics.get(key, "")?.percentile(99)?;
+        let series = metrics.get(key, "")?;
+        let p99 = series.percentile(99)?;
         let rating = match (p99.at_most_ns > *limit_ns, p99.above_ns) {
             (false, _) => "ok",
             (true, 0) => "lower buckets missing",
-            (true, _) => "slow",
+            (true, _) if exceeds(series, p99, *limit_ns) => "slow",
+            (true, _) => "near the limit",
         };
         Some(format!("{name} p99 {p99} ({rating})"))
     });

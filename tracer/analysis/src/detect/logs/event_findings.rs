@@ -10,6 +10,7 @@ use super::cluster::Logs;
 use super::diagnosis::Diagnosis;
 use super::events::{Event, Window};
 use super::hashicorp;
+use super::incidents::shutdown_before;
 use super::node_log::NodeLog;
 use super::report::LogFinding;
 use super::tables::{self, Meaning, Role};
@@ -84,6 +85,7 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         let is_notable = |event: &&Event| {
             logs.is_selected(event.window(), event.took_ns)
                 && !is_cancelled(event)
+                && !is_routine(logs, node, meaning, event)
                 && !hashicorp::has_judged(logs, node, kind, event)
         };
         let events: Vec<&Event> = node.all(kind).iter().filter(is_notable).collect();
@@ -97,6 +99,27 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         (0..events.len()).any(begins_run).then_some((node, store, events))
     };
     logs.with(kind).filter_map(on_node).collect()
+}
+
+/// Returns whether an election or a lost peer is part of a start of TiKV or of an orderly shutdown.
+fn is_routine(logs: &Logs, node: &NodeLog, meaning: &Meaning, event: &Event) -> bool {
+    /// A store has its leaders within three of its longest election timeouts, in nanoseconds.
+    const START_NS: u64 = 60_000_000_000;
+    /// The term in which TiKV creates a region (`RAFT_INIT_LOG_TERM`).
+    const INITIAL_TERM: u64 = 5;
+
+    let is_about_peers = matches!(
+        meaning.cause(),
+        Some(Cause::LeaderChange | Cause::NoLeader | Cause::StoreUnreachable)
+    );
+    if !is_about_peers || !["TiKV", "PD"].contains(&&*node.store) {
+        return false;
+    }
+
+    let start = node.events(Happening::Started).last_ending_by(event.start_ns);
+    start.is_some_and(|start| event.end_ns.saturating_sub(start.end_ns) <= START_NS)
+        || event.region.is_some() && event.term_number() == INITIAL_TERM && event.count == 1
+        || shutdown_before(logs, node, event.end_ns).is_some()
 }
 
 /// Returns the kind of event that explains most of a log, with the nodes that have it.

@@ -21,6 +21,8 @@ fn finding(found: &LogFinding, total_ns: f64, slow: u64) -> Finding {
     let mut finding =
         Finding::from_cause(diagnosis.cause, diagnosis.summary.clone(), diagnosis.confidence);
 
+    finding.label = diagnosis.label();
+
     // Where it happened.
     finding.at_fault = diagnosis.places();
     finding.place = diagnosis.members.first().map(ToString::to_string);

@@ -1,14 +1,17 @@
 //! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
 //! etcd, by etcd's logs.
 
+use raftlens_formats::logs::details::AUTHORIZATION;
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
 use super::diagnosis::Diagnosis;
 use super::events::Window;
+use super::kube_metrics::{self, Layer};
 use super::{event_findings, verdict};
 use crate::account::logs::Logged;
+use crate::account::logs::details::Detail;
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -37,6 +40,17 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
         _ => format!("took {took}"),
     };
     let mut diagnosis = find_cause(request, logged, logs, state);
+    let detail =
+        logs.details.get(request.trace_id).filter(|_| diagnosis.cause == Cause::LargeRange);
+    if let Some((resource, client)) = detail.and_then(listed) {
+        let size = diagnosis
+            .summary
+            .split_once(": ")
+            .map(|(_, size)| format!(": {size}"))
+            .unwrap_or_default();
+        diagnosis.summary = format!("large LIST of {resource} by {client}{size}");
+    }
+
     diagnosis.evidence.insert(0, logged.cite(request, text));
     Diagnosis { longest_wait: longest, ..diagnosis }
 }
@@ -55,7 +69,9 @@ fn find_cause(
             Some(name) => {
                 Diagnosis::confirmed(Cause::Admission, format!("slow admission webhook {name}"))
             }
-            None => Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook"),
+            None => measured(request, logs, &[Layer::Admission]).unwrap_or_else(|| {
+                Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook")
+            }),
         };
         let limit = if called.is_some() { Confidence::Confirmed } else { Confidence::Likely };
         return diagnosis.at_most(limit).cite(failure.map(|(_, line)| line));
@@ -74,8 +90,30 @@ fn find_cause(
         };
     }
     if state == Some(WaitState::Queue) {
-        return Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
+        let unnamed =
+            || Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
+        return Diagnosis {
+            confidence: Confidence::Confirmed,
+            ..measured(request, logs, &[Layer::Queue]).unwrap_or_else(unnamed)
+        };
     }
+    if logs
+        .details
+        .get(request.trace_id)
+        .is_some_and(|detail| detail.tag.as_deref() == Some(AUTHORIZATION))
+    {
+        let unnamed = || {
+            Diagnosis::confirmed(Cause::Authentication, "slow authorization, usually a webhook")
+                .with_topic(AUTHORIZATION)
+        };
+        return measured(request, logs, &[Layer::Authorization]).unwrap_or_else(unnamed);
+    }
+    if state.is_none_or(|state| state == WaitState::Unattributed)
+        && let Some(diagnosis) = measured(request, logs, &Layer::OWN)
+    {
+        return diagnosis;
+    }
+
     let (is_storage, has_steps) = (state == Some(WaitState::Agreement), request.shares.len() > 1);
     let end_ns = request.start_ns.saturating_add(request.duration_ns);
     if logs.covers_etcd(request.start_ns, end_ns) && (is_storage || !has_steps) {
@@ -97,6 +135,38 @@ fn find_cause(
         Diagnosis::possible(Cause::Unknown, "the API server logged no steps")
             .or([Cause::QuorumSlow])
     }
+}
+
+/// Returns the slow layer in the API server's metrics, if it is slow enough to explain a request.
+fn measured(request: &Attribution, logs: &Logs, layers: &[Layer]) -> Option<Diagnosis> {
+    /// A request takes at most this multiple of a layer's mean, which includes its calm periods.
+    const MAX_MEAN_RATIO: u64 = 20;
+
+    let all = logs
+        .dumps()
+        .iter()
+        .filter_map(|dump| Some((dump, kube_metrics::slowest(&dump.metrics, layers)?)));
+    let (dump, spent) = all.max_by_key(|(_, spent)| spent.total_ns)?;
+    (spent.mean_ns() >= request.duration_ns / MAX_MEAN_RATIO)
+        .then(|| spent.diagnosis(dump).on(&dump.name.name))
+}
+
+/// Returns the resource and the client of a LIST, from its audit event or its `Trace[]` line.
+fn listed(detail: &Detail) -> Option<(&str, &str)> {
+    let text = detail.request.as_deref()?;
+    if let Some(resource) = detail.operation.strip_prefix("list ") {
+        return Some((resource, text.rsplit_once(" by ")?.1));
+    }
+
+    let field = |key: &str| {
+        text.split([',', ' '])
+            .find_map(|pair| pair.strip_prefix(key))
+            .filter(|value| !value.is_empty())
+    };
+    let resource = field("resource:").or_else(|| field("url:")?.rsplit('/').next());
+    resource
+        .zip(field("user-agent:").or_else(|| field("client:")))
+        .filter(|_| detail.operation.starts_with("List"))
 }
 
 /// Returns the name and line of a webhook that failed during the request.

@@ -11,7 +11,7 @@
 //! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
 //! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
 //! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
-//! | metrics | `etcd_metrics.rs` and `tikv_metrics.rs` |
+//! | metrics | `etcd_metrics.rs`, `kube_metrics.rs` and `tikv_metrics.rs` |
 //!
 //! The advice is in `stores/`, one file per store.
 
@@ -25,6 +25,7 @@ pub(crate) mod hashicorp;
 mod history;
 pub(crate) mod incidents;
 pub(crate) mod kube;
+mod kube_metrics;
 pub(crate) mod members;
 pub(crate) mod memo;
 pub(crate) mod metrics;

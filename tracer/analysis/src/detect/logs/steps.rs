@@ -66,7 +66,8 @@ pub(super) fn find_cause(
         let note = "the longest phase has no details; the cause is that of the phase that has them";
         diagnosis = Case { wait, ..case }.diagnose().at_most(Confidence::Likely).note(note);
     }
-    let diagnosis = case.with_statistics(diagnosis).on(&wait.store);
+    let place = if diagnosis.members.is_empty() { wait.place(&logged.store) } else { &wait.store };
+    let diagnosis = case.with_statistics(diagnosis).on(place);
     Diagnosis { longest_wait: Some((wait.state, wait.ns)), ..diagnosis }
 }
 
@@ -135,6 +136,21 @@ impl Case<'_> {
         let step = StoreStep::of(&self.wait.step)?;
         let is_write =
             matches!(step, Apply | ApplyQueue | FlowControl | RaftLog | Prewrite | Commit);
+        if is_write
+            && self.wait.store.is_empty()
+            && let Some((node, event)) =
+                self.find(Happening::WriteStall, self.window().wider(nearby::NEAR_NS, 0), |_, _| {
+                    true
+                })
+        {
+            let name = &node.name.name;
+            return Some(
+                Diagnosis::likely(Cause::WriteStall, format!("RocksDB write stall on {name}"))
+                    .on(name)
+                    .cite([node.cite(event, "write stall")]),
+            );
+        }
+
         let line = self.cite_near(Happening::WriteStall, "write stall").filter(|_| is_write)?;
         Some(
             Diagnosis::likely(

@@ -14,7 +14,8 @@ use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
-const ADVICE: [&str; 9] = [
+const ADVICE: [&str; 10] = [
+    include_str!("stores/unknown.toml"),
     include_str!("stores/kubernetes.toml"),
     include_str!("stores/etcd.toml"),
     include_str!("stores/tidb.toml"),

@@ -114,7 +114,7 @@ pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) ->
 }
 
 /// Returns the only node that logged late heartbeats, which must have been the leader.
-fn only_heartbeat_sender(logs: &Logs) -> Option<&NodeLog> {
+pub(super) fn only_heartbeat_sender(logs: &Logs) -> Option<&NodeLog> {
     let mut senders = logs.with(Happening::LateHeartbeat);
     senders.next().filter(|_| senders.next().is_none())
 }
@@ -295,6 +295,8 @@ impl Case<'_> {
         if self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS {
             let summary = format!("{node} got no response from the leader or a quorum");
             Diagnosis::possible(Cause::QuorumSlow, summary).or(others)
+        } else if let Some(diagnosis) = self.uniform_waits(&format!("{node} and its peers")) {
+            diagnosis
         } else if self.waits_for_quorum() && has_fast_disk {
             Diagnosis::possible(
                 Cause::QuorumSlow,
@@ -302,8 +304,6 @@ impl Case<'_> {
             )
             .note(format!("the metrics of {node} show a fast disk"))
             .or(others)
-        } else if let Some(diagnosis) = self.uniform_waits(&format!("{node} and its peers")) {
-            diagnosis
         } else if self.waits_for_quorum()
             || self.is_mostly(&[WaitState::Unattributed]) && !has_fast_disk
         {

@@ -23,7 +23,7 @@ use raftlens_model::{ArcStr, SpanId};
 
 use super::gains::Sample;
 use super::norms::Norm;
-use crate::account::logs::EVENT;
+use crate::account::logs::{EVENT, Logged};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::{RETRIED, ReadKind};
 use crate::account::raft::sampling::Selection;
@@ -392,9 +392,13 @@ impl ReadJudge {
             return stored.is_slow;
         }
 
-        // A store logs a request because it was slow.
+        // A store logs a request because it was slow, but any statement can be explained or logged.
         let read = &pending.read;
-        read.facts.logged.is_some() && self.threshold_ns.is_none()
+        let is_fast = |logged: &Logged| {
+            *logged.store == *"TiDB" && read.duration_ns < TUNING.min_store_wait_ns
+        };
+        read.facts.logged.as_deref().is_some_and(|logged| !is_fast(logged))
+            && self.threshold_ns.is_none()
             || read.duration_ns >= norm.threshold_ns
     }
 

@@ -8,11 +8,12 @@ use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 
+use super::logged_callers::{self, Caller};
 use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence};
 use super::raft::LABEL_DIVISOR;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork};
-use crate::account::logs::Logged;
+use crate::account::logs::{KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::analysis::{Analysis, Explanation, Request};
 use crate::results::cause::Cause;
@@ -21,7 +22,7 @@ use crate::results::finding::Finding;
 use crate::results::place::Place;
 use crate::show::reader_view::{cause_label, wait_label};
 use crate::show::sequence::wording::NOT_SLOW;
-use crate::stats::periods::{length, overlap};
+use crate::stats::periods::{hull, length, overlap};
 
 /// Maximum number of cited lines drawn.
 const MAX_EVENTS: usize = 6;
@@ -32,14 +33,42 @@ pub(super) fn draw(
     request: &Request,
     work: &NodeWork,
 ) -> Option<Sequence> {
+    let through_store = || {
+        let waits = request.waits_in(assembly)?;
+        let entry = waits.facts.logged.as_deref().filter(|entry| *entry.store == *KUBERNETES)?;
+        let inner = logged_callers::callee(analysis, request, &waits)?;
+        let caller = Caller {
+            name: entry.store.to_string(),
+            operation: assembly.traces().spans.get(waits.root)?.name.to_string(),
+            time_ns: waits.start_ns.min(inner.start_ns)
+                ..waits.end_ns().max(inner.waits()?.end_ns()),
+            is_inferred: true,
+        };
+        draw_with_caller(analysis, assembly, (inner, Some(caller)), work)
+    };
+    through_store().or_else(|| draw_with_caller(analysis, assembly, (request, None), work))
+}
+
+/// Draws a request below its caller from another log, or else below those in its trace.
+fn draw_with_caller(
+    analysis: &Analysis,
+    assembly: &Assembly<'_>,
+    (request, caller): (&Request, Option<Caller>),
+    work: &NodeWork,
+) -> Option<Sequence> {
     let waits = &request.waits_in(assembly)?;
     let entry = waits.facts.logged.as_deref()?;
     let operation = &*assembly.traces().spans.get(waits.root)?.name;
     let cited = request.explanation().map_or(&[][..], |explanation| &explanation.cited);
 
     // The lifelines: the client, the node that served it, the leader, and then the others.
-    let mut sequence = Sequence { time_ns: waits.start_ns..waits.end_ns(), ..Sequence::default() };
+    let callers =
+        caller.map_or_else(|| logged_callers::traced(assembly, waits.root), |caller| vec![caller]);
+    let own_ns = waits.start_ns..waits.end_ns();
+    let time_ns = callers.iter().map(|caller| caller.time_ns.clone()).fold(own_ns.clone(), hull);
+    let mut sequence = Sequence { time_ns, ..Sequence::default() };
     let client = sequence.lifeline("client");
+    let client = logged_callers::draw(&mut sequence, client, &callers, own_ns);
     let home =
         sequence.lifeline(if entry.node.name.is_empty() { "node" } else { &entry.node.name });
     let leader =
@@ -56,8 +85,9 @@ pub(super) fn draw(
     }
 
     // The request, its waits, their cause, and the response.
-    sequence.send((client, home), waits.start_ns..waits.start_ns, MessageKind::Request).label =
-        Label::new(operation);
+    let call = sequence.send((client, home), waits.start_ns..waits.start_ns, MessageKind::Request);
+    (call.label, call.is_inferred) =
+        (Label::new(operation), callers.iter().any(|caller| caller.is_inferred));
     let longest_wait = draw_waits(&mut sequence, waits, home);
     if let Some(explanation) = request.explanation() {
         draw_cause(
@@ -78,7 +108,7 @@ pub(super) fn draw(
     let what = if entry.is_write { "write" } else { "request" };
     let sentence = request.explanation().map_or(NOT_SLOW, |explanation| &explanation.headline);
     sequence.title =
-        verdict_title(&headline(&sequence, sentence), what, (0, waits.duration_ns), request);
+        verdict_title(&headline(&sequence, sentence), what, (0, sequence.duration_ns()), request);
     sequence.subtitle.extend(strength(request));
     sequence.subtitle.push(format!("{} {operation} on {}", entry.store, entry.node.name));
     sequence.subtitle.push(cited.first().map_or_else(|| trace(request.trace_id), location));
@@ -270,8 +300,11 @@ fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Op
         };
         let is_labelled = sequence.covers(&time_ns, LABEL_DIVISOR);
         let mut lifeline = home;
-        if let Some(step) = step.filter(|step| !step.store.is_empty() && is_labelled) {
-            lifeline = sequence.lifeline(&step.store);
+        let store = step
+            .zip(request.facts.logged.as_deref())
+            .map_or("", |(step, entry)| step.place(&entry.store));
+        if !store.is_empty() && is_labelled {
+            lifeline = sequence.lifeline(store);
             sequence.activate(home, time_ns.clone(), ActivationKind::Wait);
             sequence.infer((home, lifeline), time_ns.start, "");
             sequence.infer((lifeline, home), time_ns.end, "").kind = MessageKind::Response;

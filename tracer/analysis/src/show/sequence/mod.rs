@@ -7,7 +7,7 @@
 //! | input | files |
 //! |---|---|
 //! | a Raft read or write with spans | `raft.rs` its waits, `stages.rs` its callers and stages, `messages.rs` its messages, `blockers.rs` the cause |
-//! | a request in a store's log | `logged.rs` |
+//! | a request in a store's log | `logged.rs`, with `logged_callers.rs` |
 //! | a request of any service | `calls.rs` finds its calls, `focus.rs` the cause, `request.rs` draws both, with `self_time.rs` and `culprits.rs` |
 
 mod blockers;
@@ -15,6 +15,7 @@ mod calls;
 mod culprits;
 mod focus;
 mod logged;
+mod logged_callers;
 mod messages;
 mod model;
 mod node_work;

@@ -154,7 +154,7 @@ fn summary(found: &LogReport) -> Vec<String> {
         [] => {
             fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
             fields.extend((found.failed > 0).then(|| format!("{} failed", found.failed)));
-            let first = found.findings.first().map(|finding| finding.diagnosis.cause.as_str());
+            let first = found.findings.first().map(|finding| finding.diagnosis.label());
             fields.push(first.map_or("no findings".to_owned(), |cause| format!("cause: {cause}")));
             return fields;
         }

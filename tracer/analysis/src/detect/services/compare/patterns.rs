@@ -81,7 +81,7 @@ fn candidate(
         && median_ns >= TUNING.min_dominant_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
         || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
-        || pattern == Pattern::Standstill && is_shared_wait(cx, &labels)
+        || matches!(&longest.detail, Detail::Stall(stall, _) if !stall.has_backlogs && is_shared_wait(cx, &labels))
     {
         return None;
     }

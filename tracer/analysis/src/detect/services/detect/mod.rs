@@ -6,7 +6,7 @@
 //! | `siblings.rs` | N+1, retries, straggler, sequential calls, slow first of many calls | one request |
 //! | `waits.rs` | transit time, queue wait, gap before the first query | one request |
 //! | `first_calls.rs` | first call between two processes | the sample |
-//! | `stalls.rs` | pause of a process or backend | all requests |
+//! | `stalls.rs`, `backlogs.rs` | pause of a process or backend | all requests |
 //! | `locks.rs` | lock wait and its holder | all requests |
 //! | `limits/` | concurrency limit: a mutex, a pool, a single thread | all requests |
 //! | `holders.rs` | the task that held a mutex or a thread | the calls of a finding |
@@ -14,6 +14,7 @@
 //!
 //! Delayed ACKs and gaps between log events are labelled when a row is extracted.
 
+mod backlogs;
 pub(super) mod first_calls;
 pub(super) mod holders;
 pub(super) mod limits;

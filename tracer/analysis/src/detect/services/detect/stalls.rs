@@ -3,13 +3,14 @@
 //! single trace shows it. A backend without spans stalls if it sends no response to any caller.
 
 use std::collections::{BTreeMap, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
-use super::{Detector, median_ns};
+use super::{Detector, backlogs, median_ns};
 use crate::account::critical_path::{CriticalPath, StepKind};
 use crate::detect::services::extract::row::{Detail, Label, ResourceIds, Row, Stall};
 use crate::detect::services::extract::tree::Request;
@@ -46,6 +47,8 @@ struct Activity {
     /// Span boundaries of the current period; for a backend, its responses.
     events: Vec<u64>,
     waits: Vec<Wait>,
+    /// The starts of the requests that entered the system here.
+    arrivals: Vec<u64>,
     /// For a backend, the durations of the period's calls in nanoseconds.
     calls_ns: Vec<u64>,
     stall: Stall,
@@ -85,6 +88,9 @@ impl Timeline {
                 Activity { stall: Stall { name, ..Stall::default() }, ..Activity::default() }
             });
             activity.events.extend([span.start_ns(), span.end_ns()]);
+            activity
+                .arrivals
+                .extend((at == 0 && span.kind() == SpanKind::Server).then(|| span.start_ns()));
             self.events += 2;
         }
         let is_long = |ns: u64| ns >= TUNING.min_stall_ns;
@@ -146,7 +152,9 @@ impl Timeline {
             // A backend that is always slow is silent for as long as a call takes.
             let usual_ns = median_ns(std::mem::take(&mut activity.calls_ns).into_iter());
             let silence_ns = (usual_ns as f64 * TUNING.slow_ratio) as u64;
-            activity.find_pauses(least_ns.max(silence_ns).max(TUNING.min_stall_ns));
+            let least_ns = least_ns.max(silence_ns).max(TUNING.min_stall_ns);
+            activity.find_pauses(least_ns);
+            activity.find_backlogs(least_ns);
             (activity.events, activity.waits) = (Vec::new(), Vec::new());
             activity.stall.pauses.truncate(space);
             space -= activity.stall.pauses.len();
@@ -159,11 +167,10 @@ impl Timeline {
 
     /// Returns the detector for the subjects that paused more than once.
     pub(crate) fn into_detector(self, attributes: &AttributeIds) -> Stalls<'_> {
-        let stalled = self.subjects.into_iter().filter(|(_, activity)| {
-            activity.stall.count > 1
-                && activity.delayed_ns > activity.other_ns
-                && activity.delayed >= activity.stall.count + TUNING.min_peers
-        });
+        let stalled = self
+            .subjects
+            .into_iter()
+            .filter(|(_, activity)| activity.has_stalled() || activity.stall.has_backlogs);
         let share = |(subject, mut activity): (Subject, Activity)| {
             activity.stall.pauses.sort_unstable_by_key(|pause| pause.end);
             (subject, Arc::new(activity.stall))
@@ -178,6 +185,34 @@ impl Timeline {
 }
 
 impl Activity {
+    /// Whether requests were caught in several pauses.
+    fn has_stalled(&self) -> bool {
+        self.stall.count > 1
+            && self.delayed_ns > self.other_ns
+            && self.delayed >= self.stall.count + TUNING.min_peers
+    }
+
+    /// Adds the pauses that only the backlog after them shows, unless requests inside show enough.
+    fn find_backlogs(&mut self, least_ns: u64) {
+        let mut arrivals = std::mem::take(&mut self.arrivals);
+        if arrivals.is_empty() || self.has_stalled() {
+            return;
+        }
+        arrivals.sort_unstable();
+        self.events.sort_unstable();
+
+        let known: HashSet<Range<u64>, RandomState> = self.stall.pauses.iter().cloned().collect();
+        for pause in backlogs::find(&self.events, &arrivals, least_ns)
+            .into_iter()
+            .filter(|pause| !known.contains(pause))
+        {
+            self.stall.has_backlogs = true;
+            self.stall.count += 1;
+            self.stall.total_ns = self.stall.total_ns.saturating_add(pause.end - pause.start);
+            self.stall.pauses.push(pause);
+        }
+    }
+
     fn find_pauses(&mut self, least_ns: u64) {
         let Activity { events, waits, stall, .. } = self;
         if waits.is_empty() {
@@ -228,11 +263,36 @@ pub(crate) struct Stalls<'a> {
     attributes: &'a AttributeIds,
 }
 
+impl Stalls<'_> {
+    /// Returns the pause whose backlog a request is part of.
+    fn backlog_of(&self, row: &Row) -> Option<Detail> {
+        let stall = self
+            .stalls
+            .get(&Subject::Process(row.process_of(row.calls.first()?)))
+            .filter(|stall| stall.has_backlogs)?;
+        let at = stall.pauses.partition_point(|pause| pause.end <= row.start_ns).checked_sub(1)?;
+        backlogs::burst(&stall.pauses[at])
+            .contains(&row.start_ns)
+            .then(|| Detail::Stall(Arc::clone(stall), at))
+    }
+}
+
 impl Detector for Stalls<'_> {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         if self.stalls.is_empty() {
             return;
         }
+
+        // The wait of a backlog has no span, and is longer than all that is recorded of it.
+        if let Some(detail) = self.backlog_of(row) {
+            let calls = row.calls.iter().enumerate().filter(|(_, call)| call.path_ns > 0);
+            labels.extend(calls.map(|(at, call)| Label {
+                detail: detail.clone(),
+                ..Label::new(Pattern::Standstill, at, call.path_ns)
+            }));
+            return;
+        }
+
         for (at, call) in row.calls.iter().enumerate() {
             if call.path_ns < TUNING.min_stall_ns {
                 continue;

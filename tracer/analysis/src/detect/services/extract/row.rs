@@ -128,6 +128,8 @@ pub(crate) struct Stall {
     pub(crate) total_ns: u64,
     /// The pauses in order, up to a bound on memory.
     pub(crate) pauses: Vec<Range<u64>>,
+    /// Whether they were found by the requests that start together after them.
+    pub(crate) has_backlogs: bool,
 }
 
 /// One request.

@@ -232,7 +232,7 @@ fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32>
     let mut running: BTreeMap<u32, BTreeSet<usize>> = BTreeMap::new();
     for (row, label) in labels {
         if let Detail::Stall(stall, index) = &label.detail
-            && let Some(pause) = stall.pauses.get(*index)
+            && let Some(pause) = stall.pauses.get(*index).filter(|_| !stall.has_backlogs)
             && let Some(call) = row.call(label.call).filter(|call| call.part == Part::SelfTime)
         {
             lengths_ns.insert(*index, (pause.end - pause.start) as f64);

@@ -461,6 +461,12 @@ impl Text<'_> {
             ));
         }
         match &details.label {
+            Some(Label { detail: Detail::Stall(stall, _), .. }) if stall.has_backlogs => {
+                lines.push("requests start in a burst after each pause; their wait before that is in no span".to_owned());
+                lines.push(
+                    "a pause of the only client, or of a proxy in front, looks the same".to_owned(),
+                );
+            }
             Some(Label { detail: Detail::Stall(..), .. }) => {
                 lines.push(format!(
                     "no span started or ended in the pauses; most time was lost in {}",
