@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use raftlens_tracer::format::foreign_trace_id;
+use raftlens_tracer::logs::details::AUDIT_ID;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::usage::Usage;
@@ -12,6 +13,8 @@ use crate::usage::Usage;
 const DIGITS: usize = 32;
 /// Maximum number of IDs listed for an ambiguous prefix.
 const MAX_LISTED: usize = 5;
+/// The attributes with the audit ID of a Kubernetes request: in its spans, and from its log lines.
+const AUDIT_KEYS: [&str; 2] = ["audit-id", AUDIT_ID];
 
 /// Parses a full ID.
 pub(crate) fn parse(text: &str) -> Result<TraceId> {
@@ -44,9 +47,18 @@ pub(crate) fn find(traces: &TraceSet, query: &str) -> Result<TraceId> {
     };
     let found: Vec<&TraceId> =
         ids.iter().filter(has_prefix).filter(|_| !start.is_empty()).collect();
+    if found.is_empty()
+        && let Some(id) = by_audit_id(traces, &start)
+    {
+        return Ok(id);
+    }
     match (found.as_slice(), number) {
         ([one], _) => Ok(**one),
         ([], Some(number)) => Ok(number),
+        ([], None) if query.split('-').map(str::len).eq([8, 4, 4, 4, 12]) => Err(Usage(format!(
+            "{query}: no trace or audit ID; without spans, only requests of 500 ms or more are kept"
+        ))
+        .into()),
         ([], None) => parse(query),
         (several, _) => {
             let listed: Vec<_> = several.iter().take(MAX_LISTED).map(ToString::to_string).collect();
@@ -59,6 +71,33 @@ pub(crate) fn find(traces: &TraceSet, query: &str) -> Result<TraceId> {
             Err(Usage(message).into())
         }
     }
+}
+
+/// Returns the trace of the Kubernetes request whose audit ID starts with `start`. Its spans say more
+/// than its log lines, and so come first.
+fn by_audit_id(traces: &TraceSet, start: &str) -> Option<TraceId> {
+    /// The first group of a UUID, which is rarely ambiguous.
+    const MIN_LENGTH: usize = 8;
+
+    let mut keys = AUDIT_KEYS.iter().filter(|_| start.len() >= MIN_LENGTH);
+    keys.find_map(|key| with_prefix(traces, key, start))
+}
+
+/// Returns the trace of the spans and that of the log lines of the Kubernetes request in `trace`.
+pub(crate) fn records_of(traces: &TraceSet, trace: TraceId) -> Option<[TraceId; 2]> {
+    let mut own = traces.spans.iter().filter(|span| span.trace_id == trace);
+    let id = own.find_map(|span| {
+        AUDIT_KEYS.iter().find_map(|key| span.text(key).filter(|id| !id.is_empty()))
+    })?;
+    let [traced, logged] = AUDIT_KEYS.map(|key| with_prefix(traces, key, id));
+    Some([traced?, logged?])
+}
+
+/// Returns the trace of the longest span whose attribute starts with `start`.
+fn with_prefix(traces: &TraceSet, key: &str, start: &str) -> Option<TraceId> {
+    let spans =
+        traces.spans.iter().filter(|span| span.text(key).is_some_and(|id| id.starts_with(start)));
+    spans.max_by_key(|span| span.duration_ns()).map(|span| span.trace_id)
 }
 
 #[cfg(test)]

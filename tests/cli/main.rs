@@ -15,6 +15,7 @@ mod injected_services;
 mod invariants;
 mod json_fields;
 mod log_reports;
+mod operators;
 mod pictures;
 mod pipes;
 mod precise;

@@ -218,7 +218,8 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     tell_nodes_apart(&mut traces);
     ensure!(
         !traces.spans.is_empty(),
-        "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them",
+        "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them \
+         (a `tracing` log needs FmtSpan::CLOSE)",
         source_names(args.inputs()),
         to_paste(args.inputs())
     );

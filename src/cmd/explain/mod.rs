@@ -40,7 +40,7 @@ use crate::{help, trace_id};
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// Traces, logs or a Jaeger link, and optionally a trace ID or its first digits, first or last. The
+    /// Traces, logs or a Jaeger link, and optionally a trace or audit ID or its first digits, first or last. The
     /// default is the example of the first finding; the slowest trace if there is none, or with --json.
     #[arg(required = true, value_name = "INPUT")]
     arguments: Vec<String>,
@@ -137,6 +137,21 @@ fn analyze(traces: TraceSet, selected: Option<TraceId>, options: &Options) -> An
     if is_kept || own.spans.is_empty() { analysis } else { Analysis::from_traces(own, options) }
 }
 
+/// Returns the traces to print for a request. The log lines of a Kubernetes request have its cause, and
+/// come before its spans, unless those lead to the cause in etcd themselves.
+fn records(analysis: &Analysis, assembly: &Assembly<'_>, id: TraceId) -> Vec<TraceId> {
+    let Some([traced, logged]) = trace_id::records_of(assembly.traces(), id) else {
+        return vec![id];
+    };
+    let has_cause =
+        matches!(analysis.main_request(assembly, traced), Some(MainRequest::InStore(_)));
+    match (id == traced, has_cause) {
+        (true, true) => vec![traced],
+        (true, false) => vec![analysis.joined_trace(logged), traced],
+        (false, _) => vec![id, traced],
+    }
+}
+
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
     let (digits, inputs) = args.parse();
@@ -187,7 +202,9 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     document.explain = Some(explain_command(inputs, args.analysis.to_paste(&[])));
     match trace {
         Some(trace) => {
-            trace.render(&mut document, &options.repairs);
+            for id in records(&analysis, &assembly, trace.id) {
+                Trace::new(&analysis, &assembly, id)?.render(&mut document, &options.repairs);
+            }
             document.link(trace.id);
         }
         None => findings::without_request(&mut document, &analysis),
