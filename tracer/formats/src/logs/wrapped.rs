@@ -231,7 +231,8 @@ pub(super) fn has_open_object(line: &str) -> bool {
 
 /// Returns whether `line` begins like a record of any supported log.
 pub(super) fn begins_record(line: &str) -> bool {
-    const STARTS: [&str; 7] = ["{\"", "# ", "Trace[", "time=\"", "[pod/", "-- ", "panic: "];
+    const STARTS: [&str; 9] =
+        ["{\"", "# ", "Trace[", "time=\"", "ts=20", "level=", "[pod/", "-- ", "panic: "];
     // NATS puts its process id first: `[7] 2026/03/04 10:00:00.000000`.
     let behind_pid = line.strip_prefix('[').and_then(|rest| rest.split_once("] "));
     let behind_pid = behind_pid.filter(|(pid, _)| pid.bytes().all(|byte| byte.is_ascii_digit()));
