@@ -30,7 +30,7 @@ SEARCHES := mutants:: in_five_hundred_runs
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: manual-charts test-graphviz test-hosts test-mdbook test-prost test-stores
+.PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
@@ -125,6 +125,11 @@ test-etcd: setup
 ## binaries. Takes up to 20 minutes; needs an idle machine, micromamba, Go and strace.
 test-stores: setup
 	@$(TEST_SCRIPT) .ci/stores
+
+## Inject faults into kube-apiserver over three etcd members, and check the reports. Needs an idle Linux
+## machine, Python, micromamba, Go and strace. ARGS=--check-only checks the last recordings again.
+test-kubernetes: test-cli
+	RAFTLENS="$(RAFTLENS)" sh .ci/kubernetes $(ARGS)
 
 ## Check that text fits its box in Chromium, rsvg-convert and resvg, and that Mermaid parses our output.
 ## Prints SKIPPED for a viewer, font or parser that is not installed.
