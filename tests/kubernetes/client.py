@@ -60,16 +60,24 @@ class Client:
         body = {"metadata": {"name": name}, **fields}
         self.send(Request(User.ADMIN, "POST", collection, body))
 
-    def close_idle_connections(self) -> None:
-        """Empties the pool. Call it between runs: the server drops connections idle for 90 s."""
+    def reset_pool(self, connections: int) -> None:
+        """Replaces the idle connections, which the server drops after 90 s, by open ones."""
         while not self._idle.empty():
             self._idle.get().close()
+
+        for _ in range(connections):
+            connection = self._new_connection()
+            connection.connect()
+            self._idle.put(connection)
 
     def _connection(self) -> HTTPSConnection:
         try:
             return self._idle.get_nowait()
         except Empty:
-            return HTTPSConnection(HOST, API_PORT, context=self._tls, timeout=TIMEOUT_SECONDS)
+            return self._new_connection()
+
+    def _new_connection(self) -> HTTPSConnection:
+        return HTTPSConnection(HOST, API_PORT, context=self._tls, timeout=TIMEOUT_SECONDS)
 
     def _headers(self, request: Request) -> dict[str, str]:
         subtype = "merge-patch+json" if request.method == "PATCH" else "json"

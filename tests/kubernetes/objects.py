@@ -18,7 +18,7 @@ PRIORITY_LEVEL = "bulk-writes"
 # About three seconds of the workload, so that delayed writes do not conflict.
 APP_OBJECTS = [f"app-{index}" for index in range(40)]
 # One burst. At a few milliseconds per write, one seat needs hundreds of milliseconds for it.
-IMPORTER_LEASES = [f"import-{index}" for index in range(100)]
+IMPORTER_LEASES = [f"import-{index}" for index in range(70)]
 # 30 MB in total, chosen for a LIST above the 500 ms from which the API server logs a request.
 SECRET_COUNT = 1200
 SECRET_BYTES = 25_000

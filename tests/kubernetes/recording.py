@@ -80,7 +80,7 @@ def _prepare_directory(directory: Path) -> None:
 def _record(cluster: Cluster, scenario: Scenario, run: Path) -> None:
     print(f"recording {run}", file=sys.stderr)
     run.mkdir()
-    cluster.client.close_idle_connections()
+    cluster.client.reset_pool(scenario.connections)
     leader = cluster.leader()
     _save_metrics(cluster, run, "before")
     time.sleep(FLUSH_SECONDS)

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from . import faults
 from .credentials import User
-from .objects import PRIORITY_LEVEL
+from .objects import IMPORTER_LEASES, PRIORITY_LEVEL
 from .webhooks import Webhook
 
 
@@ -32,6 +32,8 @@ class Scenario:
     expected: Expected | None
     # The user of half of the ConfigMap GETs.
     second_reader: User = User.APP
+    # Connections to open before the run: a burst of TLS handshakes would be a second fault.
+    connections: int = 1
 
 
 FAULT_FREE = Scenario("fault-free", faults.no_fault, None)
@@ -53,6 +55,7 @@ SCENARIOS = (
             headline=("priority ?and ?fairness|priority level|APF",),
             mentions=(PRIORITY_LEVEL,),
         ),
+        connections=len(IMPORTER_LEASES),
     ),
     Scenario("paused-leader", faults.pause_leader, Expected(("runtime_stall",), names_leader=True)),
     Scenario(
