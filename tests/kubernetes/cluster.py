@@ -37,7 +37,8 @@ class Programs:
 class Cluster:
     """A control plane with its files in `directory`. Closing `cleanup` stops it."""
 
-    def __init__(self, directory: Path, cleanup: ExitStack) -> None:
+    def __init__(self, programs: Programs, directory: Path, cleanup: ExitStack) -> None:
+        self._programs = programs
         self._directory = directory
         self._cleanup = cleanup
         self.credentials = create_credentials(directory)
@@ -46,19 +47,23 @@ class Cluster:
         self.proxies = [PeerProxy(member) for member in MEMBERS]
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
-    def start(self, programs: Programs) -> None:
+    def start(self) -> None:
         self._serve(self.webhooks)
         for proxy in self.proxies:
             self._serve(proxy)
 
         receiver_flags = ["record", "--listen", OTLP_ADDRESS, "--output", TRACES]
-        self._spawn("receiver", programs.raftlens, receiver_flags)
-        for member in MEMBERS:
-            self._spawn(member.name, programs.etcd, etcd_flags(member))
+        self._spawn("receiver", self._programs.raftlens, receiver_flags)
+        self.start_missing_members()
 
         write_api_server_files(self._directory, self.credentials)
-        self._spawn(API_SERVER, programs.api_server, api_server_flags(self.credentials))
+        self._spawn(API_SERVER, self._programs.api_server, api_server_flags(self.credentials))
         self._wait_until_ready()
+
+    def start_missing_members(self) -> None:
+        for member in MEMBERS:
+            if member.name not in self.processes:
+                self._spawn(member.name, self._programs.etcd, etcd_flags(member))
 
     def kill(self, name: str) -> None:
         process = self.processes.pop(name)
@@ -80,11 +85,12 @@ class Cluster:
         files[TRACES] = self._directory / f"{TRACES}.part"
         return files
 
-    def metrics(self) -> dict[str, bytes]:
-        """Returns `/metrics` of each running server, by its name."""
-        scrapes = {member.name: _scrape(member) for member in self._running_members()}
-        scrapes[API_SERVER] = self.client.send(Request(User.ADMIN, "GET", "/metrics"))
-        return scrapes
+    def member_metrics(self) -> dict[str, bytes]:
+        """Returns `/metrics` of each running member, by its name."""
+        return {member.name: _scrape(member) for member in self._running_members()}
+
+    def api_server_metrics(self) -> bytes:
+        return self.client.send(Request(User.ADMIN, "GET", "/metrics"))
 
     def leader(self) -> str:
         for member in self._running_members():
@@ -103,7 +109,7 @@ class Cluster:
     def _spawn(self, name: str, program: Path, flags: list[str]) -> None:
         # An inherited ETCD_*, OTEL_* or proxy variable would reconfigure the program.
         environment = {"OTEL_BSP_SCHEDULE_DELAY": str(EXPORT_INTERVAL_MS)}
-        with (self._directory / f"{name}.log").open("wb") as log:
+        with (self._directory / f"{name}.log").open("ab") as log:
             process = subprocess.Popen(
                 [program, *flags], cwd=self._directory, env=environment, stdout=log, stderr=log
             )

@@ -15,7 +15,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from .cluster import EXPORT_INTERVAL_MS, TRACES, Cluster, Programs
+from .cluster import API_SERVER, EXPORT_INTERVAL_MS, TRACES, Cluster, Programs
 from .credentials import User
 from .errors import HarnessError
 from .faults import FAULT_SECONDS
@@ -42,9 +42,9 @@ def record_all(programs: Programs, directory: Path) -> None:
     with ExitStack() as cleanup:
         scratch = Path(cleanup.enter_context(TemporaryDirectory(dir=directory)))
         cleanup.callback(_copy_logs, scratch, directory / FULL_LOGS)
-        cluster = Cluster(scratch, cleanup)
+        cluster = Cluster(programs, scratch, cleanup)
         try:
-            cluster.start(programs)
+            cluster.start()
             populate(cluster.client, cluster.credentials.certificate)
             run_workload(cluster.client, WARM_UP_SECONDS, "warm-up", User.APP)
             for scenario in SCENARIOS:
@@ -135,7 +135,12 @@ def _complete_lines(path: Path) -> bytes:
 
 
 def _save_metrics(cluster: Cluster, run: Path, suffix: str) -> None:
-    for name, scrape in cluster.metrics().items():
+    scrapes = cluster.member_metrics()
+    # The API server asks one member for the database size, and blocks if that member is down.
+    cluster.start_missing_members()
+    scrapes[API_SERVER] = cluster.api_server_metrics()
+
+    for name, scrape in scrapes.items():
         (run / f"{name}-{suffix}.txt").write_bytes(scrape)
 
 

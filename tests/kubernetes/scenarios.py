@@ -75,6 +75,6 @@ SCENARIOS = (
         faults.list_all_secrets,
         Expected(("large_range", None), mentions=("secrets", User.ARCHIVER.value)),
     ),
-    # Last, because the member stays down.
+    # Last, because the member's restart would disturb the next run.
     Scenario("killed-leader", faults.kill_leader, Expected(("leader_change", "no_leader"))),
 )
