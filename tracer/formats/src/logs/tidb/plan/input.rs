@@ -104,7 +104,7 @@ mod tests {
     fn the_statement_precedes_its_plan() {
         let before =
             "mysql> use shop;\nmysql> EXPLAIN ANALYZE select *\n    -> from carts;\n+----+\n";
-        assert_eq!(sql(before), "select * from carts; +----+");
+        assert_eq!(sql(before), "select * from carts;");
         assert_eq!(sql("+----+\n"), "");
     }
 }

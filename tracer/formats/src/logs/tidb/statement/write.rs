@@ -15,6 +15,11 @@ impl<'a> PhaseBuilder<'a, '_> {
             record.ns(Field::Latch),
             &[("Local_latch_wait_time", Field::Latch)],
         );
+        self.add(
+            StoreStep::CommitTimestamp,
+            record.ns(Field::LatestTimestamp),
+            &[("Get_latest_ts_time", Field::LatestTimestamp)],
+        );
         let (prewrite_ns, binlog_ns) = (record.ns(Field::Prewrite), record.ns(Field::Binlog));
         let backoff_ns = record.ns(Field::CommitBackoff);
         const PREWRITE: &[(&str, Field)] = &[
