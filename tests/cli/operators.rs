@@ -163,3 +163,49 @@ fn the_warnings_of_any_dated_log_are_listed_and_are_no_cause() {
         );
     }
 }
+
+#[test]
+fn one_slow_fsync_is_no_p99() {
+    let dump = |slow: u32| {
+        let buckets = [
+            ("0.008", 90),
+            ("0.016", 90),
+            ("0.032", 90),
+            ("0.064", 90 + slow),
+            ("+Inf", 90 + slow),
+        ];
+        buckets
+            .map(|(le, count)| {
+                format!("etcd_disk_wal_fsync_duration_seconds_bucket{{le=\"{le}\"}} {count}\n")
+            })
+            .concat()
+    };
+    assert_eq!(first_finding(&dump(1)), "");
+    assert!(first_finding(&dump(5)).starts_with("disk_sync"));
+}
+
+#[test]
+fn a_slow_list_of_all_namespaces_is_large_only_if_etcd_is_fast() {
+    for (seconds, is_large) in [(0.5, true), (40.0, false)] {
+        let name = "etcd_request_duration_seconds";
+        let metrics = format!(
+            "{name}_sum{{operation=\"get\"}} {seconds}\n{name}_count{{operation=\"get\"}} 100\n"
+        );
+        let event = audit_event("list", 900, &json!({}));
+        let text =
+            sandbox(&[("audit.log", &event), ("apiserver.txt", &metrics)]).stdout(&["slow", "."]);
+        assert_eq!(text.contains("large LIST of pods by exporter"), is_large, "{text}");
+    }
+}
+
+#[test]
+fn a_deadline_line_and_a_wait_for_the_latest_timestamp_are_read() {
+    let line = tikv_line(
+        "10:00:00",
+        "[\"query deadline exceeded\"] [total_process_time=0ns] [wait_time.snapshot=9s] [wait_time=9s] [total_lifetime=9s] [region_id=8]",
+    );
+    assert_ne!(first_finding(&line), "");
+
+    let record = "# Time: 2026-03-04T10:00:00Z\n# Query_time: 3\n# Prewrite_time: 0.01 Get_latest_ts_time: 2.9\ncommit;\n";
+    assert!(first_finding(record).contains("PD"), "{}", first_finding(record));
+}

@@ -35,11 +35,14 @@ pub(super) fn slow_disk(metrics: &Metrics) -> Option<(Quantile, String)> {
 }
 
 /// Whether a p99 is above a limit. A few samples in the bucket that contains the limit do not show
-/// that, nor does the first bucket if the lower ones were not pasted.
+/// that, nor does the first bucket if the lower ones were not pasted. One sample is only a maximum,
+/// and matters if it made a heartbeat late.
 fn exceeds(series: &Series, p99: Quantile, limit_ns: u64) -> bool {
-    let samples = series.count_above(p99.above_ns).map_or(0, |(_, count)| count);
-    p99.above_ns >= limit_ns
-        || p99.at_most_ns > limit_ns && p99.above_ns > 0 && samples >= OUTLIERS_MIN
+    let above = |ns: u64| series.count_above(ns).map_or(0, |(_, count)| count);
+    if p99.above_ns >= limit_ns {
+        return above(limit_ns) > 1 || p99.above_ns >= HEARTBEAT_NS;
+    }
+    p99.at_most_ns > limit_ns && p99.above_ns > 0 && above(p99.above_ns) >= OUTLIERS_MIN
 }
 
 /// Describes the fsyncs that were slow enough to delay heartbeats, if there are enough to matter.
@@ -177,7 +180,7 @@ pub(super) fn describe(metrics: &Metrics) -> Vec<String> {
             (false, _) => "ok",
             (true, 0) => "lower buckets missing",
             (true, _) if exceeds(series, p99, *limit_ns) => "slow",
-            (true, _) => "near the limit",
+            (true, _) => "too few slow samples to tell",
         };
         Some(format!("{name} p99 {p99} ({rating})"))
     });

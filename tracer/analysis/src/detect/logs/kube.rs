@@ -8,7 +8,7 @@ use raftlens_model::{Happening, WaitState};
 use super::cluster::Logs;
 use super::diagnosis::Diagnosis;
 use super::events::Window;
-use super::kube_metrics::{self, Layer};
+use super::kube_metrics::{self, Layer, MAX_MEAN_RATIO};
 use super::{event_findings, verdict};
 use crate::account::logs::Logged;
 use crate::account::logs::details::Detail;
@@ -125,6 +125,8 @@ fn find_cause(
     }
     if let Some(objects) = objects {
         Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))
+    } else if let Some(diagnosis) = cluster_wide_list(request, logs) {
+        diagnosis
     } else if is_storage {
         // A write's storage step may include admission.
         Diagnosis::likely(Cause::QuorumSlow, "the API server waited for etcd")
@@ -139,9 +141,6 @@ fn find_cause(
 
 /// Returns the slow layer in the API server's metrics, if it is slow enough to explain a request.
 fn measured(request: &Attribution, logs: &Logs, layers: &[Layer]) -> Option<Diagnosis> {
-    /// A request takes at most this multiple of a layer's mean, which includes its calm periods.
-    const MAX_MEAN_RATIO: u64 = 20;
-
     let all = logs
         .dumps()
         .iter()
@@ -149,6 +148,21 @@ fn measured(request: &Attribution, logs: &Logs, layers: &[Layer]) -> Option<Diag
     let (dump, spent) = all.max_by_key(|(_, spent)| spent.total_ns)?;
     (spent.mean_ns() >= request.duration_ns / MAX_MEAN_RATIO)
         .then(|| spent.diagnosis(dump).on(&dump.name.name))
+}
+
+/// Blames a LIST of all namespaces for its own time, if the metrics show that etcd was fast for others.
+fn cluster_wide_list(request: &Attribution, logs: &Logs) -> Option<Diagnosis> {
+    let detail = logs.details.get(request.trace_id).filter(|detail| listed(detail).is_some())?;
+    let text = detail.request.as_deref()?;
+    if ["/namespaces/", "scope:namespace", "limit="].iter().any(|part| text.contains(part)) {
+        return None;
+    }
+
+    let mut dumps = logs.dumps().iter();
+    let line = dumps.find_map(|dump| {
+        Some(dump.cite(kube_metrics::fast_storage(&dump.metrics, request.duration_ns)?))
+    })?;
+    Some(Diagnosis::likely(Cause::LargeRange, "large list: all namespaces").cite([line]))
 }
 
 /// Returns the resource and the client of a LIST, from its audit event or its `Trace[]` line.

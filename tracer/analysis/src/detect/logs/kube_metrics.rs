@@ -13,6 +13,9 @@ const SLOW_MEAN_NS: u64 = 50_000_000;
 /// It must also have 1/N of the time of all requests.
 const SHARE_DIVISOR: u64 = 4;
 
+/// A request takes at most this multiple of a layer's mean, which includes its calm periods.
+pub(super) const MAX_MEAN_RATIO: u64 = 20;
+
 /// A part of the API server that a request can wait in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Layer {
@@ -106,6 +109,12 @@ pub(super) fn slowest<'a>(metrics: &'a Metrics, layers: &[Layer]) -> Option<Spen
         && spent.mean_ns() >= SLOW_MEAN_NS
         && spent.total_ns >= all_ns / SHARE_DIVISOR)
         .then_some(spent)
+}
+
+/// Describes the mean latency of etcd, if it is healthy and too low to explain a request of `duration_ns`.
+pub(super) fn fast_storage(metrics: &Metrics, duration_ns: u64) -> Option<String> {
+    let spent = largest(metrics, Layer::Storage).filter(|spent| spent.count >= SAMPLES_MIN)?;
+    (spent.mean_ns() < SLOW_MEAN_NS.min(duration_ns / MAX_MEAN_RATIO)).then(|| spent.describe())
 }
 
 /// Returns what the metrics alone show, with the request time in nanoseconds that it explains. A wait
