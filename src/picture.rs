@@ -298,7 +298,7 @@ impl PictureArgs {
         }
     }
 
-    fn picture_format(&self) -> Result<FormatArg> {
+    pub(crate) fn picture_format(&self) -> Result<FormatArg> {
         if self.is_dir() {
             return Ok(self.format.unwrap_or(FormatArg::Svg));
         }

@@ -28,7 +28,7 @@ use crate::input::read_all;
 use crate::input_names::{short_name, source_name, source_names, to_paste};
 use crate::input_options::InputOptions;
 use crate::output::note;
-use crate::picture::{HeatArg, PictureArgs};
+use crate::picture::{FormatArg, HeatArg, PictureArgs};
 use crate::{charts, help, overlay, selection, trace_id};
 
 #[cfg(not(feature = "source"))]
@@ -252,8 +252,11 @@ fn draw_documented(
         [name] => charts::reference(name)?,
         _ => None,
     };
+    // A DOT file is compared with the reference, and so keeps its nodes.
+    let has_phases = !matches!(args.picture.picture_format()?, FormatArg::Dot | FormatArg::Mermaid);
     let graph = match reference {
-        Some(reference) => FlowGraph::from_documented(traces, &reference, &options),
+        Some(reference) => FlowGraph::from_documented(traces, &reference, &options)
+            .map(|graph| if has_phases { graph.with_phases(&reference) } else { graph }),
         None => FlowGraph::from_trace(traces, &options),
     };
     let graph = graph.with_context(|| source_name(args.input()))?;
