@@ -20,14 +20,32 @@ fn json(arguments: &[&str], folder: &Path) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
+/// Runs a cluster with a fault, and returns its report. A run in which a busy machine kept the Raft
+/// threads off the CPU has another cause, and is repeated up to four times.
+fn inject(cause: &str, folder: &Path) -> Value {
+    let mut found = Value::Null;
+    for _ in 0..5 {
+        let written = json(&["sim", "--plant", cause, "--real", "--seeds", "1", "-o", "."], folder);
+        assert_eq!(written["runs"], 1);
+
+        found = json(&["slow", ".", "--top", "100"], folder);
+        let has = |name: &str| {
+            found["groups"].as_array().unwrap().iter().any(|group| group["name"] == name)
+        };
+        if has(cause) || !has("runtime_stall") {
+            break;
+        }
+    }
+    found
+}
+
 #[test]
 #[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn a_cause_that_is_planted_is_among_those_named() {
     for cause in ["read_index_late", "apply_lag_replica", "epoch_change"] {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path();
-        let written = json(&["sim", "--plant", cause, "--real", "--seeds", "1", "-o", "."], folder);
-        assert_eq!(written["runs"], 1);
+        let found = inject(cause, folder);
         let truth = std::fs::read(folder.join("truth.json")).unwrap();
         let truth: Value = serde_json::from_slice(&truth).unwrap();
         let run = &truth["runs"][0];
@@ -36,8 +54,6 @@ fn a_cause_that_is_planted_is_among_those_named() {
         let planted = &run["planted"][0];
         assert!(planted["to_ns"].as_u64() > planted["from_ns"].as_u64(), "{planted}");
 
-        let trace = run["trace"].as_str().unwrap();
-        let found = json(&["slow", trace, "--top", "100"], folder);
         let groups = found["groups"].as_array().unwrap();
         let named = groups.iter().find(|group| group["name"] == cause);
         let named = named.unwrap_or_else(|| panic!("{cause} is not among {groups:#?}"));

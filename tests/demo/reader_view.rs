@@ -55,11 +55,12 @@ fn is_read(span: &Span) -> bool {
 fn assert_complete(shown: &TraceSet) -> usize {
     assert_eq!(viewer::check(shown), []);
     // The client span is the parent of a simulated read.
-    let clients = shown.spans.iter().filter(|span| &*span.name == "operation");
+    let clients = shown.spans.iter().filter(|span| span.attribute("sim.op").is_some());
     let clients: HashSet<_> = clients.map(|span| (span.trace_id, span.span_id)).collect();
     let is_first = |span: &&Span| {
         let parent = span.parent_span_id;
-        parent.is_none_or(|parent| clients.contains(&(span.trace_id, parent)))
+        span.attribute("sim.op").is_none()
+            && parent.is_none_or(|parent| clients.contains(&(span.trace_id, parent)))
     };
     let reads = shown.spans.iter().filter(is_first).filter(|span| is_read(span));
     let mut long = 0;

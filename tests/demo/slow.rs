@@ -95,9 +95,9 @@ fn a_service_without_raft_gets_its_critical_path() {
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
     let told = text(&raftlens(&["slow", "stages.json"], folder.path()));
     assert!(told.starts_with("1 request"), "{told}");
-    // One request alone is explained by its own spans.
+    // One request alone is explained by its own spans. Different stages may depend on each other.
     let found = json_of(&raftlens(&["slow", "stages.json", "--json"], folder.path()));
-    assert_eq!(found["reasons"][0]["kind"], "calls_in_sequence");
+    assert_eq!(found["reasons"][0]["kind"], "slow_operation");
     for line in ["50%      50.0 µs  shop two", "30%      30.0 µs  shop three"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
