@@ -206,6 +206,6 @@ fn a_deadline_line_and_a_wait_for_the_latest_timestamp_are_read() {
     );
     assert_ne!(first_finding(&line), "");
 
-    let record = "# Time: 2026-03-04T10:00:00Z\n# Query_time: 3\n# Prewrite_time: 0.01 Get_latest_ts_time: 2.9\ncommit;\n";
+    let record = "# Time: 2026-03-04T10:00:00Z\n# Txn_start_ts: 1\n# Query_time: 3\n# Prewrite_time: 0.01 Get_latest_ts_time: 2.9\ncommit;\n";
     assert!(first_finding(record).contains("PD"), "{}", first_finding(record));
 }
