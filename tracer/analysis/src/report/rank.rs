@@ -15,9 +15,10 @@ use std::collections::BTreeSet;
 use raftlens_model::TraceId;
 use raftlens_model::sorting::Order as _;
 
+use crate::account::logs::ETCD;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
-use crate::results::finding::{Basis, Finding, ShareOf};
+use crate::results::finding::{Basis, Finding, Pattern, ShareOf};
 use crate::stats::periods::touching;
 
 /// How directly a finding explains lost request time, from the least to the most.
@@ -85,6 +86,10 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
         return;
     };
     let named = weighted[at].1.clone();
+    if let Some(stall) = weighted.iter().position(|(_, finding)| is_caller_stall(&named, finding)) {
+        weighted[stall].0 = weighted[stall].0.max(weighted[at].0);
+        return;
+    }
     let Some(traced) = weighted.iter().position(|(_, finding)| is_same_time(&named, finding))
     else {
         return;
@@ -105,9 +110,7 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
 /// the metrics of a server's layers are sums of request time.
 fn is_same_time(named: &Finding, traced: &Finding) -> bool {
     let is_concurrent = match named.basis {
-        Basis::LoggedRequests => {
-            named.windows_ns.iter().any(|window| !touching(&traced.windows_ns, window).is_empty())
-        }
+        Basis::LoggedRequests => overlap(named, traced),
         Basis::Metrics => {
             matches!(
                 named.cause,
@@ -123,6 +126,22 @@ fn is_same_time(named: &Finding, traced: &Finding) -> bool {
         && is_specific
         && is_concurrent
         && named.excess_ns >= traced.excess_ns / 2
+}
+
+/// Whether the traces show that etcd's caller stalled while it logged waits for etcd. A stalled
+/// process books the stall to whatever call was in flight, so its log cannot be taken at its word.
+fn is_caller_stall(logged: &Finding, traced: &Finding) -> bool {
+    matches!(logged.cause, Some(Cause::QuorumSlow | Cause::QuorumNetwork | Cause::Unknown))
+        && traced.pattern == Some(Pattern::Standstill)
+        && traced.is_current()
+        && !traced.component.service.contains(ETCD)
+        && traced.excess_ns >= logged.excess_ns / 2
+        && overlap(logged, traced)
+}
+
+/// Whether two findings have a moment in common.
+fn overlap(first: &Finding, second: &Finding) -> bool {
+    first.windows_ns.iter().any(|window| !touching(&second.windows_ns, window).is_empty())
 }
 
 fn weight(finding: &Finding) -> Weight {
