@@ -209,3 +209,27 @@ fn a_deadline_line_and_a_wait_for_the_latest_timestamp_are_read() {
     let record = "# Time: 2026-03-04T10:00:00Z\n# Txn_start_ts: 1\n# Query_time: 3\n# Prewrite_time: 0.01 Get_latest_ts_time: 2.9\ncommit;\n";
     assert!(first_finding(record).contains("PD"), "{}", first_finding(record));
 }
+
+#[test]
+fn an_indented_audit_event_is_read_like_a_line() {
+    let line = audit_event("get", 900, &json!({"apiserver.latency.k8s.io/authorization": "850ms"}));
+    let event: Value = serde_json::from_str(&line).unwrap();
+
+    for document in [event.clone(), json!({"items": [event]})] {
+        assert_eq!(first_finding(&format!("{document:#}\n")), first_finding(&line));
+    }
+}
+
+#[test]
+fn a_log_stream_is_no_slow_request() {
+    let slow_requests = |path: &str| {
+        let log = format!(
+            "I0312 09:14:04.690746  1 trace.go:205] Trace[7]: \"Get\" url:/api/v1/namespaces/a/{path} \
+             (12-Mar-2021 09:13:57.779) (total time: 6911ms):\nTrace[7]: [6.911s] [6.911s] END\n"
+        );
+        sandbox(&[("api.log", &log)]).stdout(&["slow", "api.log"])
+    };
+
+    assert!(slow_requests("pods/log").contains("1 slow request"));
+    assert!(!slow_requests("pods/web/log").contains("1 slow request"));
+}

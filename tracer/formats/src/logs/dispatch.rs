@@ -204,10 +204,14 @@ impl Dispatcher {
         })
     }
 
-    /// Processes a line of a Kubernetes request trace. Returns `false` for a header without a time.
+    /// Processes a line of a Kubernetes request trace. Returns `false` for a header without a time,
+    /// and for the end of a request without a header.
     fn take_trace_line(&mut self, line: &Line<'_>, number: u64, traces: &mut TraceSet) -> bool {
         let (Body::Text(text) | Body::Nested(text)) = &line.body else { return true };
         self.has_requests = true;
+        if self.traces.lacks_header(text) {
+            return false;
+        }
         self.traces.line(line, text, (number, self.year), traces);
         self.year = self.traces.year.unwrap_or(self.year);
         let Some(ended_ns) = self.traces.ended_ns.take() else {

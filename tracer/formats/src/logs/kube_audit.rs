@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::kube_traces::OpenTrace;
+use super::kube_traces::{LONG_RUNNING, OpenTrace};
 use super::moment_ns;
 use super::time::parse_duration;
 
@@ -23,8 +23,6 @@ const LAYERS: [(&str, &str); 9] = [
     ("serialize-response-object", "serialize the response"),
     ("response-write", "Writing http response"),
 ];
-/// Subresources whose requests stream until the client disconnects.
-const LONG_RUNNING: [&str; 5] = ["exec", "attach", "portforward", "log", "proxy"];
 
 /// Returns the time of the audit event in `line`, in nanoseconds since the Unix epoch.
 pub(super) fn time_ns(line: &str) -> Option<u64> {

@@ -21,6 +21,8 @@ use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitStat
 const SAME_NS: u64 = 5_000_000;
 /// Maximum number of concurrently open requests.
 const OPEN_MAX: usize = 1_024;
+/// Subresources whose requests stream until the client disconnects.
+pub(super) const LONG_RUNNING: [&str; 5] = ["exec", "attach", "portforward", "log", "proxy"];
 /// Maps words in a step's name to its wait state; the first match wins. Most steps are named after
 /// the work that they completed.
 const STEPS: [(&str, WaitState); 17] = [
@@ -115,6 +117,14 @@ impl OpenTrace {
         }
     }
 
+    /// Whether the request is for a streaming subresource of a pod, a service or a node.
+    fn is_long_running(&self) -> bool {
+        let Some((_, path)) = self.detail.split_once("/api/v1/") else { return false };
+        let path = path.split(['"', ',', ' ', '?']).next().unwrap_or_default();
+        let position = if path.starts_with("namespaces/") { 4 } else { 2 };
+        path.split('/').nth(position).is_some_and(|name| LONG_RUNNING.contains(&name))
+    }
+
     /// Closes the enclosing step with its self time.
     fn leave(&mut self) {
         if let Some(around) = self.around.take() {
@@ -200,6 +210,12 @@ fn start_of(text: &str, year: u64) -> Option<u64> {
 }
 
 impl Traces {
+    /// Returns whether `body` is the last line of a request whose header was not read.
+    pub(super) fn lacks_header(&self, body: &str) -> bool {
+        body.trim_end().ends_with("END")
+            && between(body, "Trace[", "]:").is_some_and(|id| !self.open.contains_key(id))
+    }
+
     /// Parses a line. A request is emitted at its last line.
     pub(super) fn line(
         &mut self,
@@ -253,6 +269,9 @@ impl Traces {
 
     /// Adds the trace of a request.
     pub(super) fn emit(&mut self, open: OpenTrace, traces: &mut TraceSet) {
+        if open.is_long_running() {
+            return;
+        }
         let place = *self.resources.entry(open.source.clone()).or_insert_with(|| {
             let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
             traces.resources.push(resource(KUBERNETES, open.source.as_deref(), None, None));

@@ -64,10 +64,12 @@ pub fn known_metrics() -> &'static [Metric] {
     })
 }
 
-/// Returns whether the input is a metrics dump: it starts with a comment or a store's metric.
+/// Returns whether the input is a metrics dump: it starts with a comment or a store's metric, possibly
+/// after the shell command that printed it.
 pub(super) fn is_dump(prefix: &[u8]) -> bool {
     let mut lines = prefix.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
-    let first = lines.find(|line| !line.is_empty()).unwrap_or_default();
+    let is_command = |line: &[u8]| line.starts_with(b"$ ") || line.starts_with(b"% ");
+    let first = lines.find(|line| !line.is_empty() && !is_command(line)).unwrap_or_default();
     let starts_with =
         |starts: &[&str]| starts.iter().any(|text| first.starts_with(text.as_bytes()));
     let is_found = |metric: &Metric| memchr::memmem::find(prefix, metric.name.as_bytes()).is_some();

@@ -2,6 +2,9 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use raftlens_model::TraceSet;
+use serde_json::Value;
+
 use super::dispatch::Dispatcher;
 use super::line::{self, Body, Line};
 use super::matcher::{Matcher, StoreMatcher, store_by_signature};
@@ -12,7 +15,6 @@ use super::schema::{MessageKind, Store};
 use super::warnings::Warnings;
 use super::wrapped::{self, Wrapping};
 use super::{brackets, fields, kube_traces};
-use raftlens_model::TraceSet;
 
 /// Maximum line length in bytes. Longer lines are skipped; no store logs such messages.
 const LINE_BYTES_MAX: usize = 4 << 20;
@@ -340,10 +342,36 @@ impl LogReader {
         }
     }
 
+    /// Reads audit events that span several lines, as `jq` prints them, singly or in lists.
+    fn read_audit_documents(&mut self, text: &str, traces: &mut TraceSet) {
+        let mut documents = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+        let mut start = 0;
+        while let Some(document) = documents.next() {
+            let Ok(document) = document else {
+                self.unread.truncated += 1;
+                return;
+            };
+            let read = &text.as_bytes()[start..documents.byte_offset()];
+            let (space, json) = read.split_at(read.len() - read.trim_ascii_start().len());
+            self.pass(space);
+
+            let list = document.as_array().or(document["items"].as_array());
+            for event in list.map_or(std::slice::from_ref(&document), Vec::as_slice) {
+                self.unread.skipped += usize::from(event["auditID"].is_null());
+                self.dispatcher.take_audit_event(&event.to_string(), self.lines + 1, traces);
+            }
+            self.pass(json);
+            start = documents.byte_offset();
+        }
+    }
+
     /// Reads a JSON document with many log lines, in time order, and then the rest of the input.
     fn read_document(&mut self, bytes: &[u8], traces: &mut TraceSet) {
         self.is_document = false;
         let text = String::from_utf8_lossy(bytes);
+        if text.contains("\"auditID\"") {
+            return self.read_audit_documents(&text, traces);
+        }
         let nested =
             NestedLines { has_known_message: &has_known_message, year: self.dispatcher.year };
         let mut found = Vec::new();

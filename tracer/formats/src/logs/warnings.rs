@@ -48,6 +48,7 @@ const LEVELS: &[&str] = &[
     " ERROR: ",
     " FATAL ",
     "[WARNING] ",
+    "[Warning] ",
     "[warn] ",
     "level=warn ",
     "level=warning ",
