@@ -9,7 +9,7 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanView};
 use raftlens_model::{ArcStr, Happening, Resource, TraceSet};
 
-use super::diagnosis::Diagnosis;
+use super::dumps::{By, Dump, Dumps, directory, dump_stem};
 use super::events::{Event, Window};
 use super::hashicorp::{self, Problem};
 use super::members::Members;
@@ -18,77 +18,20 @@ use super::metrics::Metrics;
 use super::node_log::NodeLog;
 use super::nodes::Nodes;
 use super::summary::Summary;
+use super::tables;
 use super::verdict::only_heartbeat_sender;
 use super::waits_of_node::WaitsOfNodes;
-use super::{etcd_metrics, kube_metrics, tables, tikv_metrics};
 use crate::account::logs::details::{Detail, Details};
 use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, TIKV};
-use crate::results::evidence::{Evidence, NodeName, resource_text};
+use crate::results::evidence::{NodeName, resource_text};
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
 const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
-/// The words in file names that tell two dumps of one node apart.
-const DUMP_WORDS: [&str; 10] =
-    ["before", "after", "old", "new", "first", "second", "start", "end", "t0", "t1"];
-
-/// The metrics of one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Dump {
-    pub(super) name: NodeName,
-    pub(super) store: ArcStr,
-    member: ArcStr,
-    /// The name that its file or its `instance` label gives to the node.
-    stem: ArcStr,
-    pub(super) metrics: Metrics,
-}
-
-impl Dump {
-    pub(super) fn cite(&self, text: String) -> Evidence {
-        Evidence::from_metrics(&self.name, text)
-    }
-
-    /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
-    pub(super) fn diagnose(&self, logs: &Logs) -> Option<(Diagnosis, u64)> {
-        let (diagnosis, ns) = match &*self.store {
-            TIKV => tikv_metrics::diagnose(self),
-            KUBERNETES => kube_metrics::diagnose(self, logs.has_etcd()),
-            _ => etcd_metrics::diagnose(self, logs),
-        }?;
-        Some((diagnosis.on(&self.name.name), ns))
-    }
-
-    /// Summarizes the metrics, one part per latency.
-    pub(super) fn describe(&self, logs: &Logs) -> Vec<String> {
-        match &*self.store {
-            TIKV => tikv_metrics::describe(&self.metrics),
-            HASHICORP => hashicorp::describe(logs, self),
-            KUBERNETES => kube_metrics::describe(&self.metrics),
-            _ => etcd_metrics::describe(&self.metrics),
-        }
-    }
-
-    fn is_same_node(&self, other: &Dump) -> bool {
-        match self.member.is_empty() || other.member.is_empty() {
-            true => self.store == other.store && self.stem == other.stem,
-            false => self.member == other.member,
-        }
-    }
-}
-
-/// Removes the [`DUMP_WORDS`] from the name of a dump: `n1-after` is `n1`.
-fn dump_stem(name: &str) -> ArcStr {
-    const SEPARATORS: [char; 4] = ['-', '_', '.', '/'];
-    let words = name.split_inclusive(SEPARATORS);
-    let kept: String =
-        words.filter(|word| !DUMP_WORDS.contains(&word.trim_end_matches(SEPARATORS))).collect();
-    kept.trim_end_matches(SEPARATORS).into()
-}
-
 /// The logs and metrics of all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logs {
     nodes: Nodes,
-    dumps: Vec<Dump>,
+    dumps: Dumps,
     /// The distribution of each node's quorum waits.
     pub(crate) waits: WaitsOfNodes,
     /// The details of the requests that are not judged yet.
@@ -152,7 +95,7 @@ impl Logs {
             let stem = dump_stem(&name.name);
             let name =
                 NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
-            return self.add_dump(Dump { name, store, member: member(), stem, metrics });
+            return self.dumps.add(Dump { name, store, member: member(), stem, metrics });
         }
         let event = Event {
             start_ns: span.start_ns(),
@@ -177,16 +120,6 @@ impl Logs {
         node.add(kind, event);
     }
 
-    /// Adds a dump; a second one of the same node leaves the increase between them.
-    fn add_dump(&mut self, new: Dump) {
-        match self.dumps.iter_mut().find(|dump| dump.is_same_node(&new)) {
-            Some(earlier) => {
-                earlier.metrics = std::mem::take(&mut earlier.metrics).between(new.metrics)
-            }
-            None => self.dumps.push(new),
-        }
-    }
-
     /// Returns whether the log of any etcd member covers a part of this time.
     pub(super) fn covers_etcd(&self, from_ns: u64, to_ns: u64) -> bool {
         let members = self.all().filter(|node| node.is_etcd());
@@ -195,52 +128,50 @@ impl Logs {
     }
 
     /// Returns whether the input has a log or metrics of etcd.
-    fn has_etcd(&self) -> bool {
-        self.all().any(NodeLog::is_etcd) || self.dumps.iter().any(|dump| *dump.store == *ETCD)
+    pub(super) fn has_etcd(&self) -> bool {
+        self.all().any(NodeLog::is_etcd) || self.dumps.find(By::Store, ETCD).next().is_some()
     }
 
     pub(super) fn dumps(&self) -> &[Dump] {
-        &self.dumps
+        self.dumps.all()
     }
 
     /// Returns the dumps that can be findings by themselves. etcd logs every slow request, so its
     /// log overrules its metrics; TiKV and the API server do not log every wait.
     pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
         let has_etcd_log = self.all().any(NodeLog::is_etcd);
-        self.dumps
+        self.dumps()
             .iter()
             .filter(move |dump| [TIKV, KUBERNETES].contains(&&*dump.store) || !has_etcd_log)
     }
 
-    /// Returns a node's metrics: the dump has its member id, or its name in the file name.
+    /// Returns a node's metrics: the dump has its member ID, or its name in the file name.
     pub(super) fn dump_of(&self, node: &NodeLog) -> Option<&Dump> {
-        let is_member = |dump: &&Dump| !dump.member.is_empty() && *dump.member == *node.member();
-        let is_named = |dump: &&Dump| {
-            let name = &*dump.stem;
-            let mut words = name.split(|c: char| !c.is_alphanumeric() && c != '-');
-            name.strip_prefix("metrics-").unwrap_or(name) == &*node.name.name
-                || words.any(|word| *word == *node.name.name)
-        };
-        // `n1/vault.log` and `n1/metrics.txt`.
-        fn directory(name: &str) -> Option<&str> {
-            Some(name.rsplit_once('/')?.0)
+        self.find_dump(node).map(|(_, dump)| dump)
+    }
+
+    fn find_dump(&self, node: &NodeLog) -> Option<(usize, &Dump)> {
+        let mut named = self
+            .dumps
+            .find(By::Member, &node.member())
+            .chain(self.dumps.find(By::Word, &node.name.name));
+        if let Some(found) = named.next() {
+            return Some(found);
         }
-        let own = directory(&node.name.name);
-        let is_alone =
-            || self.all().filter(|other| directory(&other.name.name) == own).count() == 1;
-        let is_beside = |dump: &&Dump| {
-            own.is_some()
-                && directory(&dump.stem) == own
-                && dump.member.is_empty()
-                && dump.store == node.store
-                && self.nodes.all().len() > 1
-                && is_alone()
-        };
-        let dumps = || self.dumps.iter();
-        dumps()
-            .find(is_member)
-            .or_else(|| dumps().find(is_named))
-            .or_else(|| dumps().find(is_beside))
+
+        // `n1/vault.log` and `n1/metrics.txt`.
+        let own = directory(&node.name.name).filter(|_| self.nodes.all().len() > 1)?;
+        let beside = self
+            .dumps
+            .find(By::Directory, own)
+            .find(|(_, dump)| dump.member.is_empty() && dump.store == node.store)?;
+        let mut neighbours = self.all().filter(|other| directory(&other.name.name) == Some(own));
+        neighbours.nth(1).is_none().then_some(beside)
+    }
+
+    /// Returns the dump with this name.
+    pub(super) fn dump_named(&self, name: &NodeName) -> Option<&Dump> {
+        self.dumps.find(By::Name, &name.name).map(|(_, dump)| dump).find(|dump| dump.name == *name)
     }
 
     /// Summarizes each metrics dump in a line.
@@ -254,12 +185,12 @@ impl Logs {
             };
             format!("{}: {text}", dump.name.name)
         };
-        self.dumps.iter().map(line).collect()
+        self.dumps().iter().map(line).collect()
     }
 
     /// Returns whether neither a log nor metrics were read.
     pub fn is_empty(&self) -> bool {
-        self.nodes.all().is_empty() && self.dumps.is_empty()
+        self.nodes.all().is_empty() && self.dumps().is_empty()
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &NodeLog> + Clone {
@@ -282,20 +213,19 @@ impl Logs {
 
     /// Gives each dump the name of its member.
     fn name_dumps(&mut self) {
-        let mut owners = vec![None; self.dumps.len()];
+        let mut owners = vec![None; self.dumps().len()];
         for node in self.all() {
-            let own = self.dump_of(node);
-            let at = own.and_then(|own| self.dumps.iter().position(|dump| std::ptr::eq(own, dump)));
-            if let Some(at) = at {
+            if let Some((at, _)) = self.find_dump(node) {
                 owners[at].get_or_insert_with(|| node.name.name.clone());
             }
         }
-        for (dump, node) in self.dumps.iter_mut().zip(owners) {
+        for (at, node) in owners.into_iter().enumerate() {
+            let dump = &self.dumps()[at];
             // Vault's dump has the id by which its peers call it.
             let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
                 .then(|| self.members.name(&dump.member));
             if let Some(name) = node.or(by_id) {
-                dump.name.name = name;
+                self.dumps.rename(at, name);
             }
         }
     }
@@ -303,8 +233,7 @@ impl Logs {
     /// Returns the one name of the member with this id or address.
     pub(super) fn member_name(&self, id: &ArcStr) -> ArcStr {
         let logged = self.member(id).map(|node| &node.name);
-        let name =
-            logged.or_else(|| Some(&self.dumps.iter().find(|dump| dump.member == *id)?.name));
+        let name = logged.or_else(|| Some(&self.dumps.find(By::Member, id).next()?.1.name));
         name.map(|name| name.name.clone())
             .filter(|name| !name.is_empty())
             .unwrap_or_else(|| self.members.name(id))

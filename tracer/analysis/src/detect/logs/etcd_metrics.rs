@@ -4,8 +4,9 @@ use std::fmt;
 
 use raftlens_model::duration::write_duration;
 
-use super::cluster::{Dump, Logs};
+use super::cluster::Logs;
 use super::diagnosis::Diagnosis;
+use super::dumps::Dump;
 use super::metrics::{Metrics, Quantile, SAMPLES_MIN, Series};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;

@@ -112,7 +112,7 @@ pub(super) fn diagnose_metrics(
     logs: &Logs,
 ) -> Option<Diagnosis> {
     let is_dump = logged.line == 0 && request.facts.mode.as_deref() == Some(EVENT);
-    let dump = logs.dumps().iter().find(|dump| is_dump && dump.name == logged.node)?;
+    let dump = logs.dump_named(&logged.node).filter(|_| is_dump)?;
     Some(dump.diagnose(logs)?.0)
 }
 

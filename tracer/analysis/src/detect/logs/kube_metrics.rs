@@ -3,8 +3,8 @@
 use raftlens_formats::logs::details::AUTHORIZATION;
 use raftlens_model::duration::write_duration;
 
-use super::cluster::Dump;
 use super::diagnosis::Diagnosis;
+use super::dumps::Dump;
 use super::metrics::{Metrics, SAMPLES_MIN};
 use crate::results::cause::Cause;
 

@@ -12,8 +12,8 @@ pub(super) const SAMPLES_MIN: u64 = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Metrics {
     series: Vec<Series>,
-    /// The earlier of two dumps.
-    earlier: Option<Box<Metrics>>,
+    /// The first and the last dump, if there are several.
+    ends: Option<Box<[Metrics; 2]>>,
 }
 
 /// A histogram or, with a single bucket, a counter or gauge.
@@ -99,7 +99,7 @@ impl Metrics {
             let buckets = rest.split(' ').filter_map(bucket).collect();
             Some(Series { key: key.to_owned(), label: label.to_owned(), buckets })
         };
-        Metrics { series: text.split(';').filter_map(series).collect(), earlier: None }
+        Metrics { series: text.split(';').filter_map(series).collect(), ends: None }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -108,7 +108,7 @@ impl Metrics {
 
     /// Returns the earlier dump, if these are the increase between two.
     pub(super) fn earlier(&self) -> Option<&Metrics> {
-        self.earlier.as_deref()
+        self.ends.as_ref().map(|ends| &ends[0])
     }
 
     /// Returns all series of a metric, by its key in `stores/metrics.toml`.
@@ -125,27 +125,42 @@ impl Metrics {
         self.get(key, "").map(Series::count)
     }
 
-    /// Returns the increase between two dumps of one node, whichever was taken first.
+    /// Returns the increase between the first and the last dump of one node, in whichever order they come.
     pub(super) fn between(self, other: Metrics) -> Metrics {
         let total = |metrics: &Metrics| -> u128 {
             let counters = metrics.series.iter().filter(|series| !series.is_gauge());
             counters.map(|series| u128::from(series.count())).sum()
         };
-        let (before, after) =
-            if total(&self) <= total(&other) { (self, other) } else { (other, self) };
+        let [before, after] = match self.ends.map(|ends| *ends) {
+            Some([first, last]) if total(&other) < total(&first) => [other, last],
+            Some([first, last]) if total(&other) < total(&last) => [first, last],
+            Some([first, _]) => [first, other],
+            None => {
+                let own = Metrics { series: self.series, ends: None };
+                if total(&own) <= total(&other) { [own, other] } else { [other, own] }
+            }
+        };
+
         let increase = |now: &Series| {
             // A counter that went down was reset by a restart.
             let then = before.get(&now.key, &now.label).filter(|then| then.count() <= now.count());
             then.filter(|_| !now.is_gauge()).map_or_else(|| now.clone(), |then| now.since(then))
         };
         let series = after.series.iter().map(increase).collect();
-        Metrics { series, earlier: Some(Box::new(before)) }
+        Metrics { series, ends: Some(Box::new([before, after])) }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn many_dumps_give_the_increase_from_the_first_to_the_last() {
+        let dumps =
+            [30, 50, 10, 40, 70].map(|count| Metrics::parse(&format!("fsync/ 0.001:{count};")));
+        assert_eq!(dumps.into_iter().reduce(Metrics::between).unwrap().number("fsync"), Some(60));
+    }
 
     #[test]
     fn two_dumps_give_the_increase_in_either_order() {

@@ -17,6 +17,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod diagnosis;
+mod dumps;
 pub(crate) mod etcd_metrics;
 pub(crate) mod event_findings;
 pub(crate) mod events;

@@ -1,7 +1,7 @@
 //! The findings of a whole input of logs and metrics, ranked by the time that they account for.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::ERROR_LEVEL;
@@ -207,6 +207,11 @@ impl LogReport {
                 None => self.findings.push(new),
             }
         }
+        for finding in &mut self.findings {
+            let mut seen = BTreeSet::new();
+            finding.diagnosis.members.retain(|member| seen.insert(member.clone()));
+        }
+
         // Otherwise the order is that of the events, in which causes come before their symptoms.
         if has_requests || has_problems {
             self.findings.order_by_key(|finding| {
@@ -256,9 +261,11 @@ impl LogFinding {
         }
         self.time_ns = self.time_ns.max(other.time_ns);
         let room = EVIDENCE_MAX.saturating_sub(self.diagnosis.evidence.len());
-        let merged = self.diagnosis.clone().cite(other.diagnosis.evidence.into_iter().take(room));
-        self.diagnosis =
-            other.diagnosis.members.iter().fold(merged, |merged, member| merged.on(member));
+        // The caller removes repeated members once, which keeps thousands of merges linear.
+        let mut members = std::mem::take(&mut self.diagnosis.members);
+        members.extend(other.diagnosis.members);
+        let cited = self.diagnosis.clone().cite(other.diagnosis.evidence.into_iter().take(room));
+        self.diagnosis = Diagnosis { members, ..cited };
     }
 }
 

@@ -6,8 +6,9 @@ use std::cmp::Reverse;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use super::cluster::{Dump, Logs};
+use super::cluster::Logs;
 use super::diagnosis::Diagnosis;
+use super::dumps::Dump;
 use super::metrics::{Metrics, Quantile, Series};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;

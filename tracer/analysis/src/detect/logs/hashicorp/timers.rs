@@ -12,8 +12,9 @@ use raftlens_model::sorting::Order as _;
 
 use super::Problem;
 use crate::account::logs::HASHICORP;
-use crate::detect::logs::cluster::{Dump, Logs};
+use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::dumps::Dump;
 use crate::detect::logs::metrics::{Metrics, SAMPLES_MIN};
 use crate::results::cause::Cause;
 

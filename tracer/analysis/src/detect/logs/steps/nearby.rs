@@ -6,7 +6,7 @@ use raftlens_model::duration::write_duration;
 
 use super::Case;
 use crate::account::logs::TIKV;
-use crate::detect::logs::cluster::Dump;
+use crate::detect::logs::dumps::Dump;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::evidence::Evidence;

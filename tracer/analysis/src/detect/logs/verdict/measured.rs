@@ -3,8 +3,8 @@
 use raftlens_model::Happening;
 
 use super::Case;
-use crate::detect::logs::cluster::Dump;
 use crate::detect::logs::diagnosis::Diagnosis;
+use crate::detect::logs::dumps::Dump;
 use crate::detect::logs::etcd_metrics;
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
