@@ -13,7 +13,7 @@ use raftlens_tracer::live::{
 
 use crate::input_names::{backend, source_name};
 use crate::output::note;
-use crate::progress::Progress;
+use crate::progress;
 use crate::usage::Usage;
 
 /// Whether an input is a backend URL instead of a file.
@@ -59,12 +59,12 @@ pub(crate) fn gather(input: &str, purpose: Purpose<'_>, options: &mut Options) -
     };
 
     let name = source_name(input);
-    let mut progress = Progress::new(name.clone(), 0);
+
     let result =
         gather::gather(backend, purpose, options, SystemTime::now(), &mut |query, spans| {
-            progress.show(format_args!("query {query}, {spans} spans"));
+            progress::set_activity(Some(format!("query {query}, {spans} spans")));
         });
-    drop(progress);
+    progress::set_activity(None);
 
     let gathered = result.map_err(|error| match error {
         BackendError::Jaeger(error) => jaeger_error(error),

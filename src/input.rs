@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -22,8 +22,7 @@ use crate::backend::{gather, has_traces, is_live, read_live, trace_url};
 use crate::input_names::{source_name, source_names};
 use crate::input_options::InputOptions;
 use crate::output::{error_chain, note};
-use crate::progress::Progress;
-use crate::{redaction, suggest};
+use crate::{progress, redaction, spool, suggest};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -119,6 +118,9 @@ pub(crate) fn open_all<T: AsRef<str>>(inputs: &[T], options: &mut Options) -> Re
 
 fn open(input: &str, options: &mut Options) -> Result<Input> {
     let name = source_name(input);
+    if let Some(copy) = spool::open(input)? {
+        return Ok(Input::Reader(name, copy));
+    }
     if input == "-" {
         return Ok(Input::Reader(name, reader(input)?));
     }
@@ -366,15 +368,28 @@ fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport>
     Ok(all)
 }
 
-fn reader(input: &str) -> Result<Box<dyn BufRead + Send>> {
-    if input == "-" {
-        return Ok(Box::new(BufReader::new(std::io::stdin())));
+/// Opens a file or standard input, or else its copy.
+pub(crate) fn reader(input: &str) -> Result<Reader> {
+    if let Some(copy) = spool::open(input)? {
+        return Ok(copy);
     }
+    if input == "-" {
+        // The user is pasting the input.
+        if std::io::stdin().is_terminal() {
+            progress::stop();
+        }
+        return Ok(Box::new(BufReader::new(progress::reading(
+            &source_name(input),
+            0,
+            std::io::stdin(),
+        ))));
+    }
+
     let file = File::open(input).with_context(|| format!("cannot open {input}"))?;
     Ok(with_progress(input, file))
 }
 
 fn with_progress(name: &str, file: File) -> Reader {
     let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-    Box::new(BufReader::new(Progress::new(name.to_owned(), bytes).reading(file)))
+    Box::new(BufReader::new(progress::reading(name, bytes, file)))
 }

@@ -13,6 +13,7 @@ use raftlens_tracer::analysis::details::SpanMapping;
 use raftlens_tracer::analysis::{Options, Retain};
 use raftlens_tracer::format::{InputFormat, Mapping};
 
+use crate::byte_size::ByteSize;
 use crate::help;
 use crate::redaction::RedactionArgs;
 use crate::repairs::RepairLog;
@@ -20,6 +21,9 @@ use crate::usage::Usage;
 
 /// Size limit of a mapping file in bytes; a larger file is an input that was passed by mistake.
 const MAX_MAPPING_BYTES: u64 = 1 << 20;
+
+/// Minimum window size in bytes, enough for several typical traces.
+const MIN_WINDOW: usize = 1 << 20;
 
 /// The options that apply to all inputs of a run. Clones share the threads and the repair log.
 #[derive(Clone)]
@@ -29,6 +33,7 @@ pub(crate) struct InputOptions {
     pub(crate) raft_spans: Option<SpanMapping>,
     /// The thread budget of parsing and analysis.
     pub(crate) threads: Threads,
+    window_bytes: usize,
     pub(crate) repairs: RepairLog,
 }
 
@@ -37,6 +42,7 @@ impl InputOptions {
     pub(crate) fn analysis(&self, retain: Retain) -> Options {
         let mut options = Options::default();
         options.retain = retain;
+        options.window_bytes = self.window_bytes;
         options.format = self.format.clone();
         options.raft_spans.clone_from(&self.raft_spans);
         options.redaction = crate::redaction::selected();
@@ -58,6 +64,10 @@ pub(crate) struct ParseArgs {
     /// Number of threads. The default is one per CPU; the results are the same.
     #[arg(short, long, alias = "threads", value_name = "N", help_heading = help::INPUT)]
     jobs: Option<NonZeroUsize>,
+    /// Memory for spans, e.g. 200MiB. A larger input is streamed, and a trace whose spans are further
+    /// apart is analyzed in part.
+    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Options::default().window_bytes), help_heading = help::INPUT)]
+    window_bytes: ByteSize,
 }
 
 impl ParseArgs {
@@ -68,7 +78,13 @@ impl ParseArgs {
             None => self.input_format.clone().unwrap_or_default(),
         };
         let threads = self.jobs.map_or_else(Threads::available, Threads::new);
-        Ok(InputOptions { format, raft_spans: None, threads, repairs: RepairLog::default() })
+        Ok(InputOptions {
+            format,
+            raft_spans: None,
+            threads,
+            window_bytes: self.window_bytes.0.max(MIN_WINDOW),
+            repairs: RepairLog::default(),
+        })
     }
 }
 

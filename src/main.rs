@@ -15,6 +15,7 @@ mod backend;
 mod byte_size;
 mod charts;
 mod cmd;
+mod converted;
 mod demo;
 mod feature_args;
 mod help;
@@ -22,6 +23,7 @@ mod input;
 mod input_names;
 mod input_options;
 mod interrupt;
+mod large_input;
 #[cfg(all(test, feature = "net", feature = "sim", feature = "source"))]
 mod options_page;
 mod output;
@@ -43,6 +45,7 @@ mod slow;
 mod source;
 #[cfg(feature = "source")]
 mod source_charts;
+mod spool;
 mod suggest;
 
 mod trace_id;
@@ -102,12 +105,33 @@ enum Command {
     View(WithInput<cmd::view::ViewArgs>),
 }
 
+impl Command {
+    /// Returns the text of its progress line. The other commands are quick, or show their own progress.
+    fn work(&self) -> Option<&'static str> {
+        match self {
+            Command::Check(_) => Some("checking"),
+            Command::Convert(_) => Some("converting"),
+            Command::Draw(_) | Command::Mdbook(_) => Some("drawing"),
+            Command::Diff(_) | Command::Explain(_) | Command::Slow(_) | Command::View(_) => {
+                Some("analyzing")
+            }
+            _ => None,
+        }
+    }
+}
+
 fn main() -> ExitCode {
     let matches = help::short(Cli::command())
         .try_get_matches()
         .unwrap_or_else(|error| exit_with(&suggest::add_tip(error, &Cli::command())));
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    match run(cli.command) {
+    if let Some(work) = cli.command.work() {
+        progress::start(work);
+    }
+    let result = run(cli.command);
+    progress::stop();
+
+    match result {
         Ok(code) => code,
         Err(error) => {
             output::error(&error);

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use raftlens_tracer::document::{Document, terminal};
 use raftlens_tracer::format::write_atomically;
 
-use crate::redaction;
+use crate::{progress, redaction};
 
 /// Maximum size of a standalone page, in bytes: small enough to email.
 pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
@@ -61,6 +61,7 @@ pub(crate) fn error(error: &anyhow::Error) {
 /// Writes a text to standard error, unchanged. Unlike `eprint!`, it does not panic if the reader has
 /// gone, as with `2>&1 | head`.
 pub(crate) fn stderr(text: &str) {
+    let _hidden = progress::hide();
     // There is nowhere left to report a failure.
     let _ = std::io::stderr().write_all(text.as_bytes());
 }
@@ -80,6 +81,8 @@ pub(crate) struct Stdout;
 
 impl std::io::Write for Stdout {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        // The terminal may now show a partial line, or a pager.
+        progress::stop();
         std::io::stdout().write(bytes).inspect_err(exit_if_closed)
     }
 

@@ -27,6 +27,11 @@ impl RepairLog {
         repairs.truncated_ids.values().sum::<usize>() > before
     }
 
+    /// Takes over the repairs that an analysis made while it read.
+    pub(crate) fn set(&self, repairs: Repairs) {
+        *self.pending() = repairs;
+    }
+
     /// Adds what is pending to a report. Repairs change its figures, so they belong near the top.
     pub(crate) fn render(&self, report: &mut Document) {
         let repairs = std::mem::take(&mut *self.pending());

@@ -1,9 +1,11 @@
 //! Parses and resolves trace IDs and ID prefixes from the command line.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
 use anyhow::Result;
-use raftlens_tracer::format::foreign_trace_id;
+use raftlens_tracer::analysis::details::{Replayed, TraceQuery};
+use raftlens_tracer::analysis::{Analysis, Input};
 use raftlens_tracer::logs::details::AUDIT_ID;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
@@ -31,46 +33,49 @@ fn parse_hex(text: &str) -> Option<TraceId> {
 /// Resolves `query` to a trace: an exact ID, in the input's or raftlens' notation, or else a unique
 /// prefix. A well-formed ID that matches no trace is returned as is.
 pub(crate) fn find(traces: &TraceSet, query: &str) -> Result<TraceId> {
-    let ids: BTreeSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
-    let number = parse_hex(query);
-    let whole = number.into_iter().chain([foreign_trace_id(query)]);
-    if let Some(id) = whole.into_iter().find(|id| ids.contains(id)) {
+    let found = among(traces.spans.iter().map(|span| span.trace_id), query)?;
+    if let Some(id) = found.or_else(|| by_audit_id(traces, &query.to_ascii_lowercase())) {
         return Ok(id);
     }
-    let start = query.to_ascii_lowercase();
-    let has_prefix = |id: &&TraceId| {
-        let digits = id.to_string();
-        // 64-bit IDs may be written with some or all leading zeros omitted.
-        let short = digits.get(DIGITS / 2..).filter(|_| id.0 >> 64 == 0);
-        let matchers = [Some(&*digits), short, Some(digits.trim_start_matches('0'))];
-        matchers.into_iter().flatten().any(|form| form.starts_with(&start))
-    };
-    let found: Vec<&TraceId> =
-        ids.iter().filter(has_prefix).filter(|_| !start.is_empty()).collect();
-    if found.is_empty()
-        && let Some(id) = by_audit_id(traces, &start)
-    {
-        return Ok(id);
-    }
-    match (found.as_slice(), number) {
-        ([one], _) => Ok(**one),
-        ([], Some(number)) => Ok(number),
-        ([], None) if query.split('-').map(str::len).eq([8, 4, 4, 4, 12]) => Err(Usage(format!(
+
+    if query.split('-').map(str::len).eq([8, 4, 4, 4, 12]) {
+        let message = format!(
             "{query}: no trace or audit ID; without spans, only requests of 500 ms or more are kept"
-        ))
-        .into()),
-        ([], None) => parse(query),
-        (several, _) => {
-            let listed: Vec<_> = several.iter().take(MAX_LISTED).map(ToString::to_string).collect();
-            let more = if several.len() > MAX_LISTED { ", ..." } else { "" };
-            let message = format!(
-                "trace id {query}: ambiguous, {} traces match: {}{more}",
-                several.len(),
-                listed.join(", ")
-            );
-            Err(Usage(message).into())
-        }
+        );
+        return Err(Usage(message).into());
     }
+    parse(query)
+}
+
+/// Returns the one of `ids` that `text` is, or is the start of. Fails if there are several.
+pub(crate) fn among(ids: impl Iterator<Item = TraceId>, text: &str) -> Result<Option<TraceId>> {
+    let query = TraceQuery::new(text);
+    let found: BTreeSet<TraceId> = ids.filter(|id| query.matches(*id)).collect();
+    let exact = found.iter().find(|id| query.equals(**id));
+    if exact.is_some() || found.len() <= 1 {
+        return Ok(exact.or(found.first()).copied());
+    }
+
+    let listed: Vec<_> = found.iter().take(MAX_LISTED).map(ToString::to_string).collect();
+    let more = if found.len() > MAX_LISTED { ", ..." } else { "" };
+    Err(Usage(format!(
+        "trace id {text}: ambiguous, {} traces match: {}{more}",
+        found.len(),
+        listed.join(", ")
+    ))
+    .into())
+}
+
+/// Whether any span in the `inputs` of an analysis has `text` as its trace ID or audit ID.
+pub(crate) fn occurs(analysis: &Analysis, inputs: Vec<Input>, text: &str) -> Result<bool> {
+    let (query, start) = (TraceQuery::new(text), text.to_ascii_lowercase());
+    let mut occurs = false;
+    analysis.replay(inputs, Replayed { traces: None, is_verbatim: true }, &mut |chunk| {
+        occurs = chunk.spans.iter().any(|span| query.matches(span.trace_id))
+            || by_audit_id(&chunk, &start).is_some();
+        if occurs { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    Ok(occurs)
 }
 
 /// Returns the trace of the Kubernetes request whose audit ID starts with `start`. Its spans say more
@@ -104,6 +109,7 @@ fn with_prefix(traces: &TraceSet, key: &str, start: &str) -> Option<TraceId> {
 // Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use raftlens_tracer::format::foreign_trace_id;
     use raftlens_tracer::model::Span;
 
     use super::*;

@@ -1,31 +1,33 @@
 //! `raftlens convert`: converts traces between formats, optionally filtering them.
 
-use std::collections::{BTreeMap, HashSet};
-use std::io::BufWriter;
+use std::collections::BTreeMap;
+use std::io::{self, BufWriter, Write};
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::details::{Origin, is_store_span};
-use raftlens_tracer::analysis::{Analysis, Options};
+use raftlens_tracer::analysis::details::{Origin, Replayed, Wanted, is_store_span};
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::document::figures;
-use raftlens_tracer::format::{self, Format, Loss, Losses, Warning};
+use raftlens_tracer::format::{self, ChunkWriter, Format, Loss, Warning, WriteFileError};
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::parse_duration;
 use raftlens_tracer::reader_view::ReaderView;
-use raftlens_tracer::selection::{Selection, Slow};
-use raftlens_tracer::viewer::{self, DisplayError, Fault};
+use raftlens_tracer::redact::Redaction;
+use raftlens_tracer::selection::{Selected, Selection, Slow};
+use raftlens_tracer::viewer::{DisplayError, Fault};
 use serde_json::json;
 
 use crate::backend::{gather, has_traces};
 use crate::cmd::Usage;
+use crate::converted::Converted;
 use crate::input_names::{source_name, source_names};
-use crate::input_options::ParseArgs;
+use crate::input_options::{InputOptions, ParseArgs};
 use crate::output::note;
-use crate::progress::Spinner;
-use crate::{help, input, redaction, selection, trace_id};
+use crate::{help, input, large_input, redaction, selection, trace_id};
 
 /// Arguments of `raftlens convert`.
 #[derive(Debug, Args)]
@@ -79,6 +81,11 @@ impl ConvertArgs {
         if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
     }
 
+    /// Whether `traces` are written in the reader view.
+    fn has_view(&self, target: Format, traces: &TraceSet) -> bool {
+        target == Format::JaegerJson && !self.full_record && traces.spans.iter().any(is_store_span)
+    }
+
     fn selection(&self, traces: &TraceSet) -> Result<Selection> {
         let trace_ids = self.trace_id.iter().map(|id| trace_id::find(traces, id));
         let trace_ids = trace_ids.collect::<Result<_>>()?;
@@ -95,21 +102,6 @@ fn parse_slow(text: &str) -> Result<Slow, String> {
     Ok(Slow::FromNs(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)))
 }
 
-/// The converted traces and their diagnostics.
-struct Converted {
-    /// The spans to write.
-    written: TraceSet,
-    /// Number of originally recorded spans that they represent.
-    recorded_spans: usize,
-    /// Number of unselected traces included because selected reads waited with them.
-    waited_with: usize,
-    /// The reader view of the reads, if it is used.
-    view: Option<ReaderView>,
-    /// Problems that keep a trace viewer from showing spans.
-    unshown: Vec<DisplayError>,
-    losses: Losses,
-}
-
 /// The diagnostics of reading the inputs.
 #[derive(Default)]
 struct ReadSummary {
@@ -122,15 +114,15 @@ struct ReadSummary {
 }
 
 /// Reads and merges the inputs without redacting them, and prints their warnings.
-fn read(args: &ConvertArgs) -> Result<(TraceSet, ReadSummary)> {
-    let (options, mut summary) = (args.parse.options()?, ReadSummary::default());
+fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSummary)> {
+    let mut summary = ReadSummary::default();
     let mut fetching = Options::embedded();
     let traces = input::combine(args.inputs(), |input| {
         // An export stores verdicts, which need the context of the requests.
         let report = if args.slow.is_some() && has_traces(input) {
             input::report_of(gather(input, Purpose::Report, &mut fetching)?.traces)
         } else {
-            input::read_partial(input, &options)?
+            input::read_partial(input, options)?
         };
         let source = source_name(input);
         input::warn_of_damage(&source, &report.traces);
@@ -159,16 +151,24 @@ fn read(args: &ConvertArgs) -> Result<(TraceSet, ReadSummary)> {
 }
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
-    let target = target(args)?;
-    let source = &source_names(args.inputs());
-    let (mut traces, report) = read(args)?;
-    raftlens_tracer::logs::strip_details(&mut traces);
-    // A progress line would interleave with output on stdout.
-    let busy = (args.output != "-").then(|| Spinner::with(format!("{source}: writing {target}")));
-    let converted =
-        convert(args, traces, &report.origin, target).with_context(|| source.clone())?;
-    write(&converted.written, &args.output, target)?;
-    drop(busy);
+    let (target, options) = (target(args)?, args.parse.options()?);
+    let mut converted = Converted::default();
+
+    let report = match analyze_large(args, &options)? {
+        Some(analysis) => {
+            large_input::report(&analysis, &options);
+            export_in_chunks(args, &analysis, target, &mut converted)?;
+            ReadSummary { format: analysis.format(), ..ReadSummary::default() }
+        }
+        None => {
+            let (traces, report) = read(args, &options)?;
+            let written = convert(args, traces, &report.origin, target, &mut converted)
+                .with_context(|| source_names(args.inputs()))?;
+            write(&args.output, &mut |output| format::write(&written, output, target))?;
+            report
+        }
+    };
+
     converted.print_diagnostics(&args.output, target);
     if args.json {
         crate::output::json(summary(args, target, &report, &converted));
@@ -176,79 +176,97 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Applies the filters and, for Jaeger output, builds the reader view.
+/// Analyzes an input that exceeds the window, if all of its slow requests are to be exported.
+fn analyze_large(args: &ConvertArgs, input_options: &InputOptions) -> Result<Option<Analysis>> {
+    if args.slow.is_none() || args.partial || !args.trace_id.is_empty() || !args.service.is_empty()
+    {
+        return Ok(None);
+    }
+
+    let mut options = input_options.analysis(Retain::Report);
+    options.threshold_ns = args.selection(&TraceSet::default())?.options().threshold_ns;
+    options.redaction = Redaction::NONE;
+    let analysis =
+        large_input::analyze(args.inputs(), &options, Wanted { trace: None, all_slow: true })?;
+    Ok(analysis.filter(Analysis::is_streamed))
+}
+
+/// Reads the slow requests of a streamed analysis again, and writes them as they come.
+fn export_in_chunks(
+    args: &ConvertArgs,
+    analysis: &Analysis,
+    target: Format,
+    converted: &mut Converted,
+) -> Result<()> {
+    let (selection, selected) = (args.selection(&TraceSet::default())?, Selected::slow(analysis));
+    if selected.traces.is_empty() {
+        bail!(
+            "{}: {}",
+            source_names(args.inputs()),
+            selection::why_empty(&selection, &TraceSet::default())
+        );
+    }
+    converted.waited_with = selected.waited_with;
+
+    let mut annotator = selection.annotator(&selected, analysis, redaction::selected());
+    let mut convert = |mut chunk: TraceSet| {
+        annotator.annotate(&mut chunk);
+        let view = args.has_view(target, &chunk).then(|| ReaderView::new(&chunk, analysis));
+        converted.add(chunk, view, target)
+    };
+
+    write(&args.output, &mut |output| {
+        let inputs = large_input::reopen(args.inputs()).map_err(io::Error::other)?;
+        let (mut writer, mut result) = (ChunkWriter::new(output, target)?, Ok(()));
+        let mut consume = |chunk: TraceSet| {
+            result = writer.write(convert(chunk));
+            if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+
+        let replayed = Replayed { traces: Some(&selected.traces), is_verbatim: true };
+        analysis.replay(inputs, replayed, &mut consume).map_err(io::Error::other)?;
+        result.and_then(|()| writer.finish())
+    })
+}
+
+/// Applies the filters and, for Jaeger output, builds the reader view. Returns the spans to write.
 fn convert(
     args: &ConvertArgs,
     mut traces: TraceSet,
     origin: &Origin,
     target: Format,
-) -> Result<Converted> {
-    let selection = args.selection(&traces)?;
-    let has_view =
-        target == Format::JaegerJson && !args.full_record && traces.spans.iter().any(is_store_span);
+    converted: &mut Converted,
+) -> Result<TraceSet> {
+    raftlens_tracer::logs::strip_details(&mut traces);
+    let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));
     let mut options = selection.options();
     options.origin.clone_from(origin);
+
     let analysis = (has_view || selection.slow.is_some())
         .then(|| Analysis::from_traces(traces.clone(), &options));
     let selected = selection.for_export(&mut traces, analysis.as_ref(), &[], redaction::selected());
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));
     }
-    // Before filtering: the causes of slow reads depend on the full baseline.
-    let view = analysis
-        .and_then(|analysis| has_view.then(|| ReaderView::new(&traces, &analysis)))
-        .filter(|view| view.reads + view.requests > 0);
+    converted.waited_with = selected.waited_with;
+
+    // Before filtering, so that links to the other requests remain.
+    let view = analysis.and_then(|analysis| has_view.then(|| ReaderView::new(&traces, &analysis)));
     let only = |traces: TraceSet| if selection.is_all() { traces } else { selected.only(traces) };
-    let recorded = only(traces);
-    let recorded_spans = recorded.spans.len();
-    let waited_with = selected.waited_with;
-    let view =
-        view.map(|view| ReaderView { traces: only(view.traces), ..view }.without_background());
-    let (written, view) = match view {
-        Some(mut view) => (std::mem::take(&mut view.traces), Some(view)),
-        None => (recorded, None),
-    };
-    let hidden = match target {
-        // Jaeger output has its references chosen so that a viewer finds the root span.
-        Format::JaegerJson => viewer::check(&viewer::hide_ambiguous_links(&written)),
-        _ => viewer::check(&written),
-    };
-    let losses = format::losses(&written, target);
-    Ok(Converted { written, recorded_spans, waited_with, view, unshown: hidden, losses })
+    let view = view.map(|view| ReaderView { traces: only(view.traces), ..view });
+    Ok(converted.add(only(traces), view, target))
 }
 
-impl Converted {
-    /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
-    fn print_diagnostics(&self, output: &str, target: Format) {
-        if self.waited_with > 0 {
-            let traces = figures::count(self.waited_with, "more trace");
-            note!("kept {traces} that slow reads were batched with");
-        }
-        if let Some(view) = &self.view {
-            let (spans, shown) = (self.recorded_spans, self.written.spans.len());
-            note!(
-                "{output}: {} and {} are shown as {}; the {spans} recorded spans are \
-                 embedded for raftlens (--full-record shows them)",
-                figures::count(view.reads, "read"),
-                figures::count(view.requests, "other request"),
-                figures::count(shown, "span")
-            );
-        }
-        for fault in Fault::ALL {
-            let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);
-            let Some(first) = found.next() else { continue };
-            // A span that starts before its parent is still shown, so this matters only for viewer
-            // output.
-            if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
-                continue;
-            }
-            let (message, trace) = (fault.describe(1 + found.count()), first.trace_id);
-            note!("{output}: {message}; see trace {trace}");
-        }
-        if !self.losses.is_none() {
-            note!("{output}: {}", self.losses);
-        }
+/// Writes standard output, or a file that appears only when it is complete.
+fn write(
+    output: &str,
+    fill: &mut dyn FnMut(&mut (dyn Write + Send)) -> io::Result<()>,
+) -> Result<()> {
+    if output == "-" {
+        return fill(&mut BufWriter::new(crate::output::Stdout)).context("standard output");
     }
+    let written = format::write_atomically(Path::new(output), |file| fill(file));
+    Ok(written.map_err(|source| WriteFileError { path: output.into(), source })?)
 }
 
 fn target(args: &ConvertArgs) -> Result<Format> {
@@ -275,14 +293,6 @@ fn target(args: &ConvertArgs) -> Result<Format> {
     Ok(target)
 }
 
-fn write(traces: &TraceSet, output: &str, target: Format) -> Result<()> {
-    if output == "-" {
-        let out = BufWriter::new(crate::output::Stdout);
-        return format::write(traces, out, target).context("standard output");
-    }
-    Ok(format::write_file(traces, Path::new(output), target)?)
-}
-
 /// The conversion summary as JSON.
 fn summary(
     args: &ConvertArgs,
@@ -290,7 +300,6 @@ fn summary(
     report: &ReadSummary,
     converted: &Converted,
 ) -> serde_json::Value {
-    let traces: HashSet<_> = converted.written.spans.iter().map(|span| span.trace_id).collect();
     let list = |losses: &[Loss]| -> Vec<_> {
         losses
             .iter()
@@ -316,9 +325,9 @@ fn summary(
         "from": report.format.map(Format::name),
         "output": args.output,
         "to": target.name(),
-        "traces": traces.len(),
+        "traces": converted.traces,
         "spans": converted.recorded_spans,
-        "shown_spans": converted.written.spans.len(),
+        "shown_spans": converted.shown_spans,
         "damage": report.damage,
         "warnings": warnings,
         "unshown": hidden.collect::<Vec<_>>(),

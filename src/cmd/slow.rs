@@ -9,23 +9,19 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use raftlens_tracer::analysis::details::{self, Predicate, ReasonKind, Test, WhatIf};
+use raftlens_tracer::analysis::details::{self, Predicate, ReasonKind, Test, Wanted, WhatIf};
 use raftlens_tracer::analysis::{Analysis, Basis, Finding, Options, Retain};
 use raftlens_tracer::document::{Document, terminal};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::{Text, caveats};
 
 use crate::analysis_args::{AnalysisArgs, check_selection};
-use crate::byte_size::ByteSize;
 use crate::cmd::Usage;
 use crate::input_options::InputOptions;
 use crate::output::{self, note};
 use crate::report::{ReportArgs, explain_command};
 use crate::slow::{charts, database, gate, json, picture};
 use crate::{help, score};
-
-/// Minimum window size in bytes, enough for several typical traces.
-const MIN_WINDOW: usize = 1 << 20;
 
 /// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
@@ -67,10 +63,6 @@ pub(crate) struct SlowArgs {
     /// Examples: disk_sync, quorum=-2ms, "GET /cart=-50%". May be repeated.
     #[arg(long, value_name = "NAME=-TIME")]
     what_if: Vec<WhatIf>,
-    /// Buffer for assembling traces, e.g. 200MiB. A trace whose spans are further apart in the
-    /// input is analyzed in part.
-    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Options::default().window_bytes), help_heading = help::INPUT)]
-    window_bytes: ByteSize,
     /// Print the ClickHouse queries without sending them.
     #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
     dry_run: bool,
@@ -161,7 +153,7 @@ impl SlowArgs {
             _ if draws => Retain::Chart,
             _ => Retain::Report,
         });
-        options.window_bytes = self.window_bytes.0.max(MIN_WINDOW);
+        options.wanted = draws.then(Wanted::default);
         options.top = self.top;
         options.what_if.clone_from(&self.what_if);
         options.keeps_stacks = self.format() == FormatArg::Folded;
@@ -189,13 +181,16 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         return database::dry_run(&inputs, &options);
     }
 
-    let analysis = database::analyze(&inputs, &options)?;
+    if options.wanted.is_some() {
+        crate::large_input::make_repeatable(&inputs, &options)?;
+    }
+    let mut analysis = database::analyze(&inputs, &options)?;
     check_selection(&analysis)?;
     warn(args, &analysis);
 
     let code = gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?;
     print(args, &analysis)?;
-    draw(args, &analysis)?;
+    draw(args, &mut analysis)?;
     Ok(code)
 }
 
@@ -253,10 +248,12 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
 }
 
 /// Draws what `-o` names, unless it names a file for the report.
-fn draw(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
+fn draw(args: &SlowArgs, analysis: &mut Analysis) -> Result<()> {
     let Some(path) = args.out.as_deref().filter(|_| args.report_file().is_none()) else {
         return Ok(());
     };
+    crate::progress::resume();
+
     if picture::is_picture(path) {
         return picture::draw(path, args.picture, analysis, &args.inputs());
     }

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
+use raftlens_tracer::analysis::details::Wanted;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::receiver::Listen;
@@ -13,13 +14,13 @@ use raftlens_viz::page::{CountedRequests, Page};
 use crate::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
 use crate::backend::is_database;
 use crate::cmd::Usage;
-use crate::help;
 use crate::input::read_with_context;
 use crate::input_names::short_name;
 use crate::input_options::InputOptions;
 use crate::output::{self, MAX_PAGE_BYTES};
 use crate::slow::database;
 use crate::view::{self, ServeOptions};
+use crate::{help, large_input, progress};
 
 /// Arguments of `raftlens view`.
 #[derive(Debug, Args)]
@@ -62,12 +63,16 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
         let mut page = Page::live("live");
         page.set_threads(options.threads.clone());
         args.log_url.iter().for_each(|url| page.set_log_url(url));
+        progress::stop();
         view::listen(listen, page, options.raft_spans.clone(), &serve_options)?;
         return Ok(ExitCode::SUCCESS);
     }
     let page = read(args, options)?;
     match &args.output {
-        None => view::serve(page, &serve_options)?,
+        None => {
+            progress::stop();
+            view::serve(page, &serve_options)?;
+        }
         Some(path) => {
             let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
             output::write_and_report(path, file.as_bytes())?;
@@ -102,8 +107,19 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
         return Ok(page);
     }
 
-    let read = read_with_context(&args.inputs, Purpose::Report, options, &mut analysis_options)?;
-    let analysis = Analysis::from_traces(read.traces, &analysis_options);
+    let analysis = match large_input::analyze(&args.inputs, &analysis_options, Wanted::default())? {
+        Some(mut analysis) => {
+            large_input::report(&analysis, options);
+            let shown = [analysis.examples(), analysis.slow_sample(), analysis.random_sample()];
+            large_input::load(&mut analysis, &args.inputs, shown.into_iter().flatten().collect())?;
+            analysis
+        }
+        None => {
+            let read =
+                read_with_context(&args.inputs, Purpose::Report, options, &mut analysis_options)?;
+            Analysis::from_traces(read.traces, &analysis_options)
+        }
+    };
     check_selection(&analysis)?;
     page.show(analysis);
     Ok(page)

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::SLOWEST_PER_GROUP;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};
@@ -14,8 +15,6 @@ use raftlens_tracer::view::{Key, SpanView as _};
 use super::picture::{self, Kind};
 use crate::picture::file_name;
 
-/// Maximum number of reads drawn per group, for an input that exceeded the window.
-const MAX_DRAWN: usize = 200;
 /// Maximum number of charts of findings that are no group of reads; `slow` lists as many by default.
 const MAX_FINDINGS: usize = 10;
 
@@ -23,14 +22,16 @@ const MAX_FINDINGS: usize = 10;
 pub(crate) fn draw(
     directory: &Path,
     kind: Option<Kind>,
-    analysis: &Analysis,
+    analysis: &mut Analysis,
     inputs: &[&str],
 ) -> Result<()> {
+    let limit = if analysis.is_streamed() { SLOWEST_PER_GROUP } else { usize::MAX };
+    let groups = analysis.totals().reads.groups();
+    let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).collect();
+    let drawn = picture::Drawn::new(analysis, inputs, wanted)?;
+
+    let analysis = drawn.analysis;
     let (groups, findings) = (analysis.totals().reads.groups(), &analysis.report().findings);
-    let limit = if analysis.traces().is_some() { usize::MAX } else { MAX_DRAWN };
-    let examples = findings.iter().flat_map(|finding| finding.examples.iter().copied());
-    let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).chain(examples);
-    let drawn = picture::Drawn::new(analysis, inputs, &wanted.collect())?;
 
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
@@ -57,7 +58,12 @@ pub(crate) fn draw(
 
     for (name, group) in &groups {
         let ids: HashSet<TraceId> = group.slowest_traces(limit).into_iter().collect();
-        let spans = traces.spans.iter().filter(|span| ids.contains(&span.trace_id));
+        let spans = analysis
+            .traces()
+            .unwrap_or(traces)
+            .spans
+            .iter()
+            .filter(|span| ids.contains(&span.trace_id));
         let part =
             TraceSet { resources: traces.resources.clone(), spans: spans.cloned().collect() };
         // An event of a node's log may stand in for a request.
@@ -65,7 +71,7 @@ pub(crate) fn draw(
             continue;
         }
         let reads = figures::count(group.count, "read");
-        let title = match ids.len() < group.count && analysis.traces().is_none() {
+        let title = match ids.len() < group.count && analysis.is_streamed() {
             true => format!("{name}: the slowest {} of {reads}", ids.len()),
             false => format!("{name}: {reads}"),
         };

@@ -14,6 +14,7 @@ mod injected_reads;
 mod injected_services;
 mod invariants;
 mod json_fields;
+mod large_inputs;
 mod log_reports;
 mod operators;
 mod pictures;

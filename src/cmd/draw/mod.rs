@@ -13,10 +13,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
-use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::analysis::details::Wanted;
+use raftlens_tracer::analysis::{self, Analysis, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::{join, tell_nodes_apart};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::selection::Selection;
 use raftlens_viz::{
     CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous,
@@ -29,7 +30,7 @@ use crate::input_names::{short_name, source_name, source_names, to_paste};
 use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::picture::{FormatArg, HeatArg, PictureArgs};
-use crate::{charts, help, overlay, selection, trace_id};
+use crate::{charts, help, large_input, overlay, selection, trace_id};
 
 #[cfg(not(feature = "source"))]
 use from_source as recipes;
@@ -157,6 +158,41 @@ impl DrawArgs {
         self.select(read_all(self.inputs(), options)?)
     }
 
+    /// Analyzes a large input, unless the options need all of its spans at once. Also returns the trace of
+    /// `--trace-id`.
+    fn analyze_large(
+        &self,
+        options: &analysis::Options,
+        input_options: &InputOptions,
+    ) -> Result<Option<(Analysis, Option<TraceId>)>> {
+        if !self.service.is_empty() || self.picture.is_dir() {
+            return Ok(None);
+        }
+        if self.trace_id.is_some() {
+            return large_input::with_trace(
+                self.inputs(),
+                self.trace_id.as_deref(),
+                options,
+                input_options,
+            );
+        }
+
+        let wanted = Wanted { trace: None, all_slow: true };
+        let Some(analysis) = large_input::analyze(self.inputs(), options, wanted)? else {
+            return Ok(None);
+        };
+        large_input::report(&analysis, input_options);
+        Ok(Some((analysis, None)))
+    }
+
+    fn span_options(&self, trace_id: Option<TraceId>) -> Options {
+        let title = match trace_id {
+            Some(id) => format!("trace {id} in {}", default_title(self)),
+            None => default_title(self),
+        };
+        Options { title, trace_id, root: self.root.clone(), boxes: None }
+    }
+
     fn select(&self, mut traces: TraceSet) -> Result<TraceSet> {
         join(&mut traces);
         if self.service.is_empty() {
@@ -196,6 +232,15 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     if charts::is_dot(args.input()) {
         return draw_dot(args);
     }
+    let is_selection = args.trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
+    let analysis_options =
+        input_options.analysis(if is_selection { Retain::Requests } else { Retain::Chart });
+    if charts.is_empty()
+        && let Some((analysis, trace_id)) = args.analyze_large(&analysis_options, input_options)?
+    {
+        return draw_call_flow(args, analysis, args.span_options(trace_id));
+    }
+
     let traces = args.traces(input_options)?;
     let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
     if !charts.is_empty()
@@ -203,29 +248,32 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
     {
         return Ok(code);
     }
-    let title = match trace_id {
-        Some(id) => format!("trace {id} in {}", default_title(args)),
-        None => default_title(args),
-    };
-    let spans = Options { title, trace_id, root: args.root.clone(), boxes: None };
+    let spans = args.span_options(trace_id);
     if !charts.is_empty() && !args.picture.is_dir() {
         return draw_documented(args, &charts, &traces, spans);
     }
-    let is_selection = trace_id.is_some() || args.root.is_some() || args.picture.is_dir();
-    let retain = if is_selection { Retain::Requests } else { Retain::Chart };
-    let mut analysis = Analysis::from_traces(traces, &input_options.analysis(retain));
+    let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
+    draw_call_flow(
+        args,
+        Analysis::from_traces(traces, &analysis_options),
+        Options { boxes, ..spans },
+    )
+}
+
+/// Draws the call flow of an analysis, or one for each root operation.
+fn draw_call_flow(args: &DrawArgs, mut analysis: Analysis, spans: Options) -> Result<ExitCode> {
     let mut traces = analysis.take_traces();
     tell_nodes_apart(&mut traces);
     ensure!(
-        !traces.spans.is_empty(),
+        !traces.spans.is_empty() || analysis.is_streamed(),
         "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them \
          (a `tracing` log needs FmtSpan::CLOSE)",
         source_names(args.inputs()),
         to_paste(args.inputs())
     );
+
     let mut options = CallFlowOptions::default();
-    let boxes = (!charts.is_empty()).then(|| charts.iter().flat_map(charts::node_ids).collect());
-    options.spans = Options { boxes, ..spans };
+    options.spans = spans;
     options.title.clone_from(&args.picture.appearance.title);
     (options.max_nodes, options.max_depth) = (args.max_nodes, args.depth);
     options.expand.clone_from(&args.expand);

@@ -14,7 +14,7 @@ use raftlens_viz::{
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;
 use crate::input_names::source_name;
-use crate::output::note;
+use crate::output::{error_chain, note};
 use crate::picture::file_name;
 
 /// Maximum number of operations listed.
@@ -31,8 +31,15 @@ pub(super) fn call_flow(
     analysis: &Analysis,
     options: &CallFlowOptions,
 ) -> Result<FlowGraph> {
-    let findings = shown_findings(analysis, options.spans.trace_id);
-    let flow = match CallFlow::from_spans(analysis, traces, &findings, options) {
+    let flow = match options.spans.trace_id {
+        None if analysis.is_streamed() => {
+            let reopen =
+                || crate::large_input::reopen(args.inputs()).map_err(|error| error_chain(&error));
+            CallFlow::from_stream(analysis, &reopen, options)
+        }
+        trace => CallFlow::from_spans(analysis, traces, &shown_findings(analysis, trace), options),
+    };
+    let flow = match flow {
         Err(CallFlowError::Expand(error)) => return Err(Usage(format!("--expand: {error}")).into()),
         flow => flow.with_context(|| source_name(args.input()))?,
     };

@@ -6,7 +6,7 @@ mod read;
 mod request;
 mod tree;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -35,7 +35,7 @@ use crate::output::{self, note};
 use crate::picture::{self, PictureArgs};
 use crate::repairs::RepairLog;
 use crate::report::{ReportArgs, explain_command};
-use crate::{help, trace_id};
+use crate::{help, large_input, trace_id};
 
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]
@@ -123,6 +123,40 @@ impl ExplainArgs {
     }
 }
 
+/// The analysis of the inputs, with at least the spans that are explained.
+struct Analyzed {
+    analysis: Analysis,
+    /// The trace that the user named.
+    selected: Option<TraceId>,
+    /// The traces that were only fetched to explain the others.
+    context: HashSet<TraceId>,
+}
+
+fn read(
+    inputs: &[String],
+    digits: Option<&str>,
+    mut options: Options,
+    input_options: &InputOptions,
+) -> Result<Analyzed> {
+    if let Some((analysis, selected)) =
+        large_input::with_trace(inputs, digits, &options, input_options)?
+    {
+        return Ok(Analyzed { analysis, selected, context: HashSet::new() });
+    }
+
+    let WithContext { mut traces, context } =
+        read_with_context(inputs, Purpose::Explain(digits), input_options, &mut options)?;
+    let selected = digits.map(|digits| trace_id::find(&traces, digits)).transpose()?;
+    let joined = join(&mut traces);
+
+    let analysis = analyze(traces, selected, &options);
+    Ok(Analyzed {
+        analysis,
+        selected: selected.map(|id| joined.get(&id).copied().unwrap_or(id)),
+        context,
+    })
+}
+
 /// Analyzes all traces. A selected one that is no request among them, such as a stream, is analyzed alone.
 fn analyze(traces: TraceSet, selected: Option<TraceId>, options: &Options) -> Analysis {
     let is_selected = |span: &&Span| Some(span.trace_id) == selected;
@@ -155,13 +189,8 @@ fn records(analysis: &Analysis, assembly: &Assembly<'_>, id: TraceId) -> Vec<Tra
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
     let (digits, inputs) = args.parse();
-    let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
-    let WithContext { mut traces, context } =
-        read_with_context(inputs, Purpose::Explain(digits), options, &mut analysis_options)?;
-    let selected = digits.map(|digits| trace_id::find(&traces, digits)).transpose()?;
-    let joined = join(&mut traces);
-
-    let analysis = analyze(traces, selected, &analysis_options);
+    let analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
+    let Analyzed { analysis, selected, context } = read(inputs, digits, analysis_options, options)?;
     check_selection(&analysis)?;
     for line in analysis.refused_options() {
         note!("warning: {line}");
@@ -169,7 +198,7 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
 
     let assembly = Assembly::new(analysis.traces().context("no spans were retained")?);
     let choice = match selected {
-        Some(id) => Choice::given(analysis.joined_trace(joined.get(&id).copied().unwrap_or(id))),
+        Some(id) => Choice::given(analysis.joined_trace(id)),
         None => Choice::automatic(&analysis, &assembly, &context, args.is_json())
             .with_context(|| source_names(inputs))?,
     };

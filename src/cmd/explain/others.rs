@@ -3,32 +3,24 @@
 use std::collections::HashSet;
 
 use anyhow::{Result, bail};
-use raftlens_tracer::analysis::details::last_end_ns;
-use raftlens_tracer::analysis::{Analysis, Population, Request};
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::TraceSummary;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{duration, short_id};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
 /// Maximum number of other traces listed.
 const LISTED: usize = 5;
-
-/// A trace with the duration of its longest request.
-struct Listed {
-    id: TraceId,
-    name: String,
-    duration_ns: u64,
-}
 
 /// The trace to explain, and the others that the user might have meant.
 pub(super) struct Choice {
     /// `None` for a first finding that rests on events or metrics alone.
     pub(super) trace: Option<TraceId>,
     /// The other traces, slowest first.
-    others: Vec<Listed>,
+    others: Vec<TraceSummary>,
     is_slowest: bool,
 }
 
@@ -44,7 +36,7 @@ impl Choice {
         context: &HashSet<TraceId>,
         is_json: bool,
     ) -> Result<Choice> {
-        let mut others = by_duration(analysis, assembly);
+        let mut others = analysis.summaries(assembly);
         others.retain(|other| !context.contains(&other.id));
 
         // Scripts rely on `--json` describing the slowest trace.
@@ -69,8 +61,8 @@ impl Choice {
     pub(super) fn render_others(&self, report: &mut Document) {
         let Choice { others, is_slowest, .. } = self;
         let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
-        for Listed { id, name, duration_ns } in others.iter().take(LISTED) {
-            table.row([&short_id(*id), &duration(*duration_ns), name]);
+        for TraceSummary { id, name, total_ns, .. } in others.iter().take(LISTED) {
+            table.row([&short_id(*id), &duration(*total_ns), &name.to_string()]);
         }
         if !others.is_empty() {
             let traces = others.len() + 1;
@@ -88,30 +80,7 @@ impl Choice {
 
     /// The other traces as JSON.
     pub(super) fn others_as_json(&self) -> Vec<Value> {
-        let other = |listed: &Listed| json!({"trace_id": listed.id.to_string(), "operation": listed.name, "duration_ns": listed.duration_ns});
+        let other = |listed: &TraceSummary| json!({"trace_id": listed.id.to_string(), "operation": &*listed.name, "duration_ns": listed.total_ns});
         self.others.iter().map(other).collect()
     }
-}
-
-/// Returns the traces that have a request, slowest first. The async work after a response counts.
-fn by_duration(analysis: &Analysis, assembly: &Assembly<'_>) -> Vec<Listed> {
-    let listed = |request: &Request| {
-        let root = assembly.find(request.trace_id, request.span_id)?;
-        let duration_ns = match request.population {
-            Population::Requests => last_end_ns(assembly, root).saturating_sub(request.start_ns),
-            _ => request.duration_ns,
-        };
-        Some(Listed {
-            id: request.trace_id,
-            name: assembly.traces().spans[root].name.to_string(),
-            duration_ns,
-        })
-    };
-
-    let traces = analysis.requests().chunk_by(|one, other| one.trace_id == other.trace_id);
-    let mut all: Vec<Listed> = traces
-        .filter_map(|requests| requests.iter().filter_map(listed).max_by_key(|one| one.duration_ns))
-        .collect();
-    all.order_by_key(|trace| (std::cmp::Reverse(trace.duration_ns), trace.id));
-    all
 }

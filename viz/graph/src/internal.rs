@@ -8,7 +8,7 @@ pub use crate::graph::text::{Line, printable, wrap};
 pub use crate::graph::units;
 pub use crate::graph::units::pluralize;
 pub use crate::input::from_trace::{
-    NodeMap, Scope, apply_node_filter, graph_of_scope, span_to_node,
+    GraphSum, NodeMap, RootOperationSum, Scope, apply_node_filter, span_to_node,
 };
 pub use crate::output::draw::{Geometry, draw_with_geometry};
 pub use crate::output::legible::is_legible;

@@ -14,6 +14,8 @@ export interface Overview {
   requests: number;
   /** Of the requests that were neither slow nor failed, each so-many-th has a row. */
   every: number;
+  /** Whether the input exceeded the window, so that `rows` has a sample of the `requests`. */
+  streamed?: boolean;
   rows: Rows;
   /** Where a database has counted them: all requests, of which the rows are some. */
   all?: Counted;

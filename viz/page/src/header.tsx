@@ -129,7 +129,7 @@ function Counts({ store, data }: { store: Store; data: Overview }) {
       ) : (
         zone(base)
       )}{" "}
-      · {data.all && "a sample of "}
+      · {data.all && !data.streamed && "a sample of "}
       {countedRequests(data, requests)} ·{" "}
       <button
         type="button"
@@ -148,6 +148,7 @@ function Counts({ store, data }: { store: Store; data: Overview }) {
           </button>
         </>
       )}
+      {data.streamed && ` · ${count(data.rows.id.length)} listed`}
     </p>
   );
 }

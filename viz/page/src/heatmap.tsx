@@ -432,7 +432,7 @@ class HeatPlot {
     const cell = this.under();
     if (!cell) return this.say("");
     const { at, took } = this.data.rows;
-    if (cell.slowest < 0) return this.say(`${counted(cell.all, "request")}, none of them fetched`);
+    if (cell.slowest < 0) return this.say(`${counted(cell.all, "request")}, none of them listed`);
     const when = moment(BigInt(this.data.base_ns), at[cell.slowest] ?? 0);
     const wrong = cell.slow ? `, ${cell.slow} slow` : "";
     this.say(

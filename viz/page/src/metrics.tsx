@@ -60,7 +60,7 @@ export function Metrics({ store }: { store: Store }) {
       <p class="detail">
         {counted(all.requests, "request")} in buckets of {duration(end(data) / buckets.length)}.
         {data.baseline && " Dashed lines are the baseline."}
-        {data.all && " These are of the fetched sample, which favours slow requests."}
+        {data.all && " These are of the listed sample, which favours slow requests."}
       </p>
     </section>
   );

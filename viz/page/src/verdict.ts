@@ -11,12 +11,12 @@ export function verdict({ rows, whys, sentences }: Overview, row: number): strin
 
 /** How many requests there were, or have come so far. What failed may have been slow as well, and counts
  * as both. */
-export function counts({ requests, rows, live, all, budgets }: Overview) {
+export function counts({ requests, rows, live, all, budgets, streamed }: Overview) {
   // Slow ones are kept longest, so those that are here say nothing of how many there are.
   if (live) return { requests: live.requests, slow: live.slow, failed: live.failed };
   const sum = (marks: number[]) => marks.reduce((sum, it) => sum + it, 0);
   // The header of a database's sample describes that sample.
-  if (all || budgets.length === 0)
+  if ((all && !streamed) || budgets.length === 0)
     return { requests, slow: sum(rows.slow), failed: sum(rows.failed) };
   const total = (key: "requests" | "slow" | "failed") => sum(budgets.map((budget) => budget[key]));
   // The budget of a log has only the slow requests; traces add rows for the normal ones.

@@ -5,54 +5,64 @@ use std::collections::BTreeMap;
 use raftlens_graph::internal::units;
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind};
 use raftlens_tracer::analysis::{Cause, Finding};
-use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::model::Span;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
 /// Maximum number of stores in the record of background work.
 const MAX_STORES: usize = 7;
 
-/// Adds the work of other traces that a finding's cause refers to, with its latency on each store,
-/// and an edge to the wait that it prolongs.
-pub(super) fn add_blocking_work(
-    graph: &mut FlowGraph,
-    assembly: &Assembly<'_>,
-    wait: NodeId,
-    finding: &Finding,
-) {
-    let (name, title) = match finding.cause {
-        Some(Cause::DiskSync) => ("raft.persist", "raft.persist (fsync)"),
-        Some(Cause::ApplyLagLeader | Cause::ApplyLagReplica) => ("raft.apply", "raft.apply"),
-        _ => return,
-    };
-    let mut by_store: BTreeMap<i64, Latency> = BTreeMap::new();
-    for span in assembly.traces().spans.iter().filter(|span| &*span.name == name) {
-        if let Some(store) = span.number(Key::Store) {
-            by_store.entry(store).or_default().record(span.duration_ns());
+/// The work of other traces that a finding's cause refers to.
+pub(super) struct BlockingWork {
+    /// The name of its spans.
+    name: &'static str,
+    title: &'static str,
+    by_store: BTreeMap<i64, Latency>,
+}
+
+impl BlockingWork {
+    pub(super) fn new(finding: &Finding) -> Option<BlockingWork> {
+        let (name, title) = match finding.cause? {
+            Cause::DiskSync => ("raft.persist", "raft.persist (fsync)"),
+            Cause::ApplyLagLeader | Cause::ApplyLagReplica => ("raft.apply", "raft.apply"),
+            _ => return None,
+        };
+        Some(BlockingWork { name, title, by_store: BTreeMap::new() })
+    }
+
+    pub(super) fn add(&mut self, spans: &[Span]) {
+        for span in spans.iter().filter(|span| &*span.name == self.name) {
+            if let Some(store) = span.number(Key::Store) {
+                self.by_store.entry(store).or_default().record(span.duration_ns());
+            }
         }
     }
-    let mut stores: Vec<(i64, Latency)> = by_store.into_iter().collect();
-    stores.order_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_ns()));
-    let field = |(store, latency): &(i64, Latency)| {
-        Some(format!(
-            "store {store}: {}× · {}",
-            units::count(latency.count()),
-            units::p50_p99(latency)?
-        ))
-    };
-    let fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
-    if fields.is_empty() {
-        return;
+
+    /// Draws its latency on each store, and an edge to the wait that it prolongs.
+    pub(super) fn draw(&self, graph: &mut FlowGraph, wait: NodeId) {
+        let mut stores: Vec<(&i64, &Latency)> = self.by_store.iter().collect();
+        stores.order_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_ns()));
+        let field = |(store, latency): &(&i64, &Latency)| {
+            Some(format!(
+                "store {store}: {}× · {}",
+                units::count(latency.count()),
+                units::p50_p99(latency)?
+            ))
+        };
+        let fields: Vec<String> = stores.iter().take(MAX_STORES).filter_map(field).collect();
+        if fields.is_empty() {
+            return;
+        }
+        let kind = NodeKind::Struct { fields };
+        let work = graph.add_node(FlowNode {
+            identity: self.name.to_owned(),
+            title: self.title.to_owned(),
+            kind,
+            ..FlowNode::default()
+        });
+        let edge = FlowEdge { words: vec!["blocks".to_owned()], ..FlowEdge::new(EdgeKind::Data) };
+        let edge = graph.add_edge(work, wait, edge);
+        graph.emphasis.finding_nodes.insert(work);
+        graph.emphasis.finding_edges.insert(edge);
     }
-    let kind = NodeKind::Struct { fields };
-    let work = graph.add_node(FlowNode {
-        identity: name.to_owned(),
-        title: title.to_owned(),
-        kind,
-        ..FlowNode::default()
-    });
-    let edge = FlowEdge { words: vec!["blocks".to_owned()], ..FlowEdge::new(EdgeKind::Data) };
-    let edge = graph.add_edge(work, wait, edge);
-    graph.emphasis.finding_nodes.insert(work);
-    graph.emphasis.finding_edges.insert(edge);
 }

@@ -83,7 +83,7 @@ fn before_and_after(
         let scope = Scope::new(traces, &options.spans, |_| true).ok()?;
         let named = match is_on_store {
             true => scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect(),
-            false => finding::named_spans(finding, &Assembly::new(traces), &scope),
+            false => finding::named_spans(finding, &Assembly::new(traces), &scope).1,
         };
         samples.extend(named.iter().map(|at| (distribution::sample(&traces.spans[*at]), is_after)));
     }

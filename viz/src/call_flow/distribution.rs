@@ -40,62 +40,80 @@ pub(super) fn title(finding: &Finding) -> String {
     }
 }
 
-/// Returns the distribution of the spans `named`, for a finding that sets some of them apart: by
-/// failure, by an attribute such as an instance or a version, or by time.
-pub(super) fn of_calls(
-    finding: &Finding,
-    assembly: &Assembly<'_>,
-    named: &[usize],
-) -> Option<Distribution> {
+/// A call that a finding names, with what may set it apart.
+pub(super) struct Call {
+    sample: Sample,
+    has_failed: bool,
+    /// Whether the finding's predicate holds for it, and for any span of its trace.
+    has_predicate: bool,
+    trace_has_predicate: bool,
+    /// Whether its request started in the finding's window.
+    is_in_window: bool,
+}
+
+/// Measures the spans `named`.
+pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize]) -> Vec<Call> {
     let spans = &assembly.traces().spans;
-    let is_queue = finding.component.part == Part::Queue;
-    let measure = |at: usize| match assembly.parent(at).filter(|_| is_queue) {
-        Some(producer) => {
-            let duration_ns = spans[at].start_ns.saturating_sub(spans[producer].end_ns);
-            Sample { start_ns: spans[at].start_ns, duration_ns }
+    let test = |at: usize| test(finding.predicate.as_ref()?, assembly, at);
+    let with_predicate: HashSet<TraceId> = (0..spans.len())
+        .filter(|at| test(*at) == Some(true))
+        .map(|at| spans[at].trace_id)
+        .collect();
+
+    let call = |&at: &usize| {
+        let mut sample = sample(&spans[at]);
+        if let Some(producer) =
+            assembly.parent(at).filter(|_| finding.component.part == Part::Queue)
+        {
+            sample.duration_ns = sample.start_ns.saturating_sub(spans[producer].end_ns);
         }
-        None => sample(&spans[at]),
+
+        let trace_has_predicate = with_predicate.contains(&spans[at].trace_id);
+        let of_callee = || assembly.children(at).iter().find_map(|child| test(*child));
+        let is_in_window = finding.window.is_some_and(|window| {
+            let callers = std::iter::successors(Some(at), |at| assembly.parent(*at));
+            let root = callers.take(MAX_DEPTH).last().unwrap_or(at);
+            (window.since_ns..=window.until_ns.unwrap_or(u64::MAX)).contains(&spans[root].start_ns)
+        });
+        Call {
+            sample,
+            has_failed: spans[at].has_failed(),
+            has_predicate: test(at).or_else(of_callee).unwrap_or(trace_has_predicate),
+            trace_has_predicate,
+            is_in_window,
+        }
     };
-    let title =
-        if is_queue { format!("queue wait before {}", finding.component) } else { title(finding) };
-    let by = |kind, names: [&str; 2], is_affected: &dyn Fn(usize) -> bool| {
-        let samples = named.iter().map(|at| (measure(*at), is_affected(*at)));
+    named.iter().map(call).collect()
+}
+
+/// Returns the distribution of `calls`, for a finding that sets some of them apart: by failure, by an
+/// attribute such as an instance or a version, or by time.
+pub(super) fn of_calls(finding: &Finding, calls: &[Call]) -> Option<Distribution> {
+    let title = match finding.component.part {
+        Part::Queue => format!("queue wait before {}", finding.component),
+        _ => title(finding),
+    };
+    let by = |kind, names: [&str; 2], is_affected: fn(&Call) -> bool| {
+        let samples = calls.iter().map(|call| (call.sample, is_affected(call)));
         let found = split(title.clone(), kind, names.map(str::to_owned), samples);
         found.filter(|found| found.series.iter().all(|series| !series.samples.is_empty()))
     };
     if finding.is_counted() {
-        return by(PlotKind::OverTime, ["succeeded", "failed"], &|at| spans[at].has_failed());
+        return by(PlotKind::OverTime, ["succeeded", "failed"], |call| call.has_failed);
     }
+
     let by_predicate = finding.predicate.as_ref().and_then(|predicate| {
         let kind = if finding.window.is_some() { PlotKind::OverTime } else { PlotKind::Histograms };
-        let test = |at: usize| test(predicate, assembly, at);
-        let in_trace: HashSet<TraceId> = (0..spans.len())
-            .filter(|at| test(*at) == Some(true))
-            .map(|at| spans[at].trace_id)
-            .collect();
-        let holds = |at: usize| {
-            let of_callee = || assembly.children(at).iter().find_map(|child| test(*child));
-            test(at).or_else(of_callee).unwrap_or_else(|| in_trace.contains(&spans[at].trace_id))
-        };
         let names = ["others", &predicate.to_string()];
         // The same key may have another value on the call than on the request's root.
-        by(kind, names, &holds)
-            .or_else(|| by(kind, names, &|at| in_trace.contains(&spans[at].trace_id)))
+        by(kind, names, |call| call.has_predicate)
+            .or_else(|| by(kind, names, |call| call.trace_has_predicate))
     });
-    let by_window = || {
+    by_predicate.or_else(|| {
         let window = finding.window?;
-        let period = window.since_ns..=window.until_ns.unwrap_or(u64::MAX);
         let others = if window.until_ns.is_some() { "other times" } else { "before" };
-        by(PlotKind::OverTime, [others, &window.to_string()], &|at| {
-            // The window is that of the requests, and a call starts after its request.
-            let root = std::iter::successors(Some(at), |at| assembly.parent(*at))
-                .take(MAX_DEPTH)
-                .last()
-                .unwrap_or(at);
-            period.contains(&spans[root].start_ns)
-        })
-    };
-    by_predicate.or_else(by_window)
+        by(PlotKind::OverTime, [others, &window.to_string()], |call| call.is_in_window)
+    })
 }
 
 /// Evaluates a predicate on a span and its resource; `None` if neither has the attribute.

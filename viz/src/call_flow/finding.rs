@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use raftlens_graph::internal::{Distribution, Mark, NodeMap, ReportSummary, Scope, units};
+use raftlens_graph::internal::{Distribution, Mark, ReportSummary, Scope, units};
 use raftlens_graph::{FlowGraph, NodeId};
 use raftlens_tracer::analysis::details::{Component, Part, Pattern};
 use raftlens_tracer::analysis::{Finding, Place};
@@ -25,16 +25,17 @@ pub(super) fn is_about(finding: &Finding, assembly: &Assembly<'_>, scope: &Scope
     let known: HashSet<_> = finding.requests.iter().chain(&finding.examples).collect();
     let spans = &assembly.traces().spans;
     let is_affected = scope.spans.iter().any(|at| known.contains(&spans[*at].trace_id));
-    is_affected && (finding.is_on_store() || !named_spans(finding, assembly, scope).is_empty())
+    is_affected && (finding.is_on_store() || !named_spans(finding, assembly, scope).1.is_empty())
 }
 
 /// Returns the spans of a finding's component, by start time: those of its operation, or else the
-/// entry points of its service, the calls to its backend, or the roots of its examples.
+/// entry points of its service, the calls to its backend, or the roots of its examples. They come
+/// after the index of the rule that applied.
 pub(super) fn named_spans(
     finding: &Finding,
     assembly: &Assembly<'_>,
     scope: &Scope<'_>,
-) -> Vec<usize> {
+) -> (usize, Vec<usize>) {
     let traces = assembly.traces();
     let Component { service, operation, part, callee, .. } = &finding.component;
     let service_of = |at: usize| {
@@ -75,7 +76,8 @@ pub(super) fn named_spans(
     let matching = |rule: &&dyn Fn(usize) -> bool| -> Vec<usize> {
         scope.spans.iter().copied().filter(|at| rule(*at)).collect()
     };
-    rules.iter().map(matching).find(|spans| !spans.is_empty()).unwrap_or_default()
+    let found = rules.iter().map(matching).enumerate().find(|(_, spans)| !spans.is_empty());
+    found.unwrap_or((rules.len(), Vec::new()))
 }
 
 /// Whether a span calls a place, if that is a backend.
@@ -90,23 +92,17 @@ fn calls_backend(span: &Span, place: &Place) -> bool {
 pub(super) fn mark(
     graph: &mut FlowGraph,
     finding: &Finding,
-    assembly: &Assembly<'_>,
-    named: &[usize],
-    (scope, nodes): (&Scope<'_>, &NodeMap),
+    named: BTreeSet<NodeId>,
+    culprit: Option<NodeId>,
 ) {
-    let distinct: BTreeSet<NodeId> = named.iter().filter_map(|at| nodes.span_node(*at)).collect();
-    let mut marked: Vec<NodeId> = distinct.into_iter().collect();
+    let mut marked: Vec<NodeId> = named.into_iter().collect();
     marked.order_by_key(|id| std::cmp::Reverse(graph.node(*id).latency.sum_ns()));
     marked.truncate(MAX_MARKED);
     let note = match &finding.predicate {
         Some(predicate) => format!("{}: {predicate}", finding.label),
         None => finding.label.to_owned(),
     };
-    let spans = &assembly.traces().spans;
-    let is_culprit = |at: &&usize| {
-        finding.culprits.first() == Some(&spans[**at].trace_id) && assembly.parent(**at).is_none()
-    };
-    match scope.spans.iter().find(is_culprit).and_then(|at| nodes.span_node(*at)) {
+    match culprit {
         // All entry points of a stalled service are victims of the one that blocks it.
         Some(culprit) if finding.pattern == Some(Pattern::Standstill) => {
             graph.node_mut(culprit).add_note(format!("ran during the {note}"));

@@ -3,28 +3,29 @@
 //! Its title states the first finding, whose node or edge has the one accent colour and is never
 //! collapsed. Raft reads are drawn by their stages and waits (`reads.rs`), and any other request by
 //! its operations (`requests.rs`). `finding.rs` marks the finding, and `distribution.rs` collects the
-//! latencies that are plotted beside the graph.
+//! latencies that are plotted beside the graph. `narrow.rs` fits it to a screen, and `streamed.rs` builds
+//! it from an input that exceeds the window.
 
 mod blocking_work;
 mod difference;
 mod distribution;
 mod finding;
+mod narrow;
 mod reads;
 mod requests;
+mod streamed;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashSet;
-
-use raftlens_graph::internal::{Scope, TITLE_SIZE, is_legible, pluralize};
+use raftlens_graph::internal::{Scope, TITLE_SIZE};
 use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
-    RootOperation, fitted_font_size, root_operations,
+    RootOperation, fitted_font_size,
 };
 use raftlens_tracer::analysis::details::{Attribution, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::view::{Key, SpanView as _};
 use reads::ReadFlow;
 use requests::RequestFlow;
@@ -48,6 +49,13 @@ pub struct CallFlowOptions {
     pub expand: Vec<String>,
 }
 
+impl CallFlowOptions {
+    /// Whether they name functions, and so need the graph of all functions.
+    fn names_functions(&self) -> bool {
+        self.spans.boxes.is_some() || self.max_depth.is_some() || !self.expand.is_empty()
+    }
+}
+
 /// The reason that a [`CallFlow`] cannot be built.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
@@ -69,6 +77,10 @@ pub enum CallFlowError {
     /// The graph cannot be laid out, for this reason.
     #[error("{0}")]
     Layout(String),
+    /// The input cannot be read a second time, for this reason.
+    #[error("{0}")]
+    #[doc(hidden)]
+    Input(String),
 }
 
 /// The part of the selected spans that a [`CallFlow`] draws.
@@ -121,7 +133,7 @@ pub(crate) type Waits<'a> = &'a dyn Fn(&Assembly<'_>, usize) -> Option<Attributi
 
 /// Looks the waits up in an analysis.
 fn retained_waits(analysis: &Analysis) -> impl Fn(&Assembly<'_>, usize) -> Option<Attribution> {
-    |assembly, root| analysis.request(&assembly.traces().spans[root])?.waits_in(assembly)
+    |assembly, root| analysis.waits_at(assembly, root)
 }
 
 /// A chart of traces that shows their first finding. Unlike [`call_flow`], it has options.
@@ -194,38 +206,22 @@ impl CallFlow {
                 reads = writes;
             }
         }
-        let mut flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
+        let flow = RequestFlow::new(&assembly, &scope, &options.spans, finding)?;
         let full_node_count = flow.graph.node_count();
         let reads: Vec<Attribution> =
             reads.into_iter().filter_map(|root| waits(&assembly, root)).collect();
         if draws_reads(&assembly, &reads, finding, options) {
-            let graph = read_graph(&assembly, &reads, finding, options);
+            let mut of_reads =
+                ReadFlow::new(&reads::state_times(reads.iter()), reads.iter(), finding);
+            of_reads.add(&assembly, &reads);
+            let graph = of_reads.finish(options);
             // A higher limit asks for the functions between the stages.
             if options.max_nodes.is_none_or(|max| max <= graph.node_count()) {
                 return Ok(CallFlow { graph, drawn: Drawn::Reads, full_node_count });
             }
         }
-        flow.describe(finding, options);
-        let mut drawn = Drawn::All;
         let is_chosen = is_selection || options.spans.boxes.is_some();
-        if !is_chosen && !flow.fits(finding.is_some(), options.max_nodes) {
-            let affected = &flow.affected_traces;
-            let mut narrowed = narrow(&assembly, affected, finding, options)?;
-            let is_large =
-                narrowed.as_ref().is_none_or(|(flow, _)| !flow.fits(true, options.max_nodes));
-            if let Some(finding) = finding.filter(|_| is_large) {
-                // The clearest example, and what caused it, stand for the others.
-                let shown = finding.examples.first().into_iter().chain(finding.culprits.first());
-                let shown: HashSet<TraceId> =
-                    shown.filter(|id| affected.contains(*id)).copied().collect();
-                if !shown.is_empty() {
-                    narrowed = narrow(&assembly, &shown, Some(finding), options)?.or(narrowed);
-                }
-            }
-            (flow, drawn) = narrowed.unwrap_or((flow, Drawn::All));
-        }
-        let full_node_count = flow.graph.node_count();
-        Ok(CallFlow { graph: collapse(&flow.graph, options)?, drawn, full_node_count })
+        narrow::fit(flow, (!is_chosen).then_some(&assembly), finding, options)
     }
 
     /// Links the node with this identity to `file`, and adds a line to its note.
@@ -239,32 +235,14 @@ impl CallFlow {
     }
 }
 
-/// Returns the graph of Raft reads, with as many of their minor waits as are legible.
-fn read_graph(
-    assembly: &Assembly<'_>,
-    reads: &[Attribution],
-    finding: Option<&Finding>,
-    options: &CallFlowOptions,
-) -> FlowGraph {
-    let build = |min_wait_share: f64| {
-        let mut flow = ReadFlow::new(assembly, reads, finding, min_wait_share);
-        flow.describe(finding, options);
-        flow.graph
-    };
-    let [more @ .., fewest] = reads::MIN_WAIT_SHARES;
-    more.into_iter().map(build).find(is_legible).unwrap_or_else(|| build(fewest))
-}
-
 /// Whether the chart is about Raft reads: its finding is, or without one most reads are requests of
-/// their own. Options that name functions need the graph of all functions.
+/// their own.
 fn draws_reads(
     assembly: &Assembly<'_>,
     reads: &[Attribution],
     finding: Option<&Finding>,
     options: &CallFlowOptions,
 ) -> bool {
-    let names_functions =
-        options.spans.boxes.is_some() || options.max_depth.is_some() || !options.expand.is_empty();
     let spans = &assembly.traces().spans;
     let is_request = |read: &&Attribution| {
         let caller = assembly.parent(read.root).map(|parent| &spans[parent]);
@@ -275,55 +253,7 @@ fn draws_reads(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),
         Finding::is_on_store,
     );
-    !reads.is_empty() && !names_functions && is_about_reads
-}
-
-/// Restricts a graph that mixes several root operations to those with an `affected` trace or, without
-/// any, to that with the most total time. Returns `None` if that would not remove any.
-fn narrow(
-    assembly: &Assembly<'_>,
-    affected: &HashSet<TraceId>,
-    finding: Option<&Finding>,
-    options: &CallFlowOptions,
-) -> Result<Option<(RequestFlow, Drawn)>, CallFlowError> {
-    let traces = assembly.traces();
-    let mut operations = root_operations(traces);
-    let is_affected = |operation: &RootOperation| !operation.traces.is_disjoint(affected);
-    // An operation without child spans makes no useful chart, however long it took.
-    operations
-        .sort_by_cached_key(|operation| (!is_affected(operation), operation.has_no_child_spans()));
-    let affected = operations.iter().take_while(|operation| is_affected(operation)).count();
-    let drawn = affected.max(1);
-    let Some(first) = operations.first().filter(|_| drawn < operations.len()) else {
-        return Ok(None);
-    };
-    if affected == 0 && first.has_no_child_spans() {
-        return Ok(None);
-    }
-    let mut options = options.clone();
-    if let [only] = &operations[..drawn] {
-        let requests = pluralize(only.traces.len(), "request", "requests");
-        options.spans.title = format!("{}: {requests} in {}", only.name, options.spans.title);
-    }
-    let (mut flow, drawn) = match first.with_workers(traces) {
-        Some((run, workers)) => {
-            let scope = Scope::new(&run, &options.spans, |_| true)?;
-            let flow = RequestFlow::new(&Assembly::new(&run), &scope, &options.spans, None)?;
-            (flow, Drawn::Run { name: first.name.clone(), workers })
-        }
-        None => {
-            let ids: foldhash::HashSet<_> =
-                operations[..drawn].iter().flat_map(|operation| &operation.traces).collect();
-            let scope = Scope::new(traces, &options.spans, |span| ids.contains(&span.trace_id))?;
-            let mut flow = RequestFlow::new(assembly, &scope, &options.spans, finding)?;
-            let others = operations.len() - drawn;
-            let others = pluralize(others, "other root operation", "other root operations");
-            flow.graph.annotations.legend.push(format!("not drawn: {others}"));
-            (flow, Drawn::Operations { all: operations, drawn })
-        }
-    };
-    flow.describe(finding, &options);
-    Ok(Some((flow, drawn)))
+    !reads.is_empty() && !options.names_functions() && is_about_reads
 }
 
 /// Collapses a graph to the node limit or, without one, until it is legible.

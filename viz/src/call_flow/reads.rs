@@ -5,19 +5,22 @@
 //! passed by every read that takes that hand-off, also by one that lost no time there, so a
 //! hand-off is one chain of nodes with one count. The reads of all stores share their nodes.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
 
-use raftlens_graph::internal::{Distribution, Mark, PlotKind, span_to_node, units};
+use foldhash::{HashMap, HashSet};
+use raftlens_graph::internal::{
+    Distribution, Mark, PlotKind, Sample, is_legible, span_to_node, units,
+};
 use raftlens_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::details::{Attribution, WaitState, is_read};
+use raftlens_tracer::analysis::details::{Attribution, TraceIds, WaitState, is_read};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::{Span, TraceId};
+use raftlens_tracer::model::Span;
 use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::{Key, SpanView as _};
 
-use super::blocking_work::add_blocking_work;
+use super::blocking_work::BlockingWork;
 use super::requests::in_time_order;
 use super::{CallFlowOptions, distribution, finding};
 
@@ -37,7 +40,7 @@ const STAGES: [&str; 9] = [
 const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
 /// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
 /// adds a rank, which makes all text smaller.
-pub(super) const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
+const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
 /// The waits before `propose`.
 const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
 /// The waits for a confirmed and applied read index, in their order.
@@ -74,55 +77,125 @@ pub(super) fn is_stage(span: &Span) -> bool {
     is_read(span) || STAGES.contains(&&*span.name)
 }
 
-/// The graph of Raft reads.
-pub(super) struct ReadFlow {
-    pub(super) graph: FlowGraph,
-    distribution: Option<Distribution>,
+/// The time of reads in each wait state, in nanoseconds.
+pub(super) type StateTimes = BTreeMap<WaitState, u128>;
+
+pub(super) fn state_times<'a>(reads: impl Iterator<Item = &'a Attribution>) -> StateTimes {
+    let mut totals_ns = StateTimes::new();
+    for share in reads.flat_map(|read| &read.shares) {
+        *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
+    }
+    totals_ns
 }
 
-impl ReadFlow {
-    /// Builds the graph of these reads, with the wait of `finding` marked.
-    pub(super) fn new(
-        assembly: &Assembly<'_>,
-        reads: &[Attribution],
-        finding: Option<&Finding>,
-        min_wait_share: f64,
-    ) -> ReadFlow {
-        let affected: HashSet<_> = finding.iter().flat_map(|finding| &finding.requests).collect();
-        let state = finding.and_then(|finding| marked_state(reads, finding.wait_state, &affected));
-        let mut builder = Builder::new(assembly, reads, state, min_wait_share);
-        reads.iter().for_each(|read| builder.add_read(read));
+/// Builds the graph of Raft reads from chunks of complete traces.
+pub(super) struct ReadFlow<'a> {
+    finding: Option<&'a Finding>,
+    affected: TraceIds,
+    marked: Option<WaitState>,
+    /// One for each distinct choice of waits, with the most waits first.
+    builders: Vec<Builder>,
+    blocking_work: Option<BlockingWork>,
+    /// Each read, and whether it is affected.
+    samples: Vec<(Sample, bool)>,
+    has_logged: bool,
+    has_writes: bool,
+}
+
+impl<'a> ReadFlow<'a> {
+    /// Prepares for reads with these total times. `known` has at least those that `finding` affects.
+    pub(super) fn new<'b>(
+        totals_ns: &StateTimes,
+        known: impl Iterator<Item = &'b Attribution>,
+        finding: Option<&'a Finding>,
+    ) -> Self {
+        let affected: TraceIds =
+            finding.iter().flat_map(|finding| &finding.requests).copied().collect();
+        let own = known.filter(|read| affected.is_empty() || affected.contains(&read.trace_id));
+        let marked =
+            finding.and_then(|finding| marked_state(&state_times(own), finding.wait_state));
+
+        let mut builders =
+            Vec::from(MIN_WAIT_SHARES.map(|share| Builder::new(totals_ns, marked, share)));
+        builders.dedup_by(|one, other| one.drawn == other.drawn);
+        ReadFlow {
+            finding,
+            affected,
+            marked,
+            builders,
+            blocking_work: finding.and_then(BlockingWork::new),
+            samples: Vec::new(),
+            has_logged: false,
+            has_writes: false,
+        }
+    }
+
+    pub(super) fn add(&mut self, assembly: &Assembly<'_>, reads: &[Attribution]) {
+        let spans = &assembly.traces().spans;
+        if let Some(work) = &mut self.blocking_work {
+            work.add(spans);
+        }
+
+        for read in reads {
+            for builder in &mut self.builders {
+                builder.add_read(assembly, read);
+            }
+            self.samples.push((
+                distribution::sample(&spans[read.root]),
+                self.affected.contains(&read.trace_id),
+            ));
+            self.has_logged |= read.facts.logged.is_some();
+            self.has_writes |= !is_read(&spans[read.root]);
+        }
+    }
+
+    /// Returns the graph with as many of the minor waits as are legible.
+    pub(super) fn finish(mut self, options: &CallFlowOptions) -> FlowGraph {
+        let mut builders = std::mem::take(&mut self.builders).into_iter();
+        let mut graph = FlowGraph::default();
+        while let Some(builder) = builders.next() {
+            graph = self.graph(builder);
+            finding::describe(&mut graph, self.finding, options, self.distribution());
+            if builders.len() > 0 && is_legible(&graph) {
+                break;
+            }
+        }
+        graph
+    }
+
+    fn graph(&self, mut builder: Builder) -> FlowGraph {
         builder.add_legend();
         builder.label_conditions();
         builder.drop_rare_message_edges();
+
         let Builder { mut graph, state_nodes, .. } = builder;
-        if let Some(finding) = finding.filter(|_| graph.node_count() > 0) {
+        if let Some(finding) = self.finding.filter(|_| graph.node_count() > 0) {
             // Without a wait state, the finding is about the whole read.
-            let id = state.and_then(|state| state_nodes.get(&state)).copied().unwrap_or_default();
+            let id =
+                self.marked.and_then(|state| state_nodes.get(&state)).copied().unwrap_or_default();
             finding::mark_store_node(&mut graph, id, finding);
-            add_blocking_work(&mut graph, assembly, id, finding);
+            if let Some(work) = &self.blocking_work {
+                work.draw(&mut graph, id);
+            }
         }
-        let spans = &assembly.traces().spans;
-        let samples = reads.iter().map(|read| {
-            (distribution::sample(&spans[read.root]), affected.contains(&read.trace_id))
-        });
-        let is_logged = reads.iter().any(|read| read.facts.logged.is_some());
-        let title = match reads.iter().all(|read| is_read(&spans[read.root])) {
-            _ if is_logged => "latency of the logged requests",
-            true => "read latency",
-            false => "write latency",
-        };
-        let others = if affected.is_empty() { "all" } else { "others" };
-        let names = [others, finding.map_or("", |finding| finding.label)].map(str::to_owned);
-        let distribution =
-            distribution::split(title.to_owned(), PlotKind::OverTime, names, samples);
         stack_pairs(&mut graph);
-        ReadFlow { graph: in_time_order(&graph), distribution }
+        in_time_order(&graph)
     }
 
-    /// Sets the title, the subtitle and the plot.
-    pub(super) fn describe(&mut self, finding: Option<&Finding>, options: &CallFlowOptions) {
-        finding::describe(&mut self.graph, finding, options, self.distribution.take());
+    fn distribution(&self) -> Option<Distribution> {
+        let title = match (self.has_logged, self.has_writes) {
+            (true, _) => "latency of the logged requests",
+            (_, true) => "write latency",
+            _ => "read latency",
+        };
+        let others = if self.affected.is_empty() { "all" } else { "others" };
+        let names = [others, self.finding.map_or("", |finding| finding.label)].map(str::to_owned);
+        distribution::split(
+            title.to_owned(),
+            PlotKind::OverTime,
+            names,
+            self.samples.iter().copied(),
+        )
     }
 }
 
@@ -137,19 +210,8 @@ fn stack_pairs(graph: &mut FlowGraph) {
 }
 
 /// Returns the wait state to mark: the one that the finding names or, if these reads never entered
-/// it, the one in which the `affected` reads spent the most time.
-fn marked_state(
-    reads: &[Attribution],
-    named: Option<WaitState>,
-    affected: &HashSet<&TraceId>,
-) -> Option<WaitState> {
-    let mut totals_ns: BTreeMap<WaitState, u128> = BTreeMap::new();
-    for read in reads.iter().filter(|read| affected.is_empty() || affected.contains(&read.trace_id))
-    {
-        for share in &read.shares {
-            *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
-        }
-    }
+/// it, the one in which they spent the most time.
+fn marked_state(totals_ns: &StateTimes, named: Option<WaitState>) -> Option<WaitState> {
     let largest = || totals_ns.iter().max_by_key(|(_, ns)| **ns).map(|(state, _)| *state);
     named.filter(|state| totals_ns.contains_key(state)).or_else(largest)
 }
@@ -179,8 +241,32 @@ struct Stages<'a> {
     count: usize,
 }
 
-struct Builder<'a> {
-    assembly: &'a Assembly<'a>,
+/// The name of a stage or wait, and the type of a message.
+type NodeName<'a> = (&'a str, Option<&'a str>);
+
+/// Nodes by their name, which a lookup only borrows.
+#[derive(Default)]
+struct NamedNodes(HashMap<String, Vec<(Option<String>, NodeId)>>);
+
+impl NamedNodes {
+    fn get(&self, (name, message): NodeName<'_>) -> Option<NodeId> {
+        self.0.get(name)?.iter().find(|(known, _)| known.as_deref() == message).map(|(_, id)| *id)
+    }
+
+    fn get_or_add(
+        &mut self,
+        (name, message): NodeName<'_>,
+        add: impl FnOnce() -> NodeId,
+    ) -> NodeId {
+        self.get((name, message)).unwrap_or_else(|| {
+            let id = add();
+            self.0.entry(name.to_owned()).or_default().push((message.map(str::to_owned), id));
+            id
+        })
+    }
+}
+
+struct Builder {
     graph: FlowGraph,
     /// The wait states that get a node.
     drawn: HashSet<WaitState>,
@@ -189,54 +275,46 @@ struct Builder<'a> {
     /// The time of wait states without a node, in nanoseconds.
     undrawn_ns: u128,
     /// Stages, messages and logged operations, by name.
-    named: HashMap<(&'a str, Option<&'a str>), NodeId>,
+    named: NamedNodes,
     /// The number of messages and logged operations among them.
     kinds: usize,
     /// How often each condition led along an edge from `inspect`.
     conditions: HashMap<EdgeId, BTreeMap<String, u64>>,
 }
 
-impl<'a> Builder<'a> {
-    fn new(
-        assembly: &'a Assembly<'a>,
-        reads: &[Attribution],
-        marked: Option<WaitState>,
-        min_share: f64,
-    ) -> Self {
-        let mut graph = FlowGraph::new("");
-        let mut totals_ns: BTreeMap<WaitState, u128> = BTreeMap::new();
-        for share in reads.iter().flat_map(|read| &read.shares) {
-            *totals_ns.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
-        }
+impl Builder {
+    fn new(totals_ns: &StateTimes, marked: Option<WaitState>, min_share: f64) -> Self {
+        let graph = FlowGraph::new("");
         let total_ns: u128 = totals_ns.values().sum();
-        graph.annotations.total_ns = total_ns;
+
         let is_drawn = |(state, ns): &(WaitState, u128)| {
             MAIN_WAITS.contains(state)
                 || marked == Some(*state)
                 || *ns as f64 >= total_ns as f64 * min_share
         };
-        let drawn = totals_ns.into_iter().filter(is_drawn).map(|(state, _)| state).collect();
-        let (state_nodes, named) = (BTreeMap::new(), HashMap::new());
+        let drawn =
+            totals_ns.clone().into_iter().filter(is_drawn).map(|(state, _)| state).collect();
+        let (state_nodes, named) = (BTreeMap::new(), NamedNodes::default());
         Builder {
-            assembly,
             graph,
             drawn,
             state_nodes,
             undrawn_ns: 0,
             named,
             kinds: 0,
-            conditions: HashMap::new(),
+            conditions: HashMap::default(),
         }
     }
 
-    fn add_read(&mut self, read: &Attribution) {
-        let spans = &self.assembly.traces().spans;
-        let root = self.add_span(&spans[read.root]);
+    fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution) {
+        let spans = &assembly.traces().spans;
+        let root = self.add_span(assembly, &spans[read.root]);
         let mut left: BTreeMap<WaitState, u64> =
             read.by_state().filter(|(_, ns)| *ns > 0).collect();
+        self.graph.annotations.total_ns += left.values().map(|ns| u128::from(*ns)).sum::<u128>();
         let stages = match read.facts.logged {
             Some(_) => Stages::default(),
-            None => self.add_stages(read, root, &mut left),
+            None => self.add_stages(assembly, read, root, &mut left),
         };
         let stage = |name: &str| stages.nodes.get(name).copied();
         let mut last = stages.last.map_or(root, |(_, id)| id);
@@ -290,7 +368,7 @@ impl<'a> Builder<'a> {
 
     /// Ends the way of a read, which comes from the node `last`.
     fn add_response(&mut self, read: &Attribution, last: NodeId, is_decision: bool) {
-        let id = *self.named.entry(("response", Some(""))).or_insert_with(|| {
+        let id = self.named.get_or_add(("response", Some("")), || {
             self.graph.add_node(FlowNode {
                 identity: "response of a read".to_owned(),
                 title: "response".to_owned(),
@@ -325,16 +403,16 @@ impl<'a> Builder<'a> {
 
     /// Adds the stages and messages that a read caused, each below the nearest one that led to it,
     /// and removes the waits between them from `left`.
-    fn add_stages(
+    fn add_stages<'a>(
         &mut self,
+        assembly: &Assembly<'a>,
         read: &Attribution,
         root: NodeId,
         left: &mut BTreeMap<WaitState, u64>,
     ) -> Stages<'a> {
-        let assembly = self.assembly;
         let spans = &assembly.traces().spans;
         let mut stages = Stages::default();
-        let mut seen = HashSet::from([read.root]);
+        let mut seen = HashSet::from_iter([read.root]);
         // By start time, so that `read_index` precedes what follows from it. Each entry has its
         // start, its span, the nearest drawn node, and the kind of the edge from there.
         let mut open = std::collections::BTreeSet::from([(0, read.root, root, EdgeKind::Call)]);
@@ -349,7 +427,7 @@ impl<'a> Builder<'a> {
                 name => is_step || STAGES.contains(&name),
             };
             if at != read.root && is_drawn {
-                let id = self.add_span(span);
+                let id = self.add_span(assembly, span);
                 let policy =
                     ["read_index", "read_local"].iter().find_map(|name| stages.nodes.get(name));
                 let requester = policy.or(stages.nodes.get("propose")).copied();
@@ -440,19 +518,19 @@ impl<'a> Builder<'a> {
     }
 
     /// Counts a read, a stage or a message in its node.
-    fn add_span(&mut self, span: &'a Span) -> NodeId {
+    fn add_span(&mut self, assembly: &Assembly<'_>, span: &Span) -> NodeId {
         let function = span.text(raftlens_tracer::conventions::FUNCTION);
         let message = span.text(Key::MessageType.as_str()).filter(|_| !is_stage(span));
         let is_varied = message.is_some() || span.has(Key::LogRequest);
         let mut key = (function.unwrap_or(&span.name), message);
-        if is_varied && !self.named.contains_key(&key) {
+        if is_varied && self.named.get(key).is_none() {
             self.kinds += 1;
             if self.kinds > MAX_KINDS {
                 key = message.map_or(("other requests", None), |_| (key.0, Some("other messages")));
             }
         }
-        let id = *self.named.entry(key).or_insert_with(|| {
-            let mut node = span_to_node(self.assembly.traces(), span, key.0, None);
+        let id = self.named.get_or_add(key, || {
+            let mut node = span_to_node(assembly.traces(), span, key.0, None);
             if span.attribute(raftlens_tracer::conventions::OWNER).is_none() {
                 node.owner.clear();
             }
@@ -475,7 +553,7 @@ impl<'a> Builder<'a> {
     /// Counts a wait of `ns` nanoseconds in the node of its state.
     fn add_wait(&mut self, state: WaitState, ns: u64, owner: Vec<String>) -> NodeId {
         let title = wait_label(state);
-        let id = *self.named.entry((title, Some(""))).or_insert_with(|| {
+        let id = self.named.get_or_add((title, Some("")), || {
             let identity = format!("{title} of a read");
             self.graph.annotations.marks.insert(identity.clone(), Mark::Wait);
             self.graph.add_node(FlowNode {

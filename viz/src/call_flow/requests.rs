@@ -1,9 +1,9 @@
 //! The call flow of any service's requests: operations in time order, with their shares of the time.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use raftlens_graph::internal::{
-    Distribution, NodeMap, Scope, apply_node_filter, graph_of_scope, is_legible, units,
+    Distribution, GraphSum, NodeMap, Scope, apply_node_filter, is_legible, units,
 };
 use raftlens_graph::{DEFAULT_MAX_NODES, FlowGraph, FromTraceError, NodeId, Options};
 use raftlens_tracer::analysis::Finding;
@@ -36,29 +36,9 @@ impl RequestFlow {
         options: &Options,
         finding: Option<&Finding>,
     ) -> Result<RequestFlow, FromTraceError> {
-        let spans = &assembly.traces().spans;
-        let (mut graph, nodes) = graph_of_scope(assembly.traces(), options, scope);
-        add_shares(&mut graph, assembly, scope, &nodes);
-        let stages = scope.spans.iter().filter(|at| is_stage(&spans[**at]));
-        let is_store = scope.spans.iter().any(|at| is_read(&spans[*at]));
-        graph
-            .emphasis
-            .pinned
-            .extend(stages.filter(|_| is_store).filter_map(|at| nodes.span_node(*at)));
-        let (mut affected_traces, mut distribution) = (HashSet::new(), None);
-        if let Some(finding) = finding.filter(|finding| !finding.is_on_store()) {
-            let named = finding::named_spans(finding, assembly, scope);
-            finding::mark(&mut graph, finding, assembly, &named, (scope, &nodes));
-            affected_traces.extend(named.iter().map(|at| spans[*at].trace_id));
-            affected_traces.extend(&finding.culprits);
-            distribution = distribution::of_calls(finding, assembly, &named);
-        }
-        let mut graph = apply_node_filter(graph, options)?;
-        graph.add_wait_nodes();
-        if let Some(finding) = finding.filter(|finding| finding.is_on_store()) {
-            finding::mark_wait(&mut graph, finding);
-        }
-        Ok(RequestFlow { graph: in_time_order(&graph), affected_traces, distribution })
+        let mut sum = RequestSum::new(options, finding);
+        sum.add(assembly, scope);
+        sum.finish()
     }
 
     /// Sets the title, the subtitle and the plot.
@@ -71,6 +51,78 @@ impl RequestFlow {
     pub(super) fn fits(&self, has_finding: bool, max_nodes: Option<usize>) -> bool {
         self.graph.node_count() <= max_nodes.unwrap_or(DEFAULT_MAX_NODES)
             && (!has_finding || max_nodes.is_some() || is_legible(&self.graph))
+    }
+}
+
+/// Builds a [`RequestFlow`] from chunks of complete traces.
+pub(super) struct RequestSum<'a> {
+    options: &'a Options,
+    finding: Option<&'a Finding>,
+    sum: GraphSum,
+    named: Option<NamedCalls>,
+    /// The node of the request that blocked the finding's example.
+    culprit: Option<NodeId>,
+}
+
+/// The calls that a finding names.
+#[derive(Default)]
+struct NamedCalls {
+    /// The rule that found them; see [`finding::named_spans`].
+    rule: usize,
+    nodes: BTreeSet<NodeId>,
+    traces: HashSet<TraceId>,
+    calls: Vec<distribution::Call>,
+}
+
+impl<'a> RequestSum<'a> {
+    pub(super) fn new(options: &'a Options, finding: Option<&'a Finding>) -> Self {
+        RequestSum { options, finding, sum: GraphSum::default(), named: None, culprit: None }
+    }
+
+    pub(super) fn add(&mut self, assembly: &Assembly<'_>, scope: &Scope<'_>) {
+        let spans = &assembly.traces().spans;
+        let nodes = self.sum.add(assembly.traces(), self.options, scope);
+        add_shares(&mut self.sum.graph, assembly, scope, &nodes);
+        if scope.spans.iter().any(|at| is_read(&spans[*at])) {
+            let stages = scope.spans.iter().filter(|at| is_stage(&spans[**at]));
+            self.sum.graph.emphasis.pinned.extend(stages.filter_map(|at| nodes.span_node(*at)));
+        }
+
+        let Some(finding) = self.finding.filter(|finding| !finding.is_on_store()) else { return };
+        let is_culprit = |at: &&usize| {
+            finding.culprits.first() == Some(&spans[**at].trace_id)
+                && assembly.parent(**at).is_none()
+        };
+        self.culprit =
+            self.culprit.or_else(|| nodes.span_node(*scope.spans.iter().find(is_culprit)?));
+
+        // The first rule that any chunk meets counts.
+        let (rule, found) = finding::named_spans(finding, assembly, scope);
+        self.named.take_if(|named| rule < named.rule);
+        let named = self.named.get_or_insert_with(|| NamedCalls { rule, ..NamedCalls::default() });
+        if rule == named.rule {
+            named.nodes.extend(found.iter().filter_map(|at| nodes.span_node(*at)));
+            named.traces.extend(found.iter().map(|at| spans[*at].trace_id));
+            named.calls.extend(distribution::calls(finding, assembly, &found));
+        }
+    }
+
+    pub(super) fn finish(self) -> Result<RequestFlow, FromTraceError> {
+        let mut graph = self.sum.graph;
+        let (mut affected_traces, mut distribution) = (HashSet::new(), None);
+        if let Some((finding, named)) = self.finding.zip(self.named) {
+            finding::mark(&mut graph, finding, named.nodes, self.culprit);
+            affected_traces = named.traces;
+            affected_traces.extend(&finding.culprits);
+            distribution = distribution::of_calls(finding, &named.calls);
+        }
+
+        let mut graph = apply_node_filter(graph, self.options)?;
+        graph.add_wait_nodes();
+        if let Some(finding) = self.finding.filter(|finding| finding.is_on_store()) {
+            finding::mark_wait(&mut graph, finding);
+        }
+        Ok(RequestFlow { graph: in_time_order(&graph), affected_traces, distribution })
     }
 }
 
@@ -105,8 +157,9 @@ fn add_shares(graph: &mut FlowGraph, assembly: &Assembly<'_>, scope: &Scope<'_>,
             }
         }
     }
-    graph.timings.path_ns =
-        path_ns.into_iter().enumerate().map(|(at, ns)| (NodeId::new(at), ns)).collect();
+    for (at, ns) in path_ns.into_iter().enumerate() {
+        *graph.timings.path_ns.entry(NodeId::new(at)).or_default() += ns;
+    }
 }
 
 /// Returns the graph with its nodes in depth-first order, and the callees of each in the order

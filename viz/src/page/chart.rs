@@ -1,7 +1,5 @@
 //! The call flow of `raftlens draw`, with the position and the operations of each node.
 
-use std::borrow::Cow;
-
 use raftlens_graph::internal::{Geometry, draw_with_geometry, number};
 use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Heat, NodeId, Rect};
 use raftlens_tracer::assemble::Assembly;
@@ -59,11 +57,12 @@ pub(super) fn chart(page: &Content, expand: &str) -> Option<Chart> {
 fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
     let skipped = if page.live.is_some() { page.batches.len().checked_sub(1)? } else { 0 };
     let batches = || page.batches.iter().skip(skipped);
-    let mut traces = Cow::Borrowed(&batches().next()?.traces);
+    let mut traces = batches().next()?.representative();
     batches().skip(1).for_each(|batch| traces.to_mut().append(batch.traces.clone()));
 
     let mut options = CallFlowOptions::default();
-    options.spans.title.clone_from(&page.title);
+    let part = if page.indexed_requests.is_some() { "a sample of " } else { "" };
+    options.spans.title = format!("{part}{}", page.title);
     match expand {
         EXPAND_AUTO => {}
         EXPAND_ALL => options.max_nodes = Some(MAX_NODES),

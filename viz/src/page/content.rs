@@ -51,7 +51,9 @@ pub(super) struct Content {
     /// The address of a trace in Jaeger, up to its ID.
     pub(super) trace_url: Option<String>,
     pub(super) baseline_latency: Option<BaselineLatency>,
-    /// Database counts of all requests, if the page holds only a sample.
+    /// The number of traces with a request in a streamed input.
+    pub(super) indexed_requests: Option<usize>,
+    /// The counts of all requests, if the page holds only a sample.
     pub(super) request_counts: Vec<CountedRequests>,
 }
 
@@ -71,8 +73,28 @@ impl Content {
         self.baseline_latency = analysis.options().baseline.as_deref().and_then(findings::latency);
         self.notes.extend(findings::notes(&analysis));
 
+        let spans = analysis.totals().spans;
         let batch = self.add_rows(analysis);
+        if batch.analysis.is_streamed() {
+            self.describe_sample(&batch.analysis, spans);
+        }
         self.batches.push_back(Arc::new(batch));
+    }
+
+    /// Adds the totals of a streamed input of this many `spans`, and says which requests have a row.
+    fn describe_sample(&mut self, analysis: &Analysis, spans: u64) {
+        self.spans = spans;
+        self.request_counts = super::counted::count(analysis.indexed_traces());
+        self.indexed_requests = Some(analysis.indexed_traces().len());
+
+        let slow = self.requests.iter().filter(|request| request.reason.is_some()).count();
+        self.notes.push(format!(
+        "The counts in the header, the findings, the time budget and the heatmap cover all requests. \
+         Lists, filters and waterfalls have {slow} slow or failed ones (the examples, the longest and a \
+         sample of each finding) and a random sample of {} others. A larger --window holds more, and \
+         `raftlens explain` shows any request.",
+        self.requests.len() - slow
+    ));
     }
 
     /// Adds the rows of traces that have left the window of a stream, and samples their spans.

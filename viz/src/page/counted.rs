@@ -1,7 +1,9 @@
-//! Request counts aggregated by a database, of which the page holds a sample. The heatmap and the
-//! counts per cause cover all requests.
+//! The counts of all requests of a database or a large file, of which the page holds a sample. The
+//! heatmap and the counts per cause cover all requests.
 
-use raftlens_tracer::analysis::details::Totals;
+use std::collections::BTreeMap;
+
+use raftlens_tracer::analysis::details::{Totals, TraceSummary};
 use raftlens_tracer::analysis::{Analysis, Options};
 
 use super::Page;
@@ -25,6 +27,27 @@ impl Page {
         self.change().request_counts = all;
         self.show(Analysis::from_totals(explained, &Options::embedded()));
     }
+}
+
+/// The number of buckets along the time axis, and per doubling of the duration. Both are finer than the
+/// cells of the heatmap on a laptop.
+const TIME_BUCKETS: u64 = 1_000;
+const BUCKETS_PER_OCTAVE: f64 = 6.0;
+
+/// Counts traces by their start and duration. The first of each bucket stands for the others.
+pub(super) fn count(traces: &[TraceSummary]) -> Vec<CountedRequests> {
+    let starts = || traces.iter().map(|trace| trace.start_ns);
+    let Some((first_ns, last_ns)) = starts().min().zip(starts().max()) else { return Vec::new() };
+    let width_ns = (last_ns - first_ns) / TIME_BUCKETS + 1;
+
+    let mut buckets = BTreeMap::new();
+    for trace in traces {
+        let row = ((trace.duration_ns as f64).log2() * BUCKETS_PER_OCTAVE) as u32;
+        let empty =
+            CountedRequests { start_ns: trace.start_ns, took_ns: trace.duration_ns, requests: 0 };
+        buckets.entry(((trace.start_ns - first_ns) / width_ns, row)).or_insert(empty).requests += 1;
+    }
+    buckets.into_values().collect()
 }
 
 impl Content {

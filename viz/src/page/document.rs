@@ -12,6 +12,8 @@ pub(super) struct Overview<'a> {
     pub(super) base_ns: String,
     pub(super) spans: u64,
     pub(super) requests: usize,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) streamed: bool,
     pub(super) every: usize,
     pub(super) rows: Rows,
     #[serde(skip_serializing_if = "Option::is_none")]

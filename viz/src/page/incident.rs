@@ -21,7 +21,7 @@ pub(super) fn incident(page: &Content, rows: &Rows<'_>, finding: usize) -> Optio
         None if finding == 0 => (&**page.batches.back()?, None),
         None => return None,
     };
-    let incident = Incident::new(&batch.analysis, Some(&batch.traces), index);
+    let incident = Incident::new(&batch.analysis, Some(&batch.representative()), index);
     let picture = draw(&incident, &FRAME);
 
     Some(IncidentPicture {

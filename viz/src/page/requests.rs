@@ -1,5 +1,6 @@
 //! Makes a row of each trace with a request, with the time of its operations.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
@@ -31,7 +32,7 @@ pub(super) struct Batch {
     /// The span indices of each trace.
     pub(super) span_indices: HashMap<TraceId, Vec<u32>>,
     /// The work of nodes that its sequence diagrams draw.
-    pub(super) work: NodeWork,
+    pub(super) work: Arc<NodeWork>,
     /// Their analysis, without its spans and totals.
     pub(super) analysis: Analysis,
 }
@@ -78,15 +79,20 @@ pub(super) struct OperationTime {
 
 impl Batch {
     pub(super) fn new(mut analysis: Analysis) -> Batch {
+        let work = analysis.node_work();
         let mut traces = analysis.take_traces();
         analysis.shrink(&|_| true);
 
         // A logged node event is not an operation, but may explain a slow request.
-        let work = NodeWork::new(&traces);
         if analysis.logs().is_some() {
             traces.spans.retain(|span| !span.has(Key::LogEvent));
         }
         Batch { span_indices: span_indices(&traces), traces, work, analysis }
+    }
+
+    /// Returns spans whose statistics are those of the input: all, or its random sample.
+    pub(super) fn representative(&self) -> Cow<'_, TraceSet> {
+        self.analysis.representative(&self.traces)
     }
 
     /// Copies the spans of a trace, of those that it links to, and of an `other` one.

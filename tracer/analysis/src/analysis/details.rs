@@ -6,7 +6,9 @@ use raftlens_model::TraceSet;
 use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 
+pub use super::index::TraceSummary;
 pub use super::one_trace::{Lead, MainRequest, RequestReasons, first_failure};
+pub use super::replay::Replayed;
 pub use crate::account::capabilities::{Capability, Coverage};
 pub use crate::account::critical_path::{
     CriticalPath, Step, StepKind, awaited_path, critical_path, last_end_ns, request_path,
@@ -23,6 +25,7 @@ pub use crate::detect::logs::report::{LogFinding, LogReport, WarningGroup};
 pub use crate::detect::logs::summary::{DigestTotals, Example, RecordKind};
 pub use crate::detect::logs::tikv_metrics::ReadBranch;
 pub use crate::detect::raft::surroundings::Leaders;
+pub use crate::detect::retention::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 pub use crate::detect::services::diff::{ComparedPart, Comparison, PartChange};
 pub use crate::detect::services::keys;
 pub use crate::detect::services::paths::path_totals::{Operation, PathTotals};
@@ -43,6 +46,7 @@ pub use crate::prepare::inputs::{
 };
 pub use crate::prepare::mapping::SpanMapping;
 pub use crate::prepare::period::parse_moment;
+pub use crate::prepare::trace_query::TraceQuery;
 pub use crate::prepare::window::trace_state::adjusted_count;
 pub use crate::results::budget::BudgetRow;
 pub use crate::results::finding::{Component, Part, Pattern, Predicate, ReasonKind, Test};

@@ -10,20 +10,25 @@
 
 #[doc(hidden)]
 pub mod details;
+mod excerpt;
+mod index;
 mod intake;
 pub(crate) mod one_trace;
 pub(crate) mod options;
 pub(crate) mod pipeline;
+mod replay;
 mod rounds;
 mod warnings;
 
 use std::mem;
 
+use raftlens_formats::format::Format;
 use raftlens_model::repair::Repairs;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use crate::account::timeline::history::History;
+use crate::analysis::index::Index;
 use crate::analysis::pipeline::Pipeline;
 use crate::detect::logs::report::LogReport;
 use crate::detect::totals::Totals;
@@ -73,6 +78,10 @@ pub struct Analysis {
     options: Options,
     input_notes: Vec<InputNote>,
     repairs: Repairs,
+    /// The format of the first file.
+    format: Option<Format>,
+    /// Only for an input that exceeded the window, and that an output will read again.
+    index: Option<Index>,
 }
 
 impl Analysis {
@@ -81,12 +90,13 @@ impl Analysis {
         let mut pipeline = Pipeline::new(options);
         pipeline.read(&mut inputs)?;
 
-        let totals = pipeline.finish();
+        let (totals, index) = pipeline.finish_with_index();
         inputs.finish(totals.whole.as_ref());
         Ok(Analysis {
             input_notes: inputs.notes,
             repairs: inputs.repairs,
-            ..Analysis::from_totals(totals, options)
+            format: inputs.format,
+            ..Analysis::new(totals, index, options)
         })
     }
 
@@ -98,7 +108,11 @@ impl Analysis {
 
     /// Runs the last stage. A backend corrects the totals of its sample before that.
     #[doc(hidden)]
-    pub fn from_totals(mut totals: Totals, options: &Options) -> Analysis {
+    pub fn from_totals(totals: Totals, options: &Options) -> Analysis {
+        Analysis::new(totals, None, options)
+    }
+
+    fn new(mut totals: Totals, index: Option<Index>, options: &Options) -> Analysis {
         let logs = totals.log_report();
         let (mut report, mut requests) = (Report::default(), Vec::new());
 
@@ -110,9 +124,15 @@ impl Analysis {
             report = report::build(&totals, logs.as_ref());
             add_input_gaps(&mut report, &totals, options);
 
-            requests = totals.paths.take_requests();
-            requests.extend(mem::take(&mut totals.reads.requests));
-            requests.extend(mem::take(&mut totals.writes.requests));
+            let mut in_stores = mem::take(&mut totals.reads.requests);
+            in_stores.extend(mem::take(&mut totals.writes.requests));
+            requests = match &index {
+                Some(index) => {
+                    excerpt::take_service_requests(&mut totals, index, &in_stores, options)
+                }
+                None => totals.paths.take_requests(None),
+            };
+            requests.extend(in_stores);
             requests.order_by_key(Request::key);
             report::link_requests(&mut report, &mut requests);
 
@@ -131,6 +151,8 @@ impl Analysis {
             options: options.clone(),
             input_notes: Vec::new(),
             repairs: Repairs::default(),
+            format: None,
+            index,
         }
     }
 
@@ -214,6 +236,12 @@ impl Analysis {
     #[doc(hidden)]
     pub fn trace_url(&self, trace: TraceId) -> Option<String> {
         self.options.origin.trace_url.as_ref().map(|prefix| format!("{prefix}{trace}"))
+    }
+
+    /// Returns the format of the first file.
+    #[doc(hidden)]
+    pub fn format(&self) -> Option<Format> {
+        self.format
     }
 
     /// Returns the repairs that were made while reading.

@@ -8,6 +8,7 @@ use raftlens_model::threads::Threads;
 
 use crate::account::what_if::WhatIf;
 use crate::analysis::Analysis;
+use crate::detect::retention::Wanted;
 use crate::detect::store::read_totals::GroupBy;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::batches::Inputs;
@@ -81,6 +82,9 @@ pub struct Options {
     pub observer: Option<Observer>,
     #[doc(hidden)]
     pub origin: Origin,
+    /// Replaces `retain` for an input that exceeds the window, and prepares for reading it again.
+    #[doc(hidden)]
+    pub wanted: Option<Wanted>,
 }
 
 impl Default for Options {
@@ -113,6 +117,7 @@ impl Options {
             counted_thresholds_ns: Vec::new(),
             observer: None,
             origin: Origin::default(),
+            wanted: None,
         }
     }
 
@@ -128,6 +133,7 @@ impl Options {
             keeps_stacks: false,
             is_baseline: true,
             origin: Origin::default(),
+            wanted: None,
             ..self.clone()
         }
     }

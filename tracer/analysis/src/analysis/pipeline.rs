@@ -24,7 +24,8 @@
 //! - up to 2^18 interned attribute values, 20,000 per key, with at most 32 MiB of text;
 //! - the request sample, with up to 2^17 calls of about 130 bytes each per input.
 //!
-//! Memory use is therefore independent of the input length, unless `Retain::Requests` is set.
+//! Memory use is therefore independent of the input length, unless `Retain::Requests` is set or
+//! the input is indexed for a second pass (`index.rs`).
 //!
 //! If the spans of a trace, or a read and its batch leader, are more than an eighth of the window
 //! apart, the analysis may have to use only the spans at hand. Such cases are counted in
@@ -37,6 +38,7 @@ use std::ops::Range;
 use raftlens_model::threads::{Background, Threads};
 use raftlens_model::{TraceId, TraceSet};
 
+use crate::analysis::index::Index;
 use crate::analysis::intake::Intake;
 use crate::analysis::options::Options;
 use crate::analysis::rounds::Rounds;
@@ -162,7 +164,12 @@ impl Pipeline {
     }
 
     /// Analyzes the remaining spans.
-    pub(crate) fn finish(mut self) -> Totals {
+    pub(crate) fn finish(self) -> Totals {
+        self.finish_with_index().0
+    }
+
+    /// Also returns the index of the input, if [`Options::wanted`] needs one.
+    pub(super) fn finish_with_index(mut self) -> (Totals, Option<Index>) {
         self.intake.get().batches.extend(self.waiting.drain(..));
         self.explain_full_windows();
         let mut intake = self.intake.get();
@@ -207,7 +214,11 @@ impl Pipeline {
             reads.gaps.push(Gap::damaged(intake.stored.damaged));
         }
 
-        Totals {
+        if let Some(index) = &mut found.index {
+            index.finish(intake.open.max_distance);
+        }
+
+        let totals = Totals {
             spans: self.spans,
             sent_again: found.sent_again + intake.stored.late_copies,
             reads,
@@ -217,6 +228,7 @@ impl Pipeline {
             unfit: intake.open.unfit,
             missing_carriers: found.missing_carriers,
             whole: round.whole,
-        }
+        };
+        (totals, found.index)
     }
 }

@@ -14,6 +14,7 @@ use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId, TraceSet};
 
+use crate::account::critical_path::last_end_ns;
 use crate::account::logs::details::Details;
 use crate::account::logs::joined::{self, Joined, Record};
 use crate::account::logs::{ETCD, is_part};
@@ -21,11 +22,13 @@ use crate::account::raft::attribution::{
     Attribution, attribute, is_store_span, is_store_work, reads_and_writes,
 };
 use crate::account::timeline::history::History;
+use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
 use crate::detect::logs::incidents::incidents;
 use crate::detect::logs::tables::is_server_error;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::request::Request;
+use crate::detect::retention::Wanted;
 use crate::detect::services::analyzer::Attributes;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::paths::walked::{WalkedRequest, walk};
@@ -82,6 +85,8 @@ impl Round {
 /// The results of the rounds so far.
 pub(crate) struct Rounds {
     retain: Retain,
+    wanted: Option<Wanted>,
+    pub(super) index: Option<Index>,
     /// The traces that an input with an export has twice.
     pub(super) recorded_too: BTreeSet<TraceId>,
     pub(super) clocks: Clocks,
@@ -128,6 +133,8 @@ impl Rounds {
 
         let mut rounds = Rounds {
             retain: Retain::Report,
+            wanted: options.wanted,
+            index: None,
             recorded_too: BTreeSet::new(),
             clocks: Clocks::default(),
             reads,
@@ -152,18 +159,28 @@ impl Rounds {
     pub(crate) fn retain(&mut self, retain: Retain) {
         self.retain = retain;
         self.spans.history = (retain != Retain::Report).then(History::default);
-        if retain == Retain::Requests {
-            self.paths.keep_requests();
+    }
+
+    /// Decides which requests are kept, which depends on whether the whole input fits the window.
+    fn keep_requests(&mut self, fits: bool) {
+        let wanted = self.wanted.filter(|_| !fits);
+        if wanted.is_some() {
+            self.index.get_or_insert_default();
+        }
+
+        let keeps_any = wanted.is_some() || self.retain == Retain::Requests;
+        if keeps_any {
+            self.paths.keep_requests(wanted);
+        }
+        if keeps_any || self.retain == Retain::Chart && fits {
+            self.reads.keep_requests(wanted);
+            self.writes.keep_requests(wanted);
         }
     }
 
     /// Analyzes the traces that are due.
     pub(super) fn explain_round(&mut self, round: &mut Round) {
-        if self.retain == Retain::Requests || self.retain == Retain::Chart && round.whole.is_some()
-        {
-            self.reads.keep_requests();
-            self.writes.keep_requests();
-        }
+        self.keep_requests(round.whole.is_some());
 
         self.stored_verdicts.extend(round.stored_verdicts.drain());
         self.log_details.append(&mut round.log_details);
@@ -247,6 +264,9 @@ impl Rounds {
         };
         if !repairs.is_empty() {
             drop(assemblies);
+            if let Some(index) = &mut self.index {
+                index.corrections.add_repairs(&round.records, &round.due, &repairs);
+            }
             return Err(round.repair(&repairs));
         }
         let Some(shifts) = self.compare_clocks(&assemblies, &round.due) else {
@@ -255,6 +275,9 @@ impl Rounds {
         };
         drop(assemblies);
         round.records.shift(&shifts);
+        if let Some(index) = &mut self.index {
+            index.corrections.add_shifts(&round.records, &round.due, &shifts);
+        }
         if let Some(whole) = &mut round.whole {
             shifts.apply(whole);
         }
@@ -343,6 +366,9 @@ impl Rounds {
             threads.map_ahead(assemblies, PARTS_PER_THREAD, |assembly| attribute_due(assembly, due))
         {
             let set = assembly.traces();
+            if let Some(index) = &mut self.index {
+                index.observe(set, due);
+            }
             for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
                 if let Some(span) = set.view(at).filter(|span| span.has(Key::LogEvent)) {
                     let detail = self.log_details.take(span.trace_id());
@@ -381,9 +407,28 @@ impl Rounds {
                     self.mark_analyzed(assembly.traces(), request.path.root)
                         && self.paths.number(assembly, request)
                 });
+                self.index_requests(assembly, requests);
             }
             let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
             self.paths.add(&parts, attributes, threads);
+        }
+    }
+
+    fn index_requests(&mut self, assembly: &Assembly<'_, Part<'_>>, requests: &[WalkedRequest]) {
+        let Some(index) = &mut self.index else { return };
+        for WalkedRequest { path, .. } in requests {
+            if assembly
+                .traces()
+                .view(path.root)
+                .is_some_and(|root| self.reads.is_in_period(root.start_ns()))
+            {
+                index.add_request(
+                    assembly,
+                    path.root,
+                    path.duration_ns(),
+                    last_end_ns(assembly, path.root),
+                );
+            }
         }
     }
 
@@ -425,6 +470,11 @@ impl Rounds {
 
     fn add_read(&mut self, assembly: &Assembly<'_, Part<'_>>, root: usize, read: Attribution) {
         self.has_store_requests = true;
+        if let Some(index) = self.index.as_mut().filter(|_| self.reads.is_in_period(read.start_ns))
+        {
+            index.add_request(assembly, root, read.duration_ns, read.end_ns());
+        }
+
         let span = assembly.traces().view(root).map(SpanView::span_id).unwrap_or_default();
         if read.facts.logged.is_none() {
             let stored_verdict = self.stored_verdicts.remove(&(read.trace_id, span));

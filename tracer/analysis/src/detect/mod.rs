@@ -16,6 +16,7 @@ pub(crate) mod explanation;
 pub(crate) mod logs;
 pub(crate) mod raft;
 pub(crate) mod request;
+pub(crate) mod retention;
 pub(crate) mod services;
 pub(crate) mod store;
 pub(crate) mod totals;

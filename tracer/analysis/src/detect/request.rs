@@ -121,6 +121,13 @@ impl Request {
         self.class == Class::Slow && self.findings.is_empty()
     }
 
+    /// Returns the traces of the read whose quorum round it shared, and of the one queued ahead of it.
+    pub(crate) fn waited_with(&self) -> impl Iterator<Item = TraceId> {
+        let others =
+            self.waits().into_iter().flat_map(|waits| [waits.facts.carrier, waits.facts.in_front]);
+        others.flatten().map(|(trace, _)| trace)
+    }
+
     pub(crate) fn leaders(&self) -> Option<Leaders> {
         self.in_store.as_ref()?.leaders
     }

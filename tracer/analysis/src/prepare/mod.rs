@@ -11,6 +11,7 @@
 pub(crate) mod attributes;
 pub(crate) mod called_systems;
 pub mod clocks;
+pub(crate) mod corrections;
 pub mod defects;
 pub(crate) mod filter;
 pub(crate) mod inputs;
@@ -21,4 +22,5 @@ pub(crate) mod period;
 pub(crate) mod processes;
 pub(crate) mod roles;
 pub(crate) mod stored;
+pub(crate) mod trace_query;
 pub(crate) mod window;

@@ -7,49 +7,77 @@ use raftlens_formats::format::enclosed::parts;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value, find};
 
+use crate::account::raft::attribution::{is_read, is_write};
 use crate::analysis::{Analysis, Class, Finding, Request};
+use crate::detect::retention::TraceIds;
 use crate::prepare::stored::{self, StoredReport};
 use crate::results::budget::Population;
 
-/// Adds their class, verdict and findings to the `exported` requests of a recording, and if
-/// `has_report` also the report.
-pub(super) fn store(
-    traces: &mut TraceSet,
-    exported: &HashSet<TraceId, RandomState>,
-    analysis: &Analysis,
-    redaction: Redaction,
-    has_report: bool,
-) {
-    let mut report = analysis.report().clone();
-    report.redact(redaction);
-    let carried: Vec<_> = report.findings.iter().enumerate().map(carried_finding).collect();
-    let report = StoredReport { traces: exported.len(), report };
-    let json = serde_json::to_string(&report).ok().filter(|_| has_report);
+/// Writes an analysis into the traces of one export, which may come in several chunks.
+#[derive(Debug)]
+pub struct Annotator<'a> {
+    analysis: &'a Analysis,
+    exported: &'a TraceIds,
+    /// The exported traces that have not been seen yet.
+    remaining: TraceIds,
+    /// The ID of the export.
+    source: String,
+    /// The attributes of each finding.
+    carried: Vec<Vec<Attribute>>,
+    /// The report as JSON, if it is stored.
+    report: Option<String>,
+}
 
-    let source = exported.iter().fold(0_u128, |sum, trace| sum.wrapping_add(trace.0));
-    let source = format!("{}-{source:x}", exported.len());
+impl<'a> Annotator<'a> {
+    pub(super) fn new(
+        exported: &'a TraceIds,
+        analysis: &'a Analysis,
+        redaction: Redaction,
+        has_report: bool,
+    ) -> Self {
+        let mut report = analysis.report().clone();
+        report.redact(redaction);
+        let sum = exported.iter().fold(0_u128, |sum, trace| sum.wrapping_add(trace.0));
 
-    let mut remaining = exported.clone();
-    for span in traces.spans.iter_mut().filter(|span| exported.contains(&span.trace_id)) {
-        span.attributes.retain(|attribute| !attribute.key.starts_with(stored::PREFIX));
-        if let Some(request) = analysis.store_request(span) {
-            span.attributes.extend(verdict(request));
-        }
-        if !remaining.remove(&span.trace_id) {
-            continue;
-        }
-
-        span.attributes.push(text(stored::SOURCE, &source));
-        span.attributes.extend(findings(analysis, span.trace_id, &carried));
-
-        // Two copies survive the loss of any one trace, and of either end of the file.
-        if let Some(json) = &json
-            && (remaining.is_empty() || remaining.len() + 1 == exported.len())
-        {
-            span.attributes.extend(parts::split(stored::REPORT, json));
+        Annotator {
+            analysis,
+            exported,
+            remaining: exported.clone(),
+            source: format!("{}-{sum:x}", exported.len()),
+            carried: report.findings.iter().enumerate().map(carried_finding).collect(),
+            report: serde_json::to_string(&StoredReport { traces: exported.len(), report })
+                .ok()
+                .filter(|_| has_report),
         }
     }
-    mark_resources(traces);
+
+    /// Adds their class, verdict and findings to the exported requests among `traces`.
+    pub fn annotate(&mut self, traces: &mut TraceSet) {
+        let Annotator { analysis, exported, remaining, .. } = self;
+        for span in traces.spans.iter_mut().filter(|span| exported.contains(&span.trace_id)) {
+            span.attributes.retain(|attribute| !attribute.key.starts_with(stored::PREFIX));
+            if let Some(request) = analysis.store_request(span) {
+                span.attributes.extend(verdict(request));
+            } else if analysis.is_streamed() && (is_read(&*span) || is_write(&*span)) {
+                // All slow ones were retained.
+                span.attributes.push(text(stored::CLASS, "normal"));
+            }
+            if !remaining.remove(&span.trace_id) {
+                continue;
+            }
+
+            span.attributes.push(text(stored::SOURCE, &self.source));
+            span.attributes.extend(findings(analysis, span.trace_id, &self.carried));
+
+            // Two copies survive the loss of any one trace, and of either end of the file.
+            if let Some(json) = &self.report
+                && (remaining.is_empty() || remaining.len() + 1 == exported.len())
+            {
+                span.attributes.extend(parts::split(stored::REPORT, json));
+            }
+        }
+        mark_resources(traces);
+    }
 }
 
 /// Returns the attributes of a read or write.

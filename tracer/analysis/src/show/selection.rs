@@ -10,6 +10,9 @@ use raftlens_model::{Span, TraceId, TraceSet};
 use crate::analysis::options::Options;
 use crate::analysis::{Analysis, Class, Request};
 
+#[doc(hidden)]
+pub use super::export::Annotator;
+
 /// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slow {
@@ -73,18 +76,28 @@ impl Selection {
 
         // Findings in logs quote their lines, which are not exported.
         if analysis.logged_requests() == 0 {
-            let cites_logs =
-                analysis.report().findings.iter().any(|finding| finding.basis.is_logged());
-            let has_report = self.trace_ids.is_empty() && self.services.is_empty() && !cites_logs;
-            super::export::store(traces, &selected.traces, analysis, redaction, has_report);
+            self.annotator(&selected, analysis, redaction).annotate(traces);
         }
         selected
+    }
+
+    /// Returns what stores `analysis` in the `selected` traces.
+    #[doc(hidden)]
+    pub fn annotator<'a>(
+        &self,
+        selected: &'a Selected,
+        analysis: &'a Analysis,
+        redaction: Redaction,
+    ) -> Annotator<'a> {
+        let cites_logs = analysis.report().findings.iter().any(|finding| finding.basis.is_logged());
+        let has_report = self.trace_ids.is_empty() && self.services.is_empty() && !cites_logs;
+        Annotator::new(&selected.traces, analysis, redaction, has_report)
     }
 
     pub(crate) fn apply(&self, traces: &TraceSet, analysis: Option<&Analysis>) -> Selected {
         let among = self.by_id_and_service(traces);
         match self.slow.and(analysis) {
-            Some(analysis) => slow_traces(analysis, &among),
+            Some(analysis) => slow_traces(analysis, &|trace| among.contains(trace)),
             None => Selected { traces: among, waited_with: 0 },
         }
     }
@@ -116,6 +129,12 @@ impl Selection {
 }
 
 impl Selected {
+    /// Selects all slow and failed requests of an analysis, and those that they waited with.
+    #[doc(hidden)]
+    pub fn slow(analysis: &Analysis) -> Selected {
+        slow_traces(analysis, &|_| true)
+    }
+
     /// Removes all spans but those of the selected traces.
     pub fn only(&self, mut traces: TraceSet) -> TraceSet {
         traces.spans.retain(|span| self.traces.contains(&span.trace_id));
@@ -123,21 +142,17 @@ impl Selected {
     }
 }
 
-/// Selects the slow and failed requests `among` the analyzed traces, and those they waited with.
-fn slow_traces(analysis: &Analysis, among: &HashSet<TraceId, RandomState>) -> Selected {
+/// Selects the slow and failed requests among some traces, and those they waited with.
+fn slow_traces(analysis: &Analysis, is_among: &dyn Fn(&TraceId) -> bool) -> Selected {
     let slow = analysis
         .requests()
         .iter()
-        .filter(|request| request.class >= Class::Slow && among.contains(&request.trace_id));
+        .filter(|request| request.class >= Class::Slow && is_among(&request.trace_id));
     let mut traces: HashSet<TraceId, RandomState> =
         slow.clone().map(|request| request.trace_id).collect();
     let count = traces.len();
 
-    for waits in slow.filter_map(Request::waits) {
-        traces.extend(
-            waits.facts.carrier.into_iter().chain(waits.facts.in_front).map(|(trace, _)| trace),
-        );
-    }
+    traces.extend(slow.flat_map(Request::waited_with));
     Selected { waited_with: traces.len() - count, traces }
 }
 

@@ -111,7 +111,7 @@ pub use notice::Notice;
 pub use otlp::json_lines::OtlpLines;
 pub use parse::ids::foreign_trace_id;
 pub use stream::{ReadOptions, SpanStream, enclosed, stream, stream_as, stream_with};
-pub use write::{write, write_file};
+pub use write::{ChunkWriter, write, write_file};
 
 #[doc(hidden)]
 pub use otlp::proto_count::count_spans;

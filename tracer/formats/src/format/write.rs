@@ -49,3 +49,52 @@ pub fn write_file(traces: &TraceSet, path: &Path, format: Format) -> Result<(), 
     write_atomically(path, |output| write(traces, output, format))
         .map_err(|source| WriteFileError { path: path.to_owned(), source })
 }
+
+/// Writes one file from chunks of complete traces. Only a single OTLP JSON document and Chrome events
+/// are collected until the end.
+#[doc(hidden)]
+pub struct ChunkWriter<'a> {
+    output: &'a mut (dyn Write + Send),
+    format: Format,
+    /// The number of Jaeger traces so far.
+    written: usize,
+    collected: TraceSet,
+}
+
+impl<'a> ChunkWriter<'a> {
+    /// Starts the file.
+    pub fn new(output: &'a mut (dyn Write + Send), format: Format) -> io::Result<Self> {
+        if format == Format::JaegerJson {
+            output.write_all(jaeger::write::HEAD)?;
+        }
+        Ok(ChunkWriter { output, format, written: 0, collected: TraceSet::default() })
+    }
+
+    /// Adds traces.
+    pub fn write(&mut self, traces: TraceSet) -> io::Result<()> {
+        match self.format {
+            // Concatenated protobuf messages are one message.
+            Format::OtlpJsonLines | Format::OtlpProtobuf => {
+                write_to(&traces, self.output, self.format)
+            }
+            Format::JaegerJson => {
+                let mut buffered: BufWriter<&mut dyn Write> = BufWriter::new(self.output);
+                self.written = jaeger::write::items(&traces, self.written, &mut &mut buffered)?;
+                buffered.flush()
+            }
+            _ => {
+                self.collected.append(traces);
+                Ok(())
+            }
+        }
+    }
+
+    /// Ends the file.
+    pub fn finish(self) -> io::Result<()> {
+        match self.format {
+            Format::OtlpJsonLines | Format::OtlpProtobuf => self.output.flush(),
+            Format::JaegerJson => jaeger::write::tail(self.written, self.output),
+            _ => write_to(&self.collected, self.output, self.format),
+        }
+    }
+}

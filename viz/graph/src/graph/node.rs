@@ -64,7 +64,7 @@ pub struct FlowNode {
 
 impl FlowNode {
     /// Merges `other`, which describes the same node, into this one.
-    pub(super) fn merge(&mut self, other: FlowNode) {
+    pub(crate) fn merge(&mut self, other: FlowNode) {
         self.calls += other.calls;
         self.latency.merge(&other.latency);
         if self.file.is_none() {

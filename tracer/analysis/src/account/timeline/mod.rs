@@ -22,6 +22,7 @@ pub(crate) mod history;
 pub(crate) mod holdups;
 pub(crate) mod links;
 pub(crate) mod load;
+pub(crate) mod node_work;
 pub(crate) mod store;
 pub(crate) mod write;
 

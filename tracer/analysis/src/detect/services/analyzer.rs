@@ -25,6 +25,8 @@ use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
 use super::{budget, compare, detect, keys, render};
 use crate::account::critical_path::CriticalPath;
+use crate::detect::retention::{TraceIds, Wanted};
+use crate::detect::services::extract::census::{Census, Durations};
 use crate::prepare::attributes::AttributeIds;
 use crate::prepare::defects::Defect;
 use crate::tuning::TUNING;
@@ -41,6 +43,9 @@ pub(crate) struct Extracted {
     /// 0 for the input, 1 for its baseline.
     side: usize,
     ticket: Ticket,
+    root: u32,
+    duration_ns: u64,
+    weight: f64,
     row: Option<Box<Row>>,
 }
 
@@ -49,6 +54,7 @@ pub(crate) struct Extracted {
 pub(crate) struct Collector {
     /// The input's requests, and those before `period_ns`.
     samples: [Sample; 2],
+    census: Census,
     timeline: Timeline,
     locks: Locks,
     limits: Limits,
@@ -56,6 +62,8 @@ pub(crate) struct Collector {
     starts_ns: Option<Range<u64>>,
     /// The start times of the requests to explain, in nanoseconds since the Unix epoch.
     pub(crate) period_ns: Option<Range<u64>>,
+    /// The requests to retain, if not all or none.
+    pub(crate) wanted: Option<Wanted>,
 }
 
 impl Collector {
@@ -76,19 +84,23 @@ impl Collector {
             self.period_ns.as_ref().is_some_and(|period| root.start_ns() < period.start),
         );
         let duration_ns = request.duration_ns.saturating_add(late_start_ns(assembly, request));
-        let ticket = Ticket::new(
+        let mut ticket = Ticket::new(
             (root.trace_id(), root.span_id()),
             (node.operation, root.has_failed()),
             (duration_ns, request.spans.len()),
             weight,
         );
+        if self.wanted.is_some_and(|wanted| wanted.has_trace(root.trace_id())) {
+            ticket.prefer();
+        }
+
         let row = self.samples[side].admits(&ticket).then(|| {
             let mut row = Row::new(assembly, (request, path), resources);
             detect::label(&mut row, &detect::PER_REQUEST);
             row.truncate();
             Box::new(row)
         });
-        Some(Extracted { side, ticket, row })
+        Some(Extracted { side, ticket, root: node.operation, duration_ns, weight, row })
     }
 
     /// Adds an extracted request. Pauses shorter than `median_ns`, the median request duration so
@@ -111,6 +123,7 @@ impl Collector {
         {
             let known = self.starts_ns.get_or_insert(ns..ns);
             *known = known.start.min(ns)..known.end.max(ns);
+            self.census.add(extracted.root, extracted.duration_ns, extracted.weight);
         }
         self.samples[extracted.side].add(&extracted.ticket, extracted.row);
     }
@@ -136,7 +149,8 @@ impl Collector {
         }
         let data = Dataset::new(operations, attributes, rows);
         let (starts_ns, is_restricted) = (self.starts_ns, self.period_ns.is_some());
-        Analyzer { data, traces, starts_ns, is_restricted, ..Analyzer::default() }
+        let durations = self.census.finish(operations);
+        Analyzer { data, durations, traces, starts_ns, is_restricted, ..Analyzer::default() }
     }
 }
 
@@ -144,6 +158,7 @@ impl Collector {
 #[derive(Debug, Default)]
 pub(crate) struct Analyzer {
     data: Dataset,
+    durations: Durations,
     /// The number of requests in the input, without weights.
     traces: u64,
     starts_ns: Option<Range<u64>>,
@@ -164,6 +179,11 @@ impl Analyzer {
     /// Makes another input the baseline.
     pub(crate) fn set_baseline(&mut self, baseline: &Analyzer) {
         self.data = std::mem::take(&mut self.data).with_baseline(&baseline.data);
+    }
+
+    /// Returns the traces of the sample.
+    pub(crate) fn sampled_traces(&self) -> TraceIds {
+        self.data.current().iter().map(|row| row.trace_id).collect()
     }
 
     pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
@@ -199,7 +219,7 @@ impl Analyzer {
                 }
             }
         }
-        let slow = Slow::new(data, &self.thresholds, &affected);
+        let slow = Slow::new(data, &self.durations, &self.thresholds, &affected);
         let (restated, candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
         let findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
@@ -207,7 +227,7 @@ impl Analyzer {
         let requests = cx.requests.round() as u64;
         let mut report = Reasons {
             requests,
-            slow: slow_rows().map(|row| row.weight).sum::<f64>().round() as u64,
+            slow: slow.count.round() as u64,
             failed: total(|row| f64::from(u8::from(row.has_failed))).round() as u64,
             period_ns: self.starts_ns.clone(),
             sampled: (requests != self.traces).then_some(self.traces),

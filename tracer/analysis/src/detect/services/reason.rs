@@ -146,6 +146,9 @@ pub struct RequestLimit {
     pub limit_ns: u64,
     /// The median duration, in nanoseconds.
     pub median_ns: u64,
+    /// The service, and the operation without the IDs in its name.
+    #[serde(skip)]
+    pub(crate) identity: (String, String),
 }
 
 impl RequestLimit {
@@ -157,7 +160,14 @@ impl RequestLimit {
         limit_ns: u64,
         median_ns: u64,
     ) -> Self {
-        RequestLimit { operation, requests, slow, limit_ns, median_ns }
+        RequestLimit {
+            operation,
+            requests,
+            slow,
+            limit_ns,
+            median_ns,
+            identity: Default::default(),
+        }
     }
 }
 

@@ -60,7 +60,7 @@ pub(crate) struct CauseTotals {
     /// The dominant waits of the requests that only their latency made slow.
     pub(crate) intervals: BTreeMap<WaitState, Vec<Range<u64>>>,
     pub(crate) bursts: Bursts,
-    places: BTreeMap<(Option<Place>, Option<Subject>), PlaceTotals>,
+    pub(crate) places: BTreeMap<(Option<Place>, Option<Subject>), PlaceTotals>,
     /// The excess time for which each place is at fault, alone or with others, in nanoseconds.
     blamed: BTreeMap<Place, u64>,
     /// The time in the longest wait states of each request, in nanoseconds.

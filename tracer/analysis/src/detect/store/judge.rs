@@ -34,6 +34,7 @@ use crate::detect::logs::is_of_caller;
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::raft::verdict::{BaselineBuilder, ReadBaseline, explain_traced};
 use crate::detect::request::{Class, InStore, Request};
+use crate::detect::retention::{SLOWEST_PER_GROUP, TraceIds, Wanted, thin};
 use crate::detect::store::read_totals::{Limit, ReadTotals};
 use crate::detect::store::tail::{Runs, Slowdown};
 use crate::results::budget::Population;
@@ -62,6 +63,11 @@ pub(crate) struct ReadJudge {
     baseline: BaselineBuilder,
     context: Option<ReadBaseline>,
     kinds: BTreeMap<ReadKind, KindLatencies>,
+
+    /// The reads to retain, if not all.
+    wanted: Option<Wanted>,
+    /// The number of retained reads after they were last thinned.
+    thinned_len: usize,
 }
 
 /// A read that waits for its block to be judged.
@@ -124,6 +130,8 @@ impl ReadJudge {
             baseline: BaselineBuilder::default(),
             context: None,
             kinds: BTreeMap::new(),
+            wanted: None,
+            thinned_len: 0,
         }
     }
 
@@ -153,8 +161,9 @@ impl ReadJudge {
         self.period_ns.contains(&start_ns.min(u64::MAX - 1))
     }
 
-    /// Retains every read.
-    pub(crate) fn keep_requests(&mut self) {
+    /// Retains the `wanted` reads, or else all.
+    pub(crate) fn keep_requests(&mut self, wanted: Option<Wanted>) {
+        self.wanted = wanted;
         self.totals.keeps_requests = true;
     }
 
@@ -281,12 +290,34 @@ impl ReadJudge {
         }
         self.totals.add_runs(results.runs);
         self.totals.gains.add(&results.samples);
+        self.thin_requests();
 
         self.totals.logs = mem::take(&mut context.around.logs);
         *spans = mem::take(&mut context.around.spans);
         self.context = Some(context);
         // Reuse the allocation.
         self.block = block;
+    }
+
+    /// Drops the retained reads that no output needs, once their number has grown by a quarter.
+    fn thin_requests(&mut self) {
+        /// The latest reads stay, because one of the next block may have waited with them.
+        const RECENT: usize = 1_024;
+
+        let (Some(wanted), totals) = (self.wanted, &mut self.totals) else { return };
+        if totals.requests.len() < self.thinned_len / 4 * 5 {
+            return;
+        }
+
+        let places = totals.causes.values().flat_map(|cause| cause.places.values());
+        let mut needed: TraceIds = places.map(|place| place.example).collect();
+        needed.extend(
+            totals.groups().iter().flat_map(|(_, group)| group.slowest_traces(SLOWEST_PER_GROUP)),
+        );
+        needed.extend(totals.requests.iter().rev().take(RECENT).map(|request| request.trace_id));
+
+        thin(&mut totals.requests, wanted, needed);
+        self.thinned_len = totals.requests.len();
     }
 
     /// Classifies, explains and counts one read.

@@ -100,7 +100,7 @@ struct Nodes(Vec<usize>);
 
 /// The skew correction of each span of a set, in nanoseconds.
 #[derive(Debug)]
-pub struct Shifts(Vec<i64>);
+pub struct Shifts(pub(crate) Vec<i64>);
 
 impl Clocks {
     /// Records the messages received by the spans for which `is_new` holds, and returns the

@@ -32,7 +32,7 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::SpanSet;
-use raftlens_model::{SpanId, TraceId, TraceSet};
+use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 use serde::{Serialize, Serializer};
 
 /// Most distinct defects that are counted.
@@ -208,14 +208,18 @@ pub fn repair(traces: &mut TraceSet) -> Vec<Defect> {
 }
 
 impl Repair {
-    /// Changes a span; removing one is left to the caller, since that moves the others.
+    /// Changes the span at an index; removing one is left to the caller, since that moves the others.
     pub(crate) fn apply(self, traces: &mut TraceSet, at: usize) {
-        match (self, traces.spans.get_mut(at)) {
-            (Repair::Times(start_ns, end_ns), Some(span)) => {
-                (span.start_ns, span.end_ns) = (start_ns, end_ns);
-            }
-            (Repair::Parent(parent), Some(span)) => span.parent_span_id = parent,
-            _ => {}
+        if let Some(span) = traces.spans.get_mut(at) {
+            self.change(span);
+        }
+    }
+
+    pub(crate) fn change(self, span: &mut Span) {
+        match self {
+            Repair::Times(start_ns, end_ns) => (span.start_ns, span.end_ns) = (start_ns, end_ns),
+            Repair::Parent(parent) => span.parent_span_id = parent,
+            Repair::Remove => {}
         }
     }
 }

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::path::PathBuf;
 
-use raftlens_formats::format::{self, Notice, SpanStream};
+use raftlens_formats::format::{self, Format, Notice, SpanStream};
 use raftlens_formats::logs::{Deduplicator, name_file};
 use raftlens_model::TraceSet;
 use raftlens_model::repair::{Repairs, repair};
@@ -39,6 +39,10 @@ pub struct Inputs {
     /// The notes that no observer has taken.
     pub(crate) notes: Vec<InputNote>,
     pub(crate) repairs: Repairs,
+    /// Whether spans are not repaired, because an export writes them as they were recorded.
+    pub(crate) is_verbatim: bool,
+    /// The format of the first file.
+    pub(crate) format: Option<Format>,
 }
 
 /// How far one input has been read.
@@ -132,6 +136,8 @@ impl Inputs {
             messages: BTreeMap::new(),
             notes: Vec::new(),
             repairs: Repairs::default(),
+            is_verbatim: false,
+            format: None,
         };
 
         let mut errors = Vec::new();
@@ -206,7 +212,9 @@ impl Inputs {
     /// Whether [`feed`](Self::feed) would read anything.
     pub(crate) fn can_feed(&mut self) -> bool {
         match &mut self.all[..] {
-            [Position { source: Source::Stream(stream), .. }] => stream.can_feed(),
+            [Position { source: Source::Stream(stream), .. }] => {
+                self.has_spans && stream.can_feed()
+            }
             _ => false,
         }
     }
@@ -214,7 +222,7 @@ impl Inputs {
     /// Passes batches to `add` while a single input can be parsed in parallel. This is faster than
     /// [`next_batch`](Self::next_batch), which must then read on.
     pub(crate) fn feed(&mut self, add: &mut (dyn FnMut(TraceSet) + Send)) {
-        let Inputs { all, reading, repairs, .. } = self;
+        let Inputs { all, reading, repairs, is_verbatim, .. } = self;
         let [Position { name, source: Source::Stream(stream), .. }] = &mut all[..] else { return };
 
         let in_parallel = |batch: &mut TraceSet| {
@@ -222,7 +230,9 @@ impl Inputs {
             reading.map_and_redact(batch);
         };
         stream.feed(&in_parallel, &mut |mut batch| {
-            repair(&mut batch, repairs);
+            if !*is_verbatim {
+                repair(&mut batch, repairs);
+            }
             add(batch);
         });
     }
@@ -241,7 +251,9 @@ impl Inputs {
         };
 
         self.reading.map_and_redact(&mut batch);
-        repair(&mut batch, &mut self.repairs);
+        if !self.is_verbatim {
+            repair(&mut batch, &mut self.repairs);
+        }
         Ok(Some(batch))
     }
 
@@ -295,6 +307,10 @@ impl Inputs {
         else {
             return;
         };
+
+        if index == 0 {
+            self.format = Some(stream.format());
+        }
 
         let warnings =
             stream.warnings().into_iter().map(|warning| InputNote::Line(warning.to_string()));

@@ -42,6 +42,8 @@ struct OpenTrace {
     id: TraceId,
     /// The stream offset after its last span, in bytes.
     last: u64,
+    /// The same in spans.
+    last_span: u64,
     bytes: usize,
     is_explained: bool,
     /// The plan for this round: whether it is analyzed, evicted, and evicted while incomplete.
@@ -74,6 +76,9 @@ pub(crate) struct OpenTraces {
     resource_bytes: usize,
     bytes: usize,
     arrived: u64,
+    arrived_spans: u64,
+    /// The largest distance between two successive spans of a trace, or the ends of linked traces, in spans.
+    pub(crate) max_distance: u64,
     /// Evicted traces, for detecting late spans.
     pub(crate) evicted: EvictedTraces,
     /// Traces opened since the last round. They are looked up in `evicted` as a batch, so that the
@@ -103,6 +108,8 @@ impl OpenTraces {
             resource_bytes: 0,
             bytes: 0,
             arrived: 0,
+            arrived_spans: 0,
+            max_distance: 0,
             evicted: EvictedTraces::default(),
             opened: Vec::new(),
             truncated: HashSet::default(),
@@ -135,12 +142,17 @@ impl OpenTraces {
         let slot = self.slot(span.trace_id);
         let bytes = self.records.add(span, slot, &mut self.attributes);
         self.arrived += bytes as u64;
+        self.arrived_spans += 1;
         self.bytes += bytes;
         if let Some(trace) = self.traces.get_mut(slot as usize) {
             self.unfit.late_spans += u64::from(trace.is_explained);
             // The late span may be the root of a request.
             trace.is_explained = false;
             trace.last = self.arrived;
+            if trace.bytes > 0 {
+                self.max_distance = self.max_distance.max(self.arrived_spans - trace.last_span);
+            }
+            trace.last_span = self.arrived_spans;
             trace.bytes += bytes;
         }
     }
@@ -198,6 +210,10 @@ impl OpenTraces {
 
     /// Decides which traces this round analyzes, and which it evicts.
     pub(crate) fn plan(&mut self, is_end: bool) {
+        let end = |slot: u32| self.traces.get(slot as usize).map_or(0, |trace| trace.last_span);
+        let distances = self.links_between_traces().map(|(from, to)| end(from).abs_diff(end(to)));
+        self.max_distance = distances.fold(self.max_distance, u64::max);
+
         let late = self.opened.drain(..).filter(|id| self.evicted.contains(*id));
         self.unfit.late_spans += late.count() as u64;
         let (complete, kept) = (self.horizon(1), self.horizon(2));

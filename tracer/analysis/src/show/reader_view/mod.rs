@@ -119,11 +119,16 @@ fn unchanged(recorded: &TraceSet) -> ReaderView {
 /// Moves recorded spans as the clock correction of their analysis did. Its repairs change durations,
 /// and are not applied: a viewer should show what the instrumentation does.
 fn on_corrected_clocks(recorded: &TraceSet, analysis: &Analysis) -> TraceSet {
+    let mut corrected = recorded.clone();
+    if analysis.is_streamed() {
+        analysis.correct_clocks(&mut corrected);
+        return corrected;
+    }
+
     let analyzed = analysis.traces().into_iter().flat_map(|traces| &traces.spans);
     let analyzed: HashMap<_, &Span, RandomState> =
         analyzed.map(|span| ((span.trace_id, span.span_id, span.duration_ns()), span)).collect();
 
-    let mut corrected = recorded.clone();
     for span in corrected.spans.iter_mut().filter(|span| span.start_ns <= span.end_ns) {
         if let Some(moved) = analyzed.get(&(span.trace_id, span.span_id, span.duration_ns())) {
             (span.start_ns, span.end_ns) = (moved.start_ns, moved.end_ns);
@@ -136,10 +141,12 @@ fn on_corrected_clocks(recorded: &TraceSet, analysis: &Analysis) -> TraceSet {
 /// Draws the requests of `recorded`. `corrected` has the same spans on corrected clocks.
 fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> ReaderView {
     let assembly = Assembly::new(corrected);
+    let unretained = analysis.unretained_requests(&assembly);
     let in_store =
         corrected.spans.iter().enumerate().filter(|(_, span)| is_read(*span) || is_write(*span));
-    let mut in_store: Vec<(usize, &Request)> =
-        in_store.filter_map(|(at, span)| Some((at, analysis.store_request(span)?))).collect();
+    let mut in_store: Vec<(usize, &Request)> = in_store
+        .filter_map(|(at, span)| Some((at, analysis.store_request(span).or(unretained.get(&at))?)))
+        .collect();
     in_store.order_by_key(|(at, _)| is_write(&corrected.spans[*at]));
 
     let roots: Vec<usize> = in_store.iter().map(|(at, _)| *at).collect();

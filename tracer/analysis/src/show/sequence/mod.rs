@@ -18,7 +18,7 @@ mod logged;
 mod logged_callers;
 mod messages;
 mod model;
-mod node_work;
+
 mod raft;
 mod request;
 mod self_time;
@@ -31,12 +31,12 @@ use raftlens_model::assemble::Assembly;
 use crate::analysis::Analysis;
 use crate::analysis::one_trace::MainRequest;
 
+#[doc(hidden)]
+pub use crate::account::timeline::node_work::NodeWork;
 pub(crate) use focus::locate;
 pub use model::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind, Sequence,
 };
-#[doc(hidden)]
-pub use node_work::NodeWork;
 
 /// Maximum number of lifelines; more leave no room for labels on a screen.
 const MAX_LIFELINES: usize = 7;
@@ -48,7 +48,7 @@ impl Sequence {
     /// Returns `None` unless the analysis retained that request and its spans.
     pub fn new(analysis: &Analysis, trace: Option<TraceId>) -> Option<Sequence> {
         let traces = analysis.traces()?;
-        let work = NodeWork::new(traces);
+        let work = analysis.node_work();
 
         let trace = match (trace, analysis.report().first_finding()) {
             (Some(trace), _) => analysis.joined_trace(trace),

@@ -24,29 +24,37 @@ use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSe
 /// The integers that a JavaScript number holds exactly; larger ones are written in quotes.
 const MAX_EXACT: u64 = 1 << 53;
 
+/// The start of a document.
+pub(crate) const HEAD: &[u8] = b"{\"data\":[";
+
 /// Writes all traces into one document.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
-    serde_json::to_writer(&mut output, &Document(traces, Parents::of(traces)))?;
-    output.write_all(b"\n")?;
-    output.flush()
+    output.write_all(HEAD)?;
+    let total = items(traces, 0, &mut output)?;
+    tail(total, output)
 }
 
-struct Document<'a>(&'a TraceSet, Parents);
-
-impl Serialize for Document<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let data: Vec<_> = groups(self.0.spans.iter().enumerate(), |(_, span)| span.trace_id)
-            .into_iter()
-            .map(|spans| Trace::new(self.0, &self.1, spans))
-            .collect();
-        let mut map = serializer.serialize_map(Some(5))?;
-        map.serialize_entry("data", &data)?;
-        map.serialize_entry("total", &data.len())?;
-        map.serialize_entry("limit", &0)?;
-        map.serialize_entry("offset", &0)?;
-        map.serialize_entry("errors", &())?;
-        map.end()
+/// Writes traces after the `written` ones of a document, and returns the new total.
+pub(crate) fn items(
+    traces: &TraceSet,
+    mut written: usize,
+    mut output: impl Write,
+) -> io::Result<usize> {
+    let parents = Parents::of(traces);
+    for spans in groups(traces.spans.iter().enumerate(), |(_, span)| span.trace_id) {
+        if written > 0 {
+            output.write_all(b",")?;
+        }
+        serde_json::to_writer(&mut output, &Trace::new(traces, &parents, spans))?;
+        written += 1;
     }
+    Ok(written)
+}
+
+/// Ends a document of `total` traces.
+pub(crate) fn tail(total: usize, mut output: impl Write) -> io::Result<()> {
+    writeln!(output, r#"],"total":{total},"limit":0,"offset":0,"errors":null}}"#)?;
+    output.flush()
 }
 
 /// One trace; never without spans. Processes are numbered within it: `p1`, `p2`, ...

@@ -11,6 +11,7 @@ mod edges;
 mod node_map;
 mod roots;
 mod scope;
+mod sum;
 mod times;
 mod workers;
 
@@ -21,8 +22,9 @@ use thiserror::Error;
 use crate::graph::flow_graph::FlowGraph;
 use discriminators::Discriminators;
 pub use node_map::{NodeMap, span_to_node};
-pub use roots::{RootOperation, root_operations};
+pub use roots::{RootOperation, RootOperationSum, root_operations};
 pub use scope::Scope;
+pub use sum::GraphSum;
 
 /// Selects the spans to draw.
 #[derive(Clone, Debug, Default)]
@@ -142,18 +144,14 @@ impl FlowGraph {
 
 /// Builds the graph of the spans in `scope`, with the discriminators that they need, and the map
 /// from spans to nodes.
-pub fn graph_of_scope(
+pub(crate) fn graph_of_scope(
     traces: &TraceSet,
     options: &Options,
     scope: &Scope<'_>,
 ) -> (FlowGraph, NodeMap) {
-    let built = build_graph(traces, options, scope, &Discriminators::default());
-    let discriminators = Discriminators::find(traces, scope, &built);
-    if discriminators.is_empty() {
-        built
-    } else {
-        build_graph(traces, options, scope, &discriminators)
-    }
+    let mut sum = GraphSum::default();
+    let nodes = sum.add(traces, options, scope);
+    (sum.graph, nodes)
 }
 
 /// Builds the graph of the spans in `scope`, and the map from spans to nodes.

@@ -63,6 +63,15 @@ impl NodeMap {
         node_map
     }
 
+    /// Replaces each node by the entry of `ids` at its index.
+    pub(super) fn renumber(&mut self, ids: &[NodeId]) {
+        let of_spans = self.span_node.iter_mut().flatten();
+        for id in of_spans.chain(self.event_node.values_mut()).chain(self.by_identity.values_mut())
+        {
+            *id = ids[id.index()];
+        }
+    }
+
     /// Returns the node of a selected span.
     pub fn span_node(&self, index: usize) -> Option<NodeId> {
         self.span_node.get(index).copied().flatten()

@@ -34,44 +34,66 @@ impl RootOperation {
 ///
 /// A trace's root is its first span without a parent, or else its first span.
 pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
-    let mut roots: HashMap<TraceId, (&Span, usize)> = HashMap::new();
-    for span in &traces.spans {
-        let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
-        let (known, count) = roots.entry(span.trace_id).or_insert((span, 0));
-        *count += 1;
-        if key(span) < key(known) {
-            *known = span;
+    let mut sum = RootOperationSum::default();
+    sum.add(traces);
+    sum.finish()
+}
+
+/// The root operations of the chunks so far.
+#[derive(Default)]
+pub struct RootOperationSum {
+    /// Indices into `found`, by service and by name without IDs.
+    indices: HashMap<(String, String), usize>,
+    found: Vec<(OperationName, RootOperation)>,
+}
+
+impl RootOperationSum {
+    /// Adds complete traces.
+    pub fn add(&mut self, traces: &TraceSet) {
+        let mut roots: HashMap<TraceId, (&Span, usize)> = HashMap::new();
+        for span in &traces.spans {
+            let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
+            let (known, count) = roots.entry(span.trace_id).or_insert((span, 0));
+            *count += 1;
+            if key(span) < key(known) {
+                *known = span;
+            }
+        }
+        let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
+        roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
+
+        let RootOperationSum { indices, found } = self;
+        for (span, spans) in roots {
+            let resource = traces.resources.get(span.resource as usize);
+            let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
+            let shape = shape(&span.name).unwrap_or_else(|| span.name.to_string());
+            let index = *indices.entry((service.to_owned(), shape)).or_insert_with(|| {
+                let operation = RootOperation {
+                    service: service.to_owned(),
+                    name: String::new(),
+                    traces: HashSet::new(),
+                    total_ns: 0,
+                    spans: 0,
+                };
+                found.push((OperationName::new(span.name.clone()), operation));
+                found.len() - 1
+            });
+            let (name, operation) = &mut found[index];
+            name.add(&span.name);
+            operation.traces.insert(span.trace_id);
+            operation.total_ns += u128::from(span.duration_ns());
+            operation.spans += spans;
         }
     }
-    let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
-    roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
-    let mut indices: HashMap<(&str, String), usize> = HashMap::new();
-    let mut found: Vec<(OperationName, RootOperation)> = Vec::new();
-    for (span, spans) in roots {
-        let resource = traces.resources.get(span.resource as usize);
-        let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
-        let shape = shape(&span.name).unwrap_or_else(|| span.name.to_string());
-        let index = *indices.entry((service, shape)).or_insert_with(|| {
-            let operation = RootOperation {
-                service: service.to_owned(),
-                name: String::new(),
-                traces: HashSet::new(),
-                total_ns: 0,
-                spans: 0,
-            };
-            found.push((OperationName::new(span.name.clone()), operation));
-            found.len() - 1
-        });
-        let (name, operation) = &mut found[index];
-        name.add(&span.name);
-        operation.traces.insert(span.trace_id);
-        operation.total_ns += u128::from(span.duration_ns());
-        operation.spans += spans;
+
+    /// Returns them by descending total time.
+    pub fn finish(self) -> Vec<RootOperation> {
+        let mut found: Vec<RootOperation> = self
+            .found
+            .into_iter()
+            .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
+            .collect();
+        found.sort_by_key(|operation| Reverse(operation.total_ns));
+        found
     }
-    let mut found: Vec<RootOperation> = found
-        .into_iter()
-        .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
-        .collect();
-    found.sort_by_key(|operation| Reverse(operation.total_ns));
-    found
 }

@@ -48,6 +48,11 @@ pub(crate) struct Dataset {
 }
 
 impl Dataset {
+    /// Returns the identity of an operation.
+    pub(crate) fn identity(&self, operation: u32) -> (String, String) {
+        self.operations.get(operation as usize).map(OperationName::identity).unwrap_or_default()
+    }
+
     /// Takes rows whose operation ids index `operations`.
     pub(crate) fn new(
         operations: &[OperationName],

@@ -2,6 +2,7 @@
 //! the calls into one series per component.
 
 pub(crate) mod busy_time;
+pub(crate) mod census;
 pub(crate) mod dataset;
 pub(crate) mod delayed_ack;
 pub(crate) mod features;

@@ -8,9 +8,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
+use raftlens_model::{SpanId, TraceId};
 
 use super::row::{CALLS_MAX, Row};
-use raftlens_model::{SpanId, TraceId};
+use crate::stats::span_hash;
 
 /// The sample's budget in calls, of about 130 bytes each.
 const BUDGET: usize = 1 << 17;
@@ -45,18 +46,13 @@ impl Ticket {
         let half_octave = u128::from(duration_ns.max(1)).pow(2).ilog2();
         let size = (calls.min(CALLS_MAX) + ROW_OVERHEAD).next_power_of_two();
         let stratum = StratumKey { root, half_octave, size, has_failed };
-        Ticket { stratum, hash: request_hash(trace_id, span_id), weight }
+        Ticket { stratum, hash: span_hash(trace_id, span_id), weight }
     }
-}
 
-/// Hashes the ids of a root span with SplitMix64's finalizer (Steele, Lea and Flood, 2014).
-pub(crate) fn request_hash(trace_id: TraceId, span_id: SpanId) -> u64 {
-    [(trace_id.0 >> 64) as u64, trace_id.0 as u64, span_id.0].iter().fold(0, |hash: u64, word| {
-        let hash = (hash ^ word).wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let hash = (hash ^ (hash >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let hash = (hash ^ (hash >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        hash ^ (hash >> 31)
-    })
+    /// Makes sure that the request is sampled. If it would be anyway, the sample does not change.
+    pub(crate) fn prefer(&mut self) {
+        self.hash = 0;
+    }
 }
 
 #[derive(Debug, Default)]

@@ -14,14 +14,16 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
-use raftlens_model::{ArcStr, TraceId, TraceSet};
+use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet};
 
 use crate::account::critical_path::CriticalPath;
 use crate::account::stacks::Stacks;
 use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::request::{Class, Request};
+use crate::detect::retention::Wanted;
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
 use crate::detect::services::extract::dataset::OperationName;
+use crate::detect::services::extract::row::late_start_ns;
 use crate::detect::services::paths::on_paths::OnPaths;
 use crate::detect::services::paths::operation_ids::OperationIds;
 use crate::detect::services::paths::walked::WalkedRequest;
@@ -70,14 +72,27 @@ pub struct PathTotals {
     thresholds: Thresholds,
     is_baseline: bool,
     keeps_requests: bool,
-    /// The retained requests, each with the ID of its root operation. They are not classified yet.
-    requests: Vec<(u32, Request)>,
+    requests: Vec<Unclassified>,
     analyzer: Analyzer,
     /// Computed on first use, since a baseline may be set after the stream has ended.
     reasons: OnceLock<Reasons>,
     /// Whether the input is an export of slow requests, and the report of its source if that applies.
     pub(crate) is_export: bool,
     pub(crate) source_report: Option<Report>,
+}
+
+/// A retained request, until its threshold is known.
+#[derive(Clone, Copy, Debug)]
+struct Unclassified {
+    trace_id: TraceId,
+    span_id: SpanId,
+    /// The ID of its root operation.
+    operation: u32,
+    start_ns: u64,
+    duration_ns: u64,
+    /// Its longest queue wait outside the critical path, which counts towards the threshold.
+    late_ns: u64,
+    has_failed: bool,
 }
 
 /// The requests of one part of a window.
@@ -114,13 +129,15 @@ impl PathTotals {
             && root.start_ns() >= period_ns.start
             && let Some(first) = walked.request.spans.first()
         {
-            let key = (root.trace_id(), root.span_id());
-            let mut request =
-                Request::new(key, Population::Requests, root.start_ns(), walked.path.duration_ns());
-            if root.has_failed() {
-                request.class = Class::Failed;
-            }
-            self.requests.push((first.operation, request));
+            self.requests.push(Unclassified {
+                trace_id: root.trace_id(),
+                span_id: root.span_id(),
+                operation: first.operation,
+                start_ns: root.start_ns(),
+                duration_ns: walked.path.duration_ns(),
+                late_ns: late_start_ns(assembly, &walked.request),
+                has_failed: root.has_failed(),
+            });
         }
         true
     }
@@ -206,10 +223,12 @@ impl PathTotals {
         self.stacks = Some(Stacks::default());
     }
 
-    /// Disables request sampling, and lists the requests of each finding.
-    pub(crate) fn keep_requests(&mut self) {
-        self.keeps_requests = true;
-        self.collector.keep_all();
+    /// Lists the requests of each finding. Unless only some are `wanted`, also disables sampling.
+    pub(crate) fn keep_requests(&mut self, wanted: Option<Wanted>) {
+        if !mem::replace(&mut self.keeps_requests, true) && wanted.is_none() {
+            self.collector.keep_all();
+        }
+        self.collector.wanted = wanted;
     }
 
     pub(crate) fn has_stacks(&self) -> bool {
@@ -362,42 +381,87 @@ impl PathTotals {
         if durations.count() > 1 { durations.quantile_ns(0.5) } else { None }
     }
 
-    /// Moves the retained requests out, and classifies them.
-    pub(crate) fn take_requests(&mut self) -> Vec<Request> {
-        let mut requests = mem::take(&mut self.requests);
-        let reasons = self.reasons();
-        let is_selection = reasons.budget.is_tail_sampled;
+    /// Moves the retained requests out, and classifies them. Of those that were not in the sample, it
+    /// returns the ones that `is_needed` accepts; their findings are unknown.
+    pub(crate) fn take_requests(
+        &mut self,
+        is_needed: Option<&dyn Fn(&Request) -> bool>,
+    ) -> Vec<Request> {
+        let mut all = mem::take(&mut self.requests);
+        let sample = is_needed.map(|is_needed| (self.analyzer.sampled_traces(), is_needed));
+        let limits_ns = self.limits_ns();
 
         // The analyzer lists a trace once for each slow request in it. Those are its longest.
         let mut slow: HashMap<TraceId, usize, RandomState> = HashMap::default();
-        for trace in &reasons.slow_requests {
+        for trace in &self.reasons().slow_requests {
             *slow.entry(*trace).or_default() += 1;
         }
-        requests.order_by_key(|(_, request)| std::cmp::Reverse(request.duration_ns));
+        all.order_by_key(|request| std::cmp::Reverse(request.duration_ns));
 
-        for (operation, request) in &mut requests {
-            let peers =
-                self.on_paths.begun.get(operation).map_or(u64::MAX, |all| all.durations.count());
-            if let Some(left @ 1..) = slow.get_mut(&request.trace_id) {
-                *left -= 1;
-                request.reaches_threshold = true;
-                request.class = request.class.max(Class::Slow);
-            } else if peers < TUNING.min_median_requests as u64
-                && self.analyzer.thresholds.all_ns.is_none()
-            {
-                request.class = request.class.max(Class::Unclassified);
+        let mut requests = Vec::new();
+        for one in all {
+            let left = slow.get_mut(&one.trace_id).filter(|left| **left > 0);
+            let is_listed = left.map(|left| *left -= 1).is_some();
+            let Some((sampled, is_needed)) = &sample else {
+                requests.push(self.classify(one, is_listed));
+                continue;
+            };
+
+            let limit_ns = limits_ns.get(one.operation as usize).copied().unwrap_or(u64::MAX);
+            let request = self.classify(
+                one,
+                is_listed || one.duration_ns.saturating_add(one.late_ns) >= limit_ns,
+            );
+            if sampled.contains(&one.trace_id) || is_needed(&request) {
+                requests.push(request);
             }
-            request.p50_ns = if is_selection { None } else { self.p50_ns(*operation) };
         }
-        requests.into_iter().map(|(_, request)| request).collect()
+        requests
+    }
+
+    /// Returns the slow threshold of each operation, in nanoseconds.
+    fn limits_ns(&self) -> Vec<u64> {
+        let limits = self.reasons().limits.iter();
+        let known: BTreeMap<_, u64> =
+            limits.map(|limit| (&limit.identity, limit.limit_ns)).collect();
+        let identities = self.operations.iter().map(|operation| operation.to_name().identity());
+        identities.map(|identity| known.get(&identity).copied().unwrap_or(u64::MAX)).collect()
+    }
+
+    fn classify(&self, one: Unclassified, is_slow: bool) -> Request {
+        let peers =
+            self.on_paths.begun.get(&one.operation).map_or(u64::MAX, |all| all.durations.count());
+        let has_threshold =
+            peers >= TUNING.min_median_requests as u64 || self.analyzer.thresholds.all_ns.is_some();
+        let class = match (one.has_failed, is_slow, has_threshold) {
+            (true, _, _) => Class::Failed,
+            (_, true, _) => Class::Slow,
+            (_, _, true) => Class::Normal,
+            _ => Class::Unclassified,
+        };
+
+        Request {
+            class,
+            reaches_threshold: is_slow,
+            p50_ns: self.p50_ns(one.operation).filter(|_| !self.reasons().budget.is_tail_sampled),
+            ..Request::new(
+                (one.trace_id, one.span_id),
+                Population::Requests,
+                one.start_ns,
+                one.duration_ns,
+            )
+        }
     }
 
     /// Takes over the requests of a backend's larger sample of the same traffic.
     #[doc(hidden)]
     pub fn adopt_requests(&mut self, sample: PathTotals) {
         // Operations are numbered per input, and so these requests have no median.
-        self.requests =
-            sample.requests.into_iter().map(|(_, request)| (u32::MAX, request)).collect();
+        self.requests = sample
+            .requests
+            .into_iter()
+            .map(|request| Unclassified { operation: u32::MAX, ..request })
+            .collect();
     }
 
     /// Returns the time budget, without its findings.

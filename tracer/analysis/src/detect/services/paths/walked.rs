@@ -6,8 +6,8 @@ use raftlens_model::view::{SpanSet, SpanView};
 use crate::account::critical_path::{CriticalPath, recorded_path};
 use crate::account::slack::{Times, slacks, times_on_path};
 use crate::account::waits;
-use crate::detect::services::extract::sample::request_hash;
 use crate::detect::services::extract::tree::Request;
+use crate::stats::span_hash;
 
 /// A request whose critical path is known.
 pub(crate) struct WalkedRequest {
@@ -36,10 +36,8 @@ pub(crate) fn walk<S: SpanSet>(
     let times = times_on_path(&path);
     let slacks = slacks(assembly, root, &times);
     let request = Request::new(assembly, &path).with_waits(waits);
-    let hash = assembly
-        .traces()
-        .view(root)
-        .map_or(0, |span| request_hash(span.trace_id(), span.span_id()));
+    let hash =
+        assembly.traces().view(root).map_or(0, |span| span_hash(span.trace_id(), span.span_id()));
     let count = (weight + f64::from(hash as u32) / 2_f64.powi(32)) as u64;
     WalkedRequest { path, outlasted_ns, times, slacks, request, weight, count }
 }

@@ -107,6 +107,14 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
         let group = &mut sums[usize::from(!is_slow(at))];
         *group = [group[0] + if has[at] { row.weight } else { 0.0 }, group[1] + row.weight];
     }
+    // The sample gives the proportions, and the report has exact totals.
+    if !candidate.is_outcome() {
+        for (group, total) in sums.iter_mut().zip([slow.count, cx.requests - slow.count]) {
+            if group[1] > 0.0 {
+                *group = [group[0] / group[1] * total, total];
+            }
+        }
+    }
     let counts = Counts::rounded(sums[0], sums[1]);
     let is_listed = |row: usize| has[row] && (counts.slow_with == 0 || is_slow(row));
     let weight: f64 = affected.iter().map(|(row, _)| data.row(*row).weight).sum();

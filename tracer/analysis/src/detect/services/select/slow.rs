@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 use foldhash::fast::RandomState;
 use raftlens_model::sorting::Order as _;
 
+use crate::detect::services::extract::census::Durations;
 use crate::detect::services::extract::dataset::Dataset;
 use crate::detect::services::extract::row::Row;
 use crate::detect::services::reason::RequestLimit;
@@ -49,19 +50,26 @@ pub(crate) enum Affected {
 pub(crate) struct Slow {
     /// For each row of the input.
     pub(crate) is_slow: Vec<bool>,
+    /// Their number in the whole input.
+    pub(crate) count: f64,
     pub(crate) limits: Vec<RequestLimit>,
     /// The time of all requests above the normal duration of their operation, in nanoseconds.
     pub(crate) excess_ns: f64,
 }
 
 impl Slow {
-    pub(crate) fn new(data: &Dataset, given: &Thresholds, affected: &[Affected]) -> Slow {
+    pub(crate) fn new(
+        data: &Dataset,
+        census: &Durations,
+        given: &Thresholds,
+        affected: &[Affected],
+    ) -> Slow {
         let mut strata: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
         for (at, row) in data.rows.iter().enumerate() {
             strata.entry(row.root).or_default().push(at);
         }
         let is_slow = vec![false; data.current().len()];
-        let mut slow = Slow { is_slow, limits: Vec::new(), excess_ns: 0.0 };
+        let mut slow = Slow { is_slow, count: 0.0, limits: Vec::new(), excess_ns: 0.0 };
         for (root, rows) in strata {
             let durations = |wanted: &dyn Fn(Option<&Affected>, &Row) -> bool| -> Distribution {
                 let rows = rows.iter().filter(|at| wanted(affected.get(**at), &data.rows[**at]));
@@ -96,12 +104,19 @@ impl Slow {
                 count += if slow.is_slow[*at] { row.weight } else { 0.0 };
                 slow.excess_ns += row.weight * (row.duration_ns as f64 - normal.median()).max(0.0);
             }
+
+            let identity = data.identity(root);
+            if let Some(all_ns) = census.get(&identity).filter(|_| kept.len() == 0) {
+                count = all_ns.iter().filter(|ns| **ns >= limit_ns).count() as f64;
+            }
+            slow.count += count;
+
             let counts = (count.round() as u64, all.weight().round() as u64);
             // The median of a dump is that of its random sample.
             let sample = durations(&|affected, row| affected.is_some() && row.is_random_sample);
             let median_ns = if sample.len() > 0 { sample.median() } else { all.median() };
             let limit = RequestLimit::new(data.label(root), counts, limit_ns, median_ns as u64);
-            slow.limits.extend((all.len() > 0).then_some(limit));
+            slow.limits.extend((all.len() > 0).then_some(RequestLimit { identity, ..limit }));
         }
         slow.limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
         slow

@@ -1,0 +1,98 @@
+//! Counts what `convert` writes, what the format loses of it, and what a viewer will not show.
+
+use raftlens_tracer::analysis::details::TraceIds;
+use raftlens_tracer::document::figures;
+use raftlens_tracer::format::{self, Format, Loss, Losses};
+use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::viewer::{self, DisplayError, Fault};
+
+use crate::output::note;
+
+/// The totals of a conversion.
+#[derive(Default)]
+pub(crate) struct Converted {
+    pub(crate) traces: usize,
+    /// The number of written spans, and of the recorded spans that they represent.
+    pub(crate) shown_spans: usize,
+    pub(crate) recorded_spans: usize,
+    /// The number of unselected traces that are included because selected reads waited with them.
+    pub(crate) waited_with: usize,
+    /// The numbers of reads and of other requests in the reader view, if that is used.
+    in_view: Option<(usize, usize)>,
+    /// Problems that keep a trace viewer from showing spans.
+    pub(crate) unshown: Vec<DisplayError>,
+    pub(crate) losses: Losses,
+}
+
+impl Converted {
+    /// Counts complete traces, and returns the spans to write: those of their `view`, if it has any request.
+    pub(crate) fn add(
+        &mut self,
+        recorded: TraceSet,
+        view: Option<ReaderView>,
+        target: Format,
+    ) -> TraceSet {
+        self.recorded_spans += recorded.spans.len();
+        let mut written = recorded;
+        if let Some(view) = view.filter(|view| view.reads + view.requests > 0) {
+            let view = view.without_background();
+            let (reads, requests) = self.in_view.unwrap_or_default();
+            self.in_view = Some((reads + view.reads, requests + view.requests));
+            written = view.traces;
+        }
+        self.shown_spans += written.spans.len();
+        self.traces += written.spans.iter().map(|span| span.trace_id).collect::<TraceIds>().len();
+
+        self.unshown.extend(match target {
+            // Jaeger output has its references chosen so that a viewer finds the root span.
+            Format::JaegerJson => viewer::check(&viewer::hide_ambiguous_links(&written)),
+            _ => viewer::check(&written),
+        });
+        let losses = format::losses(&written, target);
+        add_losses(&mut self.losses.lost, losses.lost);
+        add_losses(&mut self.losses.own_tags, losses.own_tags);
+        written
+    }
+
+    /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
+    pub(crate) fn print_diagnostics(&self, output: &str, target: Format) {
+        if self.waited_with > 0 {
+            let traces = figures::count(self.waited_with, "more trace");
+            note!("kept {traces} that slow reads were batched with");
+        }
+        if let Some((reads, requests)) = self.in_view {
+            let (spans, shown) = (self.recorded_spans, self.shown_spans);
+            note!(
+                "{output}: {} and {} are shown as {}; the {spans} recorded spans are \
+                 embedded for raftlens (--full-record shows them)",
+                figures::count(reads, "read"),
+                figures::count(requests, "other request"),
+                figures::count(shown, "span")
+            );
+        }
+        for fault in Fault::ALL {
+            let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);
+            let Some(first) = found.next() else { continue };
+            // A span that starts before its parent is still shown, so this matters only for viewer
+            // output.
+            if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
+                continue;
+            }
+            let (message, trace) = (fault.describe(1 + found.count()), first.trace_id);
+            note!("{output}: {message}; see trace {trace}");
+        }
+        if !self.losses.is_none() {
+            note!("{output}: {}", self.losses);
+        }
+    }
+}
+
+fn add_losses(all: &mut Vec<Loss>, more: Vec<Loss>) {
+    for loss in more {
+        match all.iter_mut().find(|known| known.detail == loss.detail) {
+            Some(known) => known.count += loss.count,
+            None => all.push(loss),
+        }
+    }
+}

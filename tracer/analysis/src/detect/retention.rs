@@ -1,0 +1,75 @@
+//! Chooses the requests that are retained of an input that exceeds the window.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use foldhash::fast::RandomState;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{SpanId, TraceId};
+
+use crate::detect::request::{Class, Request};
+use crate::prepare::trace_query::TraceQuery;
+use crate::stats::span_hash;
+
+/// The number of normal requests in the sample, and of slow ones: more than a saved page has room for.
+pub(crate) const SAMPLE_REQUESTS: usize = 4_096;
+/// The number of the longest requests that are retained in any case: one screen of a sorted list.
+pub(crate) const LONGEST: usize = 32;
+
+/// The number of the slowest reads of each group that are retained for its chart; enough for a p99.
+pub const SLOWEST_PER_GROUP: usize = 200;
+
+/// A set of traces.
+pub type TraceIds = HashSet<TraceId, RandomState>;
+
+/// The requests to retain beyond the examples of findings, the longest ones and a sample.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wanted {
+    /// Those of this trace.
+    pub trace: Option<TraceQuery>,
+    /// All slow and failed ones. Memory grows with their number.
+    pub all_slow: bool,
+}
+
+impl Wanted {
+    pub(crate) fn has_trace(self, trace: TraceId) -> bool {
+        self.trace.is_some_and(|query| query.matches(trace))
+    }
+}
+
+/// Returns the place of a trace in a random order that is the same in every pass.
+pub(crate) fn rank(trace: TraceId) -> u64 {
+    span_hash(trace, SpanId::default())
+}
+
+/// Drops the requests that are not needed. The normal and the slow ones each keep those of the lowest
+/// [`rank`] (bottom-k sampling; Cohen and Kaplan, 2007), so it does not matter how often this runs.
+pub(crate) fn thin(requests: &mut Vec<Request>, wanted: Wanted, mut needed: TraceIds) {
+    let mut longest: Vec<_> =
+        requests.iter().map(|request| (request.duration_ns, request.trace_id)).collect();
+    longest.order_by_key(|entry| Reverse(*entry));
+    needed.extend(longest.iter().take(LONGEST).map(|(_, trace)| trace));
+
+    let is_slow = |request: &Request| request.class >= Class::Slow;
+    let max_ranks = [false, true].map(|of_slow| {
+        let own = requests.iter().filter(|request| is_slow(request) == of_slow);
+        let mut ranks: Vec<u64> = own.map(|request| rank(request.trace_id)).collect();
+        if ranks.len() <= SAMPLE_REQUESTS || of_slow && wanted.all_slow {
+            return u64::MAX;
+        }
+        *ranks.select_nth_unstable(SAMPLE_REQUESTS).1
+    });
+
+    // A trace keeps all of its requests, and those that they waited with.
+    for request in requests.iter() {
+        let trace = request.trace_id;
+        if rank(trace) <= max_ranks[usize::from(is_slow(request))]
+            || wanted.has_trace(trace)
+            || needed.contains(&trace)
+        {
+            needed.insert(trace);
+            needed.extend(request.waited_with());
+        }
+    }
+    requests.retain(|request| needed.contains(&request.trace_id));
+}

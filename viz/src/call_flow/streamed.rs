@@ -1,0 +1,203 @@
+//! Builds the call flow of an input that exceeded the window, chunk by chunk. Its counts are exact.
+
+use std::ops::ControlFlow;
+
+use raftlens_graph::internal::{RootOperationSum, Scope};
+use raftlens_graph::{FromTraceError, Options, RootOperation};
+use raftlens_tracer::analysis::details::{Attribution, Replayed, TraceIds, is_read, is_write};
+use raftlens_tracer::analysis::{Analysis, Finding, Input, Population, Request};
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::logs::tell_nodes_apart;
+use raftlens_tracer::model::{Span, TraceSet};
+
+use super::narrow::{self, Spans};
+use super::reads::ReadFlow;
+use super::requests::{RequestFlow, RequestSum};
+use super::{CallFlow, CallFlowError, CallFlowOptions, Drawn, draws_reads, finding};
+
+/// Opens the inputs of an analysis again, or returns the reason that this failed.
+type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
+/// Takes the selected spans of a chunk.
+type Visit<'a> = &'a mut (dyn FnMut(&Assembly<'_>, &Scope<'_>) -> ControlFlow<()> + Send);
+
+impl CallFlow {
+    /// Builds the call flow of a streamed analysis that retained all slow requests. Of the options that
+    /// select spans, only the root applies.
+    #[doc(hidden)]
+    pub fn from_stream(
+        analysis: &Analysis,
+        reopen: Reopen<'_>,
+        options: &CallFlowOptions,
+    ) -> Result<CallFlow, CallFlowError> {
+        let mut stream = Stream { analysis, reopen, operations: Vec::new() };
+        let finding = stream.finding(&options.spans)?;
+
+        // A higher limit asks for the functions between the stages.
+        if let Some(flow) = stream.of_reads(finding, options)?
+            && options.max_nodes.is_none_or(|max| max <= flow.graph.node_count())
+        {
+            return Ok(flow);
+        }
+
+        let (mut sum, mut operations) =
+            (RequestSum::new(&options.spans, finding), RootOperationSum::default());
+        stream.visit(None, &options.spans, &mut |assembly, scope| {
+            sum.add(assembly, scope);
+            operations.add(assembly.traces());
+            ControlFlow::Continue(())
+        })?;
+        stream.operations = operations.finish();
+        narrow::fit(
+            sum.finish()?,
+            options.spans.root.is_none().then_some(&stream),
+            finding,
+            options,
+        )
+    }
+}
+
+struct Stream<'a> {
+    analysis: &'a Analysis,
+    reopen: Reopen<'a>,
+    operations: Vec<RootOperation>,
+}
+
+impl<'a> Stream<'a> {
+    /// Reads some traces or all. Fails if `options` selects a span in no chunk.
+    fn visit(
+        &self,
+        traces: Option<&TraceIds>,
+        options: &Options,
+        visit: Visit<'_>,
+    ) -> Result<(), CallFlowError> {
+        let inputs = (self.reopen)().map_err(CallFlowError::Input)?;
+        let mut result = Err(FromTraceError::Empty);
+
+        let mut consume = |mut chunk: TraceSet| {
+            tell_nodes_apart(&mut chunk);
+            match Scope::new(&chunk, options, |_| true) {
+                Ok(scope) => {
+                    result = Ok(());
+                    return visit(&Assembly::new(&chunk), &scope);
+                }
+                Err(error) if result == Err(FromTraceError::Empty) => result = Err(error),
+                Err(_) => {}
+            }
+            ControlFlow::Continue(())
+        };
+        let replayed =
+            self.analysis.replay(inputs, Replayed { traces, is_verbatim: false }, &mut consume);
+        replayed.map_err(|error| CallFlowError::Input(error.to_string()))?;
+        Ok(result?)
+    }
+
+    /// Returns the first finding that is about the selected spans.
+    fn finding(&self, options: &Options) -> Result<Option<&'a Finding>, CallFlowError> {
+        let report = self.analysis.report();
+        if options.root.is_none() || report.findings.is_empty() {
+            return Ok(report.first_finding());
+        }
+
+        let affected = report
+            .findings
+            .iter()
+            .flat_map(|finding| finding.requests.iter().chain(&finding.examples));
+        let mut first = report.findings.len();
+        let result =
+            self.visit(Some(&affected.copied().collect()), options, &mut |assembly, scope| {
+                let is_shown = |finding: &Finding| {
+                    finding.is_current() && finding::is_about(finding, assembly, scope)
+                };
+                first = report.findings[..first].iter().position(is_shown).unwrap_or(first);
+                if first == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+        match result {
+            Ok(()) | Err(CallFlowError::Spans(_)) => Ok(report.findings.get(first)),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the chart of the Raft reads, unless the first chunk with any shows that it is about other requests.
+    fn of_reads(
+        &self,
+        finding: Option<&Finding>,
+        options: &CallFlowOptions,
+    ) -> Result<Option<CallFlow>, CallFlowError> {
+        let analysis = self.analysis;
+        let population = drawn_population(analysis, finding);
+        if analysis.report().budget(population).is_none() || options.names_functions() {
+            return Ok(None);
+        }
+
+        let are_writes = population == Population::Writes;
+        let totals = if are_writes { &analysis.totals().writes } else { &analysis.totals().reads };
+        let totals_ns =
+            totals.states().iter().map(|total| (total.state, total.times.sum_ns())).collect();
+        let known = analysis.requests().iter().filter(|request| request.population == population);
+        let mut flow = ReadFlow::new(&totals_ns, known.filter_map(Request::waits), finding);
+
+        let is_drawn = |span: &Span| if are_writes { is_write(span) } else { is_read(span) };
+        let mut node_count = None;
+        self.visit(None, &options.spans, &mut |assembly, scope| {
+            let roots = scope.spans.iter().filter(|at| is_drawn(&assembly.traces().spans[**at]));
+            let reads: Vec<Attribution> =
+                roots.filter_map(|root| analysis.waits_at(assembly, *root)).collect();
+            if node_count.is_none() && !reads.is_empty() {
+                if !draws_reads(assembly, &reads, finding, options) {
+                    return ControlFlow::Break(());
+                }
+                let functions = RequestFlow::new(assembly, scope, &options.spans, None);
+                node_count = Some(functions.map_or(0, |flow| flow.graph.node_count()));
+            }
+            flow.add(assembly, &reads);
+            ControlFlow::Continue(())
+        })?;
+        Ok(node_count.map(|full_node_count| CallFlow {
+            graph: flow.finish(options),
+            drawn: Drawn::Reads,
+            full_node_count,
+        }))
+    }
+}
+
+/// Returns the writes for a finding that slows only those, and otherwise the reads.
+fn drawn_population(analysis: &Analysis, finding: Option<&Finding>) -> Population {
+    let affects = |population: Population| {
+        let traces = finding
+            .iter()
+            .filter(|finding| finding.is_on_store())
+            .flat_map(|finding| &finding.requests);
+        traces
+            .flat_map(|trace| analysis.requests_in(*trace))
+            .any(|request| request.population == population)
+    };
+    if !affects(Population::Reads) && affects(Population::Writes) {
+        Population::Writes
+    } else {
+        Population::Reads
+    }
+}
+
+impl Spans for Stream<'_> {
+    fn root_operations(&self) -> Vec<RootOperation> {
+        self.operations.clone()
+    }
+
+    fn flow(
+        &self,
+        traces: &TraceIds,
+        options: &Options,
+        finding: Option<&Finding>,
+    ) -> Result<RequestFlow, CallFlowError> {
+        let mut sum = RequestSum::new(options, finding);
+        self.visit(Some(traces), options, &mut |assembly, scope| {
+            sum.add(assembly, scope);
+            ControlFlow::Continue(())
+        })?;
+        Ok(sum.finish()?)
+    }
+
+    fn all(&self) -> Option<&TraceSet> {
+        None
+    }
+}
