@@ -18,6 +18,9 @@ const BUDGET: f64 = 12.0;
 /// The start of all inputs, in nanoseconds since the Unix epoch.
 const EPOCH_NS: u64 = 1_780_000_000_000_000_000;
 
+/// Separates the files of one input.
+const NEXT_FILE: &str = "\x1c";
+
 /// A subcommand and a shape of input.
 struct Case {
     name: &'static str,
@@ -27,7 +30,13 @@ struct Case {
     generate: fn(u64) -> String,
 }
 
-const CASES: [Case; 7] = [
+const CASES: [Case; 8] = [
+    Case {
+        name: "slow, metrics dumps",
+        arguments: "slow input",
+        size: 1_000,
+        generate: metrics_dumps,
+    },
     Case { name: "slow, etcd log", arguments: "slow input", size: 20_000, generate: etcd_log },
     Case { name: "slow, services", arguments: "slow input", size: 10_000, generate: many_services },
     Case {
@@ -64,12 +73,12 @@ const CASES: [Case; 7] = [
 
 fn main() -> ExitCode {
     let runs = if std::env::args().any(|argument| argument == "--quick") { 1 } else { 3 };
-    let directory = tempfile::tempdir().unwrap();
     let mut is_within_budget = true;
     println!("{:<22} {:>8} {:>10} {:>14} {:>7}", "case", "n", "CPU s, n", "CPU s, 10 x n", "ratio");
     for Case { name, arguments, size, generate } in CASES {
         let [small, large] = [size, 10 * size].map(|size| {
-            std::fs::write(directory.path().join("input"), generate(size)).unwrap();
+            let directory = tempfile::tempdir().unwrap();
+            write(&directory.path().join("input"), &generate(size));
             (0..runs).map(|_| cpu_seconds(directory.path(), arguments)).fold(f64::MAX, f64::min)
         });
         let ratio = large / small;
@@ -77,6 +86,30 @@ fn main() -> ExitCode {
         println!("{name:<22} {size:>8} {small:>10.3} {large:>14.3} {ratio:>7.1}");
     }
     if is_within_budget { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Writes a file or, if `text` has several, a directory.
+fn write(path: &Path, text: &str) {
+    if !text.contains(NEXT_FILE) {
+        return std::fs::write(path, text).unwrap();
+    }
+    std::fs::create_dir(path).unwrap();
+    for (number, file) in text.split(NEXT_FILE).enumerate() {
+        std::fs::write(path.join(format!("n{number}.txt")), file).unwrap();
+    }
+}
+
+/// The metrics of `count` etcd members with slow disks.
+fn metrics_dumps(count: u64) -> String {
+    let dump = |member: u64| {
+        let buckets = [("0.008", 10), ("0.016", 20), ("0.032", 90 + member), ("+Inf", 90 + member)];
+        buckets
+            .map(|(le, count)| {
+                format!("etcd_disk_wal_fsync_duration_seconds_bucket{{le=\"{le}\"}} {count}\n")
+            })
+            .concat()
+    };
+    (0..count).map(dump).collect::<Vec<_>>().join(NEXT_FILE)
 }
 
 /// Runs the command and returns its user and system CPU time in seconds, as Bash's `time` reports it.

@@ -9,6 +9,7 @@
 // A benchmark reads the clock and prints.
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
+mod process;
 #[path = "../tracer/benches/ingest/spans.rs"]
 #[allow(unreachable_pub)]
 mod spans;
@@ -17,9 +18,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
+use process::{Run, measure};
 use raftlens_tracer::format::{Format, write};
 use raftlens_tracer::model::{Span, SpanKind, TraceSet, Value};
 use serde_json::json;
@@ -47,16 +48,6 @@ spans = sum(int(line.split("\t")[1]) for line in answer.splitlines())
 peak = next(line for line in open("/proc/self/status") if line.startswith("VmHWM"))
 print(spans, used() - before, int(peak.split()[1]) / 1024, time.monotonic() - start)
 "#;
-
-/// The resource usage of one run.
-#[derive(Clone, Copy)]
-struct Run {
-    /// The CPU time of all threads, in seconds.
-    processor: f64,
-    passed: f64,
-    /// The peak resident memory, in megabytes.
-    memory: f64,
-}
 
 struct Case {
     name: &'static str,
@@ -87,7 +78,9 @@ fn main() {
             // The other inputs may have evicted this file from the page cache.
             io::copy(&mut fs::File::open(&case.file).unwrap(), &mut io::sink()).unwrap();
             let run = match case.threads {
-                Some(threads) => Some(explain(&case.file, threads)),
+                Some(threads) => {
+                    Some(measure(&["slow", "--jobs", &threads.to_string()], &case.file))
+                }
                 None => count(&case.file, spans),
             };
             case.runs.extend(run);
@@ -101,7 +94,7 @@ const PEER_NAME: &str = "chdb, counting OTLP JSON lines";
 /// Prints a row per case, with its wall time relative to the peer, to one thread, and per byte to
 /// OTLP JSON lines on the same number of threads.
 fn print(cases: &[Case], as_json: bool) {
-    let passed = |case: &Case| case.median(|it| it.passed);
+    let passed = |case: &Case| case.median(|it| it.wall_s);
     let megabytes = |case: &Case| fs::metadata(&case.file).unwrap().len() as f64 / 1e6;
     let of_peer = cases.iter().find(|it| it.threads.is_none()).map(passed);
     if !as_json {
@@ -119,7 +112,7 @@ fn print(cases: &[Case], as_json: bool) {
         );
     }
     for case in cases {
-        let (processor, memory) = (case.median(|it| it.processor), case.median(|it| it.memory));
+        let (processor, memory) = (case.median(|it| it.cpu_s), case.median(|it| it.memory));
         let ratio = of_peer.map(|it| passed(case) / it);
         let alone = cases.iter().find(|it| it.name == case.name && it.threads == Some(1));
         let speed_up = alone.map(|it| passed(it) / passed(case));
@@ -153,47 +146,6 @@ impl Case {
     }
 }
 
-/// Runs the command, and samples its memory.
-fn explain(file: &Path, threads: usize) -> Run {
-    let before = children_cpu_seconds();
-    let start = Instant::now();
-    let command = std::env::var_os("RAFTLENS");
-    let mut child = Command::new(command.unwrap_or_else(|| env!("CARGO_BIN_EXE_raftlens").into()))
-        .args(["slow", "--threads", &threads.to_string()])
-        .arg(file)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    let status = format!("/proc/{}/status", child.id());
-    let mut memory = 0.0_f64;
-    let ended = loop {
-        let told = fs::read_to_string(&status).unwrap_or_default();
-        let most = told.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-        let kilobytes = most.and_then(|it| it.trim().trim_end_matches(" kB").parse::<f64>().ok());
-        memory = memory.max(kilobytes.unwrap_or(0.0) / 1024.0);
-        match child.try_wait().unwrap() {
-            Some(ended) => break ended,
-            None => std::thread::sleep(Duration::from_millis(2)),
-        }
-    };
-    assert!(ended.success(), "{}", file.display());
-    Run {
-        processor: children_cpu_seconds() - before,
-        passed: start.elapsed().as_secs_f64(),
-        memory,
-    }
-}
-
-/// Returns the CPU time of all terminated child processes, in seconds.
-fn children_cpu_seconds() -> f64 {
-    const TICKS_A_SECOND: f64 = 100.0;
-    let stat = fs::read_to_string("/proc/self/stat").unwrap();
-    // The program name is in parentheses, and may contain spaces.
-    let fields = stat.rsplit_once(')').unwrap().1.split_whitespace().skip(13).take(2);
-    fields.map(|ticks| ticks.parse::<f64>().unwrap()).sum::<f64>() / TICKS_A_SECOND
-}
-
 /// Runs the peer, if it is installed.
 fn count(file: &Path, spans: usize) -> Option<Run> {
     let python = std::env::var("CHDB_PYTHON").unwrap_or_else(|_| "python3".to_owned());
@@ -204,7 +156,7 @@ fn count(file: &Path, spans: usize) -> Option<Run> {
     let said = String::from_utf8(output.stdout).unwrap();
     let said: Vec<f64> = said.split_whitespace().map(|it| it.parse().unwrap()).collect();
     assert_eq!(said[0] as usize, spans, "it read something else");
-    Some(Run { processor: said[1], passed: said[3], memory: said[2] })
+    Some(Run { cpu_s: said[1], wall_s: said[3], memory: said[2] })
 }
 
 /// The same spans in each format.
