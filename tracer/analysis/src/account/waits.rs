@@ -127,8 +127,12 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
     /// Returns the wait that covers most of a step.
     fn wait_in(&self, step: &Step) -> Option<InferredWait> {
         let waiter = self.view(step.span)?;
-        let has_children = !self.assembly.children(step.span).is_empty();
-        let is_transit = has_children && waiter.kind() == SpanKind::Client;
+        let is_transit = match (waiter.kind(), self.assembly.children(step.span)) {
+            (SpanKind::Client, [_, ..]) => true,
+            // Some formats have no span kinds.
+            (SpanKind::Unspecified, [child]) => self.view(*child)?.resource() != waiter.resource(),
+            _ => false,
+        };
         let is_busy = waiter.busy_percent().is_some_and(|percent| percent >= BUSY_PERCENT)
             && !has_word(waiter.name(), &WAIT_WORDS);
         // Raft stores record their waits themselves.

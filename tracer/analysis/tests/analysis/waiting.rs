@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use raftlens_analysis::analysis::{Analysis, Options};
 use raftlens_analysis::explain::{critical_path, request_path};
-use raftlens_model::SpanKind::{Client, Internal, Server};
+use raftlens_model::SpanKind::{Client, Internal, Server, Unspecified};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Span, Status, TraceId, TraceSet, Value};
 
@@ -86,6 +86,17 @@ fn parallel_calls_keep_their_time() {
         ("query", Client, 0, 3, 2, 899),
     ];
     assert_eq!(longest(&ends_later).0, "resize");
+}
+
+#[test]
+fn transit_is_no_wait_even_without_span_kinds() {
+    let call = [
+        ("GET", Unspecified, 0, 0, 0, 1_010),
+        ("filter", Unspecified, 0, 1, 1, 1_004),
+        ("call", Unspecified, 0, 1, 2, 1_005),
+        ("serve", Unspecified, 1, 3, 10, 30),
+    ];
+    assert_eq!(longest(&call).0, "call");
 }
 
 #[test]
