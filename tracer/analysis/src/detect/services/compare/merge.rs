@@ -106,8 +106,12 @@ fn put_specific_first(cx: &Context<'_>, ranked: &mut [Candidate]) {
         }
 
         let least_ns = cx.impact_ns(&ranked[at]) * MIN_SPECIFIC_RATIO;
+        let is_located = ranked[at].basis == Basis::Regression;
         let leads = |other: &Candidate| {
-            other.is_new && other.names_a_fix() && cx.impact_ns(other) >= least_ns
+            other.is_new
+                && other.names_a_fix()
+                && !(is_located && other.only_locates())
+                && cx.impact_ns(other) >= least_ns
         };
         let mut place = at;
         for other in at + 1..ranked.len() {
@@ -169,10 +173,20 @@ fn restrict_to_slow_requests(cx: &Context<'_>, candidate: &mut Candidate) -> boo
 }
 
 impl Candidate {
-    fn is_unexplained(&self) -> bool {
+    /// Whether it has no pattern, attribute or failure.
+    fn is_bare(&self) -> bool {
         let has_pattern = self.pattern.is_some_and(|(pattern, _)| pattern.is_structural());
-        let is_bare = !has_pattern && self.split.is_none() && !self.is_outcome();
-        self.basis == Basis::Global || is_bare && self.key.part == Part::Transit
+        !has_pattern && self.split.is_none() && !self.is_outcome()
+    }
+
+    fn is_unexplained(&self) -> bool {
+        self.basis == Basis::Global || self.is_bare() && self.key.part == Part::Transit
+    }
+
+    /// Whether it says where something changed, but not why: no more than slower transit says.
+    fn only_locates(&self) -> bool {
+        matches!(self.basis, Basis::MissingCalls(_))
+            || self.is_bare() && self.basis == Basis::Regression
     }
 
     fn names_a_fix(&self) -> bool {
