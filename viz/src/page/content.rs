@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use foldhash::HashSet;
+use raftlens_tracer::Threads;
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Population};
 use raftlens_tracer::model::TraceId;
 
@@ -195,6 +196,14 @@ impl Content {
         let slow = budgets.map(|budget| budget.slow as usize).sum();
         let is_traced = self.requests.iter().any(|request| !request.is_logged && request.is_raft);
         (requests > 0 && is_traced).then_some(Reads { requests, slow })
+    }
+
+    /// Returns the thread budget of the newest analysis.
+    pub(super) fn threads(&self) -> Threads {
+        self.batches
+            .back()
+            .map(|batch| batch.analysis.options().threads.clone())
+            .unwrap_or_default()
     }
 
     pub(super) fn find(&self, id: &str) -> Option<&Request> {

@@ -61,10 +61,14 @@ pub enum FileError {
 pub(super) fn write(page: &Content, max_bytes: usize) -> Result<String, FileError> {
     let budget = max_bytes.saturating_sub(SHELL.len());
     let (rows, work) = fitting_rows(page, (budget as f64 * ROWS_SHARE) as usize)?;
-    let charts = compress(&charts(page))?;
-    let incidents: Vec<_> =
-        (0..MAX_INCIDENTS).map_while(|finding| incident(page, &rows, finding)).collect();
-    let values = fitting_values(page, &rows, (budget as f64 * VALUES_SHARE) as usize)?;
+    let threads = page.threads();
+    let incidents = || -> Vec<_> {
+        (0..MAX_INCIDENTS).map_while(|finding| incident(page, &rows, finding)).collect()
+    };
+    let values = || fitting_values(page, &rows, (budget as f64 * VALUES_SHARE) as usize);
+    let (charts, (incidents, values)) =
+        threads.both(|| compress(&charts(page)), || (incidents(), values()));
+    let (charts, values) = (charts?, values?);
     let mut parts = vec![
         script_element("work", &work),
         script_element("charts", &charts),
@@ -120,14 +124,9 @@ fn charts(page: &Content) -> Vec<Chart> {
         first.boxes.iter().filter(|node| node.folded > 0).map(|node| &*node.identity).collect();
     let all = (!groups.is_empty()).then_some(chart::EXPAND_ALL);
 
-    let mut charts: Vec<Chart> = groups
-        .into_iter()
-        .take(MAX_CHARTS)
-        .chain(all)
-        .filter_map(|open| chart::chart(page, open))
-        .collect();
-    charts.insert(0, first);
-    charts
+    let expanded: Vec<&str> = groups.into_iter().take(MAX_CHARTS).chain(all).collect();
+    let others = page.threads().map(&expanded, |open| chart::chart(page, open));
+    std::iter::once(first).chain(others.into_iter().flatten()).collect()
 }
 
 /// Adds as many timelines as fit.
@@ -137,34 +136,54 @@ fn timelines(
     budget: usize,
     parts: &mut Vec<String>,
 ) -> Result<ChunkIndex, FileError> {
+    /// Chunks that a thread encodes ahead. Those beyond the budget are wasted.
+    const CHUNKS_PER_THREAD: usize = 4;
+
+    let requests = by_priority(page, &rows.requests);
+    let chunks: Vec<_> = requests.chunks(TIMELINES_PER_CHUNK).enumerate().collect();
+    let threads = page.threads();
+    let encoded = threads.map_ahead(&chunks, CHUNKS_PER_THREAD, |(number, chunk)| {
+        encode_chunk(page, rows, *number, chunk)
+    });
+
     let mut chunk_index = ChunkIndex::new();
     let mut remaining = budget;
-    for (number, chunk) in by_priority(page, &rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate()
-    {
-        let found = chunk.iter().filter_map(|request| {
-            // Lanes would crowd out other requests.
-            let has_lanes = request.reason.is_some();
-            let mut found = timeline(page, request, MAX_SPANS, has_lanes)?;
-            let findings = page.findings.iter();
-            let mut examples = findings.filter_map(|finding| finding.examples.first());
-            if number < DIAGRAM_CHUNKS && has_lanes || examples.any(|id| *id == request.trace_id) {
-                found.sequence = diagram(page, request);
-            }
-            Some((rows.id(request.trace_id), found))
-        });
-        let found: BTreeMap<String, Timeline<'_>> = found.collect();
-        let name = format!("timelines-{number}");
-        let compressed = script_element(&name, &compress(&found)?);
+    for ((number, _), chunk) in encoded {
+        let (ids, element) = chunk?;
         // An entry of `chunk_index` takes some 20 bytes more.
-        let bytes = compressed.len() + found.len() * 20;
+        let bytes = element.len() + ids.len() * 20;
         if bytes > remaining {
             break;
         }
         remaining -= bytes;
-        chunk_index.extend(found.into_keys().map(|id| (id, number)));
-        parts.push(compressed);
+        chunk_index.extend(ids.into_iter().map(|id| (id, *number)));
+        parts.push(element);
     }
     Ok(chunk_index)
+}
+
+/// Returns the IDs of the requests that have a timeline, and the script element with those.
+fn encode_chunk(
+    page: &Content,
+    rows: &Rows<'_>,
+    number: usize,
+    chunk: &[&Request],
+) -> Result<(Vec<String>, String), FileError> {
+    let found = chunk.iter().filter_map(|request| {
+        // Lanes would crowd out other requests.
+        let has_lanes = request.reason.is_some();
+        let mut found = timeline(page, request, MAX_SPANS, has_lanes)?;
+        let findings = page.findings.iter();
+        let mut examples = findings.filter_map(|finding| finding.examples.first());
+        if number < DIAGRAM_CHUNKS && has_lanes || examples.any(|id| *id == request.trace_id) {
+            found.sequence = diagram(page, request);
+        }
+        Some((rows.id(request.trace_id), found))
+    });
+    let found: BTreeMap<String, Timeline<'_>> = found.collect();
+
+    let element = script_element(&format!("timelines-{number}"), &compress(&found)?);
+    Ok((found.into_keys().collect(), element))
 }
 
 /// Orders requests round-robin by cause, slowest first, with normal ones interleaved evenly.

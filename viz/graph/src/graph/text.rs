@@ -44,10 +44,15 @@ impl Line {
     pub fn new(text: &str, size: f64) -> Line {
         let text = limit_combining_marks(&printable(text));
         let (mut width, mut max_width) = (0u64, 0u64);
-        for cluster in text.graphemes(true) {
+        let add = |cluster: &str| {
             let (rendered, widest) = grapheme_width(cluster);
             width += rendered;
             max_width += widest;
+        };
+        // Each printable ASCII character is a grapheme cluster.
+        match text.is_ascii() {
+            true => (0..text.len()).map(|at| &text[at..=at]).for_each(add),
+            false => text.graphemes(true).for_each(add),
         }
         let points = |thousandths: u64| thousandths as f64 * size / 1000.0;
         Line { width: points(width), max_width: points(max_width), text }
