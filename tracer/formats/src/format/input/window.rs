@@ -209,6 +209,7 @@ impl<R: Input> Window<R> {
         }
         match self.is_in_place {
             true => self.input.pass(start),
+            false if start == 0 => {}
             false => self.buffer.copy_within(start..self.end, 0),
         }
         self.bytes_before += start;

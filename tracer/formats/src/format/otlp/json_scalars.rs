@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::str;
 
 use crate::fault::{Fault, Parsed};
-use crate::format::parse::ids::{foreign_span_id, foreign_trace_id, otlp_id};
+use crate::format::parse::ids::{all_hexadecimal, foreign_span_id, foreign_trace_id, otlp_id};
 use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::{Integer, digits};
@@ -118,9 +118,30 @@ impl<'a> Cursor<'a> {
         })
     }
 
+    /// Parses a timestamp in nanoseconds. From 2001 to 2286 it has 19 digits.
+    #[inline]
+    pub(super) fn timestamp(&mut self) -> Parsed<u64> {
+        self.of_width::<19, _>(digits).map_or_else(|| self.int(), Ok)
+    }
+
+    /// Fast path for a string of `BYTES` digits, whose end need not be searched. `parse` must reject
+    /// quotes and escapes. Consumes nothing if it fails.
+    #[inline(always)]
+    fn of_width<const BYTES: usize, T>(&mut self, parse: impl Fn(&[u8]) -> Option<T>) -> Option<T> {
+        let [b'"', text @ .., b'"'] = self.bytes.get(self.at..self.at + BYTES + 2)? else {
+            return None;
+        };
+        let value = parse(text)?;
+        self.at += BYTES + 2;
+        Some(value)
+    }
+
     /// Parses a trace id; zero if it is missing. Any string is accepted.
     #[inline]
     pub(super) fn trace_id(&mut self) -> Parsed<TraceId> {
+        if let Some(id) = self.of_width::<32, _>(all_hexadecimal) {
+            return Ok(TraceId(id));
+        }
         let text = self.id_text()?;
         match otlp_id::<16>(&text) {
             Some(id) => Ok(TraceId(id)),
@@ -153,6 +174,9 @@ impl<'a> Cursor<'a> {
     /// The id of a parent, if there is one.
     #[inline]
     pub(super) fn parent_id(&mut self) -> Parsed<Option<SpanId>> {
+        if let Some(id) = self.of_width::<16, _>(all_hexadecimal) {
+            return Ok((id != 0).then_some(SpanId(id as u64)));
+        }
         let text = self.id_text()?;
         match otlp_id::<8>(&text) {
             Some(0) => Ok(None),

@@ -59,14 +59,19 @@ fn common_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'
         span.kind = kind(cursor.choice(&KINDS)?);
     }
     if cursor.take(b",\"startTimeUnixNano\":").is_some() {
-        span.start_ns = cursor.int()?;
+        span.start_ns = cursor.timestamp()?;
     }
     if cursor.take(b",\"endTimeUnixNano\":").is_some() {
-        span.end_ns = cursor.int()?;
+        span.end_ns = cursor.timestamp()?;
     }
     if cursor.take(b",\"attributes\":").is_some() {
         span.attributes = attributes(cursor, values)?;
     }
+    if cursor.take(b",\"events\":").is_some() {
+        span.events = events(cursor, values)?;
+    }
+    // An unset status, which most spans have.
+    cursor.take(b",\"status\":{}");
     Ok(())
 }
 
@@ -99,18 +104,11 @@ fn span_field(
         b"flags" => span.flags = cursor.int()?,
         b"name" => span.name = cursor.shared_name(values.interner)?,
         b"kind" => span.kind = kind(cursor.choice(&KINDS)?),
-        b"startTimeUnixNano" => span.start_ns = cursor.int()?,
-        b"endTimeUnixNano" => span.end_ns = cursor.int()?,
+        b"startTimeUnixNano" => span.start_ns = cursor.timestamp()?,
+        b"endTimeUnixNano" => span.end_ns = cursor.timestamp()?,
         b"attributes" => span.attributes = attributes(cursor, values)?,
         b"droppedAttributesCount" => span.dropped_attributes = cursor.int()?,
-        b"events" => {
-            span.events.clear();
-            cursor.list("a list of events", |cursor| {
-                let event = event(cursor, values)?;
-                push_event(&mut span.events, event);
-                Ok(())
-            })?;
-        }
+        b"events" => span.events = events(cursor, values)?,
         b"droppedEventsCount" => span.dropped_events = cursor.int()?,
         b"links" => span.links = links(cursor, values)?,
         b"droppedLinksCount" => span.dropped_links = cursor.int()?,
@@ -187,11 +185,20 @@ fn status(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Status> {
     Ok(status_of(code, message))
 }
 
+fn events(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Vec<SpanEvent>> {
+    let mut events = Vec::new();
+    cursor.list("a list of events", |cursor| {
+        push_event(&mut events, event(cursor, values)?);
+        Ok(())
+    })?;
+    Ok(events)
+}
+
 fn event(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<SpanEvent> {
     let mut event = new_event();
     // The same fast path as for span fields.
     if cursor.take(b"{\"timeUnixNano\":").is_some() {
-        event.time_ns = cursor.int()?;
+        event.time_ns = cursor.timestamp()?;
         if cursor.take(b",\"name\":").is_some() {
             event.name = cursor.shared_name(values.interner)?;
         }
@@ -212,7 +219,7 @@ fn event_field(
     values: &mut Values<'_>,
 ) -> Parsed<()> {
     match key {
-        b"timeUnixNano" => event.time_ns = cursor.int()?,
+        b"timeUnixNano" => event.time_ns = cursor.timestamp()?,
         b"name" => event.name = cursor.shared_name(values.interner)?,
         b"attributes" => event.attributes = attributes(cursor, values)?,
         b"droppedAttributesCount" => event.dropped_attributes = cursor.int()?,

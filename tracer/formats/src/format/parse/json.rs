@@ -206,7 +206,9 @@ impl<'a> Cursor<'a> {
         &mut self,
         mut field: impl FnMut(&mut Self, &[u8]) -> Parsed<()>,
     ) -> Parsed<()> {
-        while let Some(key) = self.next_key(false)? {
+        while self.take(b"}").is_none()
+            && let Some(key) = self.next_key(false)?
+        {
             field(self, &key)?;
         }
         Ok(())
@@ -246,12 +248,20 @@ impl<'a> Cursor<'a> {
         self.at += 1;
         self.enter()?;
         let mut is_first = true;
-        while self.next_element(is_first)? {
+        while !is_first && self.take_comma_before_object() || self.next_element(is_first)? {
             element(self)?;
             is_first = false;
         }
         self.depth -= 1;
         Ok(())
+    }
+
+    /// Fast path between the objects of a list without whitespace.
+    #[inline(always)]
+    fn take_comma_before_object(&mut self) -> bool {
+        let found = self.bytes.get(self.at..self.at + 2) == Some(b",{");
+        self.at += usize::from(found);
+        found
     }
 
     /// Parses the string at the next quote, borrowing it unless it has escapes. UTF-8 is not
