@@ -1,7 +1,7 @@
 //! Reads an input that exceeded the window again, in chunks of complete traces.
 //!
-//! Which spans an output needs is known only after the analysis. Parsing is a third of the first pass,
-//! so parsing again is cheaper than keeping the spans. Nothing is judged a second time.
+//! Which spans an output needs is known only after the analysis. Parsing again costs less time than the
+//! first pass, and no memory. Nothing is judged a second time.
 
 use std::ops::ControlFlow;
 

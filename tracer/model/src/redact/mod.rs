@@ -26,14 +26,18 @@ mod text;
 mod wrapped;
 
 use std::borrow::Cow;
+use std::sync::Mutex;
 
 use super::{ArcStr, Attribute, Span, Status, TraceSet, Value};
+use crate::threads::lock;
 use names::Secret;
 
 pub use text::endpoint;
 
-/// Slots of each cache of strings. A batch has a few hundred distinct keys and repeated values.
-const CACHE_SLOTS: usize = 512;
+/// Log2 of the slots of each cache of strings. A batch has a few hundred distinct keys and repeated
+/// values, and a reader shares up to 2,048 values of an input.
+const BATCH_SLOTS_LOG2: u32 = 9;
+const INPUT_SLOTS_LOG2: u32 = 12;
 
 /// The kinds of data to remove from traces and messages. The default is [`Redaction::SECRETS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,16 +73,29 @@ impl Redaction {
 
     /// Redacts span names, status messages, and the attributes of resources, spans, events and links.
     pub fn apply(self, traces: &mut TraceSet) {
-        if self == Redaction::NONE {
-            return;
-        }
-        let mut redactor = Redactor { redaction: self, keys: Cache::new(), texts: Cache::new() };
-        for resource in &mut traces.resources {
-            redactor.attributes(&mut resource.attributes);
-        }
-        for span in &mut traces.spans {
-            redactor.span(span);
-        }
+        Redactor::new(self, BATCH_SLOTS_LOG2).batch(traces);
+    }
+}
+
+/// Redacts the batches of one input on any number of threads. Its caches last from batch to batch.
+#[doc(hidden)]
+pub struct Redactors {
+    redaction: Redaction,
+    idle: Mutex<Vec<Redactor>>,
+}
+
+impl Redactors {
+    /// Creates a pool that applies `redaction`.
+    pub fn new(redaction: Redaction) -> Self {
+        Redactors { redaction, idle: Mutex::default() }
+    }
+
+    /// Does what [`Redaction::apply`] does.
+    pub fn apply(&self, traces: &mut TraceSet) {
+        let idle = lock(&self.idle).pop();
+        let mut redactor = idle.unwrap_or_else(|| Redactor::new(self.redaction, INPUT_SLOTS_LOG2));
+        redactor.batch(traces);
+        lock(&self.idle).push(redactor);
     }
 }
 
@@ -111,24 +128,26 @@ enum Content {
 
 /// A direct-mapped cache, indexed by the address of a shared string.
 ///
-/// Readers intern keys and repeated values, so most strings are inspected once per batch. A slot keeps
+/// Readers intern keys and repeated values, so most strings are inspected only once. A slot keeps
 /// its string alive, so that the address cannot be reused for another one.
 struct Cache<T>(Vec<Option<(ArcStr, T)>>);
 
 impl<T: Clone> Cache<T> {
-    fn new() -> Self {
-        Cache(vec![None; CACHE_SLOTS])
+    fn new(slots_log2: u32) -> Self {
+        Cache(vec![None; 1 << slots_log2])
     }
 
     fn get(&mut self, text: &ArcStr, compute: impl FnOnce() -> T) -> &T {
-        // Allocations are aligned to 16 bytes, so the low four bits carry no information.
-        let slot = &mut self.0[(text.as_ptr().addr() >> 4) % CACHE_SLOTS];
+        // Fibonacci hashing (Knuth): allocators give many strings the same low address bits.
+        let hash = (text.as_ptr().addr() as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 40;
+        let index = hash as usize & (self.0.len() - 1);
+        let slot = &mut self.0[index];
         slot.take_if(|(known, _)| !ArcStr::ptr_eq(known, text));
         &slot.get_or_insert_with(|| (text.clone(), compute())).1
     }
 }
 
-/// Applies a [`Redaction`] to the spans of one batch.
+/// Applies a [`Redaction`] to batches of spans.
 struct Redactor {
     redaction: Redaction,
     keys: Cache<Content>,
@@ -137,6 +156,22 @@ struct Redactor {
 }
 
 impl Redactor {
+    fn new(redaction: Redaction, slots_log2: u32) -> Self {
+        Redactor { redaction, keys: Cache::new(slots_log2), texts: Cache::new(slots_log2) }
+    }
+
+    fn batch(&mut self, traces: &mut TraceSet) {
+        if self.redaction == Redaction::NONE {
+            return;
+        }
+        for resource in &mut traces.resources {
+            self.attributes(&mut resource.attributes);
+        }
+        for span in &mut traces.spans {
+            self.span(span);
+        }
+    }
+
     fn span(&mut self, span: &mut Span) {
         self.text(&mut span.name);
         if let Status::Error(message) = &mut span.status {
@@ -156,7 +191,11 @@ impl Redactor {
         let redaction = self.redaction;
         for Attribute { key, value } in attributes {
             let content = *self.keys.get(key, || content(key, redaction));
-            self.value(value, content);
+            match (value, content) {
+                (Value::Str(text), Content::Text) => self.text(text),
+                (Value::Int(_), Content::Text) => {}
+                (value, _) => self.value(value, content),
+            }
         }
     }
 
@@ -200,8 +239,13 @@ impl Redactor {
             Cow::Borrowed(_) => None,
             Cow::Owned(redacted) => Some(ArcStr::from(redacted)),
         };
-        if let Some(redacted) = self.texts.get(text, replace) {
-            *text = redacted.clone();
+        // An unshared string will not be seen again, and must not evict one that will.
+        let replacement = match ArcStr::strong_count(text) {
+            Some(1) => replace(),
+            _ => self.texts.get(text, replace).clone(),
+        };
+        if let Some(redacted) = replacement {
+            *text = redacted;
         }
     }
 }

@@ -149,8 +149,10 @@ impl AttributeNumbering {
             return None;
         }
         let at = cache_slot(name.as_ptr() as u64, text.as_ptr() as u64);
+        // An unshared string is seen only once, so it is not worth a CPU cache miss.
+        let is_shared = ArcStr::strong_count(text) != Some(1);
         let recent = &self.recent_texts[at];
-        if ArcStr::ptr_eq(&recent.text, text) && ArcStr::ptr_eq(&recent.key, name) {
+        if is_shared && ArcStr::ptr_eq(&recent.text, text) && ArcStr::ptr_eq(&recent.key, name) {
             return Some(recent.ids);
         }
         if text.len() <= 15 && text.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -158,8 +160,7 @@ impl AttributeNumbering {
         }
         let key = self.key(name)?;
         let ids = [self.text_id(key, text, || text.clone()), self.host_of(text)];
-        // An unshared string will not be seen again.
-        if ArcStr::strong_count(text).is_none_or(|holders| holders > 1) {
+        if is_shared {
             self.recent_texts[at] = RecentText { key: name.clone(), text: text.clone(), ids };
         }
         Some(ids)

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use raftlens_formats::format::{self, Format, Notice, SpanStream};
 use raftlens_formats::logs::{Deduplicator, name_file};
 use raftlens_model::TraceSet;
+use raftlens_model::redact::Redactors;
 use raftlens_model::repair::{Repairs, repair};
 
 use super::{Input, InputError, InputNote, Reader, Reading, describe_warning, list_names};
@@ -31,6 +32,7 @@ pub struct Inputs {
     open: ByTime,
     closed: ByTime,
     reading: Reading,
+    redactors: Redactors,
     has_spans: bool,
     /// `None` for a single input, and after the last batch.
     deduplicator: Option<Deduplicator>,
@@ -130,6 +132,7 @@ impl Inputs {
             all: Vec::new(),
             open: ByTime::new(),
             closed: ByTime::new(),
+            redactors: Redactors::new(reading.redaction),
             reading,
             has_spans: false,
             deduplicator: None,
@@ -222,12 +225,13 @@ impl Inputs {
     /// Passes batches to `add` while a single input can be parsed in parallel. This is faster than
     /// [`next_batch`](Self::next_batch), which must then read on.
     pub(crate) fn feed(&mut self, add: &mut (dyn FnMut(TraceSet) + Send)) {
-        let Inputs { all, reading, repairs, is_verbatim, .. } = self;
+        let Inputs { all, reading, redactors, repairs, is_verbatim, .. } = self;
         let [Position { name, source: Source::Stream(stream), .. }] = &mut all[..] else { return };
 
         let in_parallel = |batch: &mut TraceSet| {
             name_file(batch, name);
-            reading.map_and_redact(batch);
+            reading.map_spans(batch);
+            redactors.apply(batch);
         };
         stream.feed(&in_parallel, &mut |mut batch| {
             if !*is_verbatim {
@@ -250,7 +254,8 @@ impl Inputs {
             return Err(InputError::NoSpans { inputs: self.names() });
         };
 
-        self.reading.map_and_redact(&mut batch);
+        self.reading.map_spans(&mut batch);
+        self.reading.redaction.apply(&mut batch);
         if !self.is_verbatim {
             repair(&mut batch, &mut self.repairs);
         }

@@ -153,11 +153,10 @@ impl Reading {
             .map_err(|error| InputError::Format { input: name.to_owned(), error })
     }
 
-    fn map_and_redact(&self, batch: &mut TraceSet) {
+    fn map_spans(&self, batch: &mut TraceSet) {
         if let Some(mapping) = &self.raft_spans {
             mapping.apply(batch);
         }
-        self.redaction.apply(batch);
     }
 }
 

@@ -368,7 +368,8 @@ impl Detector for Limits {
 /// Sorts calls by their start, and returns them by their end.
 fn by_end(calls: &mut [Usage]) -> Vec<Usage> {
     calls.sort_unstable_by_key(|call| (call.start_ns, call.end_ns));
-    let mut ended = calls.to_vec();
-    ended.sort_by_key(|call| call.end_ns);
-    ended
+    // Sorting the keys moves a quarter of the bytes.
+    let mut order: Vec<(u64, usize)> = calls.iter().map(|call| call.end_ns).zip(0..).collect();
+    order.sort_by_key(|(end_ns, _)| *end_ns);
+    order.into_iter().map(|(_, at)| calls[at]).collect()
 }
