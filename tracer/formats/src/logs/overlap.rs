@@ -62,6 +62,8 @@ const MAX_CANDIDATES: usize = 256;
 pub struct Deduplicator {
     sources: Vec<Source>,
     source_indices: HashMap<(usize, [ArcStr; 3]), usize, RandomState>,
+    /// The first source with each name or member id, among logs or among dumps.
+    first_sources: HashMap<(bool, ArcStr), usize, RandomState>,
     /// The records that were kept, by class, start and end.
     kept: BTreeMap<(u64, u64, u64), Vec<Version>>,
     /// Requests near the ends of files, each with its source.
@@ -227,8 +229,13 @@ impl Deduplicator {
         let mut removed: HashMap<TraceId, Option<usize>, RandomState> = HashMap::default();
         for (index, source) in roots.iter().copied() {
             let root = &batch.spans[index];
-            let record = Record::new(root, with_steps.contains(&root.trace_id), &self.hasher);
-            let Source { first_end_ns, last_end_ns, .. } = self.sources[source];
+            let mut record = Record::new(root, with_steps.contains(&root.trace_id), &self.hasher);
+            let Source { first_end_ns, last_end_ns, is_dump, node, .. } = self.sources[source];
+            // Dumps without a time all look alike, so each is compared with those of its node only.
+            if is_dump && !record.is_distinctive() {
+                record.class = self.hasher.hash_one((record.class, node));
+            }
+
             let is_near_edge = root.start_ns <= first_end_ns.saturating_add(EDGE_NS)
                 || root.end_ns.saturating_add(EDGE_NS) >= last_end_ns;
             if record.is_request && is_near_edge {
@@ -347,7 +354,14 @@ impl Deduplicator {
                 first_end_ns: u64::MAX,
                 last_end_ns: u64::MAX,
             };
-            let same = self.sources.iter().find(|known| known.is_same_node(&source) == Some(true));
+            let first = [&source.name]
+                .into_iter()
+                .chain(Some(&source.member).filter(|id| !id.is_empty()))
+                .map(|text| *self.first_sources.entry((is_dump, text.clone())).or_insert(index))
+                .fold(index, usize::min);
+            let same = self.sources[first..]
+                .iter()
+                .find(|known| known.is_same_node(&source) == Some(true));
             if let Some(node) = same.map(|known| known.node)
                 && self.sources[node].is_same_node(&source) != Some(false)
             {
