@@ -230,6 +230,6 @@ fn a_log_stream_is_no_slow_request() {
         sandbox(&[("api.log", &log)]).stdout(&["slow", "api.log"])
     };
 
-    assert!(slow_requests("pods/log").contains("1 slow request"));
-    assert!(!slow_requests("pods/web/log").contains("1 slow request"));
+    assert!(slow_requests("pods/log").contains("1 slow read"));
+    assert!(!slow_requests("pods/web/log").contains("1 slow read"));
 }

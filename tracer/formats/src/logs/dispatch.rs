@@ -35,6 +35,8 @@ pub(super) struct Dispatcher {
     day_ns: u64,
     /// Whether any statement or request trace was seen.
     has_requests: bool,
+    /// Whether it has `Trace[]` lines, which may all be of streams.
+    has_trace_lines: bool,
     /// The times of the first and the last audit event, which do not start their lines.
     audited_ns: Option<(u64, u64)>,
 }
@@ -58,6 +60,7 @@ impl Dispatcher {
             utc_offset_ns: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             has_requests: false,
+            has_trace_lines: false,
             audited_ns: None,
         }
     }
@@ -208,7 +211,7 @@ impl Dispatcher {
     /// and for the end of a request without a header.
     fn take_trace_line(&mut self, line: &Line<'_>, number: u64, traces: &mut TraceSet) -> bool {
         let (Body::Text(text) | Body::Nested(text)) = &line.body else { return true };
-        self.has_requests = true;
+        self.has_trace_lines = true;
         if self.traces.lacks_header(text) {
             return false;
         }
@@ -232,7 +235,6 @@ impl Dispatcher {
             self.audited_ns = Some((first_ns.min(ns), last_ns.max(ns)));
         }
         if let Some(request) = kube_audit::slow_request(line, number) {
-            self.has_requests = true;
             self.traces.emit(request, traces);
         }
     }
@@ -251,6 +253,7 @@ impl Dispatcher {
         self.statements.finish(traces);
 
         let range_ns = if self.audited_ns.is_some() { self.audited_ns.unzip() } else { range_ns };
+        let service = service.or(self.has_trace_lines.then_some(super::matcher::KUBERNETES));
         let mut unnamed = service.map(|service| Identity::new(service, None));
         let last_ns = range_ns.1.or(range_ns.0).unwrap_or(self.day_ns);
         if let Some(identity) = self.nodes.only() {
@@ -261,6 +264,7 @@ impl Dispatcher {
         } else if let Some(identity) = &mut unnamed
             && self.nodes.is_empty()
             && !self.has_requests
+            && !self.traces.has_emitted
         {
             let first_ns = range_ns.0.unwrap_or(last_ns).min(last_ns);
             spans::event(identity, &NodeEvent::new(Happening::Log, (first_ns, last_ns), 1), traces);

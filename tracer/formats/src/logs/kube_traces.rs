@@ -72,6 +72,7 @@ pub(super) struct OpenTrace {
 #[derive(Debug, Default)]
 pub(super) struct Traces {
     open: BTreeMap<String, OpenTrace>,
+    pub(super) has_emitted: bool,
     /// The year of the last request; other lines omit theirs.
     pub(super) year: Option<u64>,
     /// End time of the request whose header was read, in UTC if the header has a zone.
@@ -272,6 +273,8 @@ impl Traces {
         if open.is_long_running() {
             return;
         }
+        self.has_emitted = true;
+
         let place = *self.resources.entry(open.source.clone()).or_insert_with(|| {
             let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
             traces.resources.push(resource(KUBERNETES, open.source.as_deref(), None, None));
