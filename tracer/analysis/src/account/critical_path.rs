@@ -274,6 +274,11 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         while self.now > self.start(self.root) {
             if let Some(inner) = self.last_awaited(at) {
                 self.step_to(at, self.end(inner), StepKind::Running);
+                // Most spans are leaves, which need no state: only their parent leads to them.
+                if self.is_leaf(inner) {
+                    self.step_to(inner, self.start(inner), StepKind::Running);
+                    continue;
+                }
                 self.visit(inner, at);
                 at = inner;
                 continue;
@@ -281,6 +286,13 @@ impl<S: SpanSet> Walk<'_, '_, S> {
             self.step_to(at, self.start(at), StepKind::Running);
             at = self.before(at);
         }
+    }
+
+    /// Whether a span has neither children nor handoffs.
+    fn is_leaf(&self, span: usize) -> bool {
+        self.assembly.children(span).is_empty()
+            && self.assembly.follows(span).is_empty()
+            && self.assembly.followers(span).is_empty()
     }
 
     fn start(&self, span: usize) -> u64 {
