@@ -3,7 +3,6 @@
 use raftlens_graph::internal::{Geometry, draw_with_geometry, number};
 use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Heat, NodeId, Rect};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::operation_names::is_name_of;
 
 use super::content::Content;
 use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
@@ -108,13 +107,13 @@ fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode 
 
 /// Returns the operations of a name: those of the owner, if that is a service, or else all.
 fn operations(page: &Content, owner: &[String], name: &str) -> Vec<u32> {
-    let all = (0..)
-        .zip(&page.operations.list)
-        .filter(|(_, operation)| *operation.name == *name || is_name_of(name, &operation.name));
-    let (own, others): (Vec<_>, Vec<_>) = all.partition(|(_, operation)| {
-        owner.first().is_some_and(|service| **service == *operation.service)
-    });
-    if own.is_empty() { others } else { own }.into_iter().map(|(number, _)| number).collect()
+    let is_own = |number: &u32| {
+        owner
+            .first()
+            .is_some_and(|service| **service == *page.operations.list[*number as usize].service)
+    };
+    let (own, others): (Vec<_>, Vec<_>) = page.operations.named(name).into_iter().partition(is_own);
+    if own.is_empty() { others } else { own }
 }
 
 fn edges(graph: &FlowGraph, Geometry { origin, placed, .. }: &Geometry) -> Vec<ChartEdge> {

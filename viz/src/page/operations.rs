@@ -2,6 +2,7 @@
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::model::{ArcStr, Span, SpanKind, TraceSet};
+use raftlens_tracer::operation_names::is_name_of;
 use raftlens_tracer::view::SpanView as _;
 
 use super::stacks::Frames;
@@ -21,6 +22,7 @@ pub(super) struct Operations {
     pub(super) list: Vec<Operation>,
     ids: HashMap<(ArcStr, ArcStr), u32>,
 
+    by_name: HashMap<ArcStr, Vec<u32>>,
     pub(super) frames: Frames,
 }
 
@@ -51,6 +53,18 @@ impl Operations {
         traces.spans.iter().map(&mut number).collect()
     }
 
+    /// Returns the operations of a name, which may have `*` for IDs.
+    pub(super) fn named(&self, name: &str) -> Vec<u32> {
+        if !name.contains('*') {
+            return self.by_name.get(name).cloned().unwrap_or_default();
+        }
+        (0..)
+            .zip(&self.list)
+            .filter(|(_, operation)| is_name_of(name, &operation.name))
+            .map(|(number, _)| number)
+            .collect()
+    }
+
     pub(super) fn intern(&mut self, service: &ArcStr, name: &ArcStr) -> u32 {
         if let Some(known) = self.ids.get(&(service.clone(), name.clone())) {
             return *known;
@@ -62,6 +76,7 @@ impl Operations {
         };
         let number = self.list.len() as u32;
         self.ids.insert((service.clone(), name.clone()), number);
+        self.by_name.entry(name.clone()).or_default().push(number);
         self.list.push(Operation { service, name });
         number
     }
