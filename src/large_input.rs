@@ -17,7 +17,7 @@ use crate::input_options::InputOptions;
 use crate::output::note;
 use crate::{spool, trace_id};
 
-/// Spans take up to about this many times the size of their file in memory; measured on OTLP protobuf.
+/// The assumed size of spans in memory, relative to their file: 500 bytes for a small protobuf span.
 const EXPANSION: u64 = 4;
 /// The assumed compression ratio of traces: that of zstd on OTLP JSON.
 const COMPRESSION_RATIO: u64 = 20;

@@ -84,7 +84,13 @@ fn assert_all_commands_agree(sandbox: &Sandbox) {
     let page = &sandbox.page(&[&[INPUT][..], &SMALL_WINDOW].concat())[0];
     let counted: u64 =
         page["all"]["requests"].as_array().unwrap().iter().filter_map(Value::as_u64).sum();
-    assert_eq!((&page["budgets"], &page["requests"]), (&report["budgets"], &counted.into()));
+    assert_eq!(page["requests"], counted);
+    // The report lists only the top rows of a budget, and the page has all.
+    for key in ["requests", "slow", "failed", "p50_ns", "p99_ns", "excess_ns"] {
+        let [shown, reported] =
+            [page, &report].map(|json| [0, 1].map(|at| &json["budgets"][at][key]));
+        assert_eq!(shown, reported, "{key}");
+    }
     assert!(
         page["notes"].to_string().contains("a random sample of")
             && page["answers"][0]["example"].is_u64()
@@ -93,7 +99,7 @@ fn assert_all_commands_agree(sandbox: &Sandbox) {
 
 #[test]
 fn service_spans_in_several_chunks() {
-    let mut traces = services(4_000);
+    let mut traces = services(8_000);
     assert!(traces.spans.len() > 20_000);
 
     // One late chunk has a single ID in a name that otherwise has many.

@@ -20,7 +20,8 @@ use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::selection::Selection;
 use raftlens_viz::{
-    CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous,
+    CallFlow, CallFlowOptions, Chart, CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options,
+    Previous,
 };
 
 use crate::cmd::Usage;
@@ -263,6 +264,14 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
 /// Draws the call flow of an analysis, or one for each root operation.
 fn draw_call_flow(args: &DrawArgs, mut analysis: Analysis, spans: Options) -> Result<ExitCode> {
     let mut traces = analysis.take_traces();
+    if let Some(trace) = spans.trace_id.filter(|_| analysis.is_streamed()) {
+        CallFlow::load_blocking_work(
+            &analysis,
+            large_input::reopen(args.inputs())?,
+            trace,
+            &mut traces,
+        )?;
+    }
     tell_nodes_apart(&mut traces);
     ensure!(
         !traces.spans.is_empty() || analysis.is_streamed(),

@@ -36,7 +36,9 @@ export function Answers({ store, data }: { store: Store; data: Overview }) {
         {tail > 0 && (
           <Choice store={store} by="answer" value={TAIL}>
             <span class="sentence">{data.live ? "Other slow requests" : "Ordinary tail"}</span>
-            <span class="detail">{counted(tail, "request")} without a finding</span>
+            <span class="detail">
+              {counted(tail, data.streamed ? "listed request" : "request")} without a finding
+            </span>
           </Choice>
         )}
       </ul>

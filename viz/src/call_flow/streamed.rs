@@ -8,8 +8,9 @@ use raftlens_tracer::analysis::details::{Attribution, Replayed, TraceIds, is_rea
 use raftlens_tracer::analysis::{Analysis, Finding, Input, Population, Request};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::logs::tell_nodes_apart;
-use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
 
+use super::blocking_work::BlockingWork;
 use super::narrow::{self, Spans};
 use super::reads::ReadFlow;
 use super::requests::{RequestFlow, RequestSum};
@@ -21,6 +22,34 @@ type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
 type Visit<'a> = &'a mut (dyn FnMut(&Assembly<'_>, &Scope<'_>) -> ControlFlow<()> + Send);
 
 impl CallFlow {
+    /// Adds the fsyncs or applies behind the findings of a `trace` to the `loaded` spans of a streamed
+    /// analysis, because its call flow compares them across stores.
+    #[doc(hidden)]
+    pub fn load_blocking_work(
+        analysis: &Analysis,
+        inputs: Vec<Input>,
+        trace: TraceId,
+        loaded: &mut TraceSet,
+    ) -> Result<(), CallFlowError> {
+        let indices = analysis.requests_in(trace).iter().flat_map(|request| &request.findings);
+        let findings = indices.filter_map(|index| analysis.report().findings.get(*index));
+        let names: Vec<&str> =
+            findings.filter_map(BlockingWork::new).map(|work| work.name).collect();
+        if names.is_empty() {
+            return Ok(());
+        }
+
+        let known: TraceIds = loaded.spans.iter().map(|span| span.trace_id).collect();
+        let replayed = analysis.replay(inputs, Replayed::default(), &mut |mut chunk| {
+            chunk
+                .spans
+                .retain(|span| names.contains(&&*span.name) && !known.contains(&span.trace_id));
+            loaded.append(chunk);
+            ControlFlow::Continue(())
+        });
+        replayed.map_err(|error| CallFlowError::Input(error.to_string()))
+    }
+
     /// Builds the call flow of a streamed analysis that retained all slow requests. Of the options that
     /// select spans, only the root applies.
     #[doc(hidden)]

@@ -15,7 +15,7 @@ use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
 use crate::results::finding::{Part, Pattern};
-use crate::show::sequence::locate;
+use crate::show::sequence::{Emphasis, locate};
 use crate::stats::peaks::Peaks;
 use crate::stats::periods::{Period, hull};
 
@@ -61,7 +61,9 @@ pub(super) fn draw(
         }
     }
     if traces.is_none_or(|traces| (traces.spans.len() as u64) < analysis.totals().spans / 10 * 9) {
-        incident.notes.push("The lanes have only a part of the spans.".to_owned());
+        let shown =
+            if analysis.is_streamed() { "Dots, lanes and their counts" } else { "The lanes" };
+        incident.notes.push(format!("{shown} have only a part of the spans."));
     }
 
     // Work that a request started may end long after it.
@@ -110,7 +112,14 @@ fn requests(analysis: &Analysis, index: Option<usize>) -> Vec<Requests> {
             request.trace_id,
         );
     }
-    Requests::series([own, other, rest])
+    let mut series = Requests::series([own, other, rest]);
+    if let [only] = &mut series[..]
+        && only.emphasis == Emphasis::Context
+        && analysis.is_streamed()
+    {
+        only.name = "sample";
+    }
+    series
 }
 
 struct Drawing<'a> {
