@@ -30,14 +30,30 @@ pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
     accept(input, read_partial(input, options)?, options)
 }
 
+/// Reads one of `count` inputs. The parents of its orphans may be in the others.
+fn read_one_of(count: usize, input: &str, options: &InputOptions) -> Result<TraceSet> {
+    let mut report = read_partial(input, options)?;
+    report.warnings.retain(|warning| count == 1 || !is_orphans(warning));
+    accept(input, report, options)
+}
+
+fn is_orphans(warning: &Warning) -> bool {
+    matches!(warning, Warning::WithoutParent(_))
+}
+
+fn warn_of_orphans(name: &str, traces: &TraceSet) {
+    for warning in format::anomalies(traces).into_iter().filter(is_orphans) {
+        note!("{name}: {}", describe_warning(&warning, traces));
+    }
+}
+
 /// Fails on the error of a report, or prints its warnings and prepares its spans.
 fn accept(input: &str, mut report: ReadReport, options: &InputOptions) -> Result<TraceSet> {
     let name = source_name(input);
     if let Some(error) = report.error.take() {
         return Err(read_error(input, error));
     }
-    if options.repairs.apply(&mut report.traces) {
-        let is_orphans = |warning: &Warning| matches!(warning, Warning::WithoutParent(_));
+    if options.repairs.apply(&mut report.traces) && report.warnings.iter().any(is_orphans) {
         report.warnings.retain(|warning| !is_orphans(warning));
         report.warnings.extend(format::anomalies(&report.traces).into_iter().filter(is_orphans));
     }
@@ -157,9 +173,10 @@ fn prepare(mut traces: TraceSet, options: &InputOptions) -> TraceSet {
 
 /// Reads the traces of several inputs, as [`read`] does.
 pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T], options: &InputOptions) -> Result<TraceSet> {
-    let mut all = combine(inputs, |input| read(input, options))?;
+    let mut all = combine(inputs, |input| read_one_of(inputs.len(), input, options))?;
     if inputs.len() > 1 {
         options.repairs.apply(&mut all);
+        warn_of_orphans(&source_names(inputs), &all);
     }
     Ok(all)
 }
@@ -237,7 +254,7 @@ pub(crate) fn read_with_context(
 
     let mut traces = combine(inputs, |input| {
         if !has_traces(input) {
-            return read(input, options);
+            return read_one_of(inputs.len(), input, options);
         }
         let gathered = gather(input, purpose, analysis)?;
         context.extend(gathered.traces.spans.iter().map(|span| span.trace_id));
@@ -246,6 +263,7 @@ pub(crate) fn read_with_context(
     })?;
     if inputs.len() > 1 {
         options.repairs.apply(&mut traces);
+        warn_of_orphans(&source_names(inputs), &traces);
     }
 
     analysis.origin.trace_url = trace_url(inputs);

@@ -53,11 +53,14 @@ pub(crate) fn analyze(
         analysis => analysis?,
     };
     if analysis.needs_whole_input() && analysis.is_streamed() {
-        note!(
-            "{}: cannot be processed in parts; loading all {} spans",
-            source_names(inputs),
-            analysis.totals().spans
-        );
+        let unfit = analysis.totals().unfit;
+        let reason = match unfit.cut_traces > 0 || unfit.late_spans > 0 {
+            true => {
+                "the spans of some traces are too far apart for this --window; a larger one may do"
+            }
+            false => "logs, profiles, exports and truncated trace IDs cannot be processed in parts",
+        };
+        note!("{}: loading all {} spans: {reason}", source_names(inputs), analysis.totals().spans);
     }
     Ok((!analysis.needs_whole_input()).then_some(analysis))
 }

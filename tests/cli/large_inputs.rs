@@ -178,3 +178,20 @@ fn an_unknown_trace_is_an_error() {
     let (status, stderr) = with_input(services(1_000)).stderr(&arguments);
     assert!(status == Some(1) && stderr.contains("trace feedfeedfeed not found"), "{stderr}");
 }
+
+#[test]
+fn a_parent_in_another_file_makes_no_orphan() {
+    let (sandbox, traces) = (Sandbox::new(), services(50));
+    for (name, has_roots) in [("roots.jsonl", true), ("calls.jsonl", false)] {
+        let mut part = traces.clone();
+        part.spans.retain(|span| span.parent_span_id.is_none() == has_roots);
+        sandbox.write(name, &part, Format::OtlpJsonLines);
+    }
+    let warns = |files: &[&str]| {
+        let output = sandbox.command(&[&["explain"], files].concat()).output().unwrap();
+        String::from_utf8_lossy(&output.stderr).contains("parent")
+    };
+
+    assert!(warns(&["calls.jsonl"]));
+    assert!(!warns(&["roots.jsonl", "calls.jsonl"]));
+}

@@ -153,7 +153,7 @@ impl Logs {
     fn find_dump(&self, node: &NodeLog) -> Option<(usize, &Dump)> {
         let mut named = self
             .dumps
-            .find(By::Member, &node.member())
+            .find(By::Member, node.member())
             .chain(self.dumps.find(By::Word, &node.name.name));
         if let Some(found) = named.next() {
             return Some(found);
