@@ -73,6 +73,8 @@ pub(super) struct OpenTrace {
 pub(super) struct Traces {
     open: BTreeMap<String, OpenTrace>,
     pub(super) has_emitted: bool,
+    /// The ID in the last header. If that was damaged, it has been counted already.
+    last_header: String,
     /// The year of the last request; other lines omit theirs.
     pub(super) year: Option<u64>,
     /// End time of the request whose header was read, in UTC if the header has a zone.
@@ -214,7 +216,8 @@ impl Traces {
     /// Returns whether `body` is the last line of a request whose header was not read.
     pub(super) fn lacks_header(&self, body: &str) -> bool {
         body.trim_end().ends_with("END")
-            && between(body, "Trace[", "]:").is_some_and(|id| !self.open.contains_key(id))
+            && between(body, "Trace[", "]:")
+                .is_some_and(|id| !self.open.contains_key(id) && id != self.last_header)
     }
 
     /// Parses a line. A request is emitted at its last line.
@@ -231,6 +234,10 @@ impl Traces {
         else {
             return;
         };
+        if is_header(body) {
+            id.clone_into(&mut self.last_header);
+        }
+
         let rest = rest.trim();
         let quoted = between(rest, "\"", "\"").unwrap_or_default();
         if let Some(total) = between(rest, "(total time: ", ")") {
