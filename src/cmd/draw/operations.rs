@@ -75,21 +75,12 @@ pub(super) fn call_flow(
     Ok(flow.graph)
 }
 
-/// Returns the findings to mark. The chart of one slow read states the cause of that read, whose place
-/// may not be the most frequent one of its finding.
+/// Returns the findings to mark. The chart of one slow read states the cause of that read.
 fn shown_findings(analysis: &Analysis, trace: Option<TraceId>) -> Vec<Finding> {
-    let mut findings = analysis.report().findings.clone();
-    let requests = trace.map_or(&[][..], |trace| analysis.requests_in(trace));
-    if let Some((request, explanation)) =
-        requests.iter().find_map(|request| Some((request, request.explanation()?)))
-        && let Some(finding) = request.findings.first().and_then(|at| findings.get_mut(*at))
-    {
-        finding.headline.clone_from(&explanation.headline);
-        finding.wait_state = explanation.wait_state;
-        finding.requests = vec![request.trace_id];
-        (finding.share, finding.affected) = (0.0, 0);
+    match trace.and_then(|trace| analysis.own_finding(trace)) {
+        Some(finding) => vec![finding],
+        None => analysis.report().findings.clone(),
     }
-    findings
 }
 
 /// Lists the first names, truncated.

@@ -119,7 +119,9 @@ fn sends_and_reads_back(protocol: &str, endpoint: fn(&Jaeger) -> String) {
     for api in ["", "&api=legacy"] {
         let source = jaeger.query(&format!("traceID={id}{api}"));
         let of_source = chart(folder.path(), &[&source, "--trace-id", &id]);
-        assert!(of_source == of_file, "the chart differs{api}");
+        let lines = of_source.lines().zip(of_file.lines());
+        let different: Vec<_> = lines.filter(|(one, other)| one != other).take(6).collect();
+        assert!(of_source == of_file, "the chart of {} differs{api}: {different:#?}", longest.name);
     }
 }
 

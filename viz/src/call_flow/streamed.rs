@@ -22,7 +22,7 @@ type Reopen<'a> = &'a dyn Fn() -> Result<Vec<Input>, String>;
 type Visit<'a> = &'a mut (dyn FnMut(&Assembly<'_>, &Scope<'_>) -> ControlFlow<()> + Send);
 
 impl CallFlow {
-    /// Adds the fsyncs or applies behind the findings of a `trace` to the `loaded` spans of a streamed
+    /// Adds the fsyncs or applies behind the cause of a slow `trace` to the `loaded` spans of a streamed
     /// analysis, because its call flow compares them across stores.
     #[doc(hidden)]
     pub fn load_blocking_work(
@@ -31,19 +31,13 @@ impl CallFlow {
         trace: TraceId,
         loaded: &mut TraceSet,
     ) -> Result<(), CallFlowError> {
-        let indices = analysis.requests_in(trace).iter().flat_map(|request| &request.findings);
-        let findings = indices.filter_map(|index| analysis.report().findings.get(*index));
-        let names: Vec<&str> =
-            findings.filter_map(BlockingWork::new).map(|work| work.name).collect();
-        if names.is_empty() {
+        let Some(work) = analysis.own_finding(trace).as_ref().and_then(BlockingWork::new) else {
             return Ok(());
-        }
+        };
 
         let known: TraceIds = loaded.spans.iter().map(|span| span.trace_id).collect();
         let replayed = analysis.replay(inputs, Replayed::default(), &mut |mut chunk| {
-            chunk
-                .spans
-                .retain(|span| names.contains(&&*span.name) && !known.contains(&span.trace_id));
+            chunk.spans.retain(|span| span.name == work.name && !known.contains(&span.trace_id));
             loaded.append(chunk);
             ControlFlow::Continue(())
         });
