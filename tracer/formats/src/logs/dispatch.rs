@@ -33,8 +33,8 @@ pub(super) struct Dispatcher {
     utc_offset_ns: i64,
     /// Start of the day used for lines without any timestamp.
     day_ns: u64,
-    /// Whether any statement or request trace was seen.
-    has_requests: bool,
+    /// Whether any statement was seen.
+    has_statements: bool,
     /// Whether it has `Trace[]` lines, which may all be of streams.
     has_trace_lines: bool,
     /// The times of the first and the last audit event, which do not start their lines.
@@ -59,7 +59,7 @@ impl Dispatcher {
             year: 1970 + (days as f64 / YEAR_DAYS) as u64,
             utc_offset_ns: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
-            has_requests: false,
+            has_statements: false,
             has_trace_lines: false,
             audited_ns: None,
         }
@@ -106,7 +106,7 @@ impl Dispatcher {
                 let fields = bracketed.unwrap_or_else(|| pairs::fields(text));
                 let at_ns = log_time.map_or(0, |log_time| log_time.ns);
                 self.statements.add_fields(&fields, at_ns, number, traces);
-                self.has_requests = true;
+                self.has_statements = true;
                 return Some(true);
             }
             MessageKind::Trace => return Some(self.take_trace_line(line, number, traces)),
@@ -263,7 +263,7 @@ impl Dispatcher {
             }
         } else if let Some(identity) = &mut unnamed
             && self.nodes.is_empty()
-            && !self.has_requests
+            && !self.has_statements
             && !self.traces.has_emitted
         {
             let first_ns = range_ns.0.unwrap_or(last_ns).min(last_ns);
