@@ -47,7 +47,15 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     assert!(diagram.contains(" finding\"") && diagram.contains(">store "), "{diagram}");
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
     assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
-    assert!(overview.contains(">quorum wait<"));
+    assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));
+    // One request is addressed to a store that does not exist.
+    let recorded =
+        raftlens_tracer::format::read(&fs::read(out.join("traces.otlp.jsonl")).unwrap()[..])
+            .unwrap()
+            .traces;
+    let mut stores =
+        recorded.spans.iter().filter_map(|span| span.attribute("raft.store_id")?.as_int());
+    assert_eq!(stores.find(|store| !(1..=3).contains(store)), None);
     assert!(is_empty(&demo.folder.path().join("tmp")), "temporary files are left");
 
     let table = text(&demo.output.stdout);

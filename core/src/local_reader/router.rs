@@ -7,6 +7,7 @@ use crate::clock::{Clock, Instant};
 use crate::config::Config;
 use crate::engine::Engine;
 use crate::error::Error;
+use crate::ids::StoreId;
 use crate::local_reader::reject::RejectCounters;
 use crate::local_reader::{LocalRead, LocalReader, LocalRejection, ReadContext};
 use crate::request::RaftCmdRequest;
@@ -52,6 +53,11 @@ impl<E: Engine> ServerRaftStoreRouter<E> {
         context: ReadContext,
     ) -> Self {
         ServerRaftStoreRouter { local_reader, router, context }
+    }
+
+    /// The store that serves the requests. A misrouted request names another in its header.
+    pub(crate) fn store_id(&self) -> StoreId {
+        self.local_reader.store_id
     }
 
     /// Sends a write to its region, or fails it if the mailbox is full or missing.

@@ -194,7 +194,7 @@ impl<E: Engine> RaftKv<E> {
             "async_snapshot",
             "RaftKV",
             "RaftKv::async_snapshot",
-            of_store: "raft.store_id" = ctx.header.store_id.0 as i64,
+            of_store: "raft.store_id" = self.router.store_id().0 as i64,
             of_region: "raft.region_id" = ctx.header.region_id.0 as i64;
             later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
             "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
@@ -388,7 +388,7 @@ impl<E: Engine> RaftKv<E> {
         };
         let span = stage_span!(
             "async_write", "RaftKV", "RaftKv::async_write",
-            raft.store_id = request.header.store_id.0 as i64,
+            raft.store_id = self.router.store_id().0 as i64,
             raft.region_id = request.header.region_id.0 as i64,
             write.keys = keys,
             otel.status_code = tracing::field::Empty,
