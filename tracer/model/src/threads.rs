@@ -4,10 +4,10 @@
 //! Results keep the input order, so the thread count affects only the run time.
 
 use std::num::NonZeroUsize;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicIsize, AtomicUsize};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 /// Maximum thread count. There is not enough parallel work for more.
@@ -103,30 +103,27 @@ impl Threads {
     }
 
     /// Maps `items` in parallel, and passes the results to `consume` in order until it returns false.
-    /// Each result is consumed by the thread that computed it, while it is in that core's cache.
+    ///
+    /// This is flat combining (Hendler et al., 2010): a thread whose result is early leaves it, and
+    /// the one whose turn it is consumes all that are ready. Sleeping until its turn would often
+    /// cost a thread more than an item takes.
     #[doc(hidden)]
-    pub fn map_into<T: Sync, R>(
+    pub fn map_into<T: Sync, R: Send>(
         &self,
         items: &[T],
         work: impl Fn(&T) -> R + Sync,
         consume: impl FnMut(R) -> bool + Send,
     ) {
-        // The index of the item whose turn it is; `None` once no more are wanted.
-        let (state, changed) = (Mutex::new((Some(0), consume)), Condvar::new());
+        let results = items.iter().map(|_| None).collect();
+        let (shared, consume) =
+            (Mutex::new(ReorderBuffer { results, turn: 0 }), Mutex::new(consume));
+
         self.for_each(items.len(), &|at| {
-            let outcome = catch_unwind(AssertUnwindSafe(|| {
-                let result = work(&items[at]);
-                let waited = changed
-                    .wait_while(lock(&state), |(turn, _)| turn.is_some_and(|turn| turn < at));
-                let (turn, consume) = &mut *waited.unwrap_or_else(PoisonError::into_inner);
-                *turn = (turn.take().is_some() && consume(result)).then_some(at + 1);
-            }));
-            // After a panic, the other threads must not wait for this item.
-            if outcome.is_err() {
-                lock(&state).0 = None;
+            let result = work(&items[at]);
+            let mut ready = lock(&shared).insert(at, result);
+            while ready.is_some_and(|result| lock(&consume)(result)) {
+                ready = lock(&shared).advance();
             }
-            changed.notify_all();
-            outcome.unwrap_or_else(|panic| resume_unwind(panic));
         });
     }
 
@@ -183,6 +180,27 @@ impl Threads {
         let joined = join();
         self.idle.fetch_sub(1, Relaxed);
         joined.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+}
+
+/// Results that wait for earlier ones.
+struct ReorderBuffer<R> {
+    results: Vec<Option<R>>,
+    /// The index of the first result that has not been consumed completely.
+    turn: usize,
+}
+
+impl<R> ReorderBuffer<R> {
+    /// Keeps a result, or returns it if it is the next.
+    fn insert(&mut self, at: usize, result: R) -> Option<R> {
+        self.results[at] = Some(result);
+        self.results[at].take_if(|_| at == self.turn)
+    }
+
+    /// Ends a turn, and returns the next result if it is ready.
+    fn advance(&mut self) -> Option<R> {
+        self.turn += 1;
+        self.results.get_mut(self.turn)?.take()
     }
 }
 
@@ -249,6 +267,7 @@ impl<T: Send + 'static> Background<T> {
 
 #[cfg(test)]
 mod tests {
+    use std::panic::catch_unwind;
     use std::sync::Barrier;
 
     use super::*;
@@ -275,13 +294,11 @@ mod tests {
     }
 
     #[test]
-    fn map_into_consumes_in_order_on_the_computing_thread_and_stops() {
+    fn map_into_consumes_in_order_and_stops() {
         let items: Vec<usize> = (0..200).collect();
         for count in [1, 2, 5] {
             let mut consumed = Vec::new();
-            let work = |item: &usize| (*item, thread::current().id());
-            threads(count).map_into(&items, work, |(item, id)| {
-                assert_eq!(id, thread::current().id());
+            threads(count).map_into(&items, usize::clone, |item| {
                 consumed.push(item);
                 item < 150
             });
@@ -289,6 +306,22 @@ mod tests {
             let fails = || threads(count).map_into(&items, |at| assert_ne!(*at, 7), |()| true);
             assert!(catch_unwind(fails).is_err(), "it neither hangs nor hides the panic");
         }
+    }
+
+    #[test]
+    fn map_into_works_on_while_an_earlier_item_is_slow() {
+        let (items, barrier, mut consumed) = (Vec::from_iter(0..10), Barrier::new(2), Vec::new());
+        let work = |item: &usize| {
+            if matches!(item, 0 | 9) {
+                barrier.wait();
+            }
+            *item
+        };
+        threads(2).map_into(&items, work, |item| {
+            consumed.push(item);
+            true
+        });
+        assert_eq!(consumed, items);
     }
 
     #[test]

@@ -136,6 +136,12 @@ impl<R: Input> Window<R> {
     /// Reads until the unconsumed data has at least doubled. With constant increments, reparsing a
     /// long item would take quadratic time.
     pub(crate) fn fill(&mut self) -> Filled {
+        self.fill_after(0)
+    }
+
+    /// Like [`fill`](Self::fill), but doubles only the data after the first `complete` unconsumed
+    /// bytes. Whatever is read too early has to be moved.
+    pub(crate) fn fill_after(&mut self, complete: usize) -> Filled {
         if self.error.is_some() {
             return Filled::Failed;
         }
@@ -146,7 +152,8 @@ impl<R: Input> Window<R> {
             return Filled::Full;
         }
         self.move_to_front();
-        let wanted = (2 * self.end).clamp(self.min_bytes, self.max_bytes);
+        let more = self.end.saturating_sub(complete).max(1);
+        let wanted = (self.end + more).clamp(self.min_bytes, self.max_bytes);
         if self.is_in_place && self.extend_in_place(wanted) {
             return Filled::More;
         }

@@ -70,6 +70,9 @@ fn common_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'
     if cursor.take(b",\"events\":").is_some() {
         span.events = events(cursor, values)?;
     }
+    if cursor.take(b",\"links\":").is_some() {
+        span.links = links(cursor, values)?;
+    }
     // An unset status, which most spans have.
     cursor.take(b",\"status\":{}");
     Ok(())
@@ -245,7 +248,20 @@ pub(crate) fn links(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<
 
 fn link(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Link> {
     let mut link = new_link();
-    cursor.object("a link", |cursor, key| link_field(cursor, key, &mut link, values))?;
+    if cursor.take(b"{\"traceId\":").is_none() {
+        cursor.object("a link", |cursor, key| link_field(cursor, key, &mut link, values))?;
+        return Ok(link);
+    }
+
+    // The same fast path as for span fields.
+    link.trace_id = cursor.trace_id()?;
+    if cursor.take(b",\"spanId\":").is_some() {
+        link.span_id = cursor.span_id()?;
+    }
+    if cursor.take(b",\"attributes\":").is_some() {
+        link.attributes = attributes(cursor, values)?;
+    }
+    cursor.rest_of_object(|cursor, key| link_field(cursor, key, &mut link, values))?;
     Ok(link)
 }
 

@@ -256,7 +256,7 @@ impl<R: BufRead> SpanStream<R> {
     }
 
     /// Passes the next few batches, if any, to `prepare` in parallel and then to `consume` in order.
-    /// A batch stays on the thread that parsed it, because moving spans between cores is slow.
+    /// Most batches stay on the thread that parsed them, because moving spans between cores is slow.
     #[doc(hidden)]
     pub fn feed(
         &mut self,

@@ -22,8 +22,8 @@ use raftlens_model::{Span, TraceSet};
 const SECTION_BYTES: usize = 128 << 10;
 /// Maximum section size in bytes, and the offset beyond which no new section starts.
 const BYTES_MAX: usize = 16 << 20;
-/// Number of sections that justifies starting a thread.
-const SECTIONS_PER_THREAD: usize = 8;
+/// Number of sections that justifies starting a thread. In the `ingest` benchmark, 32 gain nothing.
+const SECTIONS_PER_THREAD: usize = 16;
 
 /// The result of parsing one section.
 struct Section {
@@ -32,7 +32,7 @@ struct Section {
     builder: Builder,
 }
 
-/// Where batches go. Both functions run on the thread that parsed a batch.
+/// Where batches go. Both functions run on the threads that parse.
 pub(super) struct BatchSink<'a> {
     /// Runs in parallel, with the builder of the section for its counts. The batch may then be
     /// discarded and parsed again.
@@ -132,7 +132,7 @@ fn ranges<R: Input>(
                 ranges.push(start..least + end);
                 start = least + end;
             }
-            None if seen < limit && window.fill() == Filled::More => {}
+            None if seen < limit && window.fill_after(start) == Filled::More => {}
             None => break,
         }
     }
