@@ -10,8 +10,8 @@ const STEPS_ALONG: usize = 24;
 /// Number of rings tried around an edge's midpoint if no position on the edge is free.
 const RINGS: usize = 200;
 
-/// Gap between a self-loop and its label, in points.
-const LOOP_GAP: f64 = 2.0;
+/// Gap between an edge and a label beside it, in points.
+const SIDE_GAP: f64 = 2.0;
 
 /// Gives every label of `graph` a non-overlapping position.
 pub(crate) fn place_labels(graph: &SizedGraph, placed: &mut Placed) {
@@ -32,7 +32,8 @@ pub(crate) fn place_labels(graph: &SizedGraph, placed: &mut Placed) {
     for (index, size) in unplaced {
         let edge = &placed.arrows[index];
         let is_loop = graph.arrows[index].from == graph.arrows[index].to;
-        let beside = if is_loop { beside_loop(edge, size, &occupied) } else { None };
+        let beside =
+            if is_loop || is_short(edge, size) { beside_edge(edge, size, &occupied) } else { None };
         let rect = beside.unwrap_or_else(|| nearest_free_position(edge, size, &occupied));
         occupied.add(rect);
         placed.arrows[index].label = Some(rect);
@@ -84,8 +85,15 @@ pub(crate) fn title_rect(cluster: &Rect, title: Size) -> Rect {
     Rect { x: cluster.x, y: cluster.y, width, height: title.height + 8.0 }
 }
 
-/// Finds a free position beside a self-loop, which is so short that a label on it would hide it.
-fn beside_loop(edge: &PlacedEdge, size: Size, occupied: &OccupiedSpace) -> Option<Rect> {
+/// Whether an edge is horizontal or vertical, and a label would cover a quarter of it.
+fn is_short(edge: &PlacedEdge, label: Size) -> bool {
+    let [from, to] = edge.points[..] else { return false };
+    let (width, height) = ((to.x - from.x).abs(), (to.y - from.y).abs());
+    width.min(height) < 1.0 && width < 4.0 * label.width && height < 4.0 * label.height
+}
+
+/// Finds a free position beside a self-loop or an edge that is so short that a label on it would hide it.
+fn beside_edge(edge: &PlacedEdge, size: Size, occupied: &OccupiedSpace) -> Option<Rect> {
     let (first, others) = edge.points.split_first()?;
     let (mut low, mut high) = (*first, *first);
     for point in others {
@@ -93,7 +101,7 @@ fn beside_loop(edge: &PlacedEdge, size: Size, occupied: &OccupiedSpace) -> Optio
         (high.x, high.y) = (high.x.max(point.x), high.y.max(point.y));
     }
     let (x, y) = ((low.x + high.x) / 2.0, (low.y + high.y) / 2.0);
-    let (dx, dy) = (size.width / 2.0 + LOOP_GAP, size.height / 2.0 + LOOP_GAP);
+    let (dx, dy) = (size.width / 2.0 + SIDE_GAP, size.height / 2.0 + SIDE_GAP);
     let positions = [
         Point { x, y: high.y + dy },
         Point { x: high.x + dx, y },

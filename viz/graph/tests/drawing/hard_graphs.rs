@@ -54,6 +54,17 @@ fn an_empty_graph_gives_an_empty_chart() {
 }
 
 #[test]
+fn an_edge_between_neighbours_of_one_rank_is_straight() {
+    let dot = b"digraph { rankdir=LR; node [shape=box]; x -> a; x -> a_longer_name -> y; a -> a_longer_name [minlen=0] }";
+    let graph = FlowGraph::from_dot(&dot[..], &DotOptions::default()).unwrap();
+    check("flat edge", &graph);
+
+    let placed = Embedded.place(&sized(&graph)).unwrap();
+    let points = &placed.arrows[3].points;
+    assert!(points.iter().all(|point| (point.x - points[0].x).abs() < 0.01), "{points:?}");
+}
+
+#[test]
 fn cycles_loops_and_parallel_edges() {
     let mut graph = FlowGraph::new("cycle");
     let names = ["a", "b", "c", "d"];

@@ -5,6 +5,8 @@
 //! enclose its members and exclude everything else; weights straighten long edges (Gansner et al.
 //! 1993, section 4.2, with cluster borders as additional nodes of the auxiliary graph).
 
+use foldhash::HashMap;
+
 use crate::layout::layered::component::Component;
 use crate::layout::layered::layers::{EDGE_GAP, Item, Kind, Layers, Segment};
 use crate::layout::layered::place::relax;
@@ -16,6 +18,8 @@ pub(crate) const SCALE: f64 = 2.0;
 const CLUSTER_GAP: f64 = 12.0;
 /// Gap between a passing edge and a node, in points.
 const PASS_GAP: f64 = 8.0;
+/// Minimum length of an edge between neighbours in a rank, in points: twice its arrowhead.
+const FLAT_EDGE_GAP: f64 = 16.0;
 /// Cost of making a cluster larger across, per point.
 const CLUSTER_WEIGHT: i64 = 3;
 /// Work budget of the network simplex: pivots times nodes.
@@ -48,7 +52,13 @@ pub(crate) fn place(
     offsets: &[[f64; 2]],
     node_gap: f64,
 ) -> Across {
-    let mut arcs = Constraints { arcs: Vec::new(), net: component, layers, node_gap };
+    let mut arcs = Constraints {
+        arcs: Vec::new(),
+        net: component,
+        layers,
+        node_gap,
+        edge_gaps: flat_edge_gaps(component, layers),
+    };
     let items = layers.items.len();
     arcs.add_rank_constraints();
     arcs.clusters();
@@ -99,6 +109,19 @@ fn prefer_smallest_coordinates(component: &Component, arcs: &mut Vec<Arc>, start
     start.push(start.iter().copied().min().unwrap_or(0));
 }
 
+/// Returns the space for each edge within a rank and its label, in points, by its ends in both orders.
+fn flat_edge_gaps(component: &Component, layers: &Layers) -> HashMap<[u32; 2], f64> {
+    let mut gaps = HashMap::default();
+    for (edge, _) in
+        component.edges.iter().zip(&layers.chains).filter(|(_, chain)| chain.is_empty())
+    {
+        let gap = edge.label.map_or(0.0, |(_, across)| across + PASS_GAP).max(FLAT_EDGE_GAP);
+        let (from, to) = (edge.from as u32, edge.to as u32);
+        gaps.extend([([from, to], gap), ([to, from], gap)]);
+    }
+    gaps
+}
+
 /// Converts points to simplex units, rounding up to preserve minimum gaps.
 fn units(points: f64) -> i64 {
     (points * SCALE).ceil() as i64
@@ -109,6 +132,7 @@ struct Constraints<'a> {
     net: &'a Component,
     layers: &'a Layers,
     node_gap: f64,
+    edge_gaps: HashMap<[u32; 2], f64>,
 }
 
 impl Constraints<'_> {
@@ -144,7 +168,8 @@ impl Constraints<'_> {
         };
         let first = &self.layers.items[before as usize];
         if first.cluster == item.cluster {
-            let gap = self.gap(first, item);
+            let edge_gap = self.edge_gaps.get(&[before, id]).copied().unwrap_or(0.0);
+            let gap = self.gap(first, item).max(edge_gap);
             self.separate(before as usize, id as usize, first.after + gap + item.before);
             return;
         }

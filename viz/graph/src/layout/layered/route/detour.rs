@@ -145,7 +145,32 @@ impl<'a> DetourRouter<'a> {
         let mut own: Vec<usize> = component.ancestors(component.nodes[edge.from].cluster).collect();
         own.extend(component.ancestors(component.nodes[edge.to].cluster));
         let search = Search { router: self, own };
+        if let Some([from, to]) = self.between_facing_sides(index)
+            && search.is_free(&from, &to)
+        {
+            return Some(vec![from, to]);
+        }
         CANDIDATE_OBSTACLES.into_iter().find_map(|nearest| search.find(&starts, &ends, nearest))
+    }
+
+    /// Returns the perpendicular between the facing sides of two nodes of one rank. From the middle
+    /// of one side to that of the other, an edge would zigzag if the nodes differ in size.
+    fn between_facing_sides(&self, index: usize) -> Option<[Point; 2]> {
+        let (edge, nodes) = (&self.scene.net.edges[index], &self.scene.net.nodes);
+        let has_anchor = nodes[edge.from].anchor.is_some() || nodes[edge.to].anchor.is_some();
+        let (from, to) = (&self.nodes[edge.from], &self.nodes[edge.to]);
+        let (left, right) = (from.x.max(to.x), from.right().min(to.right()));
+        if edge.from_port.or(edge.to_port).is_some() || has_anchor || right - left < 2.0 * STUB {
+            return None;
+        }
+
+        let x = f64::midpoint(left, right);
+        let border = |node: usize, other: &Rect| {
+            let rect = &self.nodes[node];
+            let inset = inset(nodes[node].outline, rect.height, rect.width, x - rect.center().x);
+            Point { x, y: if rect.y < other.y { rect.bottom() - inset } else { rect.y + inset } }
+        };
+        Some([border(edge.from, to), border(edge.to, from)])
     }
 
     /// Returns the straight line between two nodes, ignoring obstacles.
