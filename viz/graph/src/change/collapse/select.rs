@@ -1,8 +1,8 @@
 //! Selects the nodes to retain and groups the others for collapsing.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
 
+use foldhash::{HashMap, HashSet};
 use raftlens_model::sorting::Order as _;
 
 use super::CollapseOptions;
@@ -113,13 +113,14 @@ pub(super) fn groups(
     let min_kept = order.iter().filter(|at| must_stay(at)).count().max(1);
     let shallow = order.iter().filter(|at| is_expanded[**at] || !is_deep(**at)).count();
     let expands_others = options.open.iter().any(|name| names_other_nodes(name));
+    let services = Services::new(graph);
     let mut kept = max_nodes.min(shallow).max(min_kept);
     let mut max_groups =
         if expands_others { max_nodes - 1 } else { (max_nodes / GROUP_DIVISOR).max(1) };
     loop {
         let mut is_retained = vec![false; graph.node_count()];
         order.iter().take(kept).for_each(|at| is_retained[*at] = true);
-        let mut groups = group_collapsed(graph, &is_retained, &weights, max_groups);
+        let mut groups = group_collapsed(graph, &services, &is_retained, &weights, max_groups);
         // A group of one node would only hide its name.
         groups.expand_singletons(|at| !is_deep(at));
         let count = groups.node_count();
@@ -194,73 +195,97 @@ impl Grouping {
     }
 }
 
-/// Groups the nodes that are not retained by service. The largest service is split by caller if it
-/// has nearly all of them, and the lightest groups are merged if there are too many.
+/// The top-level clusters of a graph by number, since groups are formed many times.
+struct Services<'a> {
+    names: Vec<Option<&'a String>>,
+    of_nodes: Vec<usize>,
+}
+
+impl<'a> Services<'a> {
+    fn new(graph: &'a FlowGraph) -> Self {
+        let (mut names, mut numbers) = (Vec::new(), HashMap::default());
+        let number = |name| {
+            *numbers.entry(name).or_insert_with(|| {
+                names.push(name);
+                names.len() - 1
+            })
+        };
+        let of_nodes = graph.nodes().map(|(_, node)| node.owner.first()).map(number).collect();
+        Services { names, of_nodes }
+    }
+
+    /// Returns the candidate group of each collapsed node: its service or, numbered after the
+    /// services, its caller. A service is split by caller if it has nearly all collapsed nodes.
+    fn candidates(&self, graph: &FlowGraph, is_retained: &[bool]) -> Vec<Option<usize>> {
+        let nodes = self.of_nodes.iter().zip(is_retained);
+        let mut candidates: Vec<_> =
+            nodes.map(|(service, is_retained)| (!is_retained).then_some(*service)).collect();
+
+        let mut sizes = vec![0; self.names.len()];
+        candidates.iter().flatten().for_each(|service| sizes[*service] += 1);
+        let total: usize = sizes.iter().sum();
+        let Some(split) =
+            sizes.iter().position(|size| size * SPLIT_DIVISOR > total * (SPLIT_DIVISOR - 1))
+        else {
+            return candidates;
+        };
+
+        for (candidate, caller) in candidates.iter_mut().zip(nearest_retained(graph, is_retained)) {
+            if let Some(caller) = caller.filter(|_| *candidate == Some(split)) {
+                *candidate = Some(self.names.len() + caller);
+            }
+        }
+        candidates
+    }
+
+    fn key(&self, candidate: usize) -> GroupKey {
+        match self.names.get(candidate) {
+            Some(name) => GroupKey::Service(name.cloned()),
+            None => GroupKey::Descendants(candidate - self.names.len()),
+        }
+    }
+}
+
+/// Groups the nodes that are not retained. The lightest groups are merged if there are too many.
 fn group_collapsed(
     graph: &FlowGraph,
+    services: &Services<'_>,
     is_retained: &[bool],
     weights: &[f64],
     max_groups: usize,
 ) -> Grouping {
-    let collapsed_count = is_retained.iter().filter(|is_retained| !**is_retained).count();
-    let mut sizes: HashMap<Option<&str>, usize> = HashMap::new();
-    for (_, node) in graph.nodes().filter(|(id, _)| !is_retained[id.index()]) {
-        *sizes.entry(node.owner.first().map(String::as_str)).or_default() += 1;
-    }
-    let is_split = |service: Option<&str>| {
-        sizes
-            .get(&service)
-            .is_some_and(|size| size * SPLIT_DIVISOR > collapsed_count * (SPLIT_DIVISOR - 1))
-    };
-    let nearest =
-        match graph.nodes().any(|(_, node)| is_split(node.owner.first().map(String::as_str))) {
-            true => nearest_retained(graph, is_retained),
-            false => Vec::new(),
-        };
-    let key: Vec<Option<GroupKey>> = graph
-        .nodes()
-        .map(|(id, node)| {
-            let service = node.owner.first();
-            let caller = nearest.get(id.index()).copied().flatten();
-            match caller.filter(|_| is_split(service.map(String::as_str))) {
-                _ if is_retained[id.index()] => None,
-                Some(caller) => Some(GroupKey::Descendants(caller)),
-                None => Some(GroupKey::Service(service.cloned())),
-            }
-        })
-        .collect();
-    let mut group_weights: HashMap<&GroupKey, f64> = HashMap::new();
-    let mut order: Vec<&GroupKey> = Vec::new();
-    for (at, key) in key.iter().enumerate() {
-        let Some(key) = key else { continue };
-        let weight = group_weights.entry(key).or_insert_with(|| {
-            order.push(key);
-            0.0
+    let candidates = services.candidates(graph, is_retained);
+    let mut positions = vec![None; services.names.len() + graph.node_count()];
+    let mut heaviest: Vec<(usize, f64)> = Vec::new();
+    for (candidate, weight) in candidates.iter().zip(weights) {
+        let Some(candidate) = *candidate else { continue };
+        let position = *positions[candidate].get_or_insert_with(|| {
+            heaviest.push((candidate, 0.0));
+            heaviest.len() - 1
         });
-        *weight += weights[at];
+        heaviest[position].1 += weight;
     }
-    let mut largest: Vec<(usize, &GroupKey)> = order.iter().copied().enumerate().collect();
-    largest.order_by(|a, b| group_weights[b.1].total_cmp(&group_weights[a.1]).then(a.0.cmp(&b.0)));
-    let mut others = if largest.len() > max_groups { max_groups - 1 } else { largest.len() };
+
+    let count = heaviest.len();
+    let mut own_count = if count > max_groups { max_groups - 1 } else { count };
     if graph.nodes().any(|(_, node)| node.calls > 0) {
-        let is_heavy = |(_, key): &&(usize, &GroupKey)| group_weights[key] >= MIN_GROUP_WEIGHT;
-        let heavy_count = largest.iter().take_while(is_heavy).count();
+        let is_heavy = |(_, weight): &(usize, f64)| *weight >= MIN_GROUP_WEIGHT;
         // Merging a single group would only hide its name.
-        if heavy_count + 1 < largest.len() {
-            others = others.min(heavy_count);
+        if heaviest.iter().copied().filter(is_heavy).count() + 1 < count {
+            heaviest.retain(is_heavy);
+            own_count = own_count.min(heaviest.len());
         }
     }
-    let own: HashMap<&GroupKey, usize> =
-        largest.iter().take(others).enumerate().map(|(at, (_, key))| (*key, at)).collect();
-    let mut keys: Vec<GroupKey> =
-        largest.iter().take(others).map(|(_, node)| (*node).clone()).collect();
-    if largest.len() > others {
-        keys.push(GroupKey::OtherServices);
+    heaviest.sort_by(|a, b| b.1.total_cmp(&a.1));
+
+    let (mut groups, mut keys) = (vec![own_count; positions.len()], Vec::new());
+    for (candidate, _) in &heaviest[..own_count] {
+        groups[*candidate] = keys.len();
+        keys.push(services.key(*candidate));
     }
-    let node_groups = key
-        .iter()
-        .map(|key| key.as_ref().map(|key| own.get(key).copied().unwrap_or(others)))
-        .collect();
+    keys.extend((count > own_count).then_some(GroupKey::OtherServices));
+
+    let node_groups = candidates.iter().map(|candidate| candidate.map(|at| groups[at])).collect();
     Grouping { node_groups, keys }
 }
 
