@@ -64,10 +64,13 @@ fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
     let mut options = CallFlowOptions::default();
     options.title =
         Some("A read, from request to response: click a stage for its chart".to_owned());
+    options.stage_notes =
+        STAGES.map(|(identity, _, note)| (identity.to_owned(), note.to_owned())).into();
+
     let mut flow = CallFlow::from_spans(analysis, traces, &[], &options)
         .context("cannot build the overview chart")?;
-    for (identity, chart, note) in STAGES {
-        flow.link(identity, format!("{chart}.svg"), note);
+    for (identity, chart, _) in STAGES {
+        flow.link(identity, format!("{chart}.svg"), "");
     }
     Ok(flow.graph)
 }

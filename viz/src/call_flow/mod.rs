@@ -11,6 +11,7 @@ mod difference;
 mod distribution;
 mod finding;
 mod narrow;
+mod read_stages;
 mod reads;
 mod requests;
 mod streamed;
@@ -47,6 +48,9 @@ pub struct CallFlowOptions {
     pub max_depth: Option<usize>,
     /// Names to expand fully: a collapsed group, a service, or a node with its callees.
     pub expand: Vec<String>,
+    /// Notes on the stages of reads, by identity. They take space, so they precede the choice of waits.
+    #[doc(hidden)]
+    pub stage_notes: Vec<(String, String)>,
 }
 
 impl CallFlowOptions {
@@ -230,7 +234,9 @@ impl CallFlow {
         if let Some(id) = self.graph.find_identity(identity) {
             let node = self.graph.node_mut(id);
             (node.file, node.line) = (Some(file), None);
-            node.add_note(note.to_owned());
+            if !note.is_empty() {
+                node.add_note(note.to_owned());
+            }
         }
     }
 }

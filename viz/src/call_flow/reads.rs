@@ -1,81 +1,31 @@
-//! The call flow of Raft reads: their stages, the waits between the stages, and their messages.
-//!
-//! Functions between two stages are contracted span by span, so the counts on edges are exact. Waits
-//! come from the same attribution as the report's budget. A wait that lies between two stages is
-//! passed by every read that takes that hand-off, also by one that lost no time there, so a
-//! hand-off is one chain of nodes with one count. The reads of all stores share their nodes.
+//! The call flow of Raft reads, with its finding and as many waits as are legible.
 
 use std::collections::BTreeMap;
 
-use foldhash::{HashMap, HashSet};
-use raftlens_graph::internal::{
-    Distribution, Mark, PlotKind, Sample, is_legible, span_to_node, units,
-};
-use raftlens_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use raftlens_graph::FlowGraph;
+use raftlens_graph::internal::{Distribution, PlotKind, Sample, is_legible};
 use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::analysis::details::{Attribution, TraceIds, WaitState, is_read};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::model::Span;
-use raftlens_tracer::reader_view::wait_label;
-use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::view::{Key, SpanView as _};
 
 use super::blocking_work::BlockingWork;
+use super::read_stages::Builder;
 use super::requests::in_time_order;
 use super::{CallFlowOptions, distribution, finding};
 
-/// The span names of stages: TiKV's, and those of the span convention.
-const STAGES: [&str; 9] = [
-    "route",
-    "propose",
-    "inspect",
-    "read_local",
-    "read_index",
-    "apply_reads",
-    "raft.read_index",
-    "raft.apply_wait",
-    "raft.storage_read",
-];
-/// The waits that are drawn whenever they occur.
-const MAIN_WAITS: [WaitState; 3] = [WaitState::Mailbox, WaitState::Quorum, WaitState::ApplyLag];
 /// Minimum shares of the time for any other wait, tried in turn until the chart is legible: each wait
 /// adds a rank, which makes all text smaller.
 const MIN_WAIT_SHARES: [f64; 3] = [0.05, 0.1, 0.2];
-/// The waits before `propose`.
-const BEFORE_PROPOSE: [WaitState; 2] = [WaitState::Mailbox, WaitState::PollBatch];
-/// The waits for a confirmed and applied read index, in their order.
-const FOR_READ_INDEX: [WaitState; 7] = [
-    WaitState::AskLeader,
-    WaitState::HopMailbox,
-    WaitState::Quorum,
-    WaitState::LeaderAnswer,
-    WaitState::ApplyLag,
-    WaitState::Install,
-    WaitState::HeadOfLine,
-];
 /// Successive steps that share a column. The twelve of a ReadIndex read would not fit a screen.
-const STACKED: [(&str, &str); 6] = [
+const STACKED: [(&str, &str); 7] = [
     ("async_snapshot", "inspect"),
     ("route", "mailbox wait"),
     ("propose", "inspect"),
     ("apply wait", "apply_reads"),
     ("MsgReadIndex", "MsgHeartbeat"),
+    ("MsgHeartbeatResponse", "MsgReadIndexResp"),
     ("ReadIndex request in transit", "ReadIndex message queued"),
 ];
-const LEASE_VALID: &str = "lease valid";
-/// Maximum number of conditions on one edge: the four that a healthy store has.
-const MAX_CONDITIONS: usize = 4;
-/// The cluster of the steps.
-const MESSAGES: &str = "Raft messages";
-/// An edge is rare if it brings less than 1/N of a message's steps.
-const RARE_DIVISOR: u64 = 20;
-/// Maximum number of distinct messages and logged operations; a faulty input may have any number.
-const MAX_KINDS: usize = 8;
-
-/// Whether a span is a read or one of its stages.
-pub(super) fn is_stage(span: &Span) -> bool {
-    is_read(span) || STAGES.contains(&&*span.name)
-}
 
 /// The time of reads in each wait state, in nanoseconds.
 pub(super) type StateTimes = BTreeMap<WaitState, u128>;
@@ -156,6 +106,11 @@ impl<'a> ReadFlow<'a> {
         while let Some(builder) = builders.next() {
             graph = self.graph(builder);
             finding::describe(&mut graph, self.finding, options, self.distribution());
+            for (identity, note) in &options.stage_notes {
+                if let Some(id) = graph.find_identity(identity) {
+                    graph.node_mut(id).add_note(note.clone());
+                }
+            }
             if builders.len() > 0 && is_legible(&graph) {
                 break;
             }
@@ -163,12 +118,8 @@ impl<'a> ReadFlow<'a> {
         graph
     }
 
-    fn graph(&self, mut builder: Builder) -> FlowGraph {
-        builder.add_legend();
-        builder.label_conditions();
-        builder.drop_rare_message_edges();
-
-        let Builder { mut graph, state_nodes, .. } = builder;
+    fn graph(&self, builder: Builder) -> FlowGraph {
+        let (mut graph, state_nodes) = builder.finish();
         if let Some(finding) = self.finding.filter(|_| graph.node_count() > 0) {
             // Without a wait state, the finding is about the whole read.
             let id =
@@ -214,409 +165,4 @@ fn stack_pairs(graph: &mut FlowGraph) {
 fn marked_state(totals_ns: &StateTimes, named: Option<WaitState>) -> Option<WaitState> {
     let largest = || totals_ns.iter().max_by_key(|(_, ns)| **ns).map(|(state, _)| *state);
     named.filter(|state| totals_ns.contains_key(state)).or_else(largest)
-}
-
-/// Returns the condition on which `inspect` sent a read to a stage.
-fn condition(read: &Attribution, stage: &str) -> String {
-    match read.facts.reject.as_deref() {
-        _ if stage == "read_local" => LEASE_VALID.to_owned(),
-        Some("replica_read") => "follower read".to_owned(),
-        Some("read_quorum") => "quorum read".to_owned(),
-        Some("suspect") => "lease suspect".to_owned(),
-        Some("lease_expire") => "lease expired".to_owned(),
-        Some(other) if stage == "route" => other.replace('_', " "),
-        _ => "no valid lease".to_owned(),
-    }
-}
-
-/// The drawn stages of one read, by span name.
-#[derive(Default)]
-struct Stages<'a> {
-    nodes: HashMap<&'a str, NodeId>,
-    /// The stage that started last, other than a message.
-    last: Option<(u64, NodeId)>,
-    /// The last `inspect`, until the stage that it chose is drawn.
-    decision: Option<NodeId>,
-    /// The number of stages and messages so far.
-    count: usize,
-}
-
-/// The name of a stage or wait, and the type of a message.
-type NodeName<'a> = (&'a str, Option<&'a str>);
-
-/// Nodes by their name, which a lookup only borrows.
-#[derive(Default)]
-struct NamedNodes(HashMap<String, Vec<(Option<String>, NodeId)>>);
-
-impl NamedNodes {
-    fn get(&self, (name, message): NodeName<'_>) -> Option<NodeId> {
-        self.0.get(name)?.iter().find(|(known, _)| known.as_deref() == message).map(|(_, id)| *id)
-    }
-
-    fn get_or_add(
-        &mut self,
-        (name, message): NodeName<'_>,
-        add: impl FnOnce() -> NodeId,
-    ) -> NodeId {
-        self.get((name, message)).unwrap_or_else(|| {
-            let id = add();
-            self.0.entry(name.to_owned()).or_default().push((message.map(str::to_owned), id));
-            id
-        })
-    }
-}
-
-struct Builder {
-    graph: FlowGraph,
-    /// The wait states that get a node.
-    drawn: HashSet<WaitState>,
-    /// The node that holds the time of each wait state.
-    state_nodes: BTreeMap<WaitState, NodeId>,
-    /// The time of wait states without a node, in nanoseconds.
-    undrawn_ns: u128,
-    /// Stages, messages and logged operations, by name.
-    named: NamedNodes,
-    /// The number of messages and logged operations among them.
-    kinds: usize,
-    /// How often each condition led along an edge from `inspect`.
-    conditions: HashMap<EdgeId, BTreeMap<String, u64>>,
-}
-
-impl Builder {
-    fn new(totals_ns: &StateTimes, marked: Option<WaitState>, min_share: f64) -> Self {
-        let graph = FlowGraph::new("");
-        let total_ns: u128 = totals_ns.values().sum();
-
-        let is_drawn = |(state, ns): &(WaitState, u128)| {
-            MAIN_WAITS.contains(state)
-                || marked == Some(*state)
-                || *ns as f64 >= total_ns as f64 * min_share
-        };
-        let drawn =
-            totals_ns.clone().into_iter().filter(is_drawn).map(|(state, _)| state).collect();
-        let (state_nodes, named) = (BTreeMap::new(), NamedNodes::default());
-        Builder {
-            graph,
-            drawn,
-            state_nodes,
-            undrawn_ns: 0,
-            named,
-            kinds: 0,
-            conditions: HashMap::default(),
-        }
-    }
-
-    fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution) {
-        let spans = &assembly.traces().spans;
-        let root = self.add_span(assembly, &spans[read.root]);
-        let mut left: BTreeMap<WaitState, u64> =
-            read.by_state().filter(|(_, ns)| *ns > 0).collect();
-        self.graph.annotations.total_ns += left.values().map(|ns| u128::from(*ns)).sum::<u128>();
-        let stages = match read.facts.logged {
-            Some(_) => Stages::default(),
-            None => self.add_stages(assembly, read, root, &mut left),
-        };
-        let stage = |name: &str| stages.nodes.get(name).copied();
-        let mut last = stages.last.map_or(root, |(_, id)| id);
-        // The stages of TiKV follow each other, and those of the span convention are calls of the root.
-        let is_chain = &*spans[read.root].name == "async_snapshot" && read.facts.logged.is_none();
-        if let Some(attempt) = stage("raft.read_index") {
-            let states = [WaitState::Mailbox].into_iter().chain(FOR_READ_INDEX.into_iter().take(4));
-            self.add_chain(attempt, states, read, &mut left);
-        }
-        let mut states: Vec<WaitState> = left.keys().copied().collect();
-        states.order_by_key(|state| read.shares.iter().position(|share| share.state == *state));
-        for state in states {
-            let ns = left[&state];
-            let own = match state {
-                WaitState::LocalReader => Some(root),
-                WaitState::Propose => stage("propose"),
-                WaitState::Answer => stage("apply_reads").or(stage("raft.read_index")),
-                WaitState::ApplyLag => stage("raft.apply_wait"),
-                WaitState::EngineRead => stage("raft.storage_read"),
-                _ => None,
-            };
-            match own {
-                Some(id) => self.add_time(id, state, ns),
-                None if self.drawn.contains(&state) => {
-                    let is_of_root = matches!(
-                        state,
-                        WaitState::Unattributed | WaitState::Backoff | WaitState::Wake
-                    );
-                    let from = stage("raft.read_index").unwrap_or(last);
-                    let wait = self.add_wait(state, ns, Vec::new());
-                    let position = read.shares.iter().position(|share| share.state == state);
-                    let position = STAGES.len() + position.unwrap_or(0);
-                    self.connect(
-                        if is_of_root && !is_chain { root } else { from },
-                        wait,
-                        EdgeKind::Data,
-                        position,
-                    );
-                    if is_chain {
-                        last = wait;
-                    }
-                }
-                None => self.undrawn_ns += u128::from(ns),
-            }
-        }
-
-        if is_chain {
-            self.add_response(read, last, stages.decision == Some(last));
-        }
-    }
-
-    /// Ends the way of a read, which comes from the node `last`.
-    fn add_response(&mut self, read: &Attribution, last: NodeId, is_decision: bool) {
-        let id = self.named.get_or_add(("response", Some("")), || {
-            self.graph.add_node(FlowNode {
-                identity: "response of a read".to_owned(),
-                title: "response".to_owned(),
-                kind: NodeKind::Variable,
-                ..FlowNode::default()
-            })
-        });
-        let failures = u64::from(read.facts.error.is_some());
-        self.graph.node_mut(id).calls += 1;
-        self.graph.add_failures(id, failures);
-
-        let edge = self.connect(last, id, EdgeKind::Data, 2 * STAGES.len());
-        self.graph.add_edge_failures(edge, failures);
-        if is_decision && failures == 0 {
-            self.add_condition(edge, LEASE_VALID.to_owned());
-        }
-    }
-
-    fn add_condition(&mut self, edge: EdgeId, condition: String) {
-        *self.conditions.entry(edge).or_default().entry(condition).or_default() += 1;
-    }
-
-    /// Labels each edge from `inspect` with its most frequent conditions.
-    fn label_conditions(&mut self) {
-        for (edge, counts) in self.conditions.drain() {
-            let mut counts = Vec::from_iter(counts);
-            counts.order_by_key(|(_, count)| std::cmp::Reverse(*count));
-            self.graph.edge_mut(edge).words =
-                counts.into_iter().take(MAX_CONDITIONS).map(|(condition, _)| condition).collect();
-        }
-    }
-
-    /// Adds the stages and messages that a read caused, each below the nearest one that led to it,
-    /// and removes the waits between them from `left`.
-    fn add_stages<'a>(
-        &mut self,
-        assembly: &Assembly<'a>,
-        read: &Attribution,
-        root: NodeId,
-        left: &mut BTreeMap<WaitState, u64>,
-    ) -> Stages<'a> {
-        let spans = &assembly.traces().spans;
-        let mut stages = Stages::default();
-        let mut seen = HashSet::from_iter([read.root]);
-        // By start time, so that `read_index` precedes what follows from it. Each entry has its
-        // start, its span, the nearest drawn node, and the kind of the edge from there.
-        let mut open = std::collections::BTreeSet::from([(0, read.root, root, EdgeKind::Call)]);
-        while let Some((_, at, mut from, mut kind)) = open.pop_first() {
-            let span = &spans[at];
-            let is_step = matches!(&*span.name, "step" | "raft.step") && span.has(Key::MessageType);
-            let is_from_propose = stages.nodes.get("propose") == Some(&from);
-            // Functions of raft-rs, of the lease and of a whole batch have the names of stages too.
-            let is_drawn = match &*span.name {
-                "inspect" | "read_index" | "read_local" => is_from_propose || from == root,
-                "apply_reads" => span.has(Key::AppliedIndex),
-                name => is_step || STAGES.contains(&name),
-            };
-            if at != read.root && is_drawn {
-                let id = self.add_span(assembly, span);
-                let policy =
-                    ["read_index", "read_local"].iter().find_map(|name| stages.nodes.get(name));
-                let requester = policy.or(stages.nodes.get("propose")).copied();
-                match &*span.name {
-                    "propose" => {
-                        from = self.add_chain(from, BEFORE_PROPOSE.into_iter(), read, left)
-                    }
-                    "apply_reads" => {
-                        from = self.add_chain(
-                            requester.unwrap_or(from),
-                            FOR_READ_INDEX.into_iter(),
-                            read,
-                            left,
-                        );
-                    }
-                    _ if is_step && is_from_propose => from = requester.unwrap_or(from),
-                    _ => {}
-                }
-                let decision = stages
-                    .decision
-                    .take_if(|_| !is_step)
-                    .filter(|_| matches!(&*span.name, "route" | "read_index" | "read_local"));
-                let kind_of_edge = if is_step { EdgeKind::Data } else { kind };
-                // Messages come after the waits that they end.
-                let position = stages.count + if is_step { STAGES.len() } else { 0 };
-                stages.count += 1;
-                let edge = self.connect(decision.unwrap_or(from), id, kind_of_edge, position);
-                if decision.is_some() {
-                    self.add_condition(edge, condition(read, &span.name));
-                }
-                if &*span.name == "inspect" {
-                    self.graph.node_mut(id).kind = NodeKind::Case;
-                    stages.decision = Some(id);
-                }
-                if !is_step {
-                    stages.nodes.insert(&span.name, id);
-                    if stages.last.is_none_or(|(last_ns, _)| last_ns <= span.start_ns) {
-                        stages.last = Some((span.start_ns, id));
-                    }
-                }
-                (from, kind) = (id, EdgeKind::Call);
-            }
-            let called = assembly.children(at).iter().map(|child| (*child, kind));
-            let followers = assembly.followers(at).iter().map(|link| (link.to, EdgeKind::Data));
-            for (next, kind) in called.chain(followers) {
-                if spans[next].trace_id == read.trace_id && seen.insert(next) {
-                    // Clock skew must not put a message before the stage that sent it.
-                    let start_ns = if kind == EdgeKind::Data {
-                        spans[next].start_ns.max(span.end_ns)
-                    } else {
-                        spans[next].start_ns
-                    };
-                    open.insert((start_ns, next, from, kind));
-                }
-            }
-        }
-        stages
-    }
-
-    /// Adds the drawn ones of `states` after `from`, and returns the last node of that chain.
-    fn add_chain(
-        &mut self,
-        mut from: NodeId,
-        states: impl Iterator<Item = WaitState>,
-        read: &Attribution,
-        left: &mut BTreeMap<WaitState, u64>,
-    ) -> NodeId {
-        let owner = self.graph.node(from).owner.clone();
-        for state in states {
-            let is_passed = match state {
-                WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
-                    read.facts.asked_leader()
-                }
-                WaitState::Quorum => {
-                    read.facts.error.is_none() && read.facts.mode.as_deref() != Some("read_local")
-                }
-                _ => true,
-            };
-            if self.drawn.contains(&state) && (is_passed || left.contains_key(&state)) {
-                let owner =
-                    if BEFORE_PROPOSE.contains(&state) { Vec::new() } else { owner.clone() };
-                let wait = self.add_wait(state, left.remove(&state).unwrap_or(0), owner);
-                self.connect(from, wait, EdgeKind::Data, STAGES.len());
-                from = wait;
-            }
-        }
-        from
-    }
-
-    /// Counts a read, a stage or a message in its node.
-    fn add_span(&mut self, assembly: &Assembly<'_>, span: &Span) -> NodeId {
-        let function = span.text(raftlens_tracer::conventions::FUNCTION);
-        let message = span.text(Key::MessageType.as_str()).filter(|_| !is_stage(span));
-        let is_varied = message.is_some() || span.has(Key::LogRequest);
-        let mut key = (function.unwrap_or(&span.name), message);
-        if is_varied && self.named.get(key).is_none() {
-            self.kinds += 1;
-            if self.kinds > MAX_KINDS {
-                key = message.map_or(("other requests", None), |_| (key.0, Some("other messages")));
-            }
-        }
-        let id = self.named.get_or_add(key, || {
-            let mut node = span_to_node(assembly.traces(), span, key.0, None);
-            if span.attribute(raftlens_tracer::conventions::OWNER).is_none() {
-                node.owner.clear();
-            }
-            if function.is_some() {
-                node.title = span.name.to_string();
-            }
-            if let Some(message) = key.1 {
-                (node.identity, node.title) = (format!("{} {message}", key.0), message.to_owned());
-                node.owner = vec![MESSAGES.to_owned()];
-            }
-            self.graph.add_node(node)
-        });
-        let node = self.graph.node_mut(id);
-        node.calls += 1;
-        node.latency.record(span.duration_ns());
-        self.graph.add_failures(id, u64::from(span.has_failed()));
-        id
-    }
-
-    /// Counts a wait of `ns` nanoseconds in the node of its state.
-    fn add_wait(&mut self, state: WaitState, ns: u64, owner: Vec<String>) -> NodeId {
-        let title = wait_label(state);
-        let id = self.named.get_or_add((title, Some("")), || {
-            let identity = format!("{title} of a read");
-            self.graph.annotations.marks.insert(identity.clone(), Mark::Wait);
-            self.graph.add_node(FlowNode {
-                identity,
-                title: title.to_owned(),
-                owner,
-                ..FlowNode::default()
-            })
-        });
-        let node = self.graph.node_mut(id);
-        node.calls += 1;
-        node.latency.record(ns);
-        self.add_time(id, state, ns);
-        id
-    }
-
-    fn add_time(&mut self, id: NodeId, state: WaitState, ns: u64) {
-        self.state_nodes.entry(state).or_insert(id);
-        *self.graph.timings.path_ns.entry(id).or_default() += u128::from(ns);
-    }
-
-    /// Counts one traversal of an edge whose head is at `position` in the order of the read.
-    fn connect(&mut self, from: NodeId, to: NodeId, kind: EdgeKind, position: usize) -> EdgeId {
-        let id = self.graph.add_edge(from, to, FlowEdge { count: 1, ..FlowEdge::new(kind) });
-        *self.graph.timings.call_positions.entry(id).or_default() += position as u128;
-        id
-    }
-
-    /// Removes the edges that bring few of a message's steps, such as retries, and notes them in the
-    /// legend. They would tangle the exchange that nearly every read has.
-    fn drop_rare_message_edges(&mut self) {
-        let all = &self.graph;
-        let mut graph = all.empty_copy();
-        for (id, node) in all.nodes() {
-            let new_id = graph.add_node(node.clone());
-            graph.merge_node_data(new_id, all, id);
-        }
-        let mut dropped = 0;
-        for (id, from, to, edge) in all.edges() {
-            let head = all.node(to);
-            let is_rare = edge.count * RARE_DIVISOR < head.calls;
-            if is_rare && head.owner == [MESSAGES] {
-                dropped += edge.count;
-            } else {
-                let new_id = graph.add_parallel_edge(from, to, edge.clone());
-                graph.merge_edge_data(new_id, all, id);
-            }
-        }
-        if dropped > 0 {
-            let count = units::count(dropped);
-            graph.annotations.legend.push(format!("not drawn: rare message edges, {count}×"));
-        }
-        self.graph = graph;
-    }
-
-    fn add_legend(&mut self) {
-        let percent =
-            self.undrawn_ns as f64 / self.graph.annotations.total_ns.max(1) as f64 * 100.0;
-        if percent >= 0.5 {
-            self.graph
-                .annotations
-                .legend
-                .push(format!("not drawn: shorter waits, {percent:.0}% of the time"));
-        }
-    }
 }

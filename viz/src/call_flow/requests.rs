@@ -12,7 +12,7 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 
-use super::reads::is_stage;
+use super::read_stages::is_stage;
 use super::{CallFlowOptions, distribution, finding};
 
 /// Minimum share of the time for which a node without edges is drawn.
