@@ -22,6 +22,25 @@ pub struct Estimate {
 impl fmt::Display for Estimate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let of = if self.population == Population::Writes { "write " } else { "" };
-        write!(f, "{of}p99 {} -> about {}", duration(self.p99_ns), duration(self.p99_without_ns))
+        let [with, without] = [self.p99_ns, self.p99_without_ns].map(duration);
+        if with == without {
+            return write!(f, "{of}p99 stays at {with}");
+        }
+        write!(f, "{of}p99 {with} -> about {without}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_estimate_without_gain_promises_none() {
+        let text = |p99_without_ns| {
+            Estimate { population: Population::Reads, p99_ns: 40_600_000, p99_without_ns }
+                .to_string()
+        };
+        assert_eq!(text(40_599_000), "p99 stays at 40.6 ms");
+        assert_eq!(text(1_500_000), "p99 40.6 ms -> about 1.50 ms");
     }
 }

@@ -267,7 +267,7 @@ impl Drawing<'_> {
             lane.unobserved.retain(|hole| length(hole) > length(&self.time_ns) / 50);
         }
         if place.ends().len() == 1 {
-            lane.role = self.role(member).to_owned();
+            lane.role = self.role(member);
         }
 
         // The metrics of healthy members matter only beside those that a finding cites.
@@ -312,20 +312,24 @@ impl Drawing<'_> {
     }
 
     /// Returns the part of a member in its Raft groups during the drawn period, if that is known.
-    fn role(&self, member: &PlaceHistory) -> &'static str {
+    fn role(&self, member: &PlaceHistory) -> String {
         let Period { start, end } = self.time_ns;
         let peers = self.history.places.values().filter(|peer| peer.product == member.product);
-        let Some(first_ns) = peers.flat_map(|peer| &peer.terms).map(|term| term.start).min() else {
-            return "";
+        let terms = peers.flat_map(|peer| &peer.terms);
+        let Some(first_ns) = terms.clone().map(|term| term.start).min() else {
+            return String::new();
         };
 
-        let [leads_first, leads_last] =
-            [start.max(first_ns), end].map(|ns| member.terms.iter().any(|term| term.contains(&ns)));
-        match (leads_first, leads_last) {
-            (true, true) => "leader",
-            (true, false) => "old leader",
-            (false, true) => "new leader",
-            (false, false) => "follower",
+        let regions = terms.filter(|term| term.contains(&end)).count();
+        let led_at = |ns: u64| member.terms.iter().filter(|term| term.contains(&ns)).count();
+        match (led_at(start.max(first_ns)), led_at(end)) {
+            (0, 0) => "follower".to_owned(),
+            (_, 0) => "old leader".to_owned(),
+            (0, _) => "new leader".to_owned(),
+            (_, led) if led < regions && member.product.is_empty() => {
+                format!("leads {led} of {regions} regions")
+            }
+            _ => "leader".to_owned(),
         }
     }
 
