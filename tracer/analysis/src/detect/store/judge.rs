@@ -378,7 +378,7 @@ impl ReadJudge {
                 class,
                 reaches_threshold: is_slow,
                 explanation: explanation.map(Box::new),
-                ..retained(pending, context)
+                ..retained(&pending, context)
             };
             self.totals.requests.push(request);
         }
@@ -571,8 +571,9 @@ fn is_from_recorder(stored: &StoredVerdict, selection: Option<Selection>) -> boo
 }
 
 /// Turns a read into a request, with the context that its pictures need.
-fn retained(pending: Pending, context: &ReadBaseline) -> Request {
-    let read = pending.read;
+fn retained(pending: &Pending, context: &ReadBaseline) -> Request {
+    // A clone has no spare capacity. One spare ack alone takes hundreds of bytes.
+    let read = pending.read.clone();
     let population = if read.facts.is_write() { Population::Writes } else { Population::Reads };
     let request =
         Request::new((read.trace_id, pending.span), population, read.start_ns, read.duration_ns);
