@@ -37,7 +37,7 @@ fn read_one_of(count: usize, input: &str, options: &InputOptions) -> Result<Trac
     accept(input, report, options)
 }
 
-fn is_orphans(warning: &Warning) -> bool {
+pub(crate) fn is_orphans(warning: &Warning) -> bool {
     matches!(warning, Warning::WithoutParent(_))
 }
 

@@ -52,17 +52,12 @@ pub(crate) fn analyze(
         Err(_) if inputs.iter().any(|input| Path::new(input).is_dir()) => return Ok(None),
         analysis => analysis?,
     };
-    if analysis.needs_whole_input() && analysis.is_streamed() {
-        let unfit = analysis.totals().unfit;
-        let reason = match unfit.cut_traces > 0 || unfit.late_spans > 0 {
-            true => {
-                "the spans of some traces are too far apart for this --window; a larger one may do"
-            }
-            false => "logs, profiles, exports and truncated trace IDs cannot be processed in parts",
-        };
+
+    let Some(reason) = analysis.needs_whole_input() else { return Ok(Some(analysis)) };
+    if analysis.is_streamed() {
         note!("{}: loading all {} spans: {reason}", source_names(inputs), analysis.totals().spans);
     }
-    Ok((!analysis.needs_whole_input()).then_some(analysis))
+    Ok(None)
 }
 
 /// Prints what was skipped, assumed or repaired in the inputs of [`analyze`].

@@ -117,9 +117,10 @@ struct ReadSummary {
 fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSummary)> {
     let mut summary = ReadSummary::default();
     let mut fetching = Options::embedded();
+    let is_single = args.inputs().len() == 1;
     let traces = input::combine(args.inputs(), |input| {
         // An export stores verdicts, which need the context of the requests.
-        let report = if args.slow.is_some() && has_traces(input) {
+        let mut report = if args.slow.is_some() && has_traces(input) {
             input::report_of(gather(input, Purpose::Report, &mut fetching)?.traces)
         } else {
             input::read_partial(input, options)?
@@ -140,6 +141,7 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
             }
             None => {}
         }
+        report.warnings.retain(|warning| is_single || !input::is_orphans(warning));
         for warning in &report.warnings {
             note!("{source}: {warning}");
         }
@@ -147,6 +149,14 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
         summary.warnings.extend(report.warnings);
         Ok(report.traces)
     })?;
+
+    // The parent of a span may be in another input.
+    if !is_single
+        && let Some(orphans) = format::anomalies(&traces).into_iter().find(input::is_orphans)
+    {
+        note!("{}: {orphans}", source_names(args.inputs()));
+        summary.warnings.push(orphans);
+    }
     Ok((traces, ReadSummary { origin: fetching.origin, ..summary }))
 }
 
@@ -158,7 +168,11 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
         Some(analysis) => {
             large_input::report(&analysis, &options);
             export_in_chunks(args, &analysis, target, &mut converted)?;
-            ReadSummary { format: analysis.format(), ..ReadSummary::default() }
+            ReadSummary {
+                format: analysis.format(),
+                warnings: analysis.anomalies(),
+                ..ReadSummary::default()
+            }
         }
         None => {
             let (traces, report) = read(args, &options)?;

@@ -195,3 +195,28 @@ fn a_parent_in_another_file_makes_no_orphan() {
     assert!(warns(&["calls.jsonl"]));
     assert!(!warns(&["roots.jsonl", "calls.jsonl"]));
 }
+
+#[test]
+fn a_streamed_conversion_lists_duplicates_in_its_json() {
+    let mut traces = services(2_000);
+    traces.spans.push(traces.spans[0].clone());
+
+    let arguments = ["convert", "--slow", "--json", "-o", "out.otlp.jsonl"];
+    let summary: Value = serde_json::from_str(&streamed(&with_input(traces), &arguments)).unwrap();
+    assert_eq!(summary["warnings"][0]["count"], 1, "{summary}");
+}
+
+#[test]
+fn convert_warns_only_of_orphans_in_all_files_together() {
+    let (sandbox, all) = (Sandbox::new(), services(20));
+    for (name, has_roots) in [("roots", true), ("calls", false)] {
+        let mut part = all.clone();
+        part.spans.retain(|span| span.parent_span_id.is_none() == has_roots);
+        sandbox.write(name, &part, Format::OtlpJsonLines);
+    }
+
+    let warns = |other| {
+        sandbox.stderr(&["convert", "calls", other, "-o", "out.otlp.jsonl"]).1.contains("orphans")
+    };
+    assert!(!warns("roots") && warns("calls"));
+}

@@ -22,7 +22,7 @@ mod warnings;
 
 use std::mem;
 
-use raftlens_formats::format::Format;
+use raftlens_formats::format::{Format, Warning};
 use raftlens_model::repair::Repairs;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
@@ -77,6 +77,7 @@ pub struct Analysis {
     pub(crate) history: History,
     options: Options,
     input_notes: Vec<InputNote>,
+    reader_warnings: Vec<Warning>,
     repairs: Repairs,
     /// The format of the first file.
     format: Option<Format>,
@@ -94,6 +95,7 @@ impl Analysis {
         inputs.finish(totals.whole.as_ref());
         Ok(Analysis {
             input_notes: inputs.notes,
+            reader_warnings: inputs.warnings,
             repairs: inputs.repairs,
             format: inputs.format,
             ..Analysis::new(totals, index, options)
@@ -150,6 +152,7 @@ impl Analysis {
             logs,
             options: options.clone(),
             input_notes: Vec::new(),
+            reader_warnings: Vec::new(),
             repairs: Repairs::default(),
             format: None,
             index,

@@ -39,17 +39,20 @@ impl Analysis {
         self.index.is_some()
     }
 
-    /// Whether outputs need all spans at once: to join logged requests, to attach the threads of a
-    /// profile, to match an export with its source, or because traces did not fit the window.
+    /// Returns why outputs need all spans at once, if they do.
     #[doc(hidden)]
-    pub fn needs_whole_input(&self) -> bool {
+    pub fn needs_whole_input(&self) -> Option<&'static str> {
         let (totals, unfit) = (&self.totals, self.totals.unfit);
-        self.logged_requests() > 0
-            || self.format == Some(Format::ChromeJson)
-            || totals.paths.is_export
-            || !self.repairs.truncated_ids.is_empty()
-            || unfit.cut_traces > 0
-            || unfit.late_spans > totals.spans / LATE_DIVISOR
+        let is_scattered = unfit.cut_traces > 0 || unfit.late_spans > totals.spans / LATE_DIVISOR;
+
+        let reasons = [
+            (self.logged_requests() > 0, "logged requests are joined across the whole input"),
+            (self.format == Some(Format::ChromeJson), "the threads of a profile belong together"),
+            (totals.paths.is_export, "an export is matched with its source"),
+            (!self.repairs.truncated_ids.is_empty(), "some trace IDs are truncated"),
+            (is_scattered, "the spans of some traces are too far apart; raise --window"),
+        ];
+        reasons.into_iter().find_map(|(applies, reason)| applies.then_some(reason))
     }
 
     /// Reads the `inputs` of this analysis again, and passes each chunk to `consume` while the next is parsed.

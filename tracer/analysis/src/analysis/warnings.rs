@@ -1,5 +1,7 @@
 //! Says what an analysis could not do: gaps in its input, and options that do not apply to it.
 
+use raftlens_formats::format::Warning;
+
 use crate::analysis::Analysis;
 use crate::detect::store::read_totals::GroupBy;
 use crate::detect::totals::Totals;
@@ -30,6 +32,13 @@ impl Analysis {
         lines.extend(self.totals.reads.logs().warnings());
         lines.extend(self.refused_options());
         lines
+    }
+
+    /// Returns the anomalies of the input that one pass counts: those of the readers, and duplicates.
+    #[doc(hidden)]
+    pub fn anomalies(&self) -> Vec<Warning> {
+        let duplicates = usize::try_from(self.totals.sent_again).ok().filter(|count| *count > 0);
+        self.reader_warnings.iter().copied().chain(duplicates.map(Warning::Duplicates)).collect()
     }
 
     /// Names each option that cannot apply to some of the input, with the reason.

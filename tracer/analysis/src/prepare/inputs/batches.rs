@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 use std::path::PathBuf;
 
-use raftlens_formats::format::{self, Format, Notice, SpanStream};
+use raftlens_formats::format::{self, Format, Notice, SpanStream, Warning};
 use raftlens_formats::logs::{Deduplicator, name_file};
 use raftlens_model::TraceSet;
 use raftlens_model::redact::Redactors;
@@ -40,6 +40,8 @@ pub struct Inputs {
     messages: BTreeMap<InputNote, Vec<String>>,
     /// The notes that no observer has taken.
     pub(crate) notes: Vec<InputNote>,
+    /// The warnings of the readers, which are also among the notes.
+    pub(crate) warnings: Vec<Warning>,
     pub(crate) repairs: Repairs,
     /// Whether spans are not repaired, because an export writes them as they were recorded.
     pub(crate) is_verbatim: bool,
@@ -138,6 +140,7 @@ impl Inputs {
             deduplicator: None,
             messages: BTreeMap::new(),
             notes: Vec::new(),
+            warnings: Vec::new(),
             repairs: Repairs::default(),
             is_verbatim: false,
             format: None,
@@ -317,6 +320,7 @@ impl Inputs {
             self.format = Some(stream.format());
         }
 
+        self.warnings.extend(stream.warnings());
         let warnings =
             stream.warnings().into_iter().map(|warning| InputNote::Line(warning.to_string()));
         let notices = stream.notices().into_iter().map(|notice| match notice {
