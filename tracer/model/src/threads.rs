@@ -153,6 +153,7 @@ impl Threads {
         let next = AtomicUsize::new(0);
         let take = || Some(next.fetch_add(1, Relaxed)).filter(|at| *at < count);
         thread::scope(|scope| {
+            let mut helpers = Vec::new();
             while let Some(at) = take() {
                 // More threads may become idle during the loop.
                 for permit in (at + 1..count).map_while(|_| self.permit()) {
@@ -160,12 +161,16 @@ impl Threads {
                         let _permit = permit;
                         std::iter::from_fn(take).for_each(work);
                     };
-                    if thread::Builder::new().spawn_scoped(scope, help).is_err() {
+                    let Ok(helper) = thread::Builder::new().spawn_scoped(scope, help) else {
                         break;
-                    }
+                    };
+                    helpers.push(helper);
                 }
                 work(at);
             }
+
+            // The last item may have parallel work of its own.
+            helpers.into_iter().for_each(|helper| self.wait(|| helper.join()));
         });
     }
 
@@ -333,6 +338,20 @@ mod tests {
         };
         threads(2).side_by_side(&mut [&mut || job(&mut one), &mut || job(&mut other)]);
         assert_eq!((one, other), (1, 1));
+    }
+
+    #[test]
+    fn a_finished_job_leaves_its_thread_to_the_other() {
+        let (threads, barrier) = (threads(2), Barrier::new(2));
+        let mut long = || {
+            barrier.wait();
+            while !threads.has_idle() {
+                thread::yield_now();
+            }
+            assert_eq!(threads.map(&[0, 1], |_| barrier.wait()).len(), 2);
+        };
+        threads.side_by_side(&mut [&mut || _ = barrier.wait(), &mut long]);
+        assert_eq!(threads.items_at_once(1), 2, "all are idle again");
     }
 
     #[test]

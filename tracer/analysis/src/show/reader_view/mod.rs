@@ -155,18 +155,23 @@ fn draw(recorded: &TraceSet, corrected: &TraceSet, analysis: &Analysis) -> Reade
         return unchanged(recorded);
     }
 
-    // Reads and writes become their waits.
+    // Compression is the slowest step. Viewers sort events by timestamp, so these get the end time.
     let of_requests = owners.spans(&recorded.spans);
+    let enclosed = analysis.options().threads.map(&roots, |at| {
+        let spans = of_requests.get(at).map_or(&[][..], Vec::as_slice);
+        enclose(recorded, spans, corrected.spans[*at].end_ns)
+    });
+
+    // Reads and writes become their waits.
     let mut view = ReaderView::default();
     let mut services = Services::new(&recorded.resources);
-    for (at, request) in in_store {
+    for ((at, request), events) in in_store.into_iter().zip(enclosed) {
         let span = &corrected.spans[at];
         let (Some(waits), Some(spans)) = (read::waits(request, span), of_requests.get(&at)) else {
             continue;
         };
 
-        // Use the end time, because viewers sort events by timestamp.
-        let root = read::root(span, request, &waits, enclose(recorded, spans, span.end_ns));
+        let root = read::root(span, request, &waits, events);
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
         read::draw(&mut builder, &waits, read::explanation(request));
         if is_write(span) {
