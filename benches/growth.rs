@@ -1,7 +1,7 @@
 //! Measures the growth of a subcommand's CPU time when its input grows tenfold.
 //!
 //! `cargo bench --bench growth [-- --quick]`. Each case is compared with itself on the smaller input in the
-//! same run, and the minimum of several runs counts. `RAFTLENS` names another build of the command.
+//! same run, and the median of five pairs counts. `RAFTLENS` names another build of the command.
 //! The exit status is 1 if a case exceeds the budget.
 
 // A benchmark prints its results, and may panic as a test does.
@@ -72,15 +72,22 @@ const CASES: [Case; 8] = [
 ];
 
 fn main() -> ExitCode {
-    let runs = if std::env::args().any(|argument| argument == "--quick") { 1 } else { 3 };
+    let runs = if std::env::args().any(|argument| argument == "--quick") { 1 } else { 5 };
     let mut is_within_budget = true;
     println!("{:<22} {:>8} {:>10} {:>14} {:>7}", "case", "n", "CPU s, n", "CPU s, 10 x n", "ratio");
     for Case { name, arguments, size, generate } in CASES {
-        let [small, large] = [size, 10 * size].map(|size| {
+        let inputs = [size, 10 * size].map(|size| {
             let directory = tempfile::tempdir().unwrap();
             write(&directory.path().join("input"), &generate(size));
-            (0..runs).map(|_| cpu_seconds(directory.path(), arguments)).fold(f64::MAX, f64::min)
+            directory
         });
+
+        // The speed of a shared machine drifts, so only adjacent runs are compared.
+        let pair = |_| inputs.each_ref().map(|input| cpu_seconds(input.path(), arguments));
+        let mut pairs: Vec<[f64; 2]> = (0..runs).map(pair).collect();
+        pairs.sort_by(|one, other| (one[1] / one[0]).total_cmp(&(other[1] / other[0])));
+        let [small, large] = pairs[runs / 2];
+
         let ratio = large / small;
         is_within_budget &= ratio <= BUDGET;
         println!("{name:<22} {size:>8} {small:>10.3} {large:>14.3} {ratio:>7.1}");
