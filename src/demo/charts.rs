@@ -72,6 +72,11 @@ fn overview(traces: &TraceSet, analysis: &Analysis) -> Result<FlowGraph> {
     for (identity, chart, _) in STAGES {
         flow.link(identity, format!("{chart}.svg"), "");
     }
+
+    // The page has the latency over time. Here, it would make all text smaller.
+    if let Some(report) = &mut flow.graph.annotations.report {
+        report.distribution = None;
+    }
     Ok(flow.graph)
 }
 
