@@ -81,6 +81,8 @@ struct Stages<'a> {
     last: Option<(u64, NodeId)>,
     /// The last `inspect`, until the stage that it chose is drawn.
     decision: Option<NodeId>,
+    /// The `inspect` of the Raft thread.
+    peer_decision: Option<NodeId>,
     /// The number of stages and messages so far.
     count: usize,
 }
@@ -283,7 +285,11 @@ impl Builder {
                 let id = self.add_span(assembly, span);
                 let policy =
                     ["read_index", "read_local"].iter().find_map(|name| stages.nodes.get(name));
-                let requester = policy.or(stages.nodes.get("propose")).copied();
+                // A recording of only the stages has no span for the policy that `inspect` chose.
+                let requester = policy
+                    .copied()
+                    .or(stages.peer_decision)
+                    .or(stages.nodes.get("propose").copied());
                 match &*span.name {
                     "propose" => {
                         from = self.add_chain(from, BEFORE_PROPOSE.into_iter(), read, left)
@@ -314,6 +320,7 @@ impl Builder {
                 if &*span.name == "inspect" {
                     self.graph.node_mut(id).kind = NodeKind::Case;
                     stages.decision = Some(id);
+                    stages.peer_decision = is_from_propose.then_some(id);
                 }
                 if !is_step {
                     stages.nodes.insert(&span.name, id);
