@@ -22,3 +22,7 @@ mod synthetic_services;
 mod threads;
 mod viewer;
 mod waiting;
+
+/// The allocator of the CLI. With that of glibc, allocation takes an eighth of the time of these tests.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
