@@ -179,14 +179,20 @@ fn an_unknown_trace_is_an_error() {
     assert!(status == Some(1) && stderr.contains("trace feedfeedfeed not found"), "{stderr}");
 }
 
-#[test]
-fn a_parent_in_another_file_makes_no_orphan() {
+/// Writes the root spans to one file, and all other spans to another.
+fn roots_and_calls_apart() -> Sandbox {
     let (sandbox, traces) = (Sandbox::new(), services(50));
     for (name, has_roots) in [("roots.jsonl", true), ("calls.jsonl", false)] {
         let mut part = traces.clone();
         part.spans.retain(|span| span.parent_span_id.is_none() == has_roots);
         sandbox.write(name, &part, Format::OtlpJsonLines);
     }
+    sandbox
+}
+
+#[test]
+fn a_parent_in_another_file_makes_no_orphan() {
+    let sandbox = roots_and_calls_apart();
     let warns = |files: &[&str]| {
         let output = sandbox.command(&[&["explain"], files].concat()).output().unwrap();
         String::from_utf8_lossy(&output.stderr).contains("parent")
@@ -208,15 +214,12 @@ fn a_streamed_conversion_lists_duplicates_in_its_json() {
 
 #[test]
 fn convert_warns_only_of_orphans_in_all_files_together() {
-    let (sandbox, all) = (Sandbox::new(), services(20));
-    for (name, has_roots) in [("roots", true), ("calls", false)] {
-        let mut part = all.clone();
-        part.spans.retain(|span| span.parent_span_id.is_none() == has_roots);
-        sandbox.write(name, &part, Format::OtlpJsonLines);
-    }
-
+    let sandbox = roots_and_calls_apart();
     let warns = |other| {
-        sandbox.stderr(&["convert", "calls", other, "-o", "out.otlp.jsonl"]).1.contains("orphans")
+        sandbox
+            .stderr(&["convert", "calls.jsonl", other, "-o", "out.otlp.jsonl"])
+            .1
+            .contains("orphans")
     };
-    assert!(!warns("roots") && warns("calls"));
+    assert!(!warns("roots.jsonl") && warns("calls.jsonl"));
 }

@@ -311,7 +311,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Returns the part of a member in its Raft groups during the drawn period, if that is known.
+    /// Returns the role of a member in its Raft groups during the drawn period, if that is known.
     fn role(&self, member: &PlaceHistory) -> String {
         let Period { start, end } = self.time_ns;
         let peers = self.history.places.values().filter(|peer| peer.product == member.product);

@@ -22,7 +22,7 @@ use raftlens_model::{Span, TraceSet};
 const SECTION_BYTES: usize = 128 << 10;
 /// Maximum section size in bytes, and the offset beyond which no new section starts.
 const BYTES_MAX: usize = 16 << 20;
-/// Number of sections that justifies starting a thread. In the `ingest` benchmark, 32 gain nothing.
+/// Number of sections that justifies starting a thread. The gain of 32 was within the noise.
 const SECTIONS_PER_THREAD: usize = 16;
 
 /// The result of parsing one section.
