@@ -14,8 +14,8 @@ use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressStyle};
 use raftlens_core::engine::IS_ON_DISK;
 use raftlens_core::sim::known_causes::Plant;
-use raftlens_core::sim::{Fault, Invariant, RunConfig, SimConfig, SimError, Violation};
-use raftlens_core::{Consistency, Rule, Rules};
+use raftlens_core::sim::{Fault, Invariant, SimError, Violation};
+use raftlens_core::{Consistency, RuleId, Rules};
 use raftlens_tracer::document::figures::count;
 
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
@@ -23,7 +23,7 @@ use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
 use crate::sim::production::scenario::Choice;
-use crate::sim::search::{Found, SearchOptions, Workload, search};
+use crate::sim::search::{FaultRuns, Found, Members, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{
     explain, injection, injection_in_stores, labels, parse, production, proof, questions, scripted,
@@ -50,16 +50,16 @@ pub(crate) struct SimArgs {
     /// Disable a safety rule to see what it prevents. May be repeated.
     #[arg(long = "disable-rule", alias = "rule-off", value_name = "ID")]
     rule_off: Vec<String>,
-    /// Consistency between leader and replica reads. The default is strict. If a rule that it
-    /// relies on is disabled, only leaders are read, as in TiKV.
+    /// Consistency between leader and replica reads. By default most seeds are strict, and the
+    /// others read only from leaders, as in TiKV.
     #[arg(long, value_name = "MODE")]
     consistency: Option<ConsistencyArg>,
-    /// Number of voters.
-    #[arg(long, value_name = "N", default_value_t = 3)]
-    voters: u64,
-    /// Number of learners.
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    learners: u64,
+    /// Number of voters. By default each seed draws its own cluster; with --learners it is 3.
+    #[arg(long, value_name = "N")]
+    voters: Option<u64>,
+    /// Number of learners. By default each seed draws its own cluster; with --voters it is 0.
+    #[arg(long, value_name = "N")]
+    learners: Option<u64>,
     /// Number of seeds to run in parallel. The default is one per CPU.
     #[arg(short, long, value_name = "N")]
     jobs: Option<usize>,
@@ -274,9 +274,9 @@ fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
     Ok(if played.violations.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn rules_off(args: &SimArgs) -> Result<Vec<Rule>> {
+fn rules_off(args: &SimArgs) -> Result<Vec<RuleId>> {
     let parse = |id: &String| {
-        let rule: Result<Rule, _> = id.parse();
+        let rule: Result<RuleId, _> = id.parse();
         rule.map_err(|error| Usage(format!("--disable-rule: {error}")).into())
     };
     args.rule_off.iter().map(parse).collect()
@@ -293,7 +293,7 @@ fn refused(error: SimError) -> anyhow::Error {
 }
 
 fn workload(args: &SimArgs) -> Result<Workload> {
-    let rules = rules_off(args)?.into_iter().fold(Rules::ALL_ON, Rules::without);
+    let rules = rules_off(args)?.into_iter().fold(Rules::ALL_ON, Rules::without_id);
     if args.operators {
         return Ok(Workload::Operators(rules));
     }
@@ -301,19 +301,18 @@ fn workload(args: &SimArgs) -> Result<Workload> {
     let faults =
         Fault::parse_list(&args.faults).map_err(|error| usage(&format!("--faults: {error}")))?;
     let duration = parse::time(&args.time).map_err(|error| usage(&error))?;
-    let mut sim =
-        SimConfig { voters: args.voters, learners: args.learners, rules, ..SimConfig::new(0) };
-    let is_covered = rules_off(args)?.into_iter().any(Rule::is_covered_by_strict);
-    sim.core.consistency = match args.consistency {
-        Some(ConsistencyArg::Tikv) => Consistency::Tikv,
-        None if is_covered => {
-            // Replica reads would cause an unrelated violation (hole H1).
-            sim.replica_reads = false;
-            Consistency::Tikv
+
+    let members = match (args.voters, args.learners) {
+        (None, None) => None,
+        (voters, learners) => {
+            Some(Members { voters: voters.unwrap_or(3), learners: learners.unwrap_or(0) })
         }
-        Some(ConsistencyArg::Strict) | None => Consistency::Strict,
     };
-    Ok(Workload::Faults(Box::new(RunConfig { sim, faults, duration, ..RunConfig::default() })))
+    let consistency = args.consistency.map(|consistency| match consistency {
+        ConsistencyArg::Strict => Consistency::Strict,
+        ConsistencyArg::Tikv => Consistency::Tikv,
+    });
+    Ok(Workload::Faults(FaultRuns { rules, faults, duration, members, consistency }))
 }
 
 /// Explains the violations of the first failing seeds.
@@ -330,9 +329,7 @@ fn explain_all(
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        // Prefer a violation with operations that demonstrate it.
-        let proved = report.violations.iter().find(|violation| !violation.operations.is_empty());
-        let Some(violation) = proved.or(report.violations.first()) else { continue };
+        let Some(violation) = explain::clearest(&report.violations) else { continue };
         let directory = match &args.out {
             Some(out) if is_single => out.clone(),
             Some(out) => out.join(format!("sim-{seed}")),
@@ -368,9 +365,15 @@ fn explain_all(
 }
 
 /// Diagram title: the violation and any disabled rules.
-fn title(violation: &Violation, rules_off: &[Rule]) -> String {
+fn title(violation: &Violation, rules_off: &[RuleId]) -> String {
     let what = match (proof::proof(&violation.operations), violation.invariant) {
         (Some(proof), _) => format!("A stale read of {}", labels::text(&proof.stale.key)),
+        (None, Invariant::Linearizability) if violation.needs_no_witness() => {
+            "A read that misses an applied write".to_owned()
+        }
+        (None, Invariant::LeaseExclusive) if violation.needs_no_witness() => {
+            "An election is possible during a lease".to_owned()
+        }
         (None, Invariant::LeaseExclusive) => "Two leases at once".to_owned(),
         (None, other) => format!("A violation of {}", other.as_str()),
     };
@@ -391,8 +394,8 @@ fn flags(args: &SimArgs) -> String {
         Some(ConsistencyArg::Tikv) => flags.push_str(" --consistency tikv"),
         None => {}
     }
-    for (flag, value, default) in [("voters", args.voters, 3), ("learners", args.learners, 0)] {
-        if value != default {
+    for (flag, value) in [("voters", args.voters), ("learners", args.learners)] {
+        if let Some(value) = value {
             flags.push_str(&format!(" --{flag} {value}"));
         }
     }

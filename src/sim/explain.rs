@@ -34,6 +34,12 @@ pub(crate) struct Watched {
     pub(crate) traces: TraceSet,
 }
 
+/// The violation that is easiest to follow: one that clients saw, then one with two leases, and
+/// only then one that was found in the state of the nodes.
+pub(crate) fn clearest(violations: &[Violation]) -> Option<&Violation> {
+    violations.iter().min_by_key(|found| (found.needs_no_witness(), found.operations.is_empty()))
+}
+
 /// Replays the run of `report`, recording the time range relevant to `violation`.
 pub(crate) fn watch(
     path: &RunPath,
@@ -47,7 +53,7 @@ pub(crate) fn watch(
     world.keep_log_of(span.clone());
     let time = world.true_time();
     let recorder = Recorder::new(move || time.now_ns(), span);
-    let again = recorder.record(|| workload.run_in(&mut world));
+    let again = recorder.record(|| workload.run_in(path, &mut world));
     if again.hash != report.hash {
         bail!("seed {} did not reproduce", report.seed);
     }
@@ -63,7 +69,7 @@ pub(crate) fn script(
 ) -> Result<Option<String>> {
     let mut world = workload.prepare(path, Tracer::default())?;
     world.record_script();
-    workload.run_in(&mut world);
+    workload.run_in(path, &mut world);
     let script = world.recorded_script().unwrap_or_default();
     // Shrinking budget, in replays. Operator runs are short and can afford more.
     let replays = match workload {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_core::sim::script::{Played, play_with};
 use raftlens_core::sim::{Happening, OpId, Scene, Story, Watch, World};
-use raftlens_core::{LeaseState, Rule, Tracer};
+use raftlens_core::{LeaseState, RuleId, Tracer};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::simulated::Recorder;
 
@@ -71,7 +71,7 @@ fn called(scene: &Scene) -> Option<OpId> {
 /// writes that violation's trace, log and diagram.
 pub(crate) fn run(
     path: &Path,
-    rules_off: &[Rule],
+    rules_off: &[RuleId],
     directory: &Path,
 ) -> Result<(Played, Vec<PathBuf>)> {
     let name = path.display().to_string();
@@ -80,7 +80,8 @@ pub(crate) fn run(
     let time = watch.time.clone();
     let recorder = Recorder::new(move || time.now_ns(), 0..u64::MAX);
     let played = recorder.record(|| {
-        play_with(&text, rules_off, |config| {
+        play_with(&text, &[], |config| {
+            config.rules = rules_off.iter().fold(config.rules, |on, rule| on.without_id(*rule));
             config.tracer = Tracer::new(RecordedPropagator);
             config.watch = Some(watch.clone());
         })
@@ -103,8 +104,7 @@ pub(crate) fn run(
         let path = directory.join("script.otlp.jsonl");
         format::write_file(&traces, &path, Format::OtlpJsonLines)?;
         written.push(path);
-        let proved = played.violations.iter().find(|violation| !violation.operations.is_empty());
-        if let Some(violation) = proved.or(played.violations.first()) {
+        if let Some(violation) = explain::clearest(&played.violations) {
             let watched = explain::watched(world, traces, violation);
             written.extend(explain::write(directory, &watched, violation, &title)?);
         }

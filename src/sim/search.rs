@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError, mpsc};
+use std::time::Duration;
 
 use raftlens_core::sim::{
-    Report, RunConfig, RunPath, SimError, Situation, Steering, Turn, World, operate_in,
+    Fault, Report, RunConfig, RunPath, SimError, Situation, Steering, Turn, World, operate_in,
     operators_config, prepare_path, run_in,
 };
-use raftlens_core::{Rules, Tracer};
+use raftlens_core::{Consistency, Rules, Tracer};
 
 /// Aggregated results of all seeds.
 #[derive(Debug, Default)]
@@ -51,11 +52,45 @@ impl Found {
     }
 }
 
+/// The settings of runs with random faults. What is `None` varies with the seed.
+#[derive(Clone, Debug)]
+pub(crate) struct FaultRuns {
+    pub(crate) rules: Rules,
+    pub(crate) faults: Vec<Fault>,
+    pub(crate) duration: Duration,
+    pub(crate) members: Option<Members>,
+    pub(crate) consistency: Option<Consistency>,
+}
+
+/// The nodes of a cluster.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Members {
+    pub(crate) voters: u64,
+    pub(crate) learners: u64,
+}
+
+impl FaultRuns {
+    fn config(&self, seed: u64) -> RunConfig {
+        let mut config = RunConfig::varied(seed, self.rules);
+        (config.faults, config.duration) = (self.faults.clone(), self.duration);
+
+        let sim = &mut config.sim;
+        if let Some(Members { voters, learners }) = self.members {
+            (sim.voters, sim.learners, sim.spares) = (voters, learners, 0);
+        }
+        // Whoever asks for TiKV's consistency also gets the replica reads that violate it (gap H1).
+        if let Some(consistency) = self.consistency {
+            (sim.core.consistency, sim.replica_reads) = (consistency, true);
+        }
+        config
+    }
+}
+
 /// The workload of a run.
 #[derive(Clone, Debug)]
 pub(crate) enum Workload {
     /// Client requests with random faults.
-    Faults(Box<RunConfig>),
+    Faults(FaultRuns),
     /// Operator actions, with these rules enabled.
     Operators(Rules),
 }
@@ -64,8 +99,8 @@ impl Workload {
     /// Creates the initial world of a run.
     pub(crate) fn prepare(&self, path: &RunPath, tracer: Tracer) -> Result<World, SimError> {
         match self {
-            Workload::Faults(config) => {
-                let mut config = config.clone();
+            Workload::Faults(runs) => {
+                let mut config = runs.config(path.seed);
                 config.sim.tracer = tracer;
                 prepare_path(path, &config)
             }
@@ -77,10 +112,10 @@ impl Workload {
         }
     }
 
-    /// Runs the workload to completion.
-    pub(crate) fn run_in(&self, world: &mut World) -> Report {
+    /// Runs the workload to completion, in the world that was prepared for `path`.
+    pub(crate) fn run_in(&self, path: &RunPath, world: &mut World) -> Report {
         match self {
-            Workload::Faults(config) => run_in(world, config),
+            Workload::Faults(runs) => run_in(world, &runs.config(path.seed)),
             Workload::Operators(_) => operate_in(world),
         }
     }
@@ -128,7 +163,7 @@ pub(crate) fn search(
                 let sender = sender;
                 while let Some((seed, path)) = take() {
                     let world = workload.prepare(&path, Tracer::default());
-                    let report = world.map(|mut world| workload.run_in(&mut world));
+                    let report = world.map(|mut world| workload.run_in(&path, &mut world));
                     // The receiver is dropped after a world fails to start.
                     if sender.send((seed, path, report)).is_err() {
                         return;

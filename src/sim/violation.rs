@@ -37,7 +37,11 @@ pub(crate) fn span(violation: &Violation) -> Range<u64> {
     // An operation without a response waits for longer than a lease.
     let before =
         if violation.invariant == Invariant::OneAnswer { UNANSWERED_NS } else { BEFORE_NS };
-    first.max(end.saturating_sub(before)).min(end.saturating_sub(BEFORE_NS / 2))..end + AFTER_NS
+    let start = first.max(end.saturating_sub(before)).min(end.saturating_sub(BEFORE_NS / 2));
+
+    // The red edge of a stale read starts at the operation that saw the newer value.
+    let newer_ns = proof(&violation.operations).and_then(|proof| proof.newer.returned_ns);
+    start.min(newer_ns.unwrap_or(start))..end + AFTER_NS
 }
 
 /// Draws a violation. `ids` identifies its operations in the story.
@@ -74,6 +78,9 @@ pub(crate) fn draw(story: &Story, violation: &Violation, ids: &[OpId], title: &s
             if let (Some(from), Some(to)) = (picture.answer_of(newer), picture.answer_of(stale)) {
                 picture.wrong(from, to, proof.lines());
             }
+        }
+        None if violation.needs_no_witness() => {
+            context.without_witness(&mut picture, violation, ids.first().copied());
         }
         None if ids.is_empty() => context.two_leases(&mut picture, violation),
         None => {
@@ -124,6 +131,12 @@ fn regions_of(story: &Story, violation: &Violation, ids: &[OpId], end_ns: u64) -
         .filter(|region| *region != 0 && leaders(story, *region, end_ns).len() > 1)
         .collect();
     let is_named = |region: &&u64| violation.words.contains(&format!("region {region} "));
+    if violation.needs_no_witness() {
+        // No second leader exists yet, so only the description names the regions.
+        let words = violation.words.split("; ").next().unwrap_or_default();
+        let named = words.split("region ").skip(1);
+        return named.filter_map(|rest| rest.split([' ', ',']).next()?.parse().ok()).collect();
+    }
     let found = contested.iter().find(is_named).or(contested.first());
     BTreeSet::from([found.copied().unwrap_or(1)])
 }
@@ -296,6 +309,38 @@ impl Context<'_> {
         picture.messages(|message| message.sent_ns <= end_ns && shown.contains(&message.number));
     }
 
+    /// Draws a violation that was found in the state of the nodes. Its description has the form
+    /// `KIND: n1 CLAIM, but n2 CONTRADICTION`, and each half becomes a box on its node.
+    fn without_witness(
+        &self,
+        picture: &mut Picture<'_>,
+        violation: &Violation,
+        read: Option<OpId>,
+    ) {
+        let words = violation.words.split("; ").next().unwrap_or_default();
+        let halves = words.split_once(": ").and_then(|(_, rest)| rest.split_once(", but "));
+        let (claim, contradiction) = halves.unwrap_or((words, words));
+        let accused = first_node(claim);
+
+        self.leaders(picture, accused);
+
+        // The missed write was applied by the time that the read began.
+        let began_ns = violation.operations.first().map_or(violation.at_ns, |op| op.invoked_ns);
+        let witness = first_node(contradiction).unwrap_or(0);
+        let from =
+            picture.add(began_ns, witness, first_sentence(contradiction), NodeKind::Function);
+
+        let (title, label) = match read {
+            Some(_) => (claim.to_owned(), "the read misses this write"),
+            None => (
+                claim.replacen(" of region", " holds the lease of region", 1),
+                "nothing protects this lease",
+            ),
+        };
+        let to = picture.add(violation.at_ns, accused.unwrap_or(0), title, NodeKind::Function);
+        picture.wrong(from, to, vec![label.to_owned()]);
+    }
+
     /// Draws two nodes that hold a valid lease at the same time.
     fn two_leases(&self, picture: &mut Picture<'_>, violation: &Violation) {
         let region = self.regions.first().copied().unwrap_or(1);
@@ -325,10 +370,14 @@ impl Context<'_> {
     }
 }
 
+/// The node that a text begins with, as in `n1 returned v1` or `n2, n3 would elect`.
+fn first_node(text: &str) -> Option<u64> {
+    text.strip_prefix('n')?.split([' ', ',']).next()?.parse().ok()
+}
+
 /// Parses the lease holders from a violation message: `...: n1 of region 2 ..., n3 of ...`.
 fn holders(words: &str) -> Option<(u64, u64)> {
     let (_, named) = words.split_once(": ")?;
-    let node = |part: &str| part.strip_prefix('n')?.split(' ').next()?.parse().ok();
-    let mut nodes = named.split(", ").map(node);
+    let mut nodes = named.split(", ").map(first_node);
     Some((nodes.next()??, nodes.next()??))
 }

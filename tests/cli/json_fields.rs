@@ -19,7 +19,7 @@ const PINS: &str = "tests/cli/json_fields.txt";
 /// Commands by the name of their pins. `$REPO` is the repository.
 const COMMANDS: [(&str, &str); 17] = [
     ("sim-inject", "sim --inject quorum_network,apply_lag_replica --seeds 1 -o run"),
-    ("sim", "sim --seeds 1"),
+    ("sim", "sim --seeds 1..12"),
     ("slow-score", "slow run --score run/truth.json"),
     ("slow-reads", "slow run/seed-1.otlp.jsonl --what-if quorum=-1ms"),
     ("slow-requests", "slow tenant.jsonl"),

@@ -90,6 +90,7 @@ fn each_kind_of_violation_has_its_picture() {
         ("L1", "delay,partition,disk-stall", "violation"),
         ("L6", "transfer-leader,one-way-cut,drop", "violation"),
         ("X1", "pause-apply", "and it still saw"),
+        ("M10", "split,merge", "nothing protects this lease"),
         ("P4", "drop,partition", "no answer came"),
     ];
     for (rule, faults, says) in rows {
@@ -150,6 +151,24 @@ fn a_script_is_run_and_drawn_and_shows_the_purpose_of_a_rule() {
         assert_eq!(output.status.code(), Some(code), "{message}");
         assert!(message.contains(says), "{message}");
     }
+}
+
+#[test]
+fn a_stale_read_is_drawn_although_no_client_saw_the_newer_value() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = "world\nelect n1\nwrite n1 k v1\nrun 25ms\npause apply n1\nunseen: write n1 k v2\nrun 25ms\nread n1 k\ncheck\n";
+    fs::write(directory.path().join("script"), script).unwrap();
+    let output = run(directory.path(), "sim --script script --disable-rule X1 -o found");
+
+    let reported = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{reported}{}", text(&output.stderr));
+    assert!(
+        reported.contains("stale read of k: n1 returned v1, but n2 had applied v2"),
+        "{reported}"
+    );
+    assert!(reported.contains("-> linearizable, but not sound"), "{reported}");
+    let picture = fs::read_to_string(directory.path().join("found/violation.svg")).unwrap();
+    assert!(picture.contains("the read misses this write"));
 }
 
 #[test]

@@ -342,6 +342,11 @@ pub(crate) fn is_split(entry: &Entry) -> bool {
     matches!(decode(entry), Ok(Some(LogCommand { admin: Some(AdminCommand::Split(_)), .. })))
 }
 
+/// Whether an entry is a `PrepareMerge`.
+pub(crate) fn is_prepare_merge(entry: &Entry) -> bool {
+    matches!(decode(entry), Ok(Some(LogCommand { admin: Some(AdminCommand::PrepareMerge(_)), .. })))
+}
+
 /// The `conf_ver` at which a membership change was proposed; `None` for any other entry.
 pub(crate) fn peers_changed_in(entry: &Entry) -> Option<u64> {
     let command = decode(entry).ok().flatten()?;

@@ -10,7 +10,7 @@ use crate::ids::StoreId;
 use crate::peer::context::{PeerCreation, PollContext};
 use crate::peer::{Installing, Merging, Peer, PeerFsm, Resident};
 use crate::peer_storage::{PeerStorage, RegionState, load_region_state};
-use crate::rules::Rule;
+use crate::rules::{Rule, RuleId};
 
 /// Loads this store's peer of a region; `None` if it was destroyed or is on another store.
 ///
@@ -71,11 +71,17 @@ pub(crate) fn create_peer<E: Engine>(
         destroy(&ctx.engine, creation.region, &leftover)?;
         return Ok(None);
     }
-    let replaces = resident != Resident::Absent;
+
     let seed = ctx.next_seed();
-    let mut fsm = load_peer(ctx, &state, seed)?;
-    if let Some(fsm) = fsm.as_mut().filter(|_| replaces && ctx.rules.holds(Rule::L15)) {
-        fsm.peer.votes_from = ctx.monotonic_raw_now() + ctx.config.election_timeout();
+    let Some(mut fsm) = load_peer(ctx, &state, seed)? else { return Ok(None) };
+    if resident != Resident::Absent && ctx.rules.holds(Rule::L15) {
+        fsm.peer.election_waits.vote_ticks = ctx.config.election_ticks;
     }
-    Ok(fsm)
+
+    // The parent's leader may not have applied the split, and then still serves these keys under
+    // its lease. That lease began before the split was committed (rules L11, M10).
+    if !creation.campaigns && ctx.rules.holds(RuleId::M10) {
+        fsm.peer.election_waits.campaign_ticks = ctx.config.election_ticks;
+    }
+    Ok(Some(fsm))
 }

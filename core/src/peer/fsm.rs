@@ -127,10 +127,10 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
 
     fn on_tick(&mut self) {
         let peer = &mut self.fsm.peer;
+        peer.election_waits.tick();
         let hibernating = peer.hibernate_on_tick(self.ctx);
         if !hibernating {
-            if peer.snapshots.installing.is_none() {
-                // No ticks during a snapshot: the peer could campaign with an incomplete log.
+            if peer.is_log_ready_for_election() {
                 peer.raft_group.tick();
             }
             peer.retry_pending_reads(self.ctx);
@@ -180,18 +180,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
                 self.fsm.peer.on_source_frozen(self.ctx, source, request);
             }
             CasualMessage::Unfreeze | CasualMessage::Wake => {}
-            // A peer that must withhold its vote must not vote for itself either (rule L15).
-            CasualMessage::Campaign if self.fsm.peer.must_withhold_vote(self.ctx) => {}
-            CasualMessage::Campaign if self.fsm.peer.snapshots.installing.is_some() => {}
-            // Campaigning clears the known leader, and with it the vote protection that the lease
-            // relies on (rule L13).
-            CasualMessage::Campaign
-                if self.fsm.peer.raft_group.raft.leader_id != raft::INVALID_ID => {}
-            CasualMessage::Campaign => {
-                if let Err(error) = self.fsm.peer.raft_group.campaign() {
-                    tracing::debug!(target: "raft", %error, "campaign failed");
-                }
-            }
+            CasualMessage::Campaign => self.fsm.peer.campaign(self.ctx),
         }
     }
 

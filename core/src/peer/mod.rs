@@ -11,6 +11,7 @@ pub(crate) mod context;
 pub(crate) mod create;
 pub(crate) mod create_on_message;
 pub(crate) mod disk_space;
+mod election;
 mod fsm;
 mod hibernate;
 mod propose;
@@ -51,6 +52,7 @@ use crate::lease::Lease;
 use crate::local_reader::delegate::{Progress, ReadDelegate, ReadProgress};
 use crate::pd::PdTask;
 use crate::peer::context::PollContext;
+use crate::peer::election::ElectionWaits;
 use crate::peer::read::queue::ReadIndexQueue;
 use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
@@ -229,9 +231,7 @@ pub(crate) struct Peer<E: Engine> {
     pub(crate) snapshots: Snapshots,
     /// The peer was removed or merged. The driver drops it after this round.
     pub(crate) is_gone: bool,
-    /// The peer grants no vote before this time. A lease may rely on that although raft-rs has
-    /// cleared the leader, or may rely on the peer that this one replaced.
-    pub(crate) votes_from: Instant,
+    pub(crate) election_waits: ElectionWaits,
     /// The committed position that a member reported along with this peer's removal.
     pub(crate) reported_commit: ApplyState,
     /// The `conf_ver` of the message that created this peer; 0 after a split or restart.
@@ -319,7 +319,7 @@ impl<E: Engine> Peer<E> {
             merging: Merging::default(),
             snapshots: Snapshots::default(),
             is_gone: false,
-            votes_from: Instant::default(),
+            election_waits: ElectionWaits::default(),
             reported_commit: ApplyState::default(),
             created_in_conf_ver: 0,
             silent_ticks: 0,
@@ -370,12 +370,6 @@ impl<E: Engine> Peer<E> {
             StateRole::Leader => "leader",
             StateRole::PreCandidate => "pre_candidate",
         }
-    }
-
-    /// Whether this peer must withhold its vote for a lease that raft-rs does not know about (rules
-    /// L13, L15).
-    pub(crate) fn must_withhold_vote(&self, ctx: &PollContext<E>) -> bool {
-        ctx.maybe_in_unsafe_vote_period() || ctx.monotonic_raw_now() < self.votes_from
     }
 
     /// Updates the read delegate.

@@ -82,6 +82,7 @@ impl<E: Engine> Peer<E> {
 
     fn on_role_changed(&mut self, ctx: &mut PollContext<E>, role: StateRole) {
         self.refuse_forwarded_reads(ctx);
+        self.note_inherited_merge();
         if role == StateRole::Leader {
             self.publish(ctx, Progress::Term(self.term()));
             self.publish(ctx, Progress::AppliedTerm(self.storage().applied_index_term()));

@@ -149,12 +149,7 @@ impl<E: Engine> Peer<E> {
         from_lease: bool,
     ) {
         let kind = message.get_msg_type();
-        let is_vote = matches!(kind, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote);
-        if is_vote && self.must_withhold_vote(ctx) {
-            return;
-        }
-        if kind == MessageType::MsgTimeoutNow && self.snapshots.installing.is_some() {
-            // The peer would campaign with an incomplete log.
+        if self.ignores_election_message(ctx, &message) {
             return;
         }
         if kind == MessageType::MsgReadIndex {
@@ -163,7 +158,9 @@ impl<E: Engine> Peer<E> {
             if message.from == self.meta.id || message.from == raft::INVALID_ID {
                 return;
             }
-            if self.answer_from_lease(ctx, &message) {
+            if self.refuse_read_index_if_merging(ctx, &message)
+                || self.answer_from_lease(ctx, &message)
+            {
                 return;
             }
             match self.accept_forwarded_read(ctx, message) {
@@ -188,28 +185,9 @@ impl<E: Engine> Peer<E> {
         if kind == MessageType::MsgHeartbeatResponse {
             self.misattribute(&mut message);
         }
-        let no_vote_ticks = self.no_vote_ticks(ctx);
+        self.update_promise(&message);
         if let Err(error) = self.raft_group.step(message) {
             tracing::debug!(target: "raft", region = self.region().id, %error, "message rejected");
-        }
-        // A leader transfer releases the voter, as does the leader's own message.
-        let is_transfer = is_vote || kind == MessageType::MsgTimeoutNow;
-        let cleared_leader = self.raft_group.raft.leader_id == raft::INVALID_ID && !is_transfer;
-        if cleared_leader && no_vote_ticks > 0 && self.rules.holds(Rule::L13) {
-            // The peer saw a higher term, for example in a delayed response. raft-rs then clears
-            // the leader, whose lease still relies on this peer not voting.
-            let no_vote_until = ctx.monotonic_raw_now() + ctx.config.base_tick * no_vote_ticks;
-            self.votes_from = self.votes_from.max(no_vote_until);
-        }
-    }
-
-    /// Remaining ticks for which this follower must withhold its vote.
-    fn no_vote_ticks(&self, ctx: &PollContext<E>) -> u32 {
-        let raft = &self.raft_group.raft;
-        match raft.leader_id {
-            raft::INVALID_ID => 0,
-            leader if leader == raft.id => 0,
-            _ => ctx.config.election_ticks.saturating_sub(raft.election_elapsed) as u32,
         }
     }
 
@@ -270,12 +248,15 @@ impl<E: Engine> Peer<E> {
 
     /// Sends the outgoing messages of raft-rs.
     pub(crate) fn send_raft_messages(&mut self, ctx: &mut PollContext<E>, messages: Vec<Message>) {
-        for message in messages {
-            // Its receiver campaigns and voters grant their votes immediately, so the lease must be
-            // suspect before it is sent (rule L6).
-            let is_timeout_now = message.get_msg_type() == MessageType::MsgTimeoutNow;
-            if is_timeout_now && self.rules.holds(Rule::L6) {
-                self.suspect_lease(ctx);
+        for mut message in messages {
+            if message.get_msg_type() == MessageType::MsgTimeoutNow {
+                // Its receiver campaigns and voters grant their votes immediately, so the lease
+                // must be suspect before it is sent (rule L6).
+                if self.rules.holds(Rule::L6) {
+                    self.suspect_lease(ctx);
+                }
+                // Only an entry beyond this index can make the lease valid again (rule L19).
+                message.index = self.raft_group.raft.raft_log.last_index();
             }
             if message.get_msg_type() == MessageType::MsgReadIndexResp
                 && let Some(context) = read_context(&message)

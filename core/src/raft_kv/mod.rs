@@ -169,6 +169,9 @@ impl<E: Engine> RaftKv<E> {
 
     /// Returns only the read index, which a remote reader must apply before it reads (mode 13).
     ///
+    /// The index may lie beyond a split, so that reader must then check that the region still has
+    /// its keys.
+    ///
     /// # Errors
     /// Those of [`RaftKv::async_snapshot`].
     pub async fn read_index(&self, mut ctx: SnapContext) -> Result<Answer<u64>, Error> {

@@ -34,7 +34,7 @@ faults! {
     Drop = "drop",
     /// A fraction of all messages is delivered twice in a row.
     Duplicate = "duplicate",
-    /// High latency between two nodes, without reordering.
+    /// High latency on some links, or messages held by link, type or region.
     Delay = "delay",
     /// A node's Raft thread pauses while its readers continue.
     PauseRaft = "pause-raft",
@@ -50,7 +50,7 @@ faults! {
     DiskStall = "disk-stall",
     /// A node's disk becomes nearly full, or so full that writes fail and the store stops.
     DiskFull = "disk-full",
-    /// A leader transfer.
+    /// A leader transfer or a campaign.
     TransferLeader = "transfer-leader",
     /// All clients go idle, so that regions hibernate.
     Lull = "lull",
@@ -60,7 +60,7 @@ faults! {
     Merge = "merge",
     /// One or two peers are added, removed, promoted or demoted.
     ChangePeers = "change-peers",
-    /// Message reordering. Not part of `all`: it opens gaps H2 and H3 by design.
+    /// Message reordering. Not part of `all`: with `duplicate` it opens gap H9.
     Reorder = "reorder",
     /// A node's clock steps backwards. Not part of `all`: monotonic clocks do not (rule L4).
     ClockStep = "clock-step",
@@ -74,12 +74,13 @@ impl Fault {
         !matches!(self, Fault::Reorder | Fault::ClockStep | Fault::ClockFreeze)
     }
 
-    /// The relative probability of this fault. Most rules concern a partitioned leader or a leader
-    /// transfer; hibernation and stopped stores exercise few.
+    /// The relative probability of this fault. Most rules concern a leader that is partitioned or
+    /// lags, or a transfer; hibernation and stopped stores exercise few.
     pub(super) fn weight(self) -> u32 {
         match self {
-            Fault::Partition => 8,
-            Fault::TransferLeader => 4,
+            Fault::Delay | Fault::TransferLeader => 8,
+            Fault::Partition | Fault::PauseApply => 6,
+            Fault::Merge => 3,
             Fault::Lull | Fault::DiskFull => 1,
             _ => 2,
         }

@@ -19,9 +19,9 @@
 //! Internally, `command` defines all requests and faults, and `world/control` executes them.
 //! `world/poll` and `world/node` correspond to `store::poller` and `store::start`; the protocol
 //! exists only in the code that real stores run. `oracle` has one file per invariant, and
-//! `world/settle` checks convergence. `world/steer` guides the search to rare states,
-//! `world/recording` records a run as a script, and `world/story` keeps a timeline for explaining a
-//! violation.
+//! `world/settle` checks convergence. `world/schedule` chooses the faults, `world/steer` guides the
+//! search to rare states, `world/recording` records a run as a script, and `world/story` keeps a
+//! timeline for explaining a violation.
 //!
 //! Crashes inside RocksDB, tokio and sockets are not simulated.
 //!

@@ -140,6 +140,9 @@ impl Store {
     }
 
     /// Makes this store's peer of a region campaign, for the first election of a new region.
+    ///
+    /// It has no effect on a learner, on a peer that knows a leader, or while a lease may still
+    /// rely on the peer: for one election timeout after a restart, a split or a leader's message.
     pub fn campaign(&self, region: RegionId) {
         self.router.post(region, PeerMsg::Casual(CasualMessage::Campaign));
     }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use raftlens_core::sim::{
     Fault, Invariant, OpResult, Report, RunConfig, SimConfig, SimError, World, run,
 };
-use raftlens_core::{Config, ConfigError, Consistency, Rule, Rules};
+use raftlens_core::{Config, ConfigError, Consistency, Rule, RuleId, Rules};
 
 fn seconds(seconds: u64) -> RunConfig {
     RunConfig { duration: Duration::from_secs(seconds), ..RunConfig::default() }
@@ -191,9 +191,42 @@ fn rules_that_are_off_are_found() {
 }
 
 #[test]
+fn a_response_is_checked_after_its_client_has_given_up() {
+    let mut config = seconds(3);
+    config.sim.clients = 12;
+    config.faults = vec![Fault::PauseRaft];
+    let mut world = raftlens_core::sim::prepare(1, &config).unwrap();
+    let report = raftlens_core::sim::run_in(&mut world, &config);
+    assert!(report.violations.is_empty(), "{}", describe(&report));
+
+    // The report counts what clients got in time, and the history also has the late responses.
+    let history = world.history();
+    let returned = history.ops.iter().filter(|op| op.returned_ns.is_some()).count() as u64;
+    assert!(report.operations["given_up"] > 0 && returned > report.answered(), "{report:?}");
+}
+
+#[test]
+fn a_recorded_script_replays_holds_old_regions_and_reseeding() {
+    use raftlens_core::sim::{RunPath, Turn, prepare_path, run_in, script::play};
+
+    let mut config = seconds(2);
+    config.faults = vec![Fault::Delay, Fault::Split, Fault::Merge, Fault::TransferLeader];
+    let path = RunPath { seed: 1, turns: vec![Turn { at_ns: 500_000_000, seed: 2 }] };
+    let mut world = prepare_path(&path, &config).unwrap();
+    world.record_script();
+    run_in(&mut world, &config);
+
+    let script = world.recorded_script().unwrap();
+    for command in ["\nhold ", "\nrelease ", " version=", "\nreseed 2\n"] {
+        assert!(script.contains(command), "no {command:?}");
+    }
+    assert_eq!(play(&script, &[]).unwrap().violations, []);
+}
+
+#[test]
 fn every_rule_has_a_scenario_that_fails_only_without_it() {
     let mut wrong = Vec::new();
-    for rule in Rule::ALL {
+    for rule in RuleId::ALL {
         let scenarios = rules::for_rule(*rule);
         if scenarios.is_empty() && rules::scripts::for_rule(*rule).is_empty() {
             wrong.push(format!("{} has no scenario", rule.id()));

@@ -4,7 +4,7 @@
 use std::{env, fs};
 
 use raftlens_core::Rule;
-use raftlens_core::sim::script::{Mistake, play};
+use raftlens_core::sim::script::{Mistake, play, play_with};
 use raftlens_core::sim::{Invariant, SimError};
 
 use crate::rules::scripts::{Without, folder, scripts, without};
@@ -70,7 +70,10 @@ fn every_scenario_shows_what_it_says_of_a_missing_rule() {
     let mut shown = Vec::new();
     for (name, _, text) in scripts() {
         for Without { rules, words } in without(&text) {
-            let played = play(&text, &rules).expect("a script");
+            let played = play_with(&text, &[], |config| {
+                config.rules = rules.iter().fold(config.rules, |on, rule| on.without_id(*rule));
+            })
+            .expect("a script");
             let (with, without) = (count_outputs(&text, words), count_outputs(&played.text, words));
             assert!(without > with, "{name}, without {rules:?}:\n{}", played.text);
             shown.extend(rules);

@@ -30,9 +30,6 @@ const FIXED_OPERATORS: Range<u64> = 1..1001;
 const FRESH_SEEDS: u64 = 500;
 const FRESH_OPERATORS: u64 = 3000;
 
-/// The number of world configurations that [`config_for`] cycles through.
-const WORLD_KINDS: u64 = 5;
-
 /// The time limit for shrinking a failing script.
 const SHRINK_MAX: Duration = Duration::from_secs(45);
 
@@ -49,18 +46,6 @@ fn fresh_seeds(count_variable: &str, default_count: u64) -> Range<u64> {
         number.unwrap_or(0) % 1_000_000_000 * 10_000
     });
     first..first + from_env(count_variable).unwrap_or(default_count)
-}
-
-/// Varies the cluster by seed: three voters, with one or two spare nodes, or with a learner.
-fn config_for(seed: u64) -> RunConfig {
-    let mut config = RunConfig::default();
-    match seed % WORLD_KINDS {
-        0 | 1 => {}
-        2 => config.sim.spares = 1,
-        3 => config.sim.learners = 1,
-        _ => config.sim.spares = 2,
-    }
-    config
 }
 
 /// The recorded script of a failed run, shrunk as far as the time limit allows.
@@ -110,20 +95,19 @@ fn search<Run: Send>(
 
 /// A steered search depends on the order in which its threads finish, so its runs are not fixed.
 fn search_with_faults(seeds: Range<u64>, is_steered: bool) {
-    // One per configuration, because a path replays only in the same kind of world.
-    let steering: Vec<Mutex<Steering>> = (0..WORLD_KINDS).map(|_| Mutex::default()).collect();
+    let steering = Mutex::new(Steering::default());
     let run = |seed| {
-        let steering = &steering[(seed % WORLD_KINDS) as usize];
         let steering = || steering.lock().unwrap_or_else(PoisonError::into_inner);
         let path =
             if is_steered { steering().next(seed) } else { RunPath { seed, turns: Vec::new() } };
-        let report = run_path(&path, &config_for(seed)).expect("a world");
+        let report =
+            run_path(&path, &RunConfig::varied(path.seed, Rules::ALL_ON)).expect("a world");
         steering().learn(&path, &report);
         let violation = format!("{path:?}: {}", report.violations.first()?);
         Some((path, violation))
     };
-    let script = |seed, path: &RunPath| {
-        let config = config_for(seed);
+    let script = |_, path: &RunPath| {
+        let config = RunConfig::varied(path.seed, Rules::ALL_ON);
         let mut world = prepare_path(path, &config).expect("a world");
         world.record_script();
         run_in(&mut world, &config);

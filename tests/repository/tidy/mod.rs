@@ -425,7 +425,9 @@ fn rule_faults(name: &str, text: &str) -> Vec<String> {
         && name != "core/src/rules.rs";
     let takes_away = |line: &str| {
         let others = line.replace("Rules::ALL_ON", "");
-        others.contains("Rules::") || others.contains(".without(Rule")
+        others.contains("Rules::")
+            || others.contains(".without(Rule")
+            || others.contains(".without_id(")
     };
     let lines = (1..).zip(text.lines()).filter(|(_, line)| is_store && takes_away(line));
     lines.map(|(number, line)| format!("{name}:{number}: {}", line.trim())).collect()

@@ -9,7 +9,7 @@ use crate::peer::context::PollContext;
 use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
-use crate::rules::Rule;
+use crate::rules::{Rule, RuleId};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
@@ -146,7 +146,7 @@ impl<E: Engine> Peer<E> {
     pub(crate) fn blocked_by(&self, read: &ReadIndexRequest<E::Snapshot>) -> Option<TraceContext> {
         let front = self.head_of_line.filter(|front| front.id != read.id)?;
         let was_ready = read.wants_index_only()
-            || read.read_index.is_some_and(|index| index <= front.applied_index);
+            || read.required_index().is_some_and(|index| index <= front.applied_index);
         let was_behind = read.confirmed_at.is_some_and(|at| at <= front.at);
         front.trace.filter(|_| was_ready && was_behind)
     }
@@ -163,10 +163,9 @@ impl<E: Engine> Peer<E> {
             enter_function!("ready_to_handle_read", "Peer/leader", "Peer::ready_to_handle_read");
         let storage = self.storage();
         let in_term = storage.applied_index_term() == self.term() || !self.rules.holds(Rule::T4);
-        in_term
-            && !self.is_splitting()
-            && !self.is_merging()
-            && (!self.strict || storage.applied_index() >= min_read_index(read))
+        let has_applied =
+            read.required_index().is_some_and(|index| storage.applied_index() >= index);
+        in_term && !self.is_splitting() && !self.is_merging() && (!self.strict || has_applied)
     }
 
     /// Responds to a follower's or learner's confirmed reads, up to its applied index.
@@ -177,11 +176,10 @@ impl<E: Engine> Peer<E> {
             "Peer::post_pending_read_index_on_replica"
         );
         while let Some(read) = self.pending_reads.pop_front() {
-            let index = read.read_index;
             // A caller that wants only the index does its own waiting (rule P8).
-            if read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(index) {
+            if read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(&read) {
                 self.response_read(ctx, read, true);
-            } else if self.exceeds_max_apply_lag(ctx, index) {
+            } else if self.exceeds_max_apply_lag(ctx, read.required_index()) {
                 self.refuse_lagging_read(read);
             } else {
                 self.record_head_of_line(ctx, &read);
@@ -192,7 +190,7 @@ impl<E: Engine> Peer<E> {
 
     /// Whether this peer has applied the read index (rule T6), is not being merged away (rule P2)
     /// and is not applying a snapshot (rule P3).
-    fn ready_to_handle_unsafe_replica_read(&self, read_index: Option<u64>) -> bool {
+    fn ready_to_handle_unsafe_replica_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span = enter_function!(
             "ready_to_handle_unsafe_replica_read",
             "Peer",
@@ -205,6 +203,11 @@ impl<E: Engine> Peer<E> {
         if self.is_handling_snapshot() {
             return false;
         }
+
+        // The request may be from this peer's time as the leader, when later reads joined it (rule
+        // T17).
+        let read_index =
+            if self.rules.holds(RuleId::T17) { read.required_index() } else { read.read_index };
         let applied_index = self.storage().applied_index();
         read_index.is_some_and(|index| applied_index >= index || !self.rules.holds(Rule::T6))
     }
@@ -225,10 +228,4 @@ impl<E: Engine> Peer<E> {
             read.command.callback.fail(Error::ReadIndexNotReady { region, reason }, term);
         }
     }
-}
-
-/// The lowest applied index at which every read of the request may be served (rule T16).
-fn min_read_index<S>(request: &ReadIndexRequest<S>) -> u64 {
-    let joined = request.reads.iter().map(|read| read.joined_at_index).max().unwrap_or(0);
-    joined.max(request.read_index.unwrap_or(0))
 }

@@ -16,6 +16,7 @@ use crate::ids::PeerId;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::router::message::Payload;
+use crate::rules::RuleId;
 
 /// Limit on tracked requests, above what followers accumulate between two elections. Requests
 /// beyond it rely on the sender's retry.
@@ -43,6 +44,24 @@ impl ForwardedReads {
 }
 
 impl<E: Engine> Peer<E> {
+    /// Rejects a `MsgReadIndex` if this leader's region is being merged away, and returns whether it
+    /// did. The target's writes are in another log, so no index of this one covers them (rule M9).
+    pub(crate) fn refuse_read_index_if_merging(
+        &self,
+        ctx: &mut PollContext<E>,
+        message: &Message,
+    ) -> bool {
+        if !self.is_leader() || !self.is_merging() || !self.rules.holds(RuleId::M9) {
+            return false;
+        }
+
+        // The sender retries until its peer is destroyed or the merge is rolled back.
+        if let Some(context) = context(message) {
+            self.refuse_read_index(ctx, message.from, context.to_vec());
+        }
+        true
+    }
+
     /// Tracks a `MsgReadIndex`. Returns it if it should be stepped into raft-rs.
     pub(crate) fn accept_forwarded_read(
         &mut self,

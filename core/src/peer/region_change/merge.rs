@@ -21,7 +21,7 @@ use prost::Message as _;
 use raft::eraftpb::Entry;
 use raft::{GetEntriesContext, StateRole};
 
-use crate::apply::{ApplyTask, ApplyWork, check_neighbours};
+use crate::apply::{ApplyTask, ApplyWork, check_neighbours, is_prepare_merge};
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::ids::{RegionId, StoreId};
@@ -34,7 +34,7 @@ use crate::region::{Region, RegionEpoch};
 use crate::request::admin::{AdminCommand, CommitMerge, RollbackMerge};
 use crate::request::{COMMIT_MERGE_CONTEXT, LogCommand};
 use crate::router::message::{CasualMessage, CatchUp, MergeRequest};
-use crate::rules::Rule;
+use crate::rules::{Rule, RuleId};
 use crate::trace::spans::enter_function;
 
 /// The merge state of a peer.
@@ -44,6 +44,9 @@ pub(crate) struct Merging {
     pub(crate) prepared: Option<MergeState>,
     /// Index of the last `PrepareMerge` known to be committed (rule M1).
     pub(crate) last_committed_index: u64,
+    /// Index of the last `PrepareMerge` that this leader had in its log, unapplied, when it was
+    /// elected; 0 if there was none or it is not the leader (rule M9).
+    inherited_index: u64,
     /// Ticks since this peer applied the `PrepareMerge`.
     waited_ticks: usize,
     /// The target that waits for this source, and the index that the source must apply.
@@ -79,7 +82,30 @@ impl<E: Engine> Peer<E> {
     /// Whether reads are blocked because this region is being merged away (rule M3).
     pub(crate) fn is_merging(&self) -> bool {
         let _span = enter_function!("is_merging", "Peer", "Peer::is_merging");
-        self.is_prepared_to_merge() && self.rules.holds(Rule::M3)
+        let has_inherited = self.merging.inherited_index > self.storage().applied_index();
+        (self.is_prepared_to_merge() || has_inherited) && self.rules.holds(Rule::M3)
+    }
+
+    /// Runs on a role change. A new leader treats an unapplied `PrepareMerge` in its log as
+    /// committed: an earlier leader may have committed it, and the target may already serve the
+    /// range. A read index does not wait for apply, so rule T4 would not stop it (rule M9).
+    pub(crate) fn note_inherited_merge(&mut self) {
+        self.merging.inherited_index = 0;
+        let log = &self.raft_group.raft.raft_log;
+        let (from, last) = (self.storage().applied_index() + 1, log.last_index());
+        if !self.is_leader() || from > last || !self.rules.holds(RuleId::M9) {
+            return;
+        }
+
+        self.merging.inherited_index =
+            match log.slice(from, last + 1, None, GetEntriesContext::empty(false)) {
+                Ok(entries) => entries
+                    .iter()
+                    .rfind(|entry| is_prepare_merge(entry))
+                    .map_or(0, |entry| entry.index),
+                // Any of the entries could be one.
+                Err(_) => last,
+            };
     }
 
     /// Like `is_merging`, but independent of rule switches. For everything but reads.

@@ -3,7 +3,7 @@
 //! Other peers may already have applied the split and elected a leader for a new region. So the
 //! leader stops renewing its lease and serving ReadIndex as soon as the split is committed, before
 //! any message reveals that (rules M1, M2). Reads under the existing lease remain safe, because the
-//! new region's other peers wait a full election timeout.
+//! new region's other peers do not campaign until it has ended (rule M10).
 
 use std::sync::Arc;
 
@@ -39,7 +39,8 @@ impl<E: Engine> Peer<E> {
     /// them (rule M1).
     ///
     /// Only this term's proposals are checked. An earlier leader's entries are committed by an
-    /// entry of this term, and no read is served until that one is applied (rules T1, T4).
+    /// entry of this term, and no data is served until that one is applied (rules T1, T4). For a
+    /// read index, see [`Peer::note_inherited_merge`].
     pub(crate) fn note_committed_changes(&mut self, ctx: &PollContext<E>, before: u64) {
         let commit = self.storage().commit_index();
         if !self.is_leader() || commit <= before {
@@ -83,7 +84,7 @@ impl<E: Engine> Peer<E> {
         }
         for (region, range) in created.into_iter().zip(ranges) {
             // On the leader's store, which held the lease, the new peer may campaign immediately.
-            // Everywhere else it must wait for an election timeout; rule M2 depends on that.
+            // Everywhere else it must wait until that lease has ended (rule M10).
             ctx.effects.creations.push(PeerCreation {
                 region: region.region_id(),
                 campaigns,

@@ -26,8 +26,9 @@ pub(in crate::sim) enum Command {
     Transfer { region: u64, to: u64 },
     /// Sends a write to a node.
     Write { node: u64, key: Vec<u8>, value: Vec<u8>, client: Option<usize> },
-    /// Sends a read to a node.
-    Read { node: u64, key: Vec<u8>, how: ReadHow, client: Option<usize> },
+    /// Sends a read to a node. With `version`, it is for the region that had the key in that
+    /// version of its epoch, as from a client that has missed a split or merge.
+    Read { node: u64, key: Vec<u8>, how: ReadHow, version: Option<u64>, client: Option<usize> },
     /// Starts a named batch of reads on a node.
     Batch { name: String, node: u64 },
     /// Splits a region.
@@ -74,6 +75,8 @@ pub(in crate::sim) enum Command {
     Isolate { nodes: Vec<u64> },
     /// Ends all network faults.
     Heal,
+    /// Draws all further latencies, faults and requests from a new seed.
+    Reseed { seed: u64 },
 }
 
 impl Command {

@@ -39,7 +39,8 @@ impl Command {
             "read" => {
                 let (node, key) = (known.node(words)?, words.key()?);
                 let how = known.how(words)?;
-                Command::Read { node, key, how, client: known.client(words)? }
+                let version = words.option("version").map(number).transpose()?;
+                Command::Read { node, key, how, version, client: known.client(words)? }
             }
             "batch" => {
                 let name = words.word("a name")?.to_owned();
@@ -122,6 +123,7 @@ impl Command {
             "mend" => Command::Mend { edges: known.edges(words)? },
             "isolate" => Command::Isolate { nodes: known.nodes(words)? },
             "heal" => Command::Heal,
+            "reseed" => Command::Reseed { seed: number(words.word("a seed")?)? },
             _ => return Ok(None),
         };
         Ok(Some(command))
@@ -341,6 +343,7 @@ mod tests {
             "read n1 k",
             "read n4 k index=n3 client=0",
             "read n1 k last-of=b12 client=5",
+            "read n1 k replica version=2 client=5",
             "batch b12 n1",
             "split r1 at m\\x00",
             "split r1 at m right-derive as r7",
@@ -375,6 +378,7 @@ mod tests {
             "mend n1->n2",
             "isolate n1,n2",
             "heal",
+            "reseed 17",
         ] {
             let Line::Command { mut words, .. } = Line::parse(line) else { panic!("{line}") };
             let name = words.word("a command").unwrap();

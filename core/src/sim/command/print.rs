@@ -18,8 +18,12 @@ impl fmt::Display for Command {
                 let (key, value) = (escaped(key), escaped(value));
                 write!(f, "write n{node} {key} {value}{}", By(*client))
             }
-            Command::Read { node, key, how, client } => {
-                write!(f, "read n{node} {}{how}{}", escaped(key), By(*client))
+            Command::Read { node, key, how, version, client } => {
+                write!(f, "read n{node} {}{how}", escaped(key))?;
+                if let Some(version) = version {
+                    write!(f, " version={version}")?;
+                }
+                write!(f, "{}", By(*client))
             }
             Command::Batch { name, node } => write!(f, "batch {name} n{node}"),
             Command::Split(SplitAt { region, key, right_derive, new }) => {
@@ -69,6 +73,7 @@ impl fmt::Display for Command {
             Command::Mend { edges } => write!(f, "mend {edges}"),
             Command::Isolate { nodes } => write!(f, "isolate {}", Nodes(nodes)),
             Command::Heal => f.write_str("heal"),
+            Command::Reseed { seed } => write!(f, "reseed {seed}"),
         }
     }
 }

@@ -3,12 +3,11 @@
 //! Source: TiKV rejects all other requests between the start and the end of a flashback. A write
 //! that slipped in would be lost, or survive when it should not.
 
-use prost::Message as _;
-use raft::eraftpb::{Entry, EntryType};
+use raft::eraftpb::Entry;
 
 use crate::apply::Applied;
-use crate::request::LogCommand;
 use crate::request::admin::AdminCommand;
+use crate::sim::oracle::read_freshness::successful_command;
 
 /// Checks a region's applied entries, given its flashback state before them.
 pub(in crate::sim) fn flashback(
@@ -16,13 +15,8 @@ pub(in crate::sim) fn flashback(
     entries: &[Entry],
     results: &[Applied],
 ) -> Result<(), String> {
-    let is_done = |entry: &&Entry| {
-        let result = results.iter().find(|result| result.index == entry.index);
-        entry.get_entry_type() == EntryType::EntryNormal
-            && result.is_some_and(|applied| applied.result.is_ok())
-    };
-    for entry in entries.iter().filter(is_done) {
-        let Ok(command) = LogCommand::decode(entry.get_data()) else { continue };
+    for entry in entries {
+        let Some(command) = successful_command(entry, results) else { continue };
         if is_in_flashback && let Some(mutation) = command.mutations.first() {
             let (key, index) = (mutation.key.escape_ascii(), entry.index);
             return Err(format!("{key} was written by entry {index} during a flashback"));
@@ -36,10 +30,12 @@ pub(in crate::sim) fn flashback(
 
 #[cfg(test)]
 mod tests {
+    use prost::Message as _;
+
     use super::*;
     use crate::error::Error;
     use crate::ids::RegionId;
-    use crate::request::Mutation;
+    use crate::request::{LogCommand, Mutation};
 
     #[test]
     fn write_during_flashback_is_detected() {

@@ -9,6 +9,7 @@
 //! its term (T1), or by a local reader, which does not check the role. A lease blocked by T1 may
 //! overlap the next leader's.
 
+use std::fmt;
 use std::sync::Arc;
 
 use crate::region::Region;
@@ -24,6 +25,17 @@ pub(in crate::sim) struct LeaseHolder {
     pub(in crate::sim) left_ns: i64,
 }
 
+impl fmt::Display for LeaseHolder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let LeaseHolder { node, region, term, left_ns } = self;
+        let (id, epoch, left_ms) = (region.id, region.epoch, *left_ns as f64 / 1e6);
+        write!(
+            f,
+            "n{node} of region {id} (epoch {epoch}) in term {term} for another {left_ms:.3} ms"
+        )
+    }
+}
+
 /// Checks that no other node holds a lease for a key in the range of `holder`.
 pub(in crate::sim) fn lease_exclusive(
     holder: &LeaseHolder,
@@ -32,19 +44,8 @@ pub(in crate::sim) fn lease_exclusive(
     let collides =
         |other: &LeaseHolder| other.node != holder.node && other.region.overlaps(&holder.region);
     let Some(other) = others.find(collides) else { return Ok(()) };
-    let describe = |holder: &LeaseHolder| {
-        let (left_ms, region) = (holder.left_ns as f64 / 1e6, &holder.region);
-        format!(
-            "n{} of region {} (epoch {}) in term {} for another {left_ms:.3} ms",
-            holder.node, region.id, region.epoch, holder.term
-        )
-    };
     let key = holder.region.start_key.as_slice().max(&other.region.start_key).escape_ascii();
-    Err(format!(
-        "two leases at once of the keys from '{key}': {}, {}",
-        describe(holder),
-        describe(&other)
-    ))
+    Err(format!("two leases at once of the keys from '{key}': {holder}, {other}"))
 }
 
 #[cfg(test)]

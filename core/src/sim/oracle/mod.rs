@@ -8,9 +8,11 @@ mod committed_entries;
 mod election_safety;
 mod flashback;
 mod lease_exclusive;
+mod lease_promised;
 mod linearizability;
 mod liveness;
 mod one_answer;
+mod read_freshness;
 
 use std::fmt;
 
@@ -19,19 +21,28 @@ pub(super) use self::committed_entries::{CommittedEntries, Entry};
 pub(super) use self::election_safety::ElectionSafety;
 pub(super) use self::flashback::flashback;
 pub(super) use self::lease_exclusive::{LeaseHolder, lease_exclusive};
+pub(super) use self::lease_promised::{lease_promised, no_candidate_after_split};
 pub(super) use self::linearizability::linearizability;
 pub(super) use self::liveness::liveness;
 pub(super) use self::one_answer::{OneAnswer, not_hung};
+pub(super) use self::read_freshness::{ApplyEvent, LogPosition, ReadFreshness, ReadStart};
 use crate::history::Op;
+
+/// The first words of a violation that `read_freshness` found.
+const STALE_READ: &str = "stale read";
+/// The first words of a violation that `lease_promised` found.
+const UNPROTECTED_LEASE: &str = "unprotected lease";
 
 /// An invariant that the simulator checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Invariant {
-    /// Each key behaves like one register.
+    /// Each key behaves like one register, and no read misses a write that was observable when it
+    /// began.
     Linearizability,
     /// Every request gets exactly one response.
     OneAnswer,
-    /// Two nodes never hold a usable lease for the same key at the same true time.
+    /// Two nodes never hold a usable lease for the same key at the same true time, and no quorum
+    /// would vote during a lease.
     LeaseExclusive,
     /// Each term has at most one leader.
     ElectionSafety,
@@ -74,6 +85,27 @@ pub struct Violation {
     pub words: String,
     /// The client operations that prove it, if any.
     pub operations: Vec<Op>,
+}
+
+impl Violation {
+    /// Whether it was found in the state of the nodes alone: a stale read that no other operation
+    /// has to contradict, or a lease that no second leader has to overlap.
+    pub fn needs_no_witness(&self) -> bool {
+        // Programs build this struct and match on `Invariant`, so neither can tell the checks apart.
+        self.words.starts_with(STALE_READ) || self.words.starts_with(UNPROTECTED_LEASE)
+    }
+
+    /// Violations of one kind repeat each other.
+    pub(super) fn kind(&self) -> ViolationKind {
+        ViolationKind { invariant: self.invariant, needs_no_witness: self.needs_no_witness() }
+    }
+}
+
+/// The check that found a violation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ViolationKind {
+    invariant: Invariant,
+    needs_no_witness: bool,
 }
 
 impl fmt::Display for Violation {

@@ -179,9 +179,9 @@ fn command(
     };
     debug_assert!(stage.world.events() >= seen, "a log only grows");
     words.end()?;
-    // Print only the first violation of each invariant.
+    // Print only the first violation of each kind.
     for violation in stage.world.violations().iter().skip(known) {
-        if stage.reported.insert(violation.invariant) {
+        if stage.reported.insert(violation.kind()) {
             came.extend(show::violation(violation));
         }
     }
@@ -192,7 +192,7 @@ fn command(
 const COMMANDS: &str = "world, elect, campaign, transfer, write, read, go-on, repeat, batch, wait, result, \
                         split, merge, flashback, remember, put, remove, change, run, at, \
                         mark, hold, release, drop, cut, mend, isolate, heal, slow, network, pause, resume, crash, \
-                        restart, downgrade, stall, disk, clock, burden, settle, show, count, check, begin, say";
+                        restart, downgrade, stall, disk, clock, burden, reseed, settle, show, count, check, begin, say";
 
 impl Stage {
     fn command(

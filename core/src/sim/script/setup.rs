@@ -53,7 +53,7 @@ pub(super) fn config(words: &mut Words<'_>) -> Result<SimConfig, Mistake> {
             "deadline" => config.core.deadline = span(value)?,
             "rules-off" => {
                 for id in value.split(',') {
-                    config.rules = config.rules.without(id.parse()?);
+                    config.rules = config.rules.without_id(id.parse()?);
                 }
             }
             _ => return Err(unknown(key, "setting of a world", OPTIONS)),

@@ -178,6 +178,10 @@ impl Stage {
 
 /// Formats a violation and its operations, in invocation order.
 pub(super) fn violation(violation: &Violation) -> Vec<String> {
+    if violation.needs_no_witness() {
+        return vec![format!("violation of {}: {}", violation.invariant.as_str(), violation.words)];
+    }
+
     // If there are operations, print them instead of the long explanation.
     let words = match violation.operations.is_empty() {
         true => violation.words.as_str(),

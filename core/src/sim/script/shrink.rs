@@ -1,7 +1,7 @@
 //! Shrinks a failing script by delta debugging.
 //!
-//! It removes ever smaller runs of lines while the same invariant is still violated, then rounds
-//! the times. The budget is counted in simulated events, as a multiple of one full replay, so it is
+//! It removes old requests and ever smaller runs of lines while the same invariant is still
+//! violated, then rounds the times. The budget is counted in simulated events, as a multiple of one full replay, so it is
 //! deterministic and scales with the script.
 
 use std::time::Duration;
@@ -12,11 +12,26 @@ use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::script::play_until;
 use crate::sim::world::World;
 
+/// How long before a violation requests are kept, in nanoseconds: not at all, for about an election
+/// timeout, or for as long as a fault.
+const KEPT_NS: [u64; 3] = [0, 100_000_000, 400_000_000];
+
+/// Number of other seeds with which a much shorter script is tried.
+const RESEEDS: u64 = 4;
+
 /// A command and its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Step {
     at_ns: Option<u64>,
     command: String,
+}
+
+impl Step {
+    /// Whether the command has one of these names.
+    fn is_one_of(&self, names: &[&str]) -> bool {
+        let Line::Command { mut words, .. } = Line::parse(&self.command) else { return false };
+        words.word("a command").is_ok_and(|name| names.contains(&name))
+    }
 }
 
 /// The state and remaining budget of a shrink.
@@ -45,6 +60,49 @@ impl Search<'_> {
         let Ok(played) = play_until(&text, self.rules_off, &ends) else { return false };
         self.events_left = self.events_left.saturating_sub(played.events);
         played.violations.iter().any(is_it)
+    }
+
+    /// Removes the reads, and then the writes, from before the last moments. They are most of a
+    /// recorded script, and few matter. `until_ns` is the time of the violation.
+    fn remove_old_requests(&mut self, mut steps: Vec<Step>, until_ns: u64) -> Vec<Step> {
+        for names in [&["read", "batch"][..], &["write"]] {
+            for kept_ns in KEPT_NS {
+                let since_ns = until_ns.saturating_sub(kept_ns);
+                if let Some(fewer) = self.without_requests_before(&steps, names, since_ns) {
+                    steps = fewer;
+                    break;
+                }
+            }
+        }
+        steps
+    }
+
+    /// The steps without the commands of these names up to `since_ns`, if the violation remains.
+    fn without_requests_before(
+        &mut self,
+        steps: &[Step],
+        names: &[&str],
+        since_ns: u64,
+    ) -> Option<Vec<Step>> {
+        let is_old = |step: &Step| step.at_ns.is_some_and(|at_ns| at_ns <= since_ns);
+        let mut fewer = steps.to_vec();
+        fewer.retain(|step| !is_old(step) || !step.is_one_of(names));
+        if fewer.len() == steps.len() {
+            return None;
+        }
+        if self.reproduces(&fewer) {
+            return Some(fewer);
+        }
+
+        // Every removed request shifts all later latencies and election timeouts, so try others.
+        fewer.insert(0, Step { at_ns: None, command: String::new() });
+        for seed in 1..=RESEEDS {
+            fewer[0].command = format!("reseed {seed}");
+            if self.reproduces(&fewer) {
+                return Some(fewer);
+            }
+        }
+        None
     }
 
     /// Removes ever smaller runs of steps until every step is needed.
@@ -121,6 +179,7 @@ pub fn shrink(
     }
     let for_times = search.events_left / 8;
     search.events_left -= for_times;
+    let steps = search.remove_old_requests(steps, until_ns);
     let steps = search.shorten(steps);
     search.events_left += for_times;
     let steps = search.round(steps);

@@ -6,7 +6,7 @@ use crate::region::Region;
 use crate::sim::command::Known;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::Words;
-use crate::sim::oracle::Invariant;
+use crate::sim::oracle::ViolationKind;
 use crate::sim::world::World;
 use crate::sim::world::control::StoppedRead;
 use crate::sim::world::requests::OpId;
@@ -23,8 +23,8 @@ pub(super) struct Stage {
     pub(super) remembered: BTreeMap<String, Region>,
     /// The last log index of each peer at the last `mark`.
     pub(super) marked: BTreeMap<(u64, u64), u64>,
-    /// The invariants whose violation has been printed.
-    pub(super) reported: BTreeSet<Invariant>,
+    /// The kinds of violations that have been printed.
+    pub(super) reported: BTreeSet<ViolationKind>,
     pub(super) has_panicked: bool,
 }
 

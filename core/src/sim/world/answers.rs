@@ -4,13 +4,14 @@ use crate::engine::{Engine, Family};
 use crate::error::Error;
 use crate::history::{Op, OpKind};
 use crate::ids::RegionId;
+use crate::peer_storage::load_region_state;
 use crate::raft_kv::RaftKv;
 use crate::request::callback::{ReadMode, ReadValue};
 use crate::sim::disk::Disk;
 use crate::sim::oracle::{Invariant, not_hung};
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
-use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
+use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 use crate::sim::world::waiting::{Answer, Found, Receiver};
 
 /// Election timeouts without faults after which a read that is still pending counts as lost.
@@ -37,7 +38,7 @@ impl World {
                 let operations = self.operation(op);
                 self.violate(Invariant::OneAnswer, words, operations);
             }
-            if self.request(op).result == OpResult::Pending {
+            if self.request(op).awaits_response() {
                 self.on_answer(op, answer);
             }
         }
@@ -60,6 +61,7 @@ impl World {
         let value = match result {
             Ok(Found::Written) => return self.finish(op, OpResult::Written),
             Ok(Found::Value(ReadValue::Index(index))) => {
+                self.check_read_index(op, index);
                 self.request_mut(op).index = index;
                 return self.await_applied(op);
             }
@@ -88,25 +90,8 @@ impl World {
         if request.result != OpResult::Pending {
             return;
         }
-        let running = self.node(consumer).running.as_ref();
-        let value = running.and_then(|running| {
-            let region = RegionId(request.region);
-            // The consumer needs an initialized peer with complete data.
-            let peer = &running.fsms.get(&region)?.peer;
-            if !peer.is_initialized() || peer.snapshots.installing.is_some() {
-                return None;
-            }
-            // The index belongs to the region that had the key when it was returned.
-            if !peer.region().contains(&request.key) {
-                return Some(Err(Error::RegionNotFound(region)));
-            }
-            let applied = running.applied.get(&region)?;
-            if *applied < request.index {
-                return None;
-            }
-            running.ctx.engine.get(Family::Data, &request.key).ok().map(Ok)
-        });
-        match value {
+
+        match self.read_at_index(consumer, request) {
             Some(Err(error)) => self.finish(op, OpResult::Failed(error)),
             Some(Ok(value)) => {
                 let mode = ReadMode::ReadIndex;
@@ -117,6 +102,37 @@ impl World {
                 self.queue.push(at_ns, Event::AwaitApplied { op });
             }
         }
+    }
+
+    /// The value that the consumer of a read index reads; `None` while it has to wait.
+    fn read_at_index(
+        &self,
+        consumer: u64,
+        request: &Request,
+    ) -> Option<Result<Option<Vec<u8>>, Error>> {
+        let running = self.node(consumer).running.as_ref()?;
+        let region = RegionId(request.region);
+
+        // The consumer needs an initialized peer with complete data.
+        let peer = &running.fsms.get(&region)?.peer;
+        if !peer.is_initialized() || !peer.has_complete_data() {
+            return None;
+        }
+
+        // The index belongs to the region that had the key when it was returned.
+        if !peer.region().contains(&request.key) {
+            return Some(Err(Error::RegionNotFound(region)));
+        }
+        if *running.applied.get(&region)? < request.index {
+            return None;
+        }
+
+        // The engine can be ahead of the peer, and the range that counts is the one of the data.
+        let state = load_region_state(&running.ctx.engine, region).ok()??;
+        if state.is_tombstone || !state.region.contains(&request.key) {
+            return Some(Err(Error::RegionNotFound(region)));
+        }
+        running.ctx.engine.get(Family::Data, &request.key).ok().map(Ok)
     }
 
     /// Fails a read with the timeout error that `RaftKv` would return.
@@ -145,33 +161,37 @@ impl World {
     }
 
     fn finish(&mut self, op: OpId, result: OpResult) {
-        let now_ns = self.now_ns();
         self.note_result(op, &result);
-        self.count(op, &result);
-        let history = self.request(op).history;
-        if let Some(slot) = history {
-            match &result {
-                OpResult::Value { value, .. } => {
-                    if let Some(op) = &mut self.history[slot] {
-                        op.kind = OpKind::Read(value.clone());
-                        op.returned_ns = Some(now_ns);
-                    }
-                }
-                OpResult::Written => {
-                    if let Some(op) = &mut self.history[slot] {
-                        op.returned_ns = Some(now_ns);
-                    }
-                }
-                // It certainly had no effect, or is a read without a result.
-                OpResult::Failed(error) if !error.is_undetermined() => self.history[slot] = None,
-                // Undetermined: a write may still take effect at any time.
-                OpResult::Failed(_) | OpResult::GivenUp | OpResult::Pending => {}
-            }
+        self.update_history(op, &result);
+        if let OpResult::Value { value, .. } = &result {
+            self.check_read_value(op, value.as_deref());
         }
-        let client = self.request(op).client;
+
+        // A late response is checked like any other, but its client has moved on.
+        let is_late = self.request(op).result == OpResult::GivenUp;
+        if !is_late {
+            self.count(op, &result);
+        }
         self.request_mut(op).result = result;
-        if let Some(client) = client {
+        if !is_late && let Some(client) = self.request(op).client {
             self.client_answered(client, op);
+        }
+    }
+
+    fn update_history(&mut self, op: OpId, result: &OpResult) {
+        let now_ns = self.now_ns();
+        let Some(slot) = self.request(op).history else { return };
+        let Some(operation) = &mut self.history[slot] else { return };
+        match result {
+            OpResult::Value { value, .. } => {
+                operation.kind = OpKind::Read(value.clone());
+                operation.returned_ns = Some(now_ns);
+            }
+            OpResult::Written => operation.returned_ns = Some(now_ns),
+            // It certainly had no effect, or is a read without a result.
+            OpResult::Failed(error) if !error.is_undetermined() => self.history[slot] = None,
+            // Undetermined: a write may still take effect at any time.
+            OpResult::Failed(_) | OpResult::GivenUp | OpResult::Pending => {}
         }
     }
 

@@ -2,12 +2,14 @@
 //!
 //! Like a real client, each caches the leader and updates it only after an error or a timeout.
 //! Clients that still use a deposed leader are the ones that could read stale data. A rejected
-//! operation is not retried, and an unanswered one is abandoned. The reads of a batch share a read
-//! ID and are spread over time.
+//! operation is not retried, and an unanswered one is abandoned; its late response is still checked.
+//! After a split or merge some reads still use the old region. The reads of a batch share a read ID
+//! and are spread over time.
 
 use std::collections::BTreeMap;
 
 use rand::rngs::SmallRng;
+use rand::seq::IndexedRandom as _;
 use rand::{Rng, SeedableRng};
 
 use crate::error::Error;
@@ -23,6 +25,11 @@ const BATCH_GAP_NS: std::ops::Range<u64> = 0..3_000_000;
 /// Client timeout, in nanoseconds. Usually shorter than an election, or no client would find the
 /// new leader while the old one still trusts its lease.
 const TIMEOUT_NS: std::ops::Range<u64> = 20_000_000..120_000_000;
+/// The timeout of an impatient client, in nanoseconds: a few round trips. Its requests pile up on a
+/// stalled peer, as those of many clients would.
+const SHORT_TIMEOUT_NS: std::ops::Range<u64> = 3_000_000..15_000_000;
+/// The client that waits for every response.
+const PATIENT_CLIENT: usize = 0;
 /// Polling interval of an idle client, in nanoseconds.
 const LULL_NS: std::ops::Range<u64> = 5_000_000..15_000_000;
 
@@ -44,19 +51,21 @@ pub(in crate::sim) struct SimClient {
 
 impl SimClient {
     pub(in crate::sim) fn new(seed: u64, id: usize) -> Self {
-        let rng = SmallRng::seed_from_u64(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ id as u64);
+        let rng = client_rng(seed, id);
         let (leaders, failed, is_stopped) = (BTreeMap::new(), false, false);
         let succeeded_ns = 0;
         SimClient { rng, id, leaders, writes: 0, waiting: 0, failed, succeeded_ns, is_stopped }
     }
-}
 
-impl SimClient {
     /// Reseeds the client.
     pub(in crate::sim) fn turn(&mut self, seed: u64) {
-        self.rng =
-            SmallRng::seed_from_u64(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ self.id as u64);
+        self.rng = client_rng(seed, self.id);
     }
+}
+
+/// The generator of a client. The factor, 2^64 divided by the golden ratio, spreads adjacent seeds.
+fn client_rng(seed: u64, id: usize) -> SmallRng {
+    SmallRng::seed_from_u64(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ id as u64)
 }
 
 /// In a read-heavy world, one in this many writes is kept.
@@ -66,20 +75,26 @@ const WRITES_LEFT: u32 = 4;
 ///
 /// In half of the worlds all clients use one key, so its region stays busy while the others
 /// hibernate. In half they mostly read, so a briefly partitioned peer still has the whole log and
-/// can be elected while the old lease is valid.
+/// can be elected while the old lease is valid. In half they are impatient.
 #[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Interest {
     pub(in crate::sim) only_key: Option<usize>,
     mostly_reads: bool,
+    is_impatient: bool,
 }
 
 impl World {
     /// Starts the clients.
     pub(in crate::sim) fn start_clients(&mut self) {
-        if self.rng.random() {
-            self.interest.only_key = Some(self.rng.random_range(0..self.config.keys.len()));
+        // Not the world's generator: a recorded script has no clients, and must draw the same
+        // latencies.
+        let mut rng = client_rng(self.config.seed, self.clients.len());
+        if rng.random() {
+            self.interest.only_key = Some(rng.random_range(0..self.config.keys.len()));
         }
-        self.interest.mostly_reads = self.rng.random();
+        self.interest.mostly_reads = rng.random();
+        self.interest.is_impatient = rng.random();
+
         for client in 0..self.clients.len() {
             let at_ns = self.now_ns() + self.clients[client].rng.random_range(0..10_000_000);
             self.queue.push(at_ns, Event::Client { client });
@@ -159,9 +174,21 @@ impl World {
 
     fn client_request(&mut self, client: usize, node: u64, key: usize, what: RequestBody) -> OpId {
         let region = self.region_of(key);
-        let request = Request::new(node, region, &self.config.keys[key], what);
+        let mut request = Request::new(node, region, &self.config.keys[key], what);
+        request.client = Some(client);
+
+        // Half of the reads have not yet heard of a recent split or merge.
+        if matches!(request.what, RequestBody::Read(_)) {
+            let versions = self.recent_versions(&request.key);
+            let rng = &mut self.clients[client].rng;
+            if !versions.is_empty() && rng.random() {
+                let version = versions.choose(rng).copied();
+                request = self.in_version(request, version);
+            }
+        }
+
         self.clients[client].waiting += 1;
-        self.new_request(Request { client: Some(client), ..request })
+        self.new_request(request)
     }
 
     /// Starts two or three reads with one read ID. All are invoked now, and the first is submitted
@@ -195,7 +222,17 @@ impl World {
         if self.request(op).result != OpResult::Pending {
             return;
         }
-        let patience_ns = self.clients[client].rng.random_range(TIMEOUT_NS);
+
+        // The consumer of a read index may have no peer, and then never responds.
+        let has_consumer =
+            matches!(self.request(op).what, RequestBody::Read(AskRead::Index { .. }));
+        let patience_ns = if client == PATIENT_CLIENT && !has_consumer {
+            self.answer_max_ns()
+        } else if self.interest.is_impatient {
+            self.clients[client].rng.random_range(SHORT_TIMEOUT_NS)
+        } else {
+            self.clients[client].rng.random_range(TIMEOUT_NS)
+        };
         self.queue.push(self.now_ns() + patience_ns, Event::GiveUp { op });
     }
 

@@ -5,7 +5,6 @@
 //! as often as rates in between.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::time::Duration;
 
 use rand::rngs::SmallRng;
@@ -18,42 +17,20 @@ use crate::sim::command::{ClockChange, Command, Edges, Member, NetworkFault, Par
 use crate::sim::disk::Room;
 use crate::sim::fault::Fault;
 use crate::sim::world::World;
+use crate::sim::world::holds::RandomHold;
 use crate::sim::world::queue::Event;
+use crate::sim::world::schedule::{FaultSchedule, PlannedFault, random_delay_ns};
 use crate::sim::world::story::Happening;
 
-/// The timing of faults in a world.
-#[derive(Clone, Debug)]
-struct FaultTiming {
-    /// Time until the next fault, in nanoseconds.
-    gap_ns: Range<u64>,
-    /// Duration of a fault, in nanoseconds.
-    span_ns: Range<u64>,
-}
-
-impl FaultTiming {
-    /// Faults last from less than a lease to more than two election timeouts.
-    const USUAL: FaultTiming =
-        FaultTiming { gap_ns: 5_000_000..250_000_000, span_ns: 10_000_000..400_000_000 };
-    /// Faults overlap, and few outlast an election.
-    const QUICK: FaultTiming =
-        FaultTiming { gap_ns: 2_000_000..60_000_000, span_ns: 5_000_000..250_000_000 };
-}
-
-/// Faults that depose a leader without its knowledge, which most rules guard against.
-const DEPOSING: [Fault; 5] =
-    [Fault::Partition, Fault::OneWayCut, Fault::Delay, Fault::PauseRaft, Fault::TransferLeader];
-
-/// Maximum number of fault kinds besides [`DEPOSING`] in a world with a reduced set.
-const FEW: usize = 4;
 /// Maximum number of regions.
 const REGIONS_MAX: usize = 5;
-/// Maximum number of concurrent faults.
-const ACTIVE_MAX: usize = 3;
 
-/// One in this many elections and restarts is followed by a fault.
+/// One in this many elections, transfers, restarts, new peers and recoveries is followed by a fault.
 const FOLLOWED: u32 = 3;
-/// Delay of that fault, in nanoseconds: usually before a new leader's first lease renewal.
-const FOLLOWS_NS: Range<u64> = 0..20_000_000;
+/// Maximum delay of that fault, in nanoseconds: usually before a new leader's first lease renewal.
+const FOLLOWS_NS: u64 = 20_000_000;
+/// Maximum time between the releases of two held links, in nanoseconds: a heartbeat interval.
+const RELEASE_GAP_NS: u64 = 20_000_000;
 
 /// An active fault.
 #[derive(Clone, Debug)]
@@ -77,6 +54,9 @@ fn describe_fault(fault: Fault, node: u64, active: Option<&Active>) -> String {
         }
         Some(Active { ends, .. }) if fault == Fault::Delay => match &ends[..] {
             [Command::Slow { edges, .. }, ..] => format!("slow: {edges}"),
+            [Command::Release { pattern, .. }, ..] => {
+                format!("held at n{node}: {}", pattern.name().unwrap_or("messages"))
+            }
             _ => format!("{fault} on n{node}"),
         },
         Some(_) | None => format!("{fault} on n{node}"),
@@ -87,8 +67,7 @@ fn describe_fault(fault: Fault, node: u64, active: Option<&Active>) -> String {
 #[derive(Debug)]
 pub(in crate::sim) struct Nemesis {
     rng: SmallRng,
-    enabled: Vec<Fault>,
-    tempo: FaultTiming,
+    schedule: FaultSchedule,
     active: BTreeMap<usize, Active>,
     count: usize,
     /// The node that the last fault targeted.
@@ -100,11 +79,15 @@ pub(in crate::sim) struct Nemesis {
 
 impl Nemesis {
     pub(in crate::sim) fn new(seed: u64) -> Self {
-        let (enabled, active, begun) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-        let (rng, calm_since_ns) = (SmallRng::seed_from_u64(seed), None);
-        let tempo = FaultTiming::USUAL;
-        let (count, last_hit) = (0, None);
-        Nemesis { rng, enabled, tempo, active, count, last_hit, calm_since_ns, begun }
+        Nemesis {
+            rng: SmallRng::seed_from_u64(seed),
+            schedule: FaultSchedule::default(),
+            active: BTreeMap::new(),
+            count: 0,
+            last_hit: None,
+            calm_since_ns: None,
+            begun: BTreeMap::new(),
+        }
     }
 
     /// Reseeds the nemesis.
@@ -129,21 +112,9 @@ impl Nemesis {
 }
 
 impl World {
-    /// Enables these faults. Half of the worlds use only a few kinds in quick succession, because a
-    /// specific combination, such as a transfer, a partition and a delay, is rare among seventeen
-    /// kinds.
+    /// Starts injecting some or all of these faults.
     pub(in crate::sim) fn start_faults(&mut self, faults: &[Fault]) {
-        self.nemesis.enabled = faults.to_vec();
-        let is_deposing = |fault: &&Fault| DEPOSING.contains(fault);
-        let others: Vec<Fault> =
-            faults.iter().filter(|fault| !is_deposing(fault)).copied().collect();
-        if others.len() > FEW && self.nemesis.rng.random() {
-            let count = self.nemesis.rng.random_range(0..=FEW);
-            let chosen = others.choose_multiple(&mut self.nemesis.rng, count);
-            self.nemesis.enabled =
-                faults.iter().filter(is_deposing).chain(chosen).copied().collect();
-            self.nemesis.tempo = FaultTiming::QUICK;
-        }
+        self.nemesis.schedule = FaultSchedule::draw(&mut self.nemesis.rng, faults);
         if faults.contains(&Fault::ClockRate) {
             for node in 1..=self.nodes.len() as u64 {
                 self.draw_clock_rate(node);
@@ -153,37 +124,42 @@ impl World {
     }
 
     fn plan_fault(&mut self) {
-        if !self.nemesis.enabled.is_empty() {
-            let at_ns =
-                self.now_ns() + self.nemesis.rng.random_range(self.nemesis.tempo.gap_ns.clone());
-            self.queue.push(at_ns, Event::FaultBegins);
+        let Nemesis { rng, schedule, .. } = &mut self.nemesis;
+        if !schedule.is_empty() {
+            let after_ns = rng.random_range(schedule.gap_ns());
+            self.queue.push(self.now_ns() + after_ns, Event::FaultsBegin);
         }
     }
 
-    pub(in crate::sim) fn fault_begins(&mut self) {
-        if self.nemesis.enabled.is_empty() {
-            return;
-        }
+    /// Schedules the next fault or burst.
+    pub(in crate::sim) fn faults_begin(&mut self) {
         self.plan_fault();
-        let node = self.victim();
-        self.hit(node);
+        let Nemesis { rng, schedule, .. } = &mut self.nemesis;
+        for PlannedFault { fault, after_ns } in schedule.next_faults(rng) {
+            let node = self.victim();
+            self.queue.push(self.now_ns() + after_ns, Event::FaultHits { fault, node });
+        }
     }
 
-    /// Sometimes schedules a fault right after an election or restart on a node, since most rules
-    /// concern that period.
+    /// Sometimes schedules a fault right after a change on a node, such as an election or a restart,
+    /// since most rules concern that period.
     pub(in crate::sim) fn maybe_follow_with_fault(&mut self, node: u64) {
-        if !self.nemesis.enabled.is_empty() && self.nemesis.rng.random_ratio(1, FOLLOWED) {
-            let at_ns = self.now_ns() + self.nemesis.rng.random_range(FOLLOWS_NS);
-            self.queue.push(at_ns, Event::FaultFollows { node });
+        let Nemesis { rng, schedule, .. } = &mut self.nemesis;
+        if let Some(fault) = schedule.any_fault(rng)
+            && rng.random_ratio(1, FOLLOWED)
+        {
+            let after_ns = random_delay_ns(rng, FOLLOWS_NS);
+            self.queue.push(self.now_ns() + after_ns, Event::FaultHits { fault, node });
         }
     }
 
     /// Injects a fault on a node.
-    pub(in crate::sim) fn hit(&mut self, node: u64) {
-        if self.nemesis.enabled.is_empty() || self.nemesis.active.len() >= ACTIVE_MAX {
+    pub(in crate::sim) fn hit(&mut self, fault: Fault, node: u64) {
+        let Nemesis { schedule, active, .. } = &self.nemesis;
+        if schedule.is_empty() || active.len() >= schedule.active_max() {
             return;
         }
-        let fault = self.choose();
+
         self.nemesis.last_hit = Some(node);
         *self.nemesis.begun.entry(fault.as_str()).or_default() += 1;
         self.note(node, "fault", fault.as_str());
@@ -196,22 +172,9 @@ impl World {
             self.nemesis.count += 1;
             let number = self.nemesis.count;
             self.nemesis.active.insert(number, active);
-            let at_ns =
-                self.now_ns() + self.nemesis.rng.random_range(self.nemesis.tempo.span_ns.clone());
+            let at_ns = self.now_ns() + self.nemesis.schedule.span_ns(&mut self.nemesis.rng, fault);
             self.queue.push(at_ns, Event::FaultEnds { number });
         }
-    }
-
-    fn choose(&mut self) -> Fault {
-        let Nemesis { rng, enabled, .. } = &mut self.nemesis;
-        let mut left = rng.random_range(0..enabled.iter().map(|fault| fault.weight()).sum());
-        let chosen = enabled.iter().find(|fault| {
-            let is_it = left < fault.weight();
-            left = left.saturating_sub(fault.weight());
-            is_it
-        });
-        // `fault_begins` has checked that the list is not empty.
-        chosen.copied().unwrap_or(enabled[0])
     }
 
     /// Chooses a target node, usually a leader.
@@ -236,6 +199,17 @@ impl World {
         }
         let place = self.nemesis.rng.random_range(0..self.regions.len());
         self.regions[place].id
+    }
+
+    /// Chooses a region of which a node has a peer, also one that PD does not know yet. Half of the
+    /// time it is the newest.
+    fn region_of_node(&mut self, node: u64) -> u64 {
+        let running = self.node(node).running.iter();
+        let regions: Vec<u64> =
+            running.flat_map(|running| running.fsms.keys()).map(|id| id.0).collect();
+        let rng = &mut self.nemesis.rng;
+        let chosen = if rng.random() { regions.last() } else { regions.choose(rng) };
+        chosen.copied().unwrap_or(1)
     }
 
     fn other(&mut self, node: u64) -> u64 {
@@ -275,6 +249,13 @@ impl World {
                 let spoil = |percent| Command::Spoil { fault, percent };
                 (vec![spoil(percent)], vec![spoil(0)], description.to_owned())
             }
+            Fault::Delay if self.nemesis.rng.random_ratio(2, 3) => {
+                let (others, region) = (self.all_but(node), self.region_of_node(node));
+                let begins =
+                    RandomHold::draw(&mut self.nemesis.rng, node, &others, region).commands();
+                let ends = begins.iter().filter_map(Command::end).collect();
+                (begins, ends, format!("the held messages of n{node} are released"))
+            }
             Fault::Delay => {
                 let other = self.other(node);
                 let extra_ns = self.nemesis.rng.random_range(1_000_000..250_000_000);
@@ -304,8 +285,15 @@ impl World {
                     _ if self.nemesis.rng.random() => (Part::Reading, "the reads", "go on"),
                     _ => (Part::Reader, "the readers", "go on"),
                 };
-                let begins = vec![Command::Pause { part, nodes: nodes() }];
-                let ends = vec![Command::Resume { part, nodes: nodes() }];
+
+                // A region makes progress without apply, so any number of its peers can lag.
+                let mut nodes = nodes();
+                if fault == Fault::PauseApply && self.nemesis.rng.random() {
+                    let others = self.all_but(node).into_iter();
+                    nodes.extend(others.filter(|_| self.nemesis.rng.random()));
+                }
+                let begins = vec![Command::Pause { part, nodes: nodes.clone() }];
+                let ends = vec![Command::Resume { part, nodes }];
                 (begins, ends, format!("{what} of n{node} {verb}"))
             }
             Fault::CrashRestart => {
@@ -345,6 +333,11 @@ impl World {
                     node,
                     change: ClockChange::Step { by_ns },
                 });
+                return None;
+            }
+            Fault::TransferLeader if self.nemesis.rng.random_ratio(1, 3) => {
+                let region = self.region_of_node(node);
+                self.execute_random(Command::Campaign { node, region });
                 return None;
             }
             Fault::TransferLeader => {
@@ -464,7 +457,20 @@ impl World {
         }
     }
 
+    /// Ends a fault, or releases one more link of a hold.
     pub(in crate::sim) fn fault_ends(&mut self, number: usize) {
+        let Some(active) = self.nemesis.active.get_mut(&number) else { return };
+        let [Command::Release { .. }, _, ..] = active.ends[..] else {
+            return self.end_fault(number);
+        };
+
+        let release = active.ends.remove(0);
+        self.execute_random(release);
+        let at_ns = self.now_ns() + random_delay_ns(&mut self.nemesis.rng, RELEASE_GAP_NS);
+        self.queue.push(at_ns, Event::FaultEnds { number });
+    }
+
+    fn end_fault(&mut self, number: usize) {
         let Some(active) = self.nemesis.active.remove(&number) else { return };
         let Active { fault, cuts, ends, end_description } = active;
         let now_ns = self.now_ns();
@@ -477,14 +483,19 @@ impl World {
         self.lulls -= u32::from(fault == Fault::Lull);
         if self.nemesis.active.is_empty() {
             self.nemesis.calm_since_ns = Some(now_ns);
+            return;
         }
+
+        // Requests that waited for this fault now meet the remaining ones.
+        let node = self.victim();
+        self.maybe_follow_with_fault(node);
     }
 
     /// Ends all faults and disables new ones.
     pub(in crate::sim) fn stop_faults(&mut self) {
-        self.nemesis.enabled.clear();
+        self.nemesis.schedule = FaultSchedule::default();
         let active: Vec<usize> = self.nemesis.active.keys().copied().collect();
-        active.into_iter().for_each(|number| self.fault_ends(number));
+        active.into_iter().for_each(|number| self.end_fault(number));
         self.heal();
         for node in 1..=self.nodes.len() as u64 {
             self.execute_random(Command::SetClock { node, change: ClockChange::Run });

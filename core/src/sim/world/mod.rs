@@ -4,9 +4,15 @@
 //! reproduces its run byte for byte (see `trace_log`).
 
 mod answers;
+mod apply;
 pub(in crate::sim) mod client;
 pub(in crate::sim) mod control;
+mod coverage;
 pub(in crate::sim) mod faults;
+mod former_regions;
+mod freshness;
+mod holds;
+mod leases;
 pub(in crate::sim) mod network;
 pub(in crate::sim) mod node;
 pub(in crate::sim) mod observe;
@@ -15,6 +21,7 @@ pub(in crate::sim) mod queue;
 pub(in crate::sim) mod recording;
 pub(in crate::sim) mod requests;
 pub(in crate::sim) mod run;
+mod schedule;
 pub(in crate::sim) mod settle;
 pub(in crate::sim) mod steer;
 pub(in crate::sim) mod story;
@@ -38,14 +45,16 @@ use crate::region::{PeerMeta, Region};
 use crate::router::message::PeerMsg;
 use crate::rules::Rule;
 use crate::sim::clock::{SimClock, TrueTime};
+use crate::sim::command::Command;
 use crate::sim::config::{SimConfig, SimError};
 use crate::sim::disk::Disk;
 use crate::sim::oracle::{
-    AppliedMonotonic, CommittedEntries, ElectionSafety, OneAnswer, Violation,
+    AppliedMonotonic, CommittedEntries, ElectionSafety, OneAnswer, ReadFreshness, Violation,
 };
 use crate::sim::trace_log::TraceLog;
 use crate::sim::world::client::{Interest, SimClient};
 use crate::sim::world::faults::Nemesis;
+use crate::sim::world::former_regions::FormerRegion;
 use crate::sim::world::network::{MessageLine, Network};
 use crate::sim::world::node::{Node, PollStage};
 use crate::sim::world::poll::random_span;
@@ -63,6 +72,7 @@ pub(in crate::sim) struct Oracles {
     pub(in crate::sim) elections: ElectionSafety,
     pub(in crate::sim) applied: AppliedMonotonic,
     pub(in crate::sim) committed: CommittedEntries,
+    pub(in crate::sim) freshness: ReadFreshness,
 }
 
 /// A simulated cluster.
@@ -78,6 +88,8 @@ pub struct World {
     pub(in crate::sim) incarnations: Vec<u32>,
     /// PD's view of the regions; never empty.
     pub(in crate::sim) regions: Vec<Arc<Region>>,
+    /// The views that PD has replaced by a newer version or dropped, oldest first.
+    pub(in crate::sim) former_regions: Vec<FormerRegion>,
     /// The ID of the next region that a split creates.
     pub(in crate::sim) next_region_id: u64,
     /// The ID of the last added peer. Initial peers and those from splits have smaller IDs.
@@ -155,6 +167,7 @@ impl World {
             dismissed: BTreeSet::new(),
             pd,
             regions: regions.into_iter().map(Arc::new).collect(),
+            former_regions: Vec::new(),
             truth,
             queue: EventQueue::default(),
             requests: Vec::new(),
@@ -286,9 +299,9 @@ impl World {
             Event::GiveUp { op } => self.give_up(op),
             Event::AwaitApplied { op } => self.await_applied(op),
             Event::ReadersResume => self.take_answers(),
-            Event::Turn { seed } => self.turn(seed),
-            Event::FaultBegins => self.fault_begins(),
-            Event::FaultFollows { node } => self.hit(node),
+            Event::Turn { seed } => self.execute_random(Command::Reseed { seed }),
+            Event::FaultsBegin => self.faults_begin(),
+            Event::FaultHits { fault, node } => self.hit(fault, node),
             Event::FaultEnds { number } => self.fault_ends(number),
         }
     }

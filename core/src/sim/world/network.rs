@@ -1,7 +1,7 @@
 //! The simulated network, which is FIFO per link by default.
 //!
-//! TiKV's transport gives the same guarantee, and gaps H2 and H3 rely on it. Only the fault
-//! `reorder` and scripts that hold messages by type break the order.
+//! TiKV's transport gives the same guarantee. The fault `reorder` and holds by type or region break
+//! the order.
 
 use std::fmt;
 use std::ops::Range;
@@ -28,6 +28,11 @@ pub struct UnknownMessage(pub String);
 impl MessagePattern {
     /// Matches all messages.
     pub const ANY: MessagePattern = MessagePattern { kind: None, region: None };
+
+    /// Matches the messages of one type.
+    pub(in crate::sim) fn of_kind(kind: MessageKind) -> Self {
+        MessagePattern { kind: Some(kind), region: None }
+    }
 
     /// Restricts the pattern to one region.
     pub fn in_region(self, region: u64) -> Self {

@@ -27,6 +27,7 @@ use crate::rules::Rules;
 use crate::sim::clock::SimClock;
 use crate::sim::disk::{Disk, DiskSnapshot, ReadCost};
 use crate::sim::world::control::StoppedRead;
+use crate::sim::world::coverage::PeerState;
 use crate::sim::world::requests::OpId;
 use crate::trace::context::Tracer;
 use crate::trace::thread_log::ThreadLog;
@@ -110,6 +111,8 @@ pub(in crate::sim) struct Running {
     pub(in crate::sim) applied: BTreeMap<RegionId, u64>,
     /// The regions whose peers were hibernating at the last observation.
     pub(in crate::sim) asleep: BTreeSet<u64>,
+    /// The state of each peer at the last observation.
+    pub(in crate::sim) observed: BTreeMap<RegionId, PeerState>,
 }
 
 impl Node {
@@ -195,6 +198,7 @@ impl Node {
             apply_planned: false,
             applied,
             asleep: BTreeSet::new(),
+            observed: BTreeMap::new(),
         });
         Ok(())
     }

@@ -1,13 +1,9 @@
 //! Observes the nodes after each step, feeding the oracles, the event log and the counters.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use crate::clock::Clock;
 use crate::history::{History, Op};
-use crate::ids::RegionId;
-use crate::lease::state::LeaseState;
-use crate::sim::oracle::{Invariant, LeaseHolder, Violation, lease_exclusive};
+use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
 use crate::sim::world::story::Happening;
@@ -18,7 +14,7 @@ const CAUSES_NS: u64 = 300_000_000;
 /// Maximum number of region changes listed with a violation.
 const CAUSES_MAX: usize = 6;
 
-/// Violations kept per invariant. Later ones only repeat the first.
+/// Violations kept of each kind. Later ones only repeat the first.
 const VIOLATIONS_MAX: usize = 3;
 
 impl World {
@@ -37,7 +33,7 @@ impl World {
                 log.note(now_ns, Some(id), "wakes", &format_args!("region={region}"));
             }
         }
-        let (mut found, mut holding, mut is_elected) = (Vec::new(), Vec::new(), false);
+        let mut found = Vec::new();
         for (region, fsm) in &running.fsms {
             let (peer, region) = (&fsm.peer, region.0);
             let applied = peer.storage().applied_index();
@@ -49,12 +45,10 @@ impl World {
             if !peer.is_leader() {
                 continue;
             }
-            holding.push(region);
             let term = peer.term();
             match oracles.elections.leads(region, term, id) {
                 Ok(false) => {}
                 Ok(true) => {
-                    is_elected = true;
                     let log = &peer.raft_group.raft.raft_log;
                     let term_at = |index| log.term(index).ok();
                     let log = (log.last_index(), &term_at as &dyn Fn(u64) -> Option<u64>);
@@ -65,57 +59,12 @@ impl World {
                 Err(words) => found.push((Invariant::ElectionSafety, words)),
             }
         }
-        for region in holding {
-            if let Some(holder) = self.lease_holder(id, RegionId(region))
-                && let Err(words) = lease_exclusive(&holder, self.other_lease_holders(&holder))
-            {
-                found.push((Invariant::LeaseExclusive, words));
-            }
-        }
         for (invariant, words) in found {
             self.violate(invariant, words, Vec::new());
         }
+        self.check_leases(id);
         self.record_changes(id);
-        if is_elected {
-            self.maybe_follow_with_fault(id);
-        }
-    }
-
-    /// The other nodes with a usable lease for one of the holder's keys.
-    fn other_lease_holders(&self, holder: &LeaseHolder) -> impl Iterator<Item = LeaseHolder> {
-        let others = self.nodes.iter().filter(|node| node.id != holder.node);
-        others.flat_map(move |node| {
-            let running = node.running.iter();
-            let fsms = running.flat_map(|running| running.fsms.iter());
-            let overlapping = fsms.filter(|(_, fsm)| fsm.peer.region().overlaps(&holder.region));
-            overlapping.filter_map(move |(region, _)| self.lease_holder(node.id, *region))
-        })
-    }
-
-    /// A node's usable lease for a region, on its peer or on a reader.
-    fn lease_holder(&self, id: u64, region: RegionId) -> Option<LeaseHolder> {
-        let node = self.node(id);
-        let running = node.running.as_ref()?;
-        let peer = &running.fsms.get(&region)?.peer;
-        let now = node.clock.monotonic_raw_now();
-        let by_peer = peer.is_leader()
-            && peer.storage().applied_index_term() == peer.term()
-            && peer.raft_group.raft.in_lease()
-            && peer.leader_lease.state_at(now) == LeaseState::Valid;
-        if by_peer {
-            let left_ns = peer.leader_lease.remaining_ns(now).unwrap_or_default();
-            let (region, term) = (Arc::clone(peer.region()), peer.term());
-            return Some(LeaseHolder { node: id, region, term, left_ns });
-        }
-        running.ctx.meta.with_delegate(region, |delegate| {
-            let lease = delegate.leader_lease.as_ref()?;
-            let by_reader = delegate.applied_term == delegate.term
-                && lease.term() == delegate.term
-                && lease.inspect(now) == LeaseState::Valid;
-            let left_ns = lease.remaining_ns(now).unwrap_or_default();
-            let (region, term) = (Arc::clone(&delegate.region), delegate.term);
-            by_reader.then_some(LeaseHolder { node: id, region, term, left_ns })
-        })
+        self.cover_transitions(id);
     }
 
     /// Describes the last region changes before and during these operations, which are often the
@@ -149,9 +98,11 @@ impl World {
         let words = format!("{words}{}", self.reshaped_around(&operations));
         let (at_ns, seed) = (self.now_ns(), self.config.seed);
         self.log.note(at_ns, None, "violation", &format_args!("{}: {words}", invariant.as_str()));
-        let known = self.violations.iter().filter(|known| known.invariant == invariant).count();
+
+        let violation = Violation { invariant, seed, at_ns, words, operations };
+        let known = self.violations.iter().filter(|known| known.kind() == violation.kind()).count();
         if known < VIOLATIONS_MAX {
-            self.violations.push(Violation { invariant, seed, at_ns, words, operations });
+            self.violations.push(violation);
         }
     }
 

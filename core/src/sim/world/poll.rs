@@ -1,5 +1,4 @@
-//! A node's Raft thread and apply worker in simulated time, running the same `peer::round` as real
-//! stores.
+//! A node's Raft thread in simulated time, running the same `peer::round` as real stores.
 //!
 //! Time passes while a round waits for the disk, so the node can crash and its readers continue.
 
@@ -9,7 +8,7 @@ use std::sync::Arc;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
-use crate::apply::{ApplyTask, apply};
+use crate::apply::ApplyTask;
 use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
@@ -19,12 +18,11 @@ use crate::peer::{
     EffectSink, PeerFsm, Polled, ReplacePeer, Resident, Round, create_peers_on_messages,
     handle_messages,
 };
-use crate::peer_storage::load_region;
 use crate::router::mailbox::{Mailbox, Scheduled};
 use crate::router::message::{PeerMsg, RaftMessage};
 use crate::router::{NO_REGION, Router};
 use crate::sim::disk::{Disk, DiskSnapshot};
-use crate::sim::oracle::{AppliedMonotonic, CommittedEntries, Entry, Invariant, flashback};
+use crate::sim::oracle::{CommittedEntries, Entry, Invariant};
 use crate::sim::trace_log::mix;
 use crate::sim::world::World;
 use crate::sim::world::network::Network;
@@ -32,9 +30,6 @@ use crate::sim::world::node::{Node, PollStage, Running};
 use crate::sim::world::queue::{Event, EventQueue};
 use crate::sim::world::story::Timeline;
 use crate::trace::thread_log::Work;
-
-/// Number of apply threads per node.
-const APPLY_WORKERS: u64 = 2;
 
 /// The regions of a round, and the simulated queues of the store.
 struct Simulated<'a> {
@@ -286,8 +281,7 @@ impl World {
         step: impl FnOnce(&mut OneRound<'_>, &mut Simulated<'_>) -> Result<R, Error>,
     ) -> Result<R, Error> {
         let now_ns = self.now_ns();
-        let World { nodes, network, rng, queue, incarnations, story, oracles, pd, regions, .. } =
-            self;
+        let World { nodes, network, rng, queue, incarnations, story, oracles, pd, .. } = self;
         let Some(running) = &mut nodes[node as usize - 1].running else { return Ok(R::default()) };
         let Running { ctx, round, polled, fsms, ended, applied, apply, router, scheduler, .. } =
             running;
@@ -316,7 +310,7 @@ impl World {
         let Simulated { has_news, found, .. } = store;
         let decided = std::mem::take(&mut running.ctx.effects.decided);
         if has_news {
-            *regions = pd.regions();
+            self.update_regions();
         }
         if let Err(words) = found {
             self.violate(Invariant::CommittedEntries, words, Vec::new());
@@ -371,84 +365,8 @@ impl World {
         Ok(())
     }
 
-    /// Schedules a node's next apply task.
-    pub(in crate::sim) fn plan_apply(&mut self, node: u64) {
-        let (now_ns, span) = (self.now_ns(), self.config.apply_ns.clone());
-        let (is_paused, incarnation) =
-            (self.node(node).paused_apply > 0, self.node(node).incarnation);
-        let Some(running) = &mut self.node_mut(node).running else { return };
-        if is_paused
-            || running.apply.is_empty()
-            || std::mem::replace(&mut running.apply_planned, true)
-        {
-            return;
-        }
-        let at_ns = now_ns + random_span(&mut self.rng, &span);
-        self.queue.push(at_ns, Event::Apply { node, incarnation });
-    }
-
-    /// Runs one apply task of a node.
-    pub(in crate::sim) fn apply(&mut self, node: u64) {
-        let is_paused = self.node(node).paused_apply > 0;
-        let Some(running) = &mut self.node_mut(node).running else { return };
-        running.apply_planned = false;
-        if is_paused {
-            return;
-        }
-        // A store has several apply threads with disjoint regions. Pick one at random.
-        let is_fixed = self.config.apply_ns.is_empty();
-        let worker = if is_fixed { None } else { Some(self.rng.random_range(0..APPLY_WORKERS)) };
-        let has_flashbacks = self.has_flashbacks;
-        let Some(running) = &mut self.node_mut(node).running else { return };
-        let is_its = |task: &ApplyTask| worker == Some(task.region_id.0 % APPLY_WORKERS);
-        let index = running.apply.iter().position(is_its).unwrap_or(0);
-        let Some(task) = running.apply.remove(index) else { return };
-        let (region, first) = (task.region_id, task.entries().first().map(|entry| entry.index));
-        let engine = &running.ctx.engine;
-        let watched = has_flashbacks.then(|| {
-            let state = load_region(engine, region);
-            (state.is_ok_and(|state| state.region.is_in_flashback), task.entries().to_vec())
-        });
-        match apply(engine, task) {
-            Ok(result) => {
-                if let (Some((is_in_flashback, entries)), Some(result)) = (watched, &result)
-                    && let Err(words) = flashback(is_in_flashback, &entries, &result.results)
-                {
-                    let words = format!("region {region} on n{node}: {words}");
-                    self.violate(Invariant::Linearizability, words, Vec::new());
-                }
-                if let Some(mut result) = result {
-                    let mut changes = String::new();
-                    for change in &result.changes {
-                        *self.changes.entry(change.as_str()).or_default() += 1;
-                        changes.push(' ');
-                        changes.push_str(change.as_str());
-                    }
-                    let Some(running) = &mut self.node_mut(node).running else { return };
-                    let met: Vec<_> = result.changes.iter().map(|change| change.as_str()).collect();
-                    let last = result.applied_index;
-                    let before = running.applied.insert(region, last);
-                    let now = running.ctx.monotonic_raw_now();
-                    result.applying = Some(now..now);
-                    running.router.post(region, PeerMsg::ApplyRes(result));
-                    if let (Some(first), Some(before)) = (first, before)
-                        && let Err(words) =
-                            AppliedMonotonic::check_contiguous(node, region.0, before, first)
-                    {
-                        self.violate(Invariant::AppliedMonotonic, words, Vec::new());
-                    }
-                    self.note_applied(node, region.0, last, &changes);
-                    met.into_iter().for_each(|what| self.met(node, region.0, what));
-                }
-                self.wake(node);
-                self.plan_apply(node);
-            }
-            Err(error) => self.stop_store(node, &error),
-        }
-    }
-
     /// Stops a store after a fatal error, as `Poller::run` does.
-    fn stop_store(&mut self, node: u64, error: &Error) {
+    pub(in crate::sim) fn stop_store(&mut self, node: u64, error: &Error) {
         match error {
             // Expected. The store restarts when space is available.
             Error::DiskFull(why) => self.note(node, "stops", why),
@@ -456,6 +374,10 @@ impl World {
                 self.violate(Invariant::StoreStopped, format!("n{node}: {error}"), Vec::new());
             }
         }
+
+        // Callers read the snapshots of this round now. No snapshot outlives a power loss, but a
+        // simulated one would, without the writes that were lost.
+        self.take_answers();
         self.crash_node(node);
     }
 }

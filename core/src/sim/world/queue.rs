@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
 use crate::router::message::RaftMessage;
+use crate::sim::fault::Fault;
 use crate::sim::world::requests::OpId;
 
 /// A scheduled event.
@@ -38,10 +39,10 @@ pub(in crate::sim) enum Event {
         /// The new seed.
         seed: u64,
     },
-    /// The nemesis injects a fault.
-    FaultBegins,
-    /// The nemesis injects a fault on a node after an election or restart.
-    FaultFollows { node: u64 },
+    /// The nemesis draws its next fault or burst.
+    FaultsBegin,
+    /// The nemesis injects a fault on a node.
+    FaultHits { fault: Fault, node: u64 },
     /// The nemesis ends a fault.
     FaultEnds { number: usize },
 }

@@ -111,6 +111,10 @@ pub(in crate::sim) struct Request {
     pub(in crate::sim) deadline: Option<Duration>,
     /// The client's view of the region, from the time of the request or earlier.
     pub(in crate::sim) as_known: Option<Arc<Region>>,
+    /// The version of that view, if the client chose a former one.
+    pub(in crate::sim) old_version: Option<u64>,
+    /// When it was created, in nanoseconds of true time.
+    pub(in crate::sim) invoked_ns: u64,
     /// Whether it is in the recording.
     pub(in crate::sim) is_recorded: bool,
     /// Whether its node was running when it was submitted.
@@ -136,6 +140,8 @@ impl Request {
             batch: None,
             deadline: None,
             as_known: None,
+            old_version: None,
+            invoked_ns: 0,
             is_recorded: false,
             was_reached: true,
             incarnation: 0,
@@ -143,6 +149,11 @@ impl Request {
             index: 0,
             result: OpResult::Pending,
         }
+    }
+
+    /// Whether the store has yet to respond. It does so even if the client has given up.
+    pub(in crate::sim) fn awaits_response(&self) -> bool {
+        matches!(self.result, OpResult::Pending | OpResult::GivenUp)
     }
 
     /// The request header, addressed to the region's peer on the target node if there is one.
@@ -160,6 +171,7 @@ impl World {
     /// Registers a request that is submitted now, or later as part of a batch.
     pub(in crate::sim) fn new_request(&mut self, mut request: Request) -> OpId {
         let client = request.client.map_or(u64::MAX, |client| client as u64);
+        request.invoked_ns = self.now_ns();
         if request.as_known.is_none() {
             // Fix range and epoch together, so that a delayed request keeps its original view.
             let known = self.regions.iter().find(|region| region.id == request.region);
@@ -171,7 +183,7 @@ impl World {
             RequestBody::Transfer(_) | RequestBody::Admin(_) => None,
         };
         if let Some(kind) = kind {
-            let (key, invoked_ns) = (request.key.clone(), self.now_ns());
+            let (key, invoked_ns) = (request.key.clone(), request.invoked_ns);
             request.history = Some(self.history.len());
             self.history.push(Some(Op { client, key, kind, invoked_ns, returned_ns: None }));
         }
@@ -196,7 +208,7 @@ impl World {
     pub(in crate::sim) fn submit(&mut self, op: OpId) {
         let (node, is_read) = {
             let request = self.request(op);
-            if request.result != OpResult::Pending {
+            if !request.awaits_response() {
                 return;
             }
             (request.node, matches!(request.what, RequestBody::Read(_)))

@@ -4,6 +4,11 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+use crate::config::Consistency;
+use crate::rules::{RuleId, Rules};
 use crate::sim::command::Command;
 use crate::sim::config::{SimConfig, SimError};
 use crate::sim::fault::Fault;
@@ -36,6 +41,43 @@ impl Default for RunConfig {
             duration: Duration::from_secs(10),
             allow_unsafe: false,
         }
+    }
+}
+
+impl RunConfig {
+    /// The default run on a cluster that is drawn from the seed, since each kind of cluster masks
+    /// some rules. It varies the members, the regions, the load, the log limits and the consistency.
+    pub fn varied(seed: u64, rules: Rules) -> Self {
+        // Another stream than that of the world with this seed.
+        let mut rng = SmallRng::seed_from_u64(!seed);
+        let mut sim = SimConfig { rules, ..SimConfig::new(seed) };
+
+        // With five voters, a deposed leader can keep a follower. With one, raft-rs needs no
+        // quorum, and only a learner makes that a cluster.
+        sim.voters = [3, 3, 3, 3, 3, 3, 5, 5, 5, 4, 2, 1][rng.random_range(0..12)];
+        sim.learners = u64::from(sim.voters == 1 || rng.random_ratio(1, 4));
+        sim.spares = [0, 0, 1, 2][rng.random_range(0..4)];
+
+        if rng.random_ratio(1, 3) {
+            sim.split_keys.clear();
+        }
+        if rng.random_ratio(1, 3) {
+            sim.think_ns = 0..3_000_000;
+        }
+        // A peer that misses a few entries then needs a snapshot.
+        if rng.random_ratio(1, 3) {
+            (sim.core.raft_log_gc_entries, sim.core.raft_log_max_entries) = (5, 10);
+        }
+
+        // Strict consistency masks some rules. Without it, replica reads would be violations by
+        // themselves (gap H1).
+        let needs_tikv =
+            RuleId::ALL.iter().any(|rule| rule.is_covered_by_strict() && !rules.holds(*rule));
+        if rng.random_ratio(1, 5) || needs_tikv {
+            sim.core.consistency = Consistency::Tikv;
+            sim.replica_reads = false;
+        }
+        RunConfig { sim, ..RunConfig::default() }
     }
 }
 

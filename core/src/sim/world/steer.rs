@@ -1,8 +1,7 @@
 //! Coverage-guided random search.
 //!
-//! Each run reports its situations: the branches taken in region changes, combined with concurrent
-//! changes, the role and the lease state. A later run replays the same seed up to shortly before a
-//! rare situation and then continues with a new seed.
+//! Each run reports its situations (see `coverage`). A later run replays the same seed up to shortly
+//! before a rare situation and then continues with a new seed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,10 +9,7 @@ use std::fmt;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use crate::lease::state::LeaseState;
-use crate::peer::{Peer, PeerFsm};
 use crate::sim::config::SimError;
-use crate::sim::disk::Disk;
 use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::run::{Report, RunConfig, prepare, run_in};
@@ -147,56 +143,5 @@ impl World {
         for client in &mut self.clients {
             client.turn(seed);
         }
-    }
-
-    /// Records a situation: a branch or change on a node, with its concurrent activity.
-    pub(in crate::sim) fn met(&mut self, node: u64, region: u64, what: &'static str) {
-        let Some(running) = &self.node(node).running else { return };
-        let now = running.ctx.monotonic_raw_now();
-        let peer = running.fsms.get(&crate::ids::RegionId(region)).map(|fsm| &fsm.peer);
-        let role = match peer {
-            None => "no replica",
-            Some(peer) if !peer.is_leader() => "follower",
-            Some(peer) => match peer.leader_lease.state_at(now) {
-                LeaseState::Valid => "leader with a lease",
-                LeaseState::Suspect => "leader under suspicion",
-                LeaseState::Expired => "leader without a lease",
-            },
-        };
-        let mut during: Vec<&'static str> =
-            running.fsms.values().filter_map(|fsm| busy_with(&fsm.peer)).collect();
-        during.push("nothing else");
-        during.sort_unstable();
-        during.dedup();
-        let at_ns = self.now_ns();
-        for during in during {
-            self.situations.entry(Situation { what, during, role }).or_insert(at_ns);
-        }
-    }
-
-    /// Records the changes that a crash interrupts, since recovery is a separate code path.
-    pub(in crate::sim) fn met_crash(&mut self, node: u64) {
-        let Some(running) = &self.node(node).running else { return };
-        let is_busy = |fsm: &&PeerFsm<Disk>| busy_with(&fsm.peer).is_some();
-        let busy: Vec<u64> =
-            running.fsms.values().filter(is_busy).map(|fsm| fsm.peer.region().id).collect();
-        busy.into_iter().for_each(|region| self.met(node, region, "crash"));
-    }
-}
-
-/// The change that a peer has in progress.
-fn busy_with(peer: &Peer<Disk>) -> Option<&'static str> {
-    if !peer.is_initialized() {
-        Some("a first snapshot")
-    } else if peer.snapshots.installing.is_some() {
-        Some("a snapshot")
-    } else if peer.is_prepared_to_merge() {
-        Some("a merge")
-    } else if peer.is_splitting() {
-        Some("a split")
-    } else if peer.region().is_joint() {
-        Some("a joint configuration")
-    } else {
-        None
     }
 }

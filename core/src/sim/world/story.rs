@@ -342,6 +342,14 @@ impl World {
         if !self.story.keeps(self.now_ns()) {
             return;
         }
+
+        // A story has one result for each operation, so a late response replaces the timeout.
+        if self.request(op).result == OpResult::GivenUp {
+            let is_timeout =
+                |scene: &Scene| matches!(scene.what, Happening::Answered(other, _) if other == op);
+            self.story.scenes.retain(|scene| !is_timeout(scene));
+        }
+
         let request = self.request(op);
         // The consumer of a read index serves the value.
         let node = match request.what {

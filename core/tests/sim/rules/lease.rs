@@ -5,19 +5,10 @@ use raftlens_core::sim::{AskRead, World};
 
 use super::{
     MS, Scenario, as_it_is, elect_another, leads, messages, n2_is_next, read,
-    run_to_a_fresh_quorum_window, transfer, write,
+    run_to_a_fresh_quorum_window, write,
 };
 
 pub(super) const SCENARIOS: &[Scenario] = &[
-    // A deposed leader's lease can still be valid only after a transfer, which has already expired
-    // the remote lease. Without a transfer, no election can finish before the lease expires.
-    Scenario {
-        rule: Rule::L8,
-        pair: Some(Rule::L7),
-        shows: "readers of a deposed leader keep its lease",
-        setup: as_it_is,
-        play: l8,
-    },
     // Disabling only L13 is caught by a local reader, which ignores check-quorum. This read goes to
     // the Raft thread.
     Scenario {
@@ -49,18 +40,6 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         play: l16,
     },
 ];
-
-fn l8(world: &mut World) {
-    write(world, 1, b"v2");
-    // It learns of the higher term, but not of the writes in it.
-    for kind in ["MsgAppend", "MsgHeartbeat"] {
-        world.hold(messages(kind), 2, 1);
-    }
-    transfer(world, 2);
-    write(world, 2, b"v3");
-    assert!(!leads(world, 1));
-    read(world, 1, AskRead::Leader);
-}
 
 fn l14(world: &mut World) {
     run_to_a_fresh_quorum_window(world);

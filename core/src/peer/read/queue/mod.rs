@@ -40,6 +40,8 @@ pub(crate) struct ReadIndexRequest<S> {
     pub(crate) propose_time: Instant,
     /// The confirmed index.
     pub(crate) read_index: Option<u64>,
+    /// The highest commit index at which a read joined the request; 0 if none has.
+    joined_index: u64,
     pub(crate) confirmed_at: Option<Instant>,
     /// The leader responded from its lease, without a heartbeat round (rule P13).
     pub(crate) from_lease: bool,
@@ -58,6 +60,7 @@ impl<S> ReadIndexRequest<S> {
             reads: vec![first],
             propose_time,
             read_index: None,
+            joined_index: 0,
             confirmed_at: None,
             from_lease: false,
             confirmed_by: None,
@@ -74,7 +77,14 @@ impl<S> ReadIndexRequest<S> {
     pub(crate) fn push_command(&mut self, read: WaitingRead<S>) {
         let _span =
             enter_function!("push_command", "ReadIndexRequest", "ReadIndexRequest::push_command");
+        self.joined_index = self.joined_index.max(read.joined_at_index);
         self.reads.push(read);
+    }
+
+    /// The lowest applied index at which all of its reads may be served; `None` until it is
+    /// confirmed. The confirmed index is older than the reads that joined (rules T16, T17).
+    pub(crate) fn required_index(&self) -> Option<u64> {
+        self.read_index.map(|confirmed| confirmed.max(self.joined_index))
     }
 }
 
@@ -166,6 +176,12 @@ impl<S> ReadIndexQueue<S> {
 
     pub(crate) fn has_unresolved(&self) -> bool {
         self.ready_cnt < self.reads.len()
+    }
+
+    /// The oldest request.
+    #[cfg(feature = "sim")]
+    pub(crate) fn front(&self) -> Option<&ReadIndexRequest<S>> {
+        self.reads.front()
     }
 
     /// Whether the request with this ID is still unconfirmed.

@@ -57,7 +57,7 @@ impl World {
                 let request = Request::new(*node, self.region_for(key), key, body);
                 Some(Request { reader: *client, ..request })
             }
-            Command::Read { node, key, how, client } => {
+            Command::Read { node, key, how, version, client } => {
                 let (ask, batch) = match how {
                     ReadHow::Alone(ask) => (*ask, None),
                     ReadHow::InBatch { name, is_last } => {
@@ -67,7 +67,8 @@ impl World {
                 };
                 let request =
                     Request::new(*node, self.region_for(key), key, RequestBody::Read(ask));
-                Some(Request { reader: *client, batch, ..request })
+                let request = Request { reader: *client, batch, ..request };
+                Some(self.in_version(request, *version))
             }
             Command::Split(split) => Some(self.split_request(split)),
             Command::Merge { source, target } => Some(self.merge_request(*source, *target)),
@@ -166,6 +167,7 @@ impl World {
                 }
             }
             Command::Heal => self.heal(),
+            Command::Reseed { seed } => self.turn(*seed),
             // These submit a request.
             Command::Transfer { .. }
             | Command::Write { .. }
@@ -192,7 +194,7 @@ impl World {
                     }
                     None => ReadHow::Alone(*ask),
                 };
-                Command::Read { node, key, how, client }
+                Command::Read { node, key, how, version: request.old_version, client }
             }
             RequestBody::Transfer(to) => {
                 let known = self.regions.iter().find(|known| known.id == region);

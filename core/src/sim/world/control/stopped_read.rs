@@ -7,7 +7,7 @@ use crate::request::RaftCmdRequest;
 use crate::request::callback::{Callback, ResponseSlot};
 use crate::sim::disk::Disk;
 use crate::sim::world::World;
-use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
+use crate::sim::world::requests::{AskRead, OpId, Request, RequestBody};
 use crate::sim::world::waiting::Receiver;
 
 /// A local read that has passed its checks and is paused before its snapshot.
@@ -69,7 +69,7 @@ impl World {
 
     pub(in crate::sim) fn resume_read(&mut self, stopped: StoppedRead) -> OpId {
         let StoppedRead { op, request, checked } = stopped;
-        if *self.result(op) != OpResult::Pending {
+        if !self.request(op).awaits_response() {
             return op;
         }
         self.await_one_answer(op);
