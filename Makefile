@@ -77,7 +77,7 @@ test-go: test-cli
 ## Check that `raftlens-core` compiles with the prost codec and has the released API.
 test-prost: setup
 	PROTOC=$${PROTOC:-$$(CARGO="$(CARGO)" sh .ci/protoc)} && export PROTOC && \
-		$(BUILD) check --profile ci --locked --manifest-path core/Cargo.toml --features sim --all-targets
+		$(BUILD) check --profile ci --locked --manifest-path core/prost/Cargo.toml --features sim --all-targets
 
 ## Model-check the leader lease and the flight recorder's blocks with loom.
 loom: setup
@@ -177,7 +177,7 @@ fuzz: setup
 ## Check formatting, lints, documentation, and the feature set of `make demo`.
 check: setup
 	$(CARGO) fmt --all --check
-	for package in core/loom tests/api-pins tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
+	for package in core/loom core/prost tests/api-pins tracer/fuzz tracer/host-tests tracer/loom tracer/openraft viz/graph/fuzz viz/graph/fuzz-layout; do \
 		$(CARGO) fmt --manifest-path $$package/Cargo.toml --check || exit 1; done
 	$(BUILD) clippy $(TESTED) --features raftlens-graph/elkrs --all-targets -- -D warnings
 	$(CARGO) clippy --locked --manifest-path tests/api-pins/Cargo.toml -- -D warnings

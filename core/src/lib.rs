@@ -53,7 +53,7 @@
 
 /// Compiles and runs the example in the README.
 #[cfg(doctest)]
-#[doc = include_str!("README.md")]
+#[doc = include_str!("../README.md")]
 struct Readme;
 
 mod apply;

@@ -126,7 +126,7 @@ fn the_search_finds_no_redundant_rule() {
 fn write_table(table: &str) {
     const BEGIN: &str = "<!-- rules -->\n";
     const END: &str = "<!-- end of rules -->";
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/simulation.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/simulation.md");
     let text = std::fs::read_to_string(&path).expect("the page");
 
     let (before, rest) = text.split_once(BEGIN).expect("where the table begins");

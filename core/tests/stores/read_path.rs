@@ -15,7 +15,7 @@ use crate::walk::{cells, walk, walk_faults};
 
 /// The directory `core`; the manifest is in its `src`.
 fn crate_folder() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
+    Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 fn page() -> String {

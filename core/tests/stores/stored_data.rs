@@ -42,7 +42,7 @@ async fn has(cluster: &Cluster, from: ReadFrom, key: &str, value: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn data_of_format_2_opens_whole_and_its_regions_are_merged_on() {
     let folder = tempfile::tempdir().expect("a folder");
-    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/data/format_2"), folder.path());
+    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/format_2"), folder.path());
     let config = ClusterConfig {
         config: Config::fast(),
         ..ClusterConfig::new(folder.path(), vec![b"m".to_vec()])

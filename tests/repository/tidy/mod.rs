@@ -179,7 +179,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
 const FORBIDDEN: [(&str, &[&str]); 6] = [
     (
-        "core/src",
+        "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
     ),
     ("tracer", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"]),
@@ -256,10 +256,10 @@ fn a_forbidden_dependency_is_noticed() {
         "[target.'cfg(unix)'.dependencies]\nopentelemetry_sdk = \"1\"\n",
         "[dependencies.raftlens-tracer]\nworkspace = true\n",
     ] {
-        assert_eq!(edge_faults("core/src", bad).len(), 1, "{bad}");
+        assert_eq!(edge_faults("core", bad).len(), 1, "{bad}");
     }
     let good = "[package]\nraftlens-viz = 1\n[dependencies]\n# raftlens-viz = 1\ntracing = \"1\"\n";
-    assert_eq!(edge_faults("core/src", good), Vec::<String>::new());
+    assert_eq!(edge_faults("core", good), Vec::<String>::new());
     assert_eq!(edge_faults("viz", "[dependencies]\nraftlens-core = \"1\"\n").len(), 1);
     assert_eq!(edge_faults("tracer", "[dependencies]\nraftlens-core = \"1\"\n").len(), 1);
 

@@ -1,12 +1,12 @@
 //! Loads the scripts in `sim/scenarios` and their expectations for disabled rules.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use raftlens_core::RuleId;
 
 pub(crate) fn folder() -> PathBuf {
-    Path::new("..").join("tests/sim/scenarios")
+    PathBuf::from("tests/sim/scenarios")
 }
 
 /// The name, path and text of every script.

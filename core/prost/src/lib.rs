@@ -2,6 +2,6 @@
 //!
 //! Every item is re-exported from [`raftlens-store`](https://docs.rs/raftlens-store).
 //!
-#![doc = include_str!("README.md")]
+#![doc = include_str!("../README.md")]
 
 pub use store::*;
