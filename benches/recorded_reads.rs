@@ -11,7 +11,7 @@
 
 #![allow(clippy::print_stdout)]
 
-#[path = "../src/propagation.rs"]
+#[path = "../src/cmd/propagation.rs"]
 mod propagation;
 
 use std::io::{BufRead as _, BufReader, Write as _};

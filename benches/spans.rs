@@ -6,7 +6,7 @@
 
 #![allow(clippy::print_stdout)]
 
-#[path = "../src/propagation.rs"]
+#[path = "../src/cmd/propagation.rs"]
 mod propagation;
 
 use std::time::{Duration, Instant};

@@ -1,5 +1,8 @@
 //! The `raftlens` CLI, with one module per subcommand in `cmd/`.
 //!
+//! The subcommands read through `input/` and write through `output/`, and `args/` has the parts of the
+//! command line that they share. Each directory imports only those after it in this description.
+//!
 //! Exit status: 0 for success, 1 for a failure, 2 for a usage error, 3 for a latency regression.
 
 // A CLI has to print.
@@ -10,57 +13,20 @@
     allow(unused)
 )]
 
-mod analysis_args;
-mod backend;
-mod byte_size;
-mod charts;
+mod args;
 mod cmd;
-mod converted;
-mod demo;
-mod feature_args;
-mod help;
 mod input;
-mod input_names;
-mod input_options;
-mod interrupt;
-mod large_input;
-#[cfg(all(test, feature = "net", feature = "sim", feature = "source"))]
-mod options_page;
 mod output;
-mod overlay;
-mod picture;
-mod progress;
-mod propagation;
-#[cfg(feature = "net")]
-mod record;
-mod redaction;
-mod repairs;
-mod report;
-mod score;
-mod selection;
-#[cfg(feature = "sim")]
-mod sim;
-mod slow;
-#[cfg(feature = "source")]
-mod source;
-#[cfg(feature = "source")]
-mod source_charts;
-mod spool;
-mod suggest;
-
-mod trace_id;
-mod two_reads;
-mod usage;
-#[cfg(feature = "net")]
-mod view;
-#[cfg(not(all(feature = "net", feature = "pictures", feature = "sim", feature = "source")))]
-mod without;
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use input_options::WithInput;
 use raftlens_tracer::document::terminal;
+
+use crate::args::help;
+use crate::input::input_options::WithInput;
+use crate::input::suggest;
+use crate::output::{progress, redaction};
 
 /// Spans are allocated on one thread and freed on another, which is slow with the system allocator.
 #[global_allocator]

@@ -12,11 +12,11 @@ use clap::Args;
 use serde_json::Value;
 
 use crate::cmd::Usage;
-use crate::input_options::InputOptions;
+use crate::cmd::source_charts::page::Page;
+use crate::cmd::source_charts::published::{Chart, Failures};
+use crate::cmd::source_charts::{Loader, paths};
+use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
-use crate::source_charts::page::Page;
-use crate::source_charts::published::{Chart, Failures};
-use crate::source_charts::{Loader, paths};
 
 const SETUP: &str = "mdBook runs this command; add [preprocessor.raftlens] with command = \"raftlens mdbook\" to book.toml";
 

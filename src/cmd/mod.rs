@@ -1,4 +1,4 @@
-//! The subcommands, one module each.
+//! The subcommands, one module each, and what several of them share.
 
 #[cfg(feature = "source")]
 pub(crate) mod check;
@@ -18,15 +18,23 @@ pub(crate) mod slow;
 #[cfg(feature = "net")]
 pub(crate) mod view;
 
-pub(crate) use crate::usage::Usage;
+mod interrupt;
+mod propagation;
+mod report_args;
+#[cfg(feature = "source")]
+mod source_charts;
+#[cfg(not(all(feature = "net", feature = "pictures", feature = "sim", feature = "source")))]
+mod without;
+
+pub(crate) use crate::args::usage::Usage;
 #[cfg(not(feature = "net"))]
-pub(crate) use crate::without::record;
+pub(crate) use crate::cmd::without::record;
 #[cfg(not(feature = "sim"))]
-pub(crate) use crate::without::sim;
+pub(crate) use crate::cmd::without::sim;
 #[cfg(not(feature = "net"))]
-pub(crate) use crate::without::view;
+pub(crate) use crate::cmd::without::view;
 #[cfg(not(feature = "source"))]
-pub(crate) use crate::without::{check, mdbook};
+pub(crate) use crate::cmd::without::{check, mdbook};
 
 /// Error text for options that need on-disk storage in a build without RocksDB.
 pub(crate) const NEEDS_ROCKSDB: &str =

@@ -24,7 +24,7 @@ fn subcommands() -> Vec<String> {
 fn help_is_short_and_has_an_example_for_each_subcommand() {
     let help = raftlens(&["--help"]);
     assert!(help.lines().count() < 50, "{help}");
-    assert!(!help.contains("More:"), "a subcommand is in no group of src/help.rs:\n{help}");
+    assert!(!help.contains("More:"), "a subcommand is in no group of src/args/help.rs:\n{help}");
     let subcommands = subcommands();
     for subcommand in ["draw", "explain", "demo", "completions"] {
         assert!(subcommands.iter().any(|known| known == subcommand), "{subcommand}: {help}");

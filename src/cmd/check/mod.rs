@@ -14,16 +14,19 @@ use raftlens_viz::check::{CheckOptions, CheckReport, Mismatch, check, fix as fix
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
+use crate::args::feature_args::FeatureArgs;
+use crate::args::help;
 use crate::cmd::Usage;
-use crate::feature_args::FeatureArgs;
-use crate::input_names::source_name;
-use crate::input_options::InputOptions;
+use crate::cmd::report_args::ReportArgs;
+use crate::cmd::source_charts::Loader;
+use crate::cmd::source_charts::page::{self, Page};
+use crate::cmd::source_charts::parts::PartArg;
+use crate::input;
+use crate::input::charts;
+use crate::input::input_options::InputOptions;
+use crate::input::source;
+use crate::output::input_names::source_name;
 use crate::output::{self, note};
-use crate::report::ReportArgs;
-use crate::source_charts::Loader;
-use crate::source_charts::page::{self, Page};
-use crate::source_charts::parts::PartArg;
-use crate::{charts, help, input, source};
 
 /// Rounds of fixes to a DOT file: names first, and then the edges that they reveal.
 const FIX_ROUNDS: usize = 2;

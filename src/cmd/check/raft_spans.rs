@@ -12,10 +12,11 @@ use raftlens_tracer::document::{Document, DocumentOptions, Table, figures};
 use raftlens_tracer::text::caveats;
 use serde_json::json;
 
-use crate::input_options::InputOptions;
-use crate::repairs::RepairLog;
-use crate::report::explain_command;
-use crate::{input, output};
+use crate::cmd::report_args::explain_command;
+use crate::input;
+use crate::input::input_options::InputOptions;
+use crate::output;
+use crate::output::repairs::RepairLog;
 
 /// Prints the defects and the coverage of the span convention, as a report if `text` is given and
 /// otherwise as JSON. Fails if the input has no Raft reads.

@@ -7,10 +7,10 @@ use raftlens_tracer::document::{Document, figures};
 use raftlens_viz::from_source::recipe::{self, Change, ChangeKind};
 use serde_json::{Value, json};
 
+use crate::cmd::source_charts::Loader;
+use crate::cmd::source_charts::page::Page;
+use crate::cmd::source_charts::published::{Chart, Files, read_snapshot};
 use crate::output::error_chain;
-use crate::source_charts::Loader;
-use crate::source_charts::page::Page;
-use crate::source_charts::published::{Chart, Files, read_snapshot};
 
 /// The result for one recipe.
 pub(super) struct Outcome {

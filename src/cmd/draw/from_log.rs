@@ -16,8 +16,8 @@ use raftlens_tracer::write_duration;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::DrawArgs;
+use crate::input::overlay;
 use crate::output::note;
-use crate::overlay;
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(

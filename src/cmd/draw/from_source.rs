@@ -10,11 +10,11 @@ use raftlens_viz::from_source::{CallFlowError, Collapsed};
 
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
-use crate::input_options::InputOptions;
+pub(super) use crate::cmd::source_charts::parts::PartArg;
+use crate::cmd::source_charts::{Loader, choice_name};
+use crate::input::input_options::InputOptions;
+use crate::output::picture::LayoutArg;
 use crate::output::{self, note};
-use crate::picture::LayoutArg;
-pub(super) use crate::source_charts::parts::PartArg;
-use crate::source_charts::{Loader, choice_name};
 
 /// The values of `--notes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

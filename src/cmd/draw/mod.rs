@@ -24,14 +24,19 @@ use raftlens_viz::{
     Previous,
 };
 
+use crate::args::feature_args::FeatureArgs;
+use crate::args::help;
 use crate::cmd::Usage;
-use crate::feature_args::FeatureArgs;
+use crate::input::charts;
+use crate::input::input_options::InputOptions;
+use crate::input::large_input;
+use crate::input::overlay;
 use crate::input::read_all;
-use crate::input_names::{short_name, source_name, source_names, to_paste};
-use crate::input_options::InputOptions;
+use crate::input::selection;
+use crate::input::trace_id;
+use crate::output::input_names::{short_name, source_name, source_names, to_paste};
 use crate::output::note;
-use crate::picture::{FormatArg, HeatArg, PictureArgs};
-use crate::{charts, help, large_input, overlay, selection, trace_id};
+use crate::output::picture::{FormatArg, HeatArg, PictureArgs};
 
 #[cfg(not(feature = "source"))]
 use from_source as recipes;

@@ -13,9 +13,9 @@ use raftlens_viz::{
 
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;
-use crate::input_names::source_name;
+use crate::output::input_names::source_name;
+use crate::output::picture::file_name;
 use crate::output::{error_chain, note};
-use crate::picture::file_name;
 
 /// Maximum number of operations listed.
 const MAX_LISTED: usize = 5;
@@ -33,8 +33,10 @@ pub(super) fn call_flow(
 ) -> Result<FlowGraph> {
     let flow = match options.spans.trace_id {
         None if analysis.is_streamed() => {
-            let reopen =
-                || crate::large_input::reopen(args.inputs()).map_err(|error| error_chain(&error));
+            let reopen = || {
+                crate::input::large_input::reopen(args.inputs())
+                    .map_err(|error| error_chain(&error))
+            };
             CallFlow::from_stream(analysis, &reopen, options)
         }
         trace => CallFlow::from_spans(analysis, traces, &shown_findings(analysis, trace), options),

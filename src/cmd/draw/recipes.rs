@@ -9,11 +9,11 @@ use raftlens_viz::from_source::recipe::Recipe;
 
 use super::{DrawArgs, from_source};
 use crate::cmd::Usage;
-use crate::input_options::InputOptions;
+use crate::cmd::source_charts::page::{self, Page};
+use crate::cmd::source_charts::published::{Chart, Failures, Files};
+use crate::cmd::source_charts::{Loader, paths};
+use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
-use crate::source_charts::page::{self, Page};
-use crate::source_charts::published::{Chart, Failures, Files};
-use crate::source_charts::{Loader, paths};
 
 /// Draws the recipes in the inputs; returns `None` if they have none.
 pub(super) fn draw_pages(

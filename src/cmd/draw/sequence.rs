@@ -9,10 +9,11 @@ use raftlens_tracer::model::TraceId;
 use raftlens_viz::sequence::Sequence;
 
 use super::DrawArgs;
+use crate::input::input_options::InputOptions;
+use crate::input::large_input;
 use crate::input::read_with_context;
-use crate::input_names::source_name;
-use crate::input_options::InputOptions;
-use crate::{large_input, trace_id};
+use crate::input::trace_id;
+use crate::output::input_names::source_name;
 
 pub(super) fn draw(args: &DrawArgs, options: &InputOptions) -> Result<ExitCode> {
     args.picture.check_sequence()?;

@@ -5,13 +5,13 @@ use std::process::ExitCode;
 use anyhow::Result;
 
 use super::DrawArgs;
-use crate::input_options::InputOptions;
+use crate::input::input_options::InputOptions;
 
 pub(super) type NotesArg = String;
 pub(super) type PartArg = String;
 
 pub(super) fn draw(_: &DrawArgs, _: &InputOptions) -> Result<ExitCode> {
-    Err(crate::without::missing("source"))
+    Err(crate::args::without::missing("source"))
 }
 
 /// Accepts everything: the options that it would reject require `--source`.

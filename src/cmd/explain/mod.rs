@@ -26,16 +26,18 @@ use raftlens_viz::sequence::Sequence;
 use request::Requests;
 use serde_json::{Value, json};
 
-use crate::analysis_args::{AnalysisArgs, check_selection};
-use crate::backend::is_live;
+use crate::args::help;
+use crate::cmd::report_args::{ReportArgs, explain_command};
+use crate::input::analysis_args::{AnalysisArgs, check_selection};
+use crate::input::backend::is_live;
+use crate::input::input_options::InputOptions;
+use crate::input::large_input;
+use crate::input::trace_id;
 use crate::input::{WithContext, read_with_context};
-use crate::input_names::source_names;
-use crate::input_options::InputOptions;
+use crate::output::input_names::source_names;
+use crate::output::picture::{self, PictureArgs};
+use crate::output::repairs::RepairLog;
 use crate::output::{self, note};
-use crate::picture::{self, PictureArgs};
-use crate::repairs::RepairLog;
-use crate::report::{ReportArgs, explain_command};
-use crate::{help, large_input, trace_id};
 
 /// The arguments of `raftlens explain`.
 #[derive(Debug, Args)]

@@ -16,7 +16,7 @@ use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
 use super::{request, tree};
-use crate::slow::json::NOT_SLOW;
+use crate::cmd::slow::json::NOT_SLOW;
 
 /// Up to this many reads of a trace are shown one by one; of more, as many groups.
 const MAX_SHOWN: usize = 3;
@@ -157,7 +157,7 @@ fn summary(report: &mut Document, assembly: &Assembly<'_>, request: &Request, re
 
 /// Returns one read as JSON, with the steps of its read path and its time by wait state.
 pub(super) fn as_json(request: &Request) -> Value {
-    let mut object = crate::slow::json::request(request);
+    let mut object = crate::cmd::slow::json::request(request);
     if let Some(read) = request.waits() {
         let shares = read.by_state().filter(|(_, ns)| *ns > 0);
         object["shares"] =

@@ -11,7 +11,7 @@ use raftlens_tracer::text::caveats;
 use serde_json::{Value, json};
 
 use super::tree;
-use crate::repairs::RepairLog;
+use crate::output::repairs::RepairLog;
 
 /// Maximum number of critical path steps shown; the shortest are omitted.
 const MAX_STEPS: usize = 30;

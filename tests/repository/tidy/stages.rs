@@ -115,7 +115,7 @@ fn each_kind_of_violation_is_noticed() {
         ),
         ("tracer/analysis/src/analysis/x.rs", "fn f() { crate::explain::judge(read, context); }"),
         ("viz/src/page/x.rs", "use raftlens_tracer::explain::{Explainer, judge};"),
-        ("src/slow/x.rs", "fn f() { LogReport::new(reads, writes); }"),
+        ("src/cmd/slow/x.rs", "fn f() { LogReport::new(reads, writes); }"),
         ("examples/x.rs", "fn f() { CallFlow::new(&traces, &[], &options); }"),
     ] {
         assert!(!faults(name, text).is_empty(), "{name}: {text}");

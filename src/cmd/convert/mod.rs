@@ -1,0 +1,358 @@
+//! `raftlens convert`: converts traces between formats, optionally filtering them.
+
+mod converted;
+
+use std::collections::BTreeMap;
+use std::io::{self, BufWriter, Write};
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, bail};
+use clap::Args;
+use raftlens_tracer::analysis::details::{Origin, Replayed, Wanted, is_store_span};
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
+use raftlens_tracer::document::figures;
+use raftlens_tracer::format::{self, ChunkWriter, Format, Loss, Warning, WriteFileError};
+use raftlens_tracer::live::gather::Purpose;
+use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::parse_duration;
+use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::redact::Redaction;
+use raftlens_tracer::selection::{Selected, Selection, Slow};
+use raftlens_tracer::viewer::{DisplayError, Fault};
+use serde_json::json;
+
+use crate::args::help;
+use crate::cmd::Usage;
+use crate::cmd::convert::converted::Converted;
+use crate::input;
+use crate::input::backend::{gather, has_traces};
+use crate::input::input_options::{InputOptions, ParseArgs};
+use crate::input::large_input;
+use crate::input::selection;
+use crate::input::trace_id;
+use crate::output::input_names::{source_name, source_names};
+use crate::output::note;
+use crate::output::redaction;
+
+/// Arguments of `raftlens convert`.
+#[derive(Debug, Args)]
+pub(crate) struct ConvertArgs {
+    /// Traces, logs or a backend URL, as for `raftlens slow`.
+    #[arg(required_unless_present = "from", value_name = "INPUT")]
+    inputs: Vec<String>,
+    /// The input, given as an option.
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
+    from: Option<String>,
+    /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
+    /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
+    #[arg(short, long, value_name = "FILE", default_value = "-", help_heading = help::OUTPUT)]
+    output: String,
+    /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
+    #[arg(short, long, help_heading = help::OUTPUT)]
+    format: Option<String>,
+    /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME.
+    #[arg(
+        long,
+        value_name = "TIME",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "",
+        value_parser = parse_slow
+    )]
+    slow: Option<Slow>,
+    /// Keep only this trace, given by its ID or the first digits. May be repeated.
+    #[arg(long, value_name = "ID", help_heading = help::INPUT)]
+    trace_id: Vec<String>,
+    /// Keep only requests with a span of this service. `store-2` selects the Raft store with ID 2. May
+    /// be repeated.
+    #[arg(long, value_name = "NAME")]
+    service: Vec<String>,
+    /// Show every recorded function in Jaeger JSON. By default Jaeger shows what each request
+    /// waited for, and raftlens can still read the functions back.
+    #[arg(long)]
+    full_record: bool,
+    /// Read the intact part of a damaged file.
+    #[arg(long, help_heading = help::INPUT)]
+    partial: bool,
+    /// Print a summary as JSON on standard output.
+    #[arg(long, help_heading = help::OUTPUT)]
+    json: bool,
+    #[command(flatten)]
+    parse: ParseArgs,
+}
+
+impl ConvertArgs {
+    fn inputs(&self) -> &[String] {
+        if self.from.is_some() { self.from.as_slice() } else { &self.inputs }
+    }
+
+    /// Whether `traces` are written in the reader view.
+    fn has_view(&self, target: Format, traces: &TraceSet) -> bool {
+        target == Format::JaegerJson && !self.full_record && traces.spans.iter().any(is_store_span)
+    }
+
+    fn selection(&self, traces: &TraceSet) -> Result<Selection> {
+        let trace_ids = self.trace_id.iter().map(|id| trace_id::find(traces, id));
+        let trace_ids = trace_ids.collect::<Result<_>>()?;
+        Ok(Selection { slow: self.slow, trace_ids, services: self.service.clone() })
+    }
+}
+
+fn parse_slow(text: &str) -> Result<Slow, String> {
+    if text.is_empty() {
+        return Ok(Slow::Usual);
+    }
+    let time = parse_duration(text)
+        .ok_or_else(|| "expected a duration such as 5ms or 200us".to_owned())?;
+    Ok(Slow::FromNs(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)))
+}
+
+/// The diagnostics of reading the inputs.
+#[derive(Default)]
+struct ReadSummary {
+    /// The format of the first input.
+    format: Option<Format>,
+    warnings: Vec<Warning>,
+    /// The first error that `--partial` let pass.
+    damage: Option<String>,
+    origin: Origin,
+}
+
+/// Reads and merges the inputs without redacting them, and prints their warnings.
+fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSummary)> {
+    let mut summary = ReadSummary::default();
+    let mut fetching = Options::embedded();
+    let is_single = args.inputs().len() == 1;
+    let traces = input::combine(args.inputs(), |input| {
+        // An export stores verdicts, which need the context of the requests.
+        let mut report = if args.slow.is_some() && has_traces(input) {
+            input::report_of(gather(input, Purpose::Report, &mut fetching)?.traces)
+        } else {
+            input::read_partial(input, options)?
+        };
+        let source = source_name(input);
+        input::warn_of_damage(&source, &report.traces);
+
+        let spans = report.traces.spans.len();
+        match report.error {
+            // Without a complete span there is nothing to convert.
+            Some(error) if !args.partial || spans == 0 => {
+                return Err(input::read_error(input, error));
+            }
+            Some(error) => {
+                note!("{source}: {error}");
+                note!("{source}: recovered {}; the rest is lost", figures::count(spans, "span"));
+                summary.damage.get_or_insert_with(|| error.to_string());
+            }
+            None => {}
+        }
+        report.warnings.retain(|warning| is_single || !input::is_orphans(warning));
+        for warning in &report.warnings {
+            note!("{source}: {warning}");
+        }
+        summary.format = summary.format.or(report.format);
+        summary.warnings.extend(report.warnings);
+        Ok(report.traces)
+    })?;
+
+    // The parent of a span may be in another input.
+    if !is_single
+        && let Some(orphans) = format::anomalies(&traces).into_iter().find(input::is_orphans)
+    {
+        note!("{}: {orphans}", source_names(args.inputs()));
+        summary.warnings.push(orphans);
+    }
+    Ok((traces, ReadSummary { origin: fetching.origin, ..summary }))
+}
+
+pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
+    let (target, options) = (target(args)?, args.parse.options()?);
+    let mut converted = Converted::default();
+
+    let report = match analyze_large(args, &options)? {
+        Some(analysis) => {
+            large_input::report(&analysis, &options);
+            export_in_chunks(args, &analysis, target, &mut converted)?;
+            ReadSummary {
+                format: analysis.format(),
+                warnings: analysis.anomalies(),
+                ..ReadSummary::default()
+            }
+        }
+        None => {
+            let (traces, report) = read(args, &options)?;
+            let written = convert(args, traces, &report.origin, target, &mut converted)
+                .with_context(|| source_names(args.inputs()))?;
+            write(&args.output, &mut |output| format::write(&written, output, target))?;
+            report
+        }
+    };
+
+    converted.print_diagnostics(&args.output, target);
+    if args.json {
+        crate::output::json(summary(args, target, &report, &converted));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Analyzes an input that exceeds the window, if all of its slow requests are to be exported.
+fn analyze_large(args: &ConvertArgs, input_options: &InputOptions) -> Result<Option<Analysis>> {
+    if args.slow.is_none() || args.partial || !args.trace_id.is_empty() || !args.service.is_empty()
+    {
+        return Ok(None);
+    }
+
+    let mut options = input_options.analysis(Retain::Report);
+    options.threshold_ns = args.selection(&TraceSet::default())?.options().threshold_ns;
+    options.redaction = Redaction::NONE;
+    let analysis =
+        large_input::analyze(args.inputs(), &options, Wanted { trace: None, all_slow: true })?;
+    Ok(analysis.filter(Analysis::is_streamed))
+}
+
+/// Reads the slow requests of a streamed analysis again, and writes them as they come.
+fn export_in_chunks(
+    args: &ConvertArgs,
+    analysis: &Analysis,
+    target: Format,
+    converted: &mut Converted,
+) -> Result<()> {
+    let (selection, selected) = (args.selection(&TraceSet::default())?, Selected::slow(analysis));
+    if selected.traces.is_empty() {
+        bail!(
+            "{}: {}",
+            source_names(args.inputs()),
+            selection::why_empty(&selection, &TraceSet::default())
+        );
+    }
+    converted.waited_with = selected.waited_with;
+
+    let mut annotator = selection.annotator(&selected, analysis, redaction::selected());
+    let mut convert = |mut chunk: TraceSet| {
+        annotator.annotate(&mut chunk);
+        let view = args.has_view(target, &chunk).then(|| ReaderView::new(&chunk, analysis));
+        converted.add(chunk, view, target)
+    };
+
+    write(&args.output, &mut |output| {
+        let inputs = large_input::reopen(args.inputs()).map_err(io::Error::other)?;
+        let (mut writer, mut result) = (ChunkWriter::new(output, target)?, Ok(()));
+        let mut consume = |chunk: TraceSet| {
+            result = writer.write(convert(chunk));
+            if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+
+        let replayed = Replayed { traces: Some(&selected.traces), is_verbatim: true };
+        analysis.replay(inputs, replayed, &mut consume).map_err(io::Error::other)?;
+        result.and_then(|()| writer.finish())
+    })
+}
+
+/// Applies the filters and, for Jaeger output, builds the reader view. Returns the spans to write.
+fn convert(
+    args: &ConvertArgs,
+    mut traces: TraceSet,
+    origin: &Origin,
+    target: Format,
+    converted: &mut Converted,
+) -> Result<TraceSet> {
+    raftlens_tracer::logs::strip_details(&mut traces);
+    let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));
+    let mut options = selection.options();
+    options.origin.clone_from(origin);
+
+    let analysis = (has_view || selection.slow.is_some())
+        .then(|| Analysis::from_traces(traces.clone(), &options));
+    let selected = selection.for_export(&mut traces, analysis.as_ref(), &[], redaction::selected());
+    if !selection.is_all() && selected.traces.is_empty() {
+        bail!("{}", selection::why_empty(&selection, &traces));
+    }
+    converted.waited_with = selected.waited_with;
+
+    // Before filtering, so that links to the other requests remain.
+    let view = analysis.and_then(|analysis| has_view.then(|| ReaderView::new(&traces, &analysis)));
+    let only = |traces: TraceSet| if selection.is_all() { traces } else { selected.only(traces) };
+    let view = view.map(|view| ReaderView { traces: only(view.traces), ..view });
+    Ok(converted.add(only(traces), view, target))
+}
+
+/// Writes standard output, or a file that appears only when it is complete.
+fn write(
+    output: &str,
+    fill: &mut dyn FnMut(&mut (dyn Write + Send)) -> io::Result<()>,
+) -> Result<()> {
+    if output == "-" {
+        return fill(&mut BufWriter::new(crate::output::Stdout)).context("standard output");
+    }
+    let written = format::write_atomically(Path::new(output), |file| fill(file));
+    Ok(written.map_err(|source| WriteFileError { path: output.into(), source })?)
+}
+
+fn target(args: &ConvertArgs) -> Result<Format> {
+    let target = match &args.format {
+        Some(name) => name.parse().map_err(|error| Usage(format!("-f {name}: {error}")))?,
+        None if args.output == "-" => Format::OtlpJsonLines,
+        None => Format::from_path(Path::new(&args.output)).ok_or_else(|| {
+            Usage(format!(
+                "-o {}: unknown file extension: use .otlp.jsonl, .otlp.json, .otlp.pb, \
+                 .jaeger.json or .chrome.json, or pass -f",
+                args.output
+            ))
+        })?,
+    };
+    if !target.is_writable() {
+        let message =
+            format!("{target} can be read but not written; use jaeger, chrome or an OTLP format");
+        return Err(Usage(message).into());
+    }
+    if args.json && args.output == "-" {
+        let message = "--json and -o - both write to standard output; pass a file to -o";
+        return Err(Usage(message.to_owned()).into());
+    }
+    Ok(target)
+}
+
+/// The conversion summary as JSON.
+fn summary(
+    args: &ConvertArgs,
+    target: Format,
+    report: &ReadSummary,
+    converted: &Converted,
+) -> serde_json::Value {
+    let list = |losses: &[Loss]| -> Vec<_> {
+        losses
+            .iter()
+            .map(|loss| json!({ "what": loss.detail.name(), "count": loss.count }))
+            .collect()
+    };
+    let warnings: Vec<_> = report
+        .warnings
+        .iter()
+        .map(|warning| json!({ "text": warning.to_string(), "count": warning.count() }))
+        .collect();
+    let mut hidden: BTreeMap<Fault, Vec<&DisplayError>> = BTreeMap::new();
+    for item in &converted.unshown {
+        hidden.entry(item.fault).or_default().push(item);
+    }
+    let hidden = hidden.into_iter().map(|(fault, found)| {
+        let first = found.first().map(|problem| problem.trace_id.to_string());
+        json!({ "text": fault.describe(found.len()), "count": found.len(), "trace_id": first })
+    });
+    json!({
+        "input": args.inputs().first(),
+        "inputs": args.inputs(),
+        "from": report.format.map(Format::name),
+        "output": args.output,
+        "to": target.name(),
+        "traces": converted.traces,
+        "spans": converted.recorded_spans,
+        "shown_spans": converted.shown_spans,
+        "damage": report.damage,
+        "warnings": warnings,
+        "unshown": hidden.collect::<Vec<_>>(),
+        "lost": list(&converted.losses.lost),
+        "own_tags": list(&converted.losses.own_tags),
+    })
+}

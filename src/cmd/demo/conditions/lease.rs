@@ -1,0 +1,84 @@
+//! Reads while the leader lease is expired or suspect.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use raftlens_core::{
+    Action, FilterId, MessageFilter, MessageKind, ReadFrom, RejectReason, StoreId,
+};
+use tokio::task::JoinSet;
+
+use crate::cmd::demo::drive::{Driver, KEY, REGION};
+
+/// Holds all append and heartbeat responses in transit to `leader`.
+fn hold_acknowledgements(driver: &Driver, leader: StoreId) -> [FilterId; 2] {
+    use raft::eraftpb::MessageType::{MsgAppendResponse, MsgHeartbeatResponse};
+    [MsgAppendResponse, MsgHeartbeatResponse].map(|kind| {
+        let filter = MessageFilter {
+            to: Some(leader),
+            kind: Some(MessageKind::Raft(kind)),
+            region: Some(REGION),
+            ..MessageFilter::default()
+        };
+        driver.cluster.network().add_filter(filter, Action::Hold)
+    })
+}
+
+/// Modes 4, 5 and 7: the lease expires because acknowledgements are held. The first read issues a
+/// ReadIndex request, later reads are batched with it, and a replica read waits for the same
+/// quorum. Then the acknowledgements are released.
+pub(crate) async fn expired(driver: &Driver) -> Result<()> {
+    for _ in 0..4 {
+        let leader = driver.leader().await?;
+        let follower = StoreId(leader.0 % 3 + 1);
+        let held = hold_acknowledgements(driver, leader);
+        // Longer than the lease, but shorter than the leader's check-quorum timeout.
+        tokio::time::sleep(driver.config.max_leader_lease + Duration::from_millis(10)).await;
+        let mut reads = JoinSet::new();
+        for from in [ReadFrom::Leader; 6].into_iter().chain([ReadFrom::Replica(follower); 2]) {
+            let client = driver.client.clone();
+            reads.spawn(async move { client.read(KEY, from).await });
+        }
+        tokio::time::sleep(Duration::from_millis(15)).await;
+        for filter in held {
+            driver.cluster.network().remove_filter(filter);
+        }
+        while let Some(read) = reads.join_next().await {
+            read??;
+        }
+    }
+    Ok(())
+}
+
+/// Suspect lease: a leader transfer is in progress and its outcome is unknown. Every read needs a
+/// quorum, and reads are not batched (rule B2).
+pub(crate) async fn suspect(driver: &Driver) -> Result<()> {
+    let leader = driver.leader().await?;
+    let target = StoreId(leader.0 % 3 + 1);
+    let timeout_now = MessageFilter {
+        from: Some(leader),
+        kind: Some(MessageKind::Raft(raft::eraftpb::MessageType::MsgTimeoutNow)),
+        ..MessageFilter::default()
+    };
+    let dropped = driver.cluster.network().add_filter(timeout_now, Action::Drop);
+    // The leader sends `MsgTimeoutNow` only once the target has caught up, so retry.
+    driver
+        .poll_until("a suspect lease", || async {
+            driver.client.transfer_leader(REGION, target).await.ok()?;
+            let answer = driver.client.read(KEY, ReadFrom::Leader).await.ok()?;
+            (answer.reject == Some(RejectReason::Suspect)).then_some(())
+        })
+        .await?;
+    for _ in 0..20 {
+        driver.read(ReadFrom::Leader).await?;
+    }
+    driver.cluster.network().remove_filter(dropped);
+    // The transfer is aborted after one election timeout. A read then proposes its own entry, which
+    // renews the lease and makes it valid again (rule L5).
+    driver
+        .poll_until("a valid lease", || async {
+            let answer = driver.client.read(KEY, ReadFrom::Leader).await.ok()?;
+            answer.reject.is_none().then_some(())
+        })
+        .await
+}

@@ -1,0 +1,84 @@
+//! Writes the demo's output: an HTML report, charts, the raw traces, their reader view, and the
+//! reader view of only the slow reads.
+
+use std::cmp::Reverse;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::format;
+use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_tracer::reader_view::ReaderView;
+use raftlens_tracer::selection::{Selection, Slow};
+use raftlens_tracer::sorting::Order as _;
+use raftlens_viz::Engine;
+use raftlens_viz::page::Page;
+use raftlens_viz::sequence::{self, Sequence};
+
+use crate::output::redaction;
+use crate::output::{self, MAX_PAGE_BYTES};
+
+/// File name of the HTML report.
+pub(crate) const PAGE: &str = "report.html";
+/// File name of the sequence diagram of the first finding.
+pub(crate) const SLOW_READ: &str = "slow_read.svg";
+/// File name of the recorded spans.
+pub(crate) const TRACES: &str = "traces.otlp.jsonl";
+/// File name of the slow reads, in the reader view.
+pub(crate) const SLOW_READS: &str = "slow_reads.jaeger.json";
+/// Number of slowest reads that are always included.
+const SLOWEST_READS: usize = 50;
+
+/// Writes each file atomically into `out`, and returns the paths in order. `view` is the reader
+/// view of `traces`.
+pub(crate) fn write(
+    traces: &TraceSet,
+    analysis: Analysis,
+    view: &ReaderView,
+    out: &Path,
+    engine: Engine,
+) -> Result<Vec<PathBuf>> {
+    let mut written = vec![out.join(PAGE)];
+    if let Some(diagram) = Sequence::new(&analysis, None) {
+        let path = out.join(SLOW_READ);
+        output::write_file(&path, sequence::svg(&diagram))?;
+        written.push(path);
+    }
+    written.extend(super::charts::write(traces, &analysis, out, engine)?);
+    let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
+    // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
+    let slowest: Vec<TraceId> = slowest_reads(&analysis).collect();
+    let mut exported = traces.clone();
+    let selected =
+        selection.for_export(&mut exported, Some(&analysis), &slowest, redaction::selected());
+    let mut slow = selected.only(ReaderView::new(&exported, &analysis).traces);
+    for span in &mut slow.spans {
+        span.links.retain(|link| selected.traces.contains(&link.trace_id));
+    }
+    let requests = view.clone().without_background().traces;
+    for (name, traces, form) in [
+        (TRACES, traces, format::Format::OtlpJsonLines),
+        ("traces.jaeger.json", &requests, format::Format::JaegerJson),
+        (SLOW_READS, &slow, format::Format::JaegerJson),
+    ] {
+        let path = out.join(name);
+        format::write_file(traces, &path, form)?;
+        written.push(path);
+    }
+
+    let mut page = Page::new("raftlens demo");
+    page.show(analysis);
+    output::write_file(
+        &out.join(PAGE),
+        &page.file(MAX_PAGE_BYTES).context("cannot export the page")?,
+    )?;
+    Ok(written)
+}
+
+/// Trace IDs of the slowest reads and writes.
+fn slowest_reads(analysis: &Analysis) -> impl Iterator<Item = TraceId> {
+    let mut reads: Vec<_> =
+        analysis.requests().iter().filter(|request| request.waits().is_some()).collect();
+    reads.order_by_key(|read| Reverse(read.duration_ns));
+    reads.into_iter().take(SLOWEST_READS).map(|read| read.trace_id)
+}

@@ -1,0 +1,313 @@
+//! `raftlens slow`: finds slow reads, their causes, and correlated attributes.
+//!
+//! The input is streamed once in bounded memory. The library renders the text, and the modules here the
+//! JSON and the charts.
+
+pub(crate) mod charts;
+pub(crate) mod database;
+mod gate;
+pub(crate) mod json;
+mod log_json;
+pub(crate) mod picture;
+mod score;
+
+use std::cmp::Reverse;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::{Args, ValueEnum};
+use raftlens_tracer::analysis::details::{self, Predicate, ReasonKind, Test, Wanted, WhatIf};
+use raftlens_tracer::analysis::{Analysis, Basis, Finding, Options, Retain};
+use raftlens_tracer::document::{Document, terminal};
+use raftlens_tracer::sorting::Order as _;
+use raftlens_tracer::text::{Text, caveats};
+
+use crate::args::help;
+use crate::cmd::Usage;
+use crate::cmd::report_args::{ReportArgs, explain_command};
+use crate::input::analysis_args::{AnalysisArgs, check_selection};
+use crate::input::input_options::InputOptions;
+use crate::output::{self, note};
+
+/// The arguments of `raftlens slow`.
+#[derive(Debug, Args)]
+pub(crate) struct SlowArgs {
+    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. `-` is
+    /// standard input, and Jaeger is a link from its UI or
+    /// jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
+    /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
+    #[arg(required_unless_present = "from", value_name = "INPUT")]
+    inputs: Vec<String>,
+    /// The input, given as an option.
+    #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
+    from: Option<String>,
+    #[command(flatten)]
+    analysis: AnalysisArgs,
+    /// Like --baseline, but exit with status 3 on a regression. That is a significant rise in p50,
+    /// p95 or the error rate. May be repeated.
+    #[arg(long, value_name = "INPUT", conflicts_with_all = ["score", "baseline"])]
+    fail_if_slower_than: Vec<String>,
+    /// Latency increase that is not yet a regression.
+    #[arg(
+        long,
+        value_name = "PERCENT",
+        default_value = "10%",
+        requires = "fail_if_slower_than",
+        value_parser = parse_percent
+    )]
+    tolerance: f64,
+    /// Show at most N causes.
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    top: usize,
+    /// Group the slow requests of a store by this key.
+    #[arg(long, value_name = "KEY", default_value = "cause")]
+    group_by: GroupBy,
+    /// Also show the time of all reads by wait state.
+    #[arg(long)]
+    totals: bool,
+    /// Estimate latency without a cause, or with a faster wait state or operation.
+    /// Examples: disk_sync, quorum=-2ms, "GET /cart=-50%". May be repeated.
+    #[arg(long, value_name = "NAME=-TIME")]
+    what_if: Vec<WhatIf>,
+    /// Print the ClickHouse queries without sending them.
+    #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
+    dry_run: bool,
+    /// Print the results as JSON.
+    #[arg(long, help_heading = help::OUTPUT)]
+    json: bool,
+    /// Output format. `markdown` is for tickets and pull requests; `folded` prints critical paths
+    /// as folded stacks in microseconds, for flame graph tools.
+    #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::OUTPUT)]
+    format: FormatArg,
+    #[command(flatten)]
+    report: ReportArgs,
+    /// Draw the finding (.svg, .png, .pdf, .dot, .mmd), or save the report (text, Markdown, JSON or
+    /// folded stacks), by extension. A directory gets one chart per cause.
+    #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
+    out: Option<PathBuf>,
+    /// The picture that -o draws. The default is the timeline for a Raft cluster, and the call flow for
+    /// other services, DOT and Mermaid.
+    #[arg(long, value_name = "KIND", requires = "out", help_heading = help::OUTPUT)]
+    picture: Option<picture::Kind>,
+    /// Score the findings against the injected faults in this file.
+    #[arg(
+        long,
+        value_name = "truth.json",
+        conflicts_with_all = ["from", "out", "group_by", "totals", "what_if", "baseline", "since", "until", "service", "operation", "conditions"], help_heading = help::FAULTS)]
+    score: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum FormatArg {
+    Text,
+    Markdown,
+    Json,
+    Folded,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum GroupBy {
+    Cause,
+    Region,
+    Store,
+    Mode,
+    Digest,
+}
+
+impl SlowArgs {
+    fn inputs(&self) -> Vec<&str> {
+        match &self.from {
+            Some(input) => vec![input],
+            None => self.inputs.iter().map(String::as_str).collect(),
+        }
+    }
+
+    fn format(&self) -> FormatArg {
+        match self.format {
+            _ if self.json => FormatArg::Json,
+            FormatArg::Text => self.format_of_file().unwrap_or(FormatArg::Text),
+            format => format,
+        }
+    }
+
+    /// The format that the extension of `-o` stands for, if it is that of a report.
+    fn format_of_file(&self) -> Option<FormatArg> {
+        let path = self.out.as_deref().filter(|path| !path.is_dir())?;
+        match path.extension()?.to_str()? {
+            "txt" => Some(FormatArg::Text),
+            "md" | "markdown" => Some(FormatArg::Markdown),
+            "json" => Some(FormatArg::Json),
+            "folded" => Some(FormatArg::Folded),
+            _ => None,
+        }
+    }
+
+    /// The file that gets the report instead of standard output.
+    fn report_file(&self) -> Option<&Path> {
+        self.format_of_file().and(self.out.as_deref())
+    }
+
+    fn options(&self, input: &InputOptions) -> Result<Options> {
+        let draws = self.out.is_some() && self.report_file().is_none();
+        let mut options = input.analysis(match self.picture {
+            Some(_) if !draws => {
+                return Err(
+                    Usage("--picture: -o must name a picture or a directory".to_owned()).into()
+                );
+            }
+            Some(picture::Kind::Timeline) => Retain::Requests,
+            _ if draws => Retain::Chart,
+            _ => Retain::Report,
+        });
+        options.wanted = draws.then(Wanted::default);
+        options.top = self.top;
+        options.what_if.clone_from(&self.what_if);
+        options.keeps_stacks = self.format() == FormatArg::Folded;
+        options.group_by = match self.group_by {
+            GroupBy::Cause | GroupBy::Digest => details::GroupBy::Cause,
+            GroupBy::Region => details::GroupBy::Region,
+            GroupBy::Store => details::GroupBy::Store,
+            GroupBy::Mode => details::GroupBy::Mode,
+        };
+        self.analysis.apply(options, &self.fail_if_slower_than)
+    }
+}
+
+pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    let (inputs, options) = (args.inputs(), args.options(input_options)?);
+    if let Some(truth) = &args.score {
+        let [directory] = inputs[..] else {
+            return Err(Usage("--score: give exactly one directory".to_owned()).into());
+        };
+        return score::run(Path::new(directory), truth, args.json, input_options, |traces| {
+            found_causes(&Analysis::from_traces(traces.clone(), &options))
+        });
+    }
+    if args.dry_run {
+        return database::dry_run(&inputs, &options);
+    }
+
+    if options.wanted.is_some() {
+        crate::input::large_input::make_repeatable(&inputs, &options)?;
+    }
+    let mut analysis = database::analyze(&inputs, &options)?;
+    check_selection(&analysis)?;
+    warn(args, &analysis);
+
+    let code = gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?;
+    print(args, &analysis)?;
+    draw(args, &mut analysis)?;
+    Ok(code)
+}
+
+/// Warns on stderr about gaps in the analysis and their reasons.
+fn warn(args: &SlowArgs, analysis: &Analysis) {
+    for line in analysis.warnings() {
+        note!("warning: {line}");
+    }
+    if args.group_by == GroupBy::Digest && analysis.logs().is_none() {
+        note!("--group-by digest needs a TiDB slow log; grouping by cause");
+    }
+
+    // A text report has the repairs itself.
+    if matches!(args.format(), FormatArg::Json | FormatArg::Folded) {
+        for line in caveats::repair_notes(analysis.repairs().clone()) {
+            note!("{line}");
+        }
+    }
+}
+
+/// Writes the report to standard output, or to the file of `-o`.
+fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
+    let (file, paths) = (args.report_file(), &analysis.totals().paths);
+    let is_by_digest = args.group_by == GroupBy::Digest;
+    let text = match args.format() {
+        // Stack frame names have no control characters, and stacks must not be truncated.
+        FormatArg::Folded if file.is_none() => {
+            paths.each_stack(&mut |line| output::text(&format!("{line}\n")));
+            return Ok(());
+        }
+        FormatArg::Folded => paths.stacks().iter().flat_map(|line| [line, "\n"]).collect(),
+        FormatArg::Json => {
+            terminal::json(&format!("{:#}", json::report(analysis, is_by_digest))) + "\n"
+        }
+        FormatArg::Text | FormatArg::Markdown => {
+            let mut document =
+                Document::new(args.report.options(args.format() == FormatArg::Markdown));
+            document.explain = Some(explain_command(
+                &args.inputs(),
+                args.analysis.to_paste(&args.fail_if_slower_than),
+            ));
+            Text { analysis, is_by_digest, has_totals: args.totals }.render(&mut document);
+            if file.is_some() { document.to_file_text() } else { document.to_string() }
+        }
+    };
+
+    match file {
+        Some(path) => {
+            output::write_file(path, text)?;
+            note!("wrote {}", path.display());
+        }
+        None => output::text(&text),
+    }
+    Ok(())
+}
+
+/// Draws what `-o` names, unless it names a file for the report.
+fn draw(args: &SlowArgs, analysis: &mut Analysis) -> Result<()> {
+    let Some(path) = args.out.as_deref().filter(|_| args.report_file().is_none()) else {
+        return Ok(());
+    };
+    output::progress::resume();
+
+    if picture::is_picture(path) {
+        return picture::draw(path, args.picture, analysis, &args.inputs());
+    }
+    if path.extension().is_some() && !path.is_dir() && !path.to_string_lossy().ends_with('/') {
+        let message = format!(
+            "-o {}: unknown file extension; name a directory, a picture (.svg, .png, \
+             .pdf, .dot, .mmd) or a report (.txt, .md, .json, .folded)",
+            path.display()
+        );
+        return Err(Usage(message).into());
+    }
+    charts::draw(path, args.picture, analysis, &args.inputs())
+}
+
+/// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
+/// other requests, strongest first.
+fn found_causes(analysis: &Analysis) -> Vec<String> {
+    let reads = &analysis.totals().reads;
+    if reads.count() == 0 {
+        // The description of a lone trace does not claim that anything is wrong.
+        let findings = analysis.report().findings.iter();
+        return findings.filter(|found| found.basis != Basis::OneTrace).map(score_label).collect();
+    }
+
+    let groups = reads.groups().into_iter();
+    let counted =
+        groups.filter_map(|(_, group)| Some((group.slowest.first()?.verdict.cause, group.count)));
+    let mut causes: Vec<_> = counted.collect();
+    causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
+    causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()
+}
+
+/// A finding's scoring label: `region=eu-2`, `items>=` without its threshold, or
+/// `repeated_calls: stock SELECT stock`.
+fn score_label(finding: &Finding) -> String {
+    match &finding.predicate {
+        _ if finding.kind != ReasonKind::Attribute => {
+            format!("{}: {}", finding.kind.as_str(), finding.subject())
+        }
+        Some(Predicate { key, test: Test::AtLeast(_), .. }) => format!("{key}>="),
+        _ => finding.subject(),
+    }
+}
+
+/// Parses `10%` or `10` as a fraction.
+fn parse_percent(text: &str) -> Result<f64, String> {
+    let number = text.strip_suffix('%').unwrap_or(text).trim().parse::<f64>().ok();
+    let number = number.filter(|percent| percent.is_finite() && *percent >= 0.0);
+    number.map(|percent| percent / 100.0).ok_or_else(|| "a percentage such as 10%".to_owned())
+}

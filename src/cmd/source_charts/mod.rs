@@ -1,0 +1,149 @@
+//! Builds the chart of a recipe, whether it comes from a file or from the options of `draw --source`.
+
+mod call_graph;
+pub(crate) mod page;
+pub(crate) mod parts;
+pub(crate) mod paths;
+pub(crate) mod published;
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use anyhow::{Context as _, Result, anyhow};
+use clap::ValueEnum;
+use raftlens_viz::from_source::recipe::Recipe;
+use raftlens_viz::from_source::{CallFlowOptions, Features, SourceModel};
+use raftlens_viz::{FlowGraph, Options};
+
+use crate::input;
+use crate::input::input_options::InputOptions;
+use crate::input::source;
+use crate::output::input_names::source_name;
+use crate::output::note;
+
+/// A source's paths, SCIP index and features.
+type SourceKey = (Vec<PathBuf>, Option<PathBuf>, Features);
+
+/// Reads each source and each trace once, however many charts use it.
+pub(crate) struct Loader<'a> {
+    input_options: &'a InputOptions,
+    models: HashMap<SourceKey, Rc<SourceModel>>,
+    traces: HashMap<String, Rc<FlowGraph>>,
+    /// The sources that were read since the last report.
+    unreported: Vec<Rc<SourceModel>>,
+    verbose: bool,
+}
+
+impl<'a> Loader<'a> {
+    pub(crate) fn new(input_options: &'a InputOptions, verbose: bool) -> Loader<'a> {
+        Loader {
+            input_options,
+            models: HashMap::new(),
+            traces: HashMap::new(),
+            unreported: Vec::new(),
+            verbose,
+        }
+    }
+
+    pub(crate) fn model(&mut self, recipe: &Recipe) -> Result<Rc<SourceModel>> {
+        let key = (recipe.source.clone(), recipe.precise.clone(), recipe.selected_features());
+        if let Some(known) = self.models.get(&key) {
+            return Ok(Rc::clone(known));
+        }
+
+        let model = Rc::new(source::read_model(&recipe.source, recipe.precise.as_deref(), &key.2)?);
+        self.models.insert(key, Rc::clone(&model));
+        self.unreported.push(Rc::clone(&model));
+        Ok(model)
+    }
+
+    /// Reports what could not be read of the sources so far, followed by `remark`.
+    pub(crate) fn report(&mut self, mut remark: Option<String>) {
+        for model in self.unreported.drain(..) {
+            source::report(model.graph(), self.verbose, remark.take());
+        }
+    }
+
+    fn trace(&mut self, name: &str) -> Result<Rc<FlowGraph>> {
+        if let Some(known) = self.traces.get(name) {
+            return Ok(Rc::clone(known));
+        }
+
+        let traces = input::read(name, self.input_options)?;
+        let run = Rc::new(
+            FlowGraph::from_trace(&traces, &Options::default())
+                .with_context(|| source_name(name))?,
+        );
+        self.traces.insert(name.to_owned(), Rc::clone(&run));
+        Ok(run)
+    }
+
+    /// Returns the recipe with the root that its trace implies, if it names none.
+    fn with_root(&mut self, recipe: &Recipe) -> Result<Recipe> {
+        let mut recipe = recipe.clone();
+        if let (Some(trace), None, None) = (&recipe.trace, &recipe.root, &recipe.to) {
+            let run = self.trace(trace)?;
+            recipe.root = Some(self.model(&recipe)?.measured_root(&run).context(
+                "--trace: no span is named after a function of the source; name the function to start at with --root",
+            )?);
+        }
+        Ok(recipe)
+    }
+
+    /// Returns the options of a recipe's call flow, with its default root and title.
+    pub(crate) fn options(&mut self, recipe: &Recipe) -> Result<CallFlowOptions> {
+        let recipe = self.with_root(recipe)?;
+        let mut options = recipe.options();
+        options.title = title(&recipe);
+        Ok(options)
+    }
+
+    /// Returns the chart of a recipe that is no call flow: dependencies, or the plain call graph.
+    pub(crate) fn overview(&mut self, recipe: &Recipe) -> Result<FlowGraph> {
+        let (recipe, model) = (self.with_root(recipe)?, self.model(recipe)?);
+        self.report(None);
+        match parts::select_parts(&recipe, choice("by", &recipe.by)?, model.graph()) {
+            Some((parts, title)) => Ok(parts::graph(&recipe, &parts, title)),
+            None => call_graph::graph(&recipe, &model),
+        }
+    }
+
+    /// Adds the times of the recipe's trace to its chart.
+    pub(crate) fn add_times(&mut self, recipe: &Recipe, graph: &mut FlowGraph) -> Result<()> {
+        if let Some(trace) = &recipe.trace
+            && graph.add_measurements(&*self.trace(trace)?) == 0
+        {
+            note!(
+                "--trace: no span is named after a function in this chart, so it shows no latencies"
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Returns the title of a chart. That of a part does not name the source, whose directory differs
+/// between checkouts.
+fn title(recipe: &Recipe) -> String {
+    recipe.title.clone().unwrap_or_else(|| match (&recipe.root, &recipe.to) {
+        (None, None) => source::short_name(&recipe.source),
+        (Some(root), None) => root.clone(),
+        (None, Some(to)) => format!("Callers of {to}"),
+        (Some(root), Some(to)) => format!("From {root} to {to}"),
+    })
+}
+
+/// Parses the value of a recipe's `key` as that of its option.
+fn choice<T: ValueEnum>(key: &str, value: &Option<String>) -> Result<Option<T>> {
+    let Some(value) = value else { return Ok(None) };
+    T::from_str(value, true).map(Some).map_err(|_| {
+        let known: Vec<String> =
+            T::value_variants().iter().cloned().filter_map(choice_name).collect();
+        anyhow!("`{key}` cannot be {value:?}; use one of: {}", known.join(", "))
+    })
+}
+
+/// Returns the value of an option as it is typed.
+pub(crate) fn choice_name(value: impl ValueEnum) -> Option<String> {
+    value.to_possible_value().map(|value| value.get_name().to_owned())
+}

@@ -1,0 +1,167 @@
+//! Files with recipes: a TOML file has one, and a Markdown page any number.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, anyhow};
+use raftlens_viz::from_source::recipe::{self, Block, Recipe};
+
+use super::paths;
+use crate::output::picture::file_name;
+
+/// Directories of build output and third-party code, which are not searched.
+const SKIPPED_DIRECTORIES: [&str; 2] = ["target", "node_modules"];
+
+/// A file with its recipes.
+#[derive(Clone)]
+pub(crate) struct Page {
+    pub(crate) path: PathBuf,
+    pub(crate) text: String,
+    pub(crate) blocks: Vec<Block>,
+}
+
+fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension()
+        .is_some_and(|own| extensions.iter().any(|extension| own.eq_ignore_ascii_case(extension)))
+}
+
+/// Whether a file of this name can have recipes.
+pub(crate) fn is_page(path: &Path) -> bool {
+    has_extension(path, &["toml", "md", "markdown"]) && !path.is_dir()
+}
+
+/// Returns the file `path` if it can have recipes, or the files below the directory that have some.
+pub(crate) fn find(path: &Path) -> Result<Vec<Page>> {
+    let cannot_open = |path: &Path| format!("cannot open {}", path.display());
+    if is_page(path) {
+        return Ok(vec![Page::new(
+            path,
+            fs::read_to_string(path).with_context(|| cannot_open(path))?,
+        )]);
+    }
+
+    let mut pages = Vec::new();
+    let mut directories = Vec::from_iter(path.is_dir().then(|| path.to_owned()));
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(&directory).with_context(|| cannot_open(&directory))? {
+            let entry = entry.with_context(|| cannot_open(&directory))?;
+            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            if name.starts_with('.') || SKIPPED_DIRECTORIES.contains(&name.as_str()) {
+                continue;
+            }
+
+            if entry.file_type()?.is_dir() {
+                directories.push(path);
+            } else if is_page(&path) && path.is_file() {
+                // Another file may be in any encoding; one with recipes is read again, strictly.
+                let bytes = fs::read(&path).with_context(|| cannot_open(&path))?;
+                if Page::new(&path, String::from_utf8_lossy(&bytes).into_owned()).has_recipes() {
+                    pages.extend(find(&path)?);
+                }
+            }
+        }
+    }
+    pages.sort_by(|a, b| a.path.cmp(&b.path));
+    Ok(pages)
+}
+
+impl Page {
+    pub(crate) fn new(path: &Path, text: String) -> Page {
+        let mut page = Page { path: path.to_owned(), text, blocks: Vec::new() };
+        page.blocks = match page.is_toml() {
+            true => vec![Block { text: page.text.clone(), first_line: 1, ..Block::default() }],
+            false => recipe::blocks(&page.text),
+        };
+        page
+    }
+
+    fn is_toml(&self) -> bool {
+        has_extension(&self.path, &["toml"])
+    }
+
+    /// A TOML file is a recipe, even a broken one, if it has the top-level key `source` or `show`.
+    fn has_recipes(&self) -> bool {
+        if !self.is_toml() {
+            return !self.blocks.is_empty();
+        }
+        let mut top_level = self.text.lines().take_while(|line| !line.starts_with('['));
+        top_level.any(|line| {
+            line.split_once('=').is_some_and(|(key, _)| matches!(key.trim(), "source" | "show"))
+        })
+    }
+
+    /// Returns `FILE:LINE` for a line of a recipe, which counts from 0.
+    pub(crate) fn place(&self, block: &Block, line: usize) -> String {
+        format!("{}:{}", self.path.display(), block.first_line + line)
+    }
+
+    pub(crate) fn place_of_key(&self, block: &Block, key: &str) -> String {
+        self.place(block, recipe::line_of_key(&block.text, key))
+    }
+
+    /// Parses a recipe, and makes its paths relative to the working directory.
+    pub(crate) fn recipe(&self, block: &Block) -> Result<Recipe> {
+        let mut recipe = Recipe::parse(&block.text)
+            .map_err(|error| anyhow!("{}: {error}", self.place(block, error.line)))?;
+        paths::rebase(&mut recipe, paths::directory(&self.path), Path::new("."));
+        Ok(recipe)
+    }
+
+    /// Returns the SVG file of a recipe; none for a block without an image.
+    pub(crate) fn picture(&self, block: &Block) -> Option<PathBuf> {
+        if self.is_toml() {
+            return Some(self.path.with_extension("svg"));
+        }
+        block.image.as_ref().map(|image| self.path.with_file_name(&image.path))
+    }
+
+    /// Returns the page with an image after each valid recipe that has none.
+    pub(crate) fn with_images(&self) -> Page {
+        let stem = file_name(&self.path.file_stem().unwrap_or_default().to_string_lossy());
+        let newline = if self.text.contains("\r\n") { "\r\n" } else { "\n" };
+        let mut text = self.text.clone();
+        for block in self.blocks.iter().filter(|block| self.picture(block).is_none()) {
+            // Drawing the recipe reports its error.
+            let Ok(recipe) = self.recipe(block) else { continue };
+            let subject =
+                file_name(recipe.root.as_ref().or(recipe.to.as_ref()).map_or("", String::as_str));
+            let numbered = (2..).map(|number| format!("{stem}-{subject}-{number}.svg"));
+            let name = std::iter::once(format!("{stem}-{subject}.svg"))
+                .chain(numbered)
+                .find(|name| !text.contains(name))
+                .unwrap_or_default();
+
+            let blank = format!("{newline}{}", block.prefix.trim_end());
+            let next_line = self.text[block.range.end..].lines().nth(1).unwrap_or("");
+            let after = if next_line.trim_matches([' ', '>']).is_empty() { "" } else { &blank };
+            let image = format!(
+                "{blank}{newline}{}![{}]({name}){after}",
+                block.prefix,
+                escape(&super::title(&recipe))
+            );
+            text.insert_str(block.range.end + text.len() - self.text.len(), &image);
+        }
+        Page::new(&self.path, text)
+    }
+
+    /// Returns the page with another text of one recipe, which has as many lines.
+    pub(crate) fn with_recipe(&self, block: &Block, new: &str) -> Page {
+        let mut lines: Vec<String> = self.text.split_inclusive('\n').map(str::to_owned).collect();
+        for (line, (old, new)) in
+            lines.iter_mut().skip(block.first_line - 1).zip(block.text.lines().zip(new.lines()))
+        {
+            *line = line.replacen(old.trim(), new.trim(), 1);
+        }
+        Page::new(&self.path, lines.concat())
+    }
+}
+
+/// Escapes text for the description of a Markdown image.
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for character in text.chars() {
+        escaped.extend(r"\[]<>`*&".contains(character).then_some('\\'));
+        escaped.push(if character.is_control() { ' ' } else { character });
+    }
+    escaped
+}

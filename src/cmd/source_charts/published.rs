@@ -1,0 +1,205 @@
+//! Draws the recipes of a page as pictures to publish. Every error has its file and line.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::{Context as _, Result, anyhow, bail};
+use raftlens_viz::from_source::recipe::{self, Block, Recipe, Snapshot};
+use raftlens_viz::{FlowGraph, Heat};
+
+use super::page::Page;
+use super::{Loader, choice, paths};
+use crate::output::picture::{HeatArg, PictureArgs, parse_aspect};
+use crate::output::{self, note};
+
+/// A recipe with its chart, which has no times yet.
+pub(crate) struct Chart<'a> {
+    page: &'a Page,
+    block: &'a Block,
+    pub(crate) recipe: Recipe,
+    graph: FlowGraph,
+    pub(crate) snapshot: Snapshot,
+    heat: Heat,
+    pub(crate) picture: PictureArgs,
+}
+
+impl<'a> Chart<'a> {
+    pub(crate) fn new(
+        loader: &mut Loader<'_>,
+        page: &'a Page,
+        block: &'a Block,
+    ) -> Result<Chart<'a>> {
+        let recipe = page.recipe(block)?;
+        let at = |key| move || page.place_of_key(block, key);
+        let heat = choice::<HeatArg>("heat", &recipe.heat).with_context(at("heat"))?;
+        let mut picture = PictureArgs::to("-");
+        let appearance = &mut picture.appearance;
+        appearance.no_script = true;
+        appearance.direction =
+            choice("direction", &recipe.direction).with_context(at("direction"))?;
+        appearance.layout =
+            choice("layout", &recipe.layout).with_context(at("layout"))?.unwrap_or_default();
+        let aspect = recipe.aspect.map(|aspect| parse_aspect(&aspect.to_string())).transpose();
+        appearance.aspect = aspect.map_err(anyhow::Error::msg).with_context(at("aspect"))?;
+
+        let model = loader.model(&recipe).with_context(at("source"))?;
+        loader.report(None);
+        let mut graph = if recipe.is_call_flow() {
+            let chart =
+                model.call_flow_with_snapshot(&loader.options(&recipe).with_context(at("trace"))?);
+            chart
+                .map_err(|error| {
+                    anyhow!(
+                        "{}: {error}",
+                        page.place(block, recipe::line_of_error(&block.text, &error))
+                    )
+                })?
+                .graph
+        } else {
+            loader.overview(&recipe).with_context(at(if recipe.by.is_some() {
+                "by"
+            } else {
+                "root"
+            }))?
+        };
+
+        let snapshot = Snapshot::of(&mut graph);
+        Ok(Chart {
+            page,
+            block,
+            recipe,
+            graph,
+            snapshot,
+            heat: heat.map_or(Heat::None, Heat::from),
+            picture,
+        })
+    }
+
+    /// Returns the picture, with its times, for a file in `directory`. `source_url` is the template for a
+    /// recipe that has none.
+    pub(crate) fn render(
+        mut self,
+        loader: &mut Loader<'_>,
+        directory: &Path,
+        source_url: Option<&str>,
+    ) -> Result<Vec<u8>> {
+        loader
+            .add_times(&self.recipe, &mut self.graph)
+            .with_context(|| self.page.place_of_key(self.block, "trace"))?;
+
+        let template = self.recipe.source_url.as_deref().or(source_url);
+        let ids: Vec<_> = self.graph.nodes().map(|(id, _)| id).collect();
+        for id in ids {
+            if let Some(file) = &mut self.graph.node_mut(id).file {
+                *file = linked_path(Path::new(file), directory, template);
+            }
+        }
+        self.picture.appearance.source_url = Some(template.unwrap_or("{file}#L{line}").to_owned());
+
+        let bytes = self.picture.encode(&self.picture.output, &self.graph, self.heat, None)?;
+        let limit = self.recipe.options().width;
+        if let Some(width) = svg_width(&bytes).filter(|width| *width > f64::from(limit)) {
+            note!(
+                "{}: the chart is {width:.0} px wide, so its text shrinks in a column of {limit}; draw fewer levels or nodes",
+                self.page.place(self.block, 0)
+            );
+        }
+        Ok(bytes)
+    }
+}
+
+/// Returns what `{file}` stands for in a link from `directory`.
+fn linked_path(file: &Path, directory: &Path, template: Option<&str>) -> String {
+    match template {
+        None => paths::relative(file, directory),
+        // An editor opens a local file.
+        Some(url) if url.contains("://") && !url.starts_with("http") => {
+            paths::real(file).to_string_lossy().into_owned()
+        }
+        Some(_) => paths::relative(file, paths::repository(file).as_deref().unwrap_or(directory)),
+    }
+}
+
+fn svg_width(picture: &[u8]) -> Option<f64> {
+    str::from_utf8(picture).ok()?.split_once("viewBox=\"0 0 ")?.1.split(' ').next()?.parse().ok()
+}
+
+/// Returns the snapshot in a picture; none if there is no such file. Another picture is an error, because
+/// it would be overwritten.
+pub(crate) fn read_snapshot(picture: &Path) -> Result<Option<Snapshot>> {
+    let svg = match fs::read(picture) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        bytes => bytes.with_context(|| format!("cannot open {}", picture.display()))?,
+    };
+    let svg = String::from_utf8_lossy(&svg);
+    match Snapshot::from_svg(&svg) {
+        None if svg.contains("class=\"raftlens-chart\"") => Ok(Some(Snapshot::default())),
+        None => bail!(
+            "{} is not a chart of raftlens, and would be overwritten; delete it or use another name",
+            picture.display()
+        ),
+        snapshot => Ok(snapshot),
+    }
+}
+
+/// The errors of several recipes, so that one run reports them all.
+#[derive(Default)]
+pub(crate) struct Failures(Vec<anyhow::Error>);
+
+impl Failures {
+    /// Returns the value of `result`, or keeps its error.
+    pub(crate) fn record<T>(&mut self, result: Result<T>) -> Option<T> {
+        result.map_err(|error| self.0.push(error)).ok()
+    }
+
+    /// Prints all errors but the last, and fails with that one.
+    pub(crate) fn finish(mut self) -> Result<()> {
+        let Some(last) = self.0.pop() else { return Ok(()) };
+        self.0.iter().for_each(output::error);
+        Err(last)
+    }
+}
+
+/// Files that are written only once all of them are ready.
+#[derive(Default)]
+pub(crate) struct Files(Vec<(PathBuf, Vec<u8>)>);
+
+impl Files {
+    /// Draws the picture of a recipe.
+    pub(crate) fn add_picture(
+        &mut self,
+        loader: &mut Loader<'_>,
+        chart: Chart<'_>,
+        path: Option<PathBuf>,
+    ) -> Result<()> {
+        let place = chart.page.place(chart.block, 0);
+        let path = path.with_context(|| format!("{place}: the recipe's block is not closed"))?;
+        read_snapshot(&path).with_context(|| place.clone())?;
+        if self.0.iter().any(|(other, _)| paths::real(other) == paths::real(&path)) {
+            bail!(
+                "{place}: another recipe is also drawn to {}; rename one of the images",
+                path.display()
+            );
+        }
+
+        let svg = chart.render(loader, paths::directory(&path), None)?;
+        self.0.push((path, svg));
+        Ok(())
+    }
+
+    pub(crate) fn add_page(&mut self, page: Page) {
+        self.0.push((page.path, page.text.into_bytes()));
+    }
+
+    /// Writes the files that have changed, and returns their number.
+    pub(crate) fn write(mut self) -> Result<usize> {
+        self.0.retain(|(path, content)| !fs::read(path).is_ok_and(|old| old == *content));
+        for (path, content) in &self.0 {
+            fs::create_dir_all(paths::directory(path))
+                .with_context(|| format!("cannot write {}", path.display()))?;
+            output::write_file(path, content)?;
+            note!("wrote {}", path.display());
+        }
+        Ok(self.0.len())
+    }
+}

@@ -1,0 +1,150 @@
+//! `raftlens view`: a web page with all requests, the causes of slow ones, and each one's trace.
+//!
+//! `serve.rs` runs the page, `server.rs` is the HTTP server, `guard.rs` does access control, `live.rs`
+//! feeds in received spans, `open_traces.rs` assembles traces, and `settled_traces.rs` handles late
+//! spans.
+
+mod guard;
+mod live;
+mod open_traces;
+mod serve;
+mod server;
+mod settled_traces;
+
+use std::net::SocketAddr;
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result};
+use clap::Args;
+use raftlens_tracer::analysis::details::Wanted;
+use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::live::gather::Purpose;
+use raftlens_tracer::receiver::Listen;
+use raftlens_viz::page::{CountedRequests, Page};
+
+use crate::args::help;
+use crate::cmd::Usage;
+use crate::cmd::slow::database;
+use crate::cmd::view::serve::ServeOptions;
+use crate::input::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
+use crate::input::backend::is_database;
+use crate::input::input_options::InputOptions;
+use crate::input::large_input;
+use crate::input::read_with_context;
+use crate::output::input_names::short_name;
+use crate::output::progress;
+use crate::output::{self, MAX_PAGE_BYTES};
+
+/// Arguments of `raftlens view`.
+#[derive(Debug, Args)]
+pub(crate) struct ViewArgs {
+    /// Traces or logs, as for `raftlens slow`.
+    #[arg(required_unless_present = "listen", value_name = "INPUT")]
+    inputs: Vec<String>,
+    /// Write the page to a self-contained HTML file and exit.
+    #[arg(short, long, value_name = "FILE.html", conflicts_with = "listen", help_heading = help::OUTPUT)]
+    output: Option<String>,
+    /// Receive OTLP and show it live. The addresses are as for `raftlens record`.
+    #[arg(
+        long,
+        value_name = "ADDRESSES",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "127.0.0.1:4317,4318",
+        conflicts_with_all = ["inputs", "baseline", "since", "until", "threshold", "service", "operation", "conditions"]
+    )]
+    listen: Option<String>,
+    #[command(flatten)]
+    analysis: AnalysisArgs,
+    /// Link each request to its logs. Example: `https://logs.example.org/?q={trace_id}`; {span_id}
+    /// and {service} also work.
+    #[arg(long, value_name = "URL", value_parser = parse_log_url)]
+    log_url: Option<String>,
+    /// Address to serve the page on. Other than on loopback it requires a token, which is in the
+    /// printed URL.
+    #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7238")]
+    serve: SocketAddr,
+    /// Do not open the browser.
+    #[arg(long)]
+    no_open: bool,
+}
+
+pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
+    let serve_options = ServeOptions { address: args.serve, opens_browser: !args.no_open };
+    if let Some(listen) = &args.listen {
+        let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
+        let mut page = Page::live("live");
+        page.set_threads(options.threads.clone());
+        args.log_url.iter().for_each(|url| page.set_log_url(url));
+        progress::stop();
+        serve::listen(listen, page, options.raft_spans.clone(), &serve_options)?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let page = read(args, options)?;
+    match &args.output {
+        None => {
+            progress::stop();
+            serve::serve(page, &serve_options)?;
+        }
+        Some(path) => {
+            let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
+            output::write_and_report(path, file.as_bytes())?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
+    let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
+    let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
+    let mut page = Page::new(names.join(", "));
+    args.log_url.iter().for_each(|url| page.set_log_url(url));
+    if let [input] = &args.inputs[..]
+        && is_database(input)
+        && is_unrestricted(&analysis_options)
+        && let Some(asked) = database::ask(input, &analysis_options)?
+    {
+        let cells = asked.cells.iter();
+        let counted = cells.map(|cell| CountedRequests {
+            start_ns: cell.start_ns,
+            took_ns: cell.took_ns,
+            requests: cell.requests,
+        });
+        if asked.fetched < asked.requests {
+            page.note(format!(
+                "ClickHouse has {} requests: the heatmap and the counts per cause cover all of them; {} were fetched",
+                asked.requests, asked.fetched
+            ));
+        }
+        page.add_counted(asked.explained, counted.collect());
+        return Ok(page);
+    }
+
+    let analysis = match large_input::analyze(&args.inputs, &analysis_options, Wanted::default())? {
+        Some(mut analysis) => {
+            large_input::report(&analysis, options);
+            let shown = [analysis.examples(), analysis.slow_sample(), analysis.random_sample()];
+            large_input::load(&mut analysis, &args.inputs, shown.into_iter().flatten().collect())?;
+            analysis
+        }
+        None => {
+            let read =
+                read_with_context(&args.inputs, Purpose::Report, options, &mut analysis_options)?;
+            Analysis::from_traces(read.traces, &analysis_options)
+        }
+    };
+    check_selection(&analysis)?;
+    page.show(analysis);
+    Ok(page)
+}
+
+fn parse_log_url(text: &str) -> Result<String, String> {
+    // The page links to this URL, so allow only HTTP schemes and never a script.
+    let is_address = ["http://", "https://"].iter().any(|scheme| text.starts_with(scheme));
+    let names_request =
+        ["{trace_id}", "{span_id}"].iter().any(|placeholder| text.contains(placeholder));
+    match is_address && names_request {
+        true => Ok(text.to_owned()),
+        false => Err("expected a URL such as https://logs.example.org/?q={trace_id}".to_owned()),
+    }
+}

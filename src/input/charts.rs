@@ -1,0 +1,152 @@
+//! The built-in reference charts of the read path and related paths, and loading of DOT files.
+//!
+//! In the chart of a run, spans give every figure, and the reference chart the nodes and notes.
+
+use std::fs::File;
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+use raftlens_tracer::document::figures;
+use raftlens_tracer::sorting::Order as _;
+use raftlens_viz::{Chart, DotOptions, FlowGraph};
+
+use crate::args::usage::Usage;
+use crate::output::note;
+
+/// Maximum warnings printed per DOT file: about one screen.
+const MAX_WARNINGS: usize = 20;
+
+/// The read path charts, by their `--chart` names. The demo draws them.
+pub(crate) const REFERENCES: [(&str, &str); 6] = [
+    ("async_snapshot", include_str!("../../dot/1_async_snapshot.dot")),
+    ("router_send", include_str!("../../dot/2_router_send.dot")),
+    ("inspect", include_str!("../../dot/3_inspect.dot")),
+    ("read_local", include_str!("../../dot/4_read_local.dot")),
+    ("read_index", include_str!("../../dot/5_read_index.dot")),
+    ("apply_reads", include_str!("../../dot/6_apply_reads.dot")),
+];
+
+/// Charts of related paths. Much of that code has no spans, so a trace shows little of them.
+const RELATED: [(&str, &str); 7] = [
+    ("lease_life", include_str!("../../dot/7_lease_life.dot")),
+    ("delegates", include_str!("../../dot/8_delegates.dot")),
+    ("snapshot_cache", include_str!("../../dot/9_snapshot_cache.dot")),
+    ("raft_read_index", include_str!("../../dot/10_raft_read_index.dot")),
+    ("follower_read", include_str!("../../dot/11_follower_read.dot")),
+    ("renew_lease", include_str!("../../dot/12_renew_lease.dot")),
+    ("write", include_str!("../../dot/13_write.dot")),
+];
+
+/// Loads a built-in chart by name, or a DOT file.
+pub(crate) fn find(name: &str) -> Result<Chart> {
+    let mut all = REFERENCES.iter().chain(&RELATED);
+    if let Some((_, text)) = all.find(|(known, _)| *known == name) {
+        return Chart::parse(text).with_context(|| format!("the built-in chart {name}"));
+    }
+    let path = Path::new(name);
+    if !path.exists() {
+        let known = REFERENCES.iter().chain(&RELATED).map(|(known, _)| *known);
+        let known: Vec<_> = known.collect();
+        let known = known.join(", ");
+        return Err(Usage(format!(
+            "--chart {name}: no such file or built-in chart; built in: {known}"
+        ))
+        .into());
+    }
+    let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
+    let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
+    // Syntax errors include the file name; other errors do not.
+    Chart::from_dot(&bytes, &options).with_context(|| name.to_owned())
+}
+
+/// Whether an input is DOT, by its extension or its first bytes. It consumes nothing, so a named
+/// pipe needs the extension.
+pub(crate) fn is_dot(input: &str) -> bool {
+    let path = Path::new(input);
+    if input == "-" {
+        return std::io::stdin().lock().fill_buf().is_ok_and(begins_as_dot);
+    }
+    let is_file_of_dot = |file| BufReader::new(file).fill_buf().is_ok_and(begins_as_dot);
+    has_dot_extension(path) || path.is_file() && File::open(path).is_ok_and(is_file_of_dot)
+}
+
+fn has_dot_extension(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| {
+        extension.eq_ignore_ascii_case("dot") || extension.eq_ignore_ascii_case("gv")
+    })
+}
+
+/// Whether a text begins with `[strict] (graph | digraph) [ID] {`, after comments and directives.
+fn begins_as_dot(bytes: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(bytes).replace("\\\n", "").to_ascii_lowercase();
+    let mut text = text.trim_start_matches('\u{feff}').trim_start();
+    let comments = [("/*", "*/"), ("//", "\n"), ("#", "\n")];
+    while let Some((_, end)) = comments.iter().find(|(start, _)| text.starts_with(start)) {
+        text = text.split_once(end).map_or("", |(_, rest)| rest).trim_start();
+    }
+    let text = text.strip_prefix("strict").unwrap_or(text).trim_start();
+    let Some(text) = text.strip_prefix("di").unwrap_or(text).strip_prefix("graph") else {
+        return false;
+    };
+    let after_name = match text.trim_start().strip_prefix('"') {
+        Some(quoted) => quoted.split_once('"').map_or("", |(_, rest)| rest),
+        None if text.starts_with(char::is_whitespace) => text
+            .trim_start()
+            .trim_start_matches(|letter: char| letter.is_alphanumeric() || letter == '_'),
+        None => text,
+    };
+    after_name.trim_start().starts_with('{')
+}
+
+/// Reads a DOT file as authored, and warns if it contains more than one graph.
+pub(crate) fn read_authored(input: &str, include: &[PathBuf]) -> Result<FlowGraph> {
+    let (file, mut bytes) = ((input != "-").then(|| PathBuf::from(input)), Vec::new());
+    match &file {
+        Some(path) => File::open(path).and_then(|mut file| file.read_to_end(&mut bytes)),
+        None => std::io::stdin().read_to_end(&mut bytes),
+    }
+    .with_context(|| format!("cannot open {input}"))?;
+    let options = DotOptions { file, include: include.to_vec() };
+    let graph = FlowGraph::from_dot(&bytes, &options)?;
+    if graph.left_out.more_graphs > 0 {
+        let more = graph.left_out.more_graphs;
+        note!("{input}: only the first graph is drawn; skipped {more} more");
+    }
+    for warning in graph.warnings().iter().take(MAX_WARNINGS) {
+        note!("{input}: {warning}");
+    }
+    if let Some(more @ 1..) = graph.warnings().len().checked_sub(MAX_WARNINGS) {
+        note!("{input}: {} not shown", figures::count(more, "more warning"));
+    }
+    Ok(graph)
+}
+
+/// Reads the built-in chart or DOT file `name` as authored; `None` for a directory.
+pub(crate) fn reference(name: &str) -> Result<Option<FlowGraph>> {
+    match REFERENCES.iter().chain(&RELATED).find(|(known, _)| *known == name) {
+        Some((_, text)) => Ok(Some(FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?)),
+        None if Path::new(name).is_dir() => Ok(None),
+        None => read_authored(name, &[]).map(Some),
+    }
+}
+
+/// The DOT files in a directory, sorted by name; not recursive.
+pub(crate) fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
+    let name = dir.display();
+    let mut paths = Vec::new();
+    for entry in std::fs::read_dir(dir).with_context(|| format!("cannot open {name}"))? {
+        paths.push(entry.with_context(|| format!("cannot open {name}"))?.path());
+    }
+    paths.retain(|path| has_dot_extension(path));
+    if paths.is_empty() {
+        return Err(Usage(format!("{name}: no .dot or .gv file in this directory")).into());
+    }
+    paths.order();
+    Ok(paths)
+}
+
+/// The node IDs of a chart, which identify functions and branches.
+pub(crate) fn node_ids(chart: &Chart) -> Vec<String> {
+    chart.boxes.iter().map(|node| node.id.clone()).collect()
+}

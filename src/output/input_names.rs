@@ -1,0 +1,72 @@
+//! Display names of inputs for messages, titles and suggested commands.
+
+use std::path::Path;
+
+use raftlens_tracer::analysis::details::{MAX_NAMED, list_names};
+use raftlens_tracer::live;
+
+use crate::output::redaction;
+
+/// URL prefixes of the backends, with their display names.
+const BACKENDS: [(&str, &str); 6] = [
+    // An address from the browser.
+    ("http://", "Jaeger"),
+    ("https://", "Jaeger"),
+    (live::SCHEME, "Jaeger"),
+    (live::TEMPO_SCHEME, "Tempo"),
+    (live::PROMETHEUS_SCHEME, "Prometheus"),
+    (live::CLICKHOUSE_SCHEME, "ClickHouse"),
+];
+
+/// The display name of an input's backend; `None` for a file.
+pub(crate) fn backend(input: &str) -> Option<&'static str> {
+    BACKENDS.iter().find(|(scheme, _)| input.starts_with(scheme)).map(|(_, name)| *name)
+}
+
+/// An input's name for messages.
+pub(crate) fn source_name(input: &str) -> String {
+    match input {
+        "-" => "standard input",
+        _ => backend(input).unwrap_or(input),
+    }
+    .to_owned()
+}
+
+/// Shell-quotes inputs for a suggested command. Many inputs are replaced by their directory.
+pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
+    if let [first, .., last] = inputs
+        && inputs.len() > MAX_NAMED
+    {
+        let directory = |input: &T| Path::new(input.as_ref()).parent().map(Path::to_path_buf);
+        let of_all = directory(first).filter(|of_first| directory(last).as_ref() == Some(of_first));
+        if let Some(directory) = of_all {
+            let directory = directory.to_string_lossy().into_owned();
+            return to_paste(&[if directory.is_empty() { ".".to_owned() } else { directory }]);
+        }
+    }
+    let quoted = |input: &T| {
+        let input = input.as_ref();
+        let input = &*backend(input).map_or(input.into(), |_| redaction::selected().text(input));
+        let is_plain =
+            |character: char| character.is_alphanumeric() || "/._-+:=@%,".contains(character);
+        match !input.is_empty() && input.chars().all(is_plain) {
+            true => input.to_owned(),
+            false => format!("'{}'", input.replace('\'', r"'\''")),
+        }
+    };
+    inputs.iter().map(quoted).collect::<Vec<_>>().join(" ")
+}
+
+/// Several inputs' names for messages, or just their count if there are many.
+pub(crate) fn source_names<T: AsRef<str>>(inputs: &[T]) -> String {
+    list_names(&inputs.iter().map(|input| source_name(input.as_ref())).collect::<Vec<_>>())
+}
+
+/// An input's name for titles.
+pub(crate) fn short_name(input: &str) -> &str {
+    if let Some(name) = backend(input) {
+        return name;
+    }
+    let name = Path::new(input).file_name().and_then(|name| name.to_str());
+    name.filter(|name| *name != "-").unwrap_or("trace")
+}

@@ -1,0 +1,189 @@
+//! Atomic file writes, and printing to stdout and stderr.
+
+pub(crate) mod input_names;
+pub(crate) mod picture;
+pub(crate) mod progress;
+pub(crate) mod redaction;
+pub(crate) mod repairs;
+
+use std::fmt::{Arguments, Display};
+use std::io::{ErrorKind, IsTerminal as _, Write as _};
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+use raftlens_tracer::document::{Document, terminal};
+use raftlens_tracer::format::write_atomically;
+
+/// Maximum size of a standalone page, in bytes: small enough to email.
+pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
+
+/// Prints one line of a report to standard output, as `println!` does.
+///
+/// Only the line breaks at the ends of the template are kept; the rest passes [`terminal::line`].
+macro_rules! say {
+    ($template:literal $($arguments:tt)*) => {
+        $crate::output::line($template, format_args!($template $($arguments)*))
+    };
+}
+
+/// Prints one line to standard error, after `raftlens: `. It is redacted and passes [`terminal::line`].
+macro_rules! note {
+    ($($words:tt)*) => {
+        $crate::output::diagnostic(format_args!($($words)*))
+    };
+}
+
+pub(crate) use {note, say};
+
+/// The implementation of [`say`].
+pub(crate) fn line(template: &str, words: Arguments<'_>) {
+    let words = words.to_string();
+    let after_breaks = template.trim_start_matches('\n');
+    let (before, rest) = words.split_at(template.len() - after_breaks.len());
+    let trailing = after_breaks.len() - after_breaks.trim_end_matches('\n').len();
+    let (content, after) = rest.split_at(rest.len() - trailing);
+    text(&format!("{before}{}{after}\n", terminal::line(content)));
+}
+
+/// The implementation of [`note`].
+pub(crate) fn diagnostic(words: Arguments<'_>) {
+    stderr(&format!(
+        "raftlens: {}\n",
+        terminal::line(&redaction::selected().text(&words.to_string()))
+    ));
+}
+
+/// Prints the error that ends the program, redacted and safe for a terminal.
+pub(crate) fn error(error: &anyhow::Error) {
+    let message = error_chain(error);
+    stderr(&format!(
+        "raftlens: {}\n",
+        terminal::error_message(&redaction::selected().text(&message))
+    ));
+}
+
+/// Writes a text to standard error, unchanged. Unlike `eprint!`, it does not panic if the reader has
+/// gone, as with `2>&1 | head`.
+pub(crate) fn stderr(text: &str) {
+    let _hidden = progress::hide();
+    // There is nowhere left to report a failure.
+    let _ = std::io::stderr().write_all(text.as_bytes());
+}
+
+/// Prints a JSON document to standard output, whatever its length.
+pub(crate) fn json(document: impl Display) {
+    text(&(terminal::json(&document.to_string()) + "\n"));
+}
+
+/// Prints an indented JSON document to standard output.
+pub(crate) fn pretty_json(document: &serde_json::Value) {
+    json(format_args!("{document:#}"));
+}
+
+/// Standard output. If its reader has gone, as with `| head`, a write ends the program quietly.
+pub(crate) struct Stdout;
+
+impl std::io::Write for Stdout {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        // The terminal may now show a partial line, or a pager.
+        progress::stop();
+        std::io::stdout().write(bytes).inspect_err(exit_if_closed)
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        std::io::stdout().flush().inspect_err(exit_if_closed)
+    }
+}
+
+fn exit_if_closed(error: &std::io::Error) {
+    if error.kind() == ErrorKind::BrokenPipe {
+        std::process::exit(0);
+    }
+}
+
+/// Writes a text to [`Stdout`], unchanged.
+pub(crate) fn text(text: &str) {
+    if let Err(error) = Stdout.write_all(text.as_bytes()).and_then(|()| Stdout.flush()) {
+        eprintln!("raftlens: standard output: {error}");
+        std::process::exit(1);
+    }
+}
+
+/// Formats an error chain, omitting causes that an outer message already contains.
+pub(crate) fn error_chain(error: &anyhow::Error) -> String {
+    let mut words = error.to_string();
+    for cause in error.chain().skip(1).map(ToString::to_string) {
+        if !words.contains(&cause) {
+            words.push_str(": ");
+            words.push_str(&cause);
+        }
+    }
+    words
+}
+
+/// Writes `content` to standard output for `-`, or else to `path`, which it then reports.
+pub(crate) fn write_and_report(path: &str, content: &[u8]) -> Result<()> {
+    if path == "-" {
+        // A DOT file is written as it was read, with any control characters that it has.
+        let text = str::from_utf8(content).ok().filter(|_| std::io::stdout().is_terminal());
+        let escaped = text.map(terminal::document);
+        let content = escaped.as_ref().map_or(content, String::as_bytes);
+        Stdout.write_all(content).and_then(|()| Stdout.flush()).context("standard output")?;
+        return Ok(());
+    }
+    write_file(Path::new(path), content)?;
+    note!("wrote {path}");
+    Ok(())
+}
+
+/// Writes `content` to `path` atomically.
+pub(crate) fn write_file(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
+    let named = || format!("cannot write {}", path.display());
+    write_atomically(path, |file| file.write_all(content.as_ref())).with_context(named)
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::fs::FileTypeExt as _;
+
+    use super::*;
+
+    #[test]
+    fn error_chain_omits_repeated_causes() {
+        let full = || std::io::Error::other("no room");
+        let named =
+            anyhow::Error::new(full()).context("x could not be written: no room; make some");
+        assert_eq!(error_chain(&named), "x could not be written: no room; make some");
+        assert_eq!(error_chain(&anyhow::Error::new(full()).context("x")), "x: no room");
+    }
+
+    #[test]
+    fn written_file_has_default_permissions() {
+        use std::os::unix::fs::PermissionsExt as _;
+        let dir = tempfile::tempdir().unwrap();
+        let [ours, other] = ["ours", "other"].map(|name| dir.path().join(name));
+        write_file(&ours, "chart").unwrap();
+        std::fs::write(&other, "chart").unwrap();
+        let [ours, other] = [ours, other].map(|path| path.metadata().unwrap().permissions().mode());
+        assert_eq!(ours, other);
+    }
+
+    #[test]
+    fn fifo_is_written_in_place() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("pipe");
+        assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
+        let reader = std::thread::spawn({
+            let path = path.clone();
+            move || std::fs::read(path).unwrap()
+        });
+        write_file(&path, "traces").unwrap();
+        assert_eq!(reader.join().unwrap(), b"traces");
+        assert!(std::fs::symlink_metadata(&path).unwrap().file_type().is_fifo());
+    }
+}
+
+/// Prints a report to standard output.
+pub(crate) fn document(document: &Document) {
+    text(&document.to_string());
+}
