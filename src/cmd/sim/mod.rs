@@ -4,7 +4,7 @@
 //! `search` runs seeds and `summary` reports the results. `explain` replays a violation to record
 //! its trace, its log and a sequence diagram (`violation`, built with `picture`) with the offending
 //! edge in red. `injection` generates runs with injected faults, and `injection_in_stores` does so on
-//! real stores; `production` simulates a user's store for that. `questions` draws scenarios that the
+//! real stores; `production` on a simulated store of a user. `questions` draws scenarios that the
 //! read path charts leave open.
 
 mod explain;
@@ -41,7 +41,6 @@ use raftlens_tracer::document::figures::count;
 
 use crate::args::help;
 use crate::cmd::interrupt::Interrupt;
-use crate::cmd::sim::production::scenario::Choice;
 use crate::cmd::sim::search::{FaultRuns, Found, Members, SearchOptions, Workload, search};
 use crate::cmd::sim::summary::Explained;
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
@@ -237,7 +236,8 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
         let run = |seed| injection_in_stores::run(seed, &plant, &recording);
         injection::write(&seeds, &directory, &run)?
     } else if let Some(conditions) = &args.conditions {
-        let choice = Choice::parse(conditions, &plant).map_err(|error| Usage(error.to_string()))?;
+        let choice =
+            production::choice(conditions, &plant).map_err(|error| Usage(error.to_string()))?;
         injection::write(&seeds, &directory, &|seed| production::simulate(seed, &choice))?
     } else {
         injection::write(&seeds, &directory, &|seed| injection::simulate(seed, &plant))?

@@ -81,6 +81,7 @@ fn directories_have_no_import_cycle() {
         "tracer/formats",
         "tracer/model",
         "tracer/http",
+        "tracer/sim",
         "tracer/net",
         "tracer/record",
         "viz",

@@ -177,7 +177,7 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
-const FORBIDDEN: [(&str, &[&str]); 6] = [
+const FORBIDDEN: [(&str, &[&str]); 7] = [
     (
         "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
@@ -188,6 +188,8 @@ const FORBIDDEN: [(&str, &[&str]); 6] = [
         &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"],
     ),
     ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "rocksdb"]),
+    // The analysis is scored on its runs, so it may share no code with them.
+    ("tracer/sim", &["raftlens", "raftlens-analysis", "raftlens-store", "raftlens-tracer"]),
     (
         "viz",
         &[

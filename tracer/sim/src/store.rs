@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use anyhow::Result;
+use raft::Result;
 use raft::eraftpb::Message;
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, Ready};
@@ -15,10 +15,10 @@ use raftlens_record::recorder::FlightRecorder;
 use raftlens_record::stall::{DEFAULT_THRESHOLD, record_stall};
 use tracing::{Span, info_span};
 
-use super::MS;
-use super::cluster::{Cluster, END_NS};
-use super::recording::VirtualTime;
-use super::scenario::{FaultKind, LEADER, Scenario};
+use crate::MS;
+use crate::cluster::{Cluster, END_NS};
+use crate::recording::VirtualTime;
+use crate::scenario::{FaultKind, LEADER, Scenario};
 
 const TICK_NS: u64 = 100 * MS;
 /// The span convention asks for an empty stall every 10 s.
@@ -31,7 +31,7 @@ const APPLY_NS: u64 = 60_000;
 const MAX_BATCH: usize = 256;
 
 /// Something that happens on a store.
-pub(super) enum Event {
+pub(crate) enum Event {
     Timer,
     Read {
         group: usize,
@@ -84,7 +84,7 @@ struct Replica {
     waiting: Vec<(u64, Client)>,
 }
 
-pub(super) struct Store {
+pub(crate) struct Store {
     id: u64,
     replicas: Vec<Replica>,
     mailbox: VecDeque<Input>,
@@ -102,7 +102,7 @@ pub(super) struct Store {
 }
 
 impl Store {
-    pub(super) fn new(id: u64, scenario: &Scenario, time: &VirtualTime) -> Result<Store> {
+    pub(crate) fn new(id: u64, scenario: &Scenario, time: &VirtualTime) -> Result<Store> {
         // No election timeout fires within a run, so raft-rs's own randomness has no effect.
         let config = Config {
             election_tick: 1_000,
@@ -145,7 +145,7 @@ impl Store {
         })
     }
 
-    pub(super) fn handle(&mut self, event: Event, cluster: &mut Cluster<'_>) -> Result<()> {
+    pub(crate) fn handle(&mut self, event: Event, cluster: &mut Cluster<'_>) -> Result<()> {
         let now_ns = cluster.now_ns;
         let input = match event {
             Event::Resume => return self.resume(cluster),

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
+use raft::Result;
 use raft::eraftpb::Message;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
-use super::recording::Recording;
-use super::scenario::{FaultKind, LEADER, LOADED_NS, Scenario};
-use super::store::{Event, Store};
-use super::{MS, SECOND};
+use crate::recording::Recording;
+use crate::scenario::{FaultKind, LEADER, LOADED_NS, Scenario};
+use crate::store::{Event, Store};
+use crate::{MS, SECOND};
 
 /// The time of one byte on a link of 1 Gbit/s, in nanoseconds.
 const NS_PER_BYTE: u64 = 8;
@@ -23,13 +23,13 @@ const HOT_WRITES: u64 = 25;
 /// The reads per second that an overload adds; about 1.5 times what the leader can serve.
 const SURGE_PER_SECOND: f64 = 800.0;
 /// The end of a run, in nanoseconds: late enough for any backlog to drain.
-pub(super) const END_NS: u64 = LOADED_NS.end + 3 * SECOND;
+pub(crate) const END_NS: u64 = LOADED_NS.end + 3 * SECOND;
 
 /// What the stores share.
-pub(super) struct Cluster<'a> {
-    pub(super) scenario: &'a Scenario,
-    pub(super) now_ns: u64,
-    pub(super) read_latencies_ns: Vec<u64>,
+pub(crate) struct Cluster<'a> {
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) now_ns: u64,
+    pub(crate) read_latencies_ns: Vec<u64>,
     rng: SmallRng,
     /// The coming events of each store, by time and serial number.
     events: BTreeMap<(u64, u64), (u64, Event)>,
@@ -40,7 +40,7 @@ pub(super) struct Cluster<'a> {
 
 impl Cluster<'_> {
     /// Runs a scenario, and returns the p99 of its reads in nanoseconds.
-    pub(super) fn run(scenario: &Scenario, recording: &mut Recording) -> Result<u64> {
+    pub(crate) fn run(scenario: &Scenario, recording: &mut Recording) -> Result<u64> {
         let mut cluster = Cluster {
             scenario,
             now_ns: 0,
@@ -130,23 +130,23 @@ impl Cluster<'_> {
     }
 
     /// Schedules an event of a store, `after_ns` from now.
-    pub(super) fn schedule(&mut self, after_ns: u64, store: u64, event: Event) {
+    pub(crate) fn schedule(&mut self, after_ns: u64, store: u64, event: Event) {
         self.serial += 1;
         self.events.insert((self.now_ns + after_ns, self.serial), (store, event));
     }
 
     /// Varies a duration by up to 30%.
-    pub(super) fn jitter(&mut self, ns: u64) -> u64 {
+    pub(crate) fn jitter(&mut self, ns: u64) -> u64 {
         (ns as f64 * self.rng.random_range(0.7..1.3)) as u64
     }
 
     /// Returns the delay that a fault adds on a store now, in nanoseconds.
-    pub(super) fn delay_ns(&self, kind: FaultKind, store: u64) -> u64 {
+    pub(crate) fn delay_ns(&self, kind: FaultKind, store: u64) -> u64 {
         self.scenario.delay_ns(kind, &[store], self.now_ns)
     }
 
     /// Sends a message over an ordered connection.
-    pub(super) fn send(&mut self, group: usize, message: Message) {
+    pub(crate) fn send(&mut self, group: usize, message: Message) {
         let (scenario, ends) = (self.scenario, [message.from, message.to]);
         let latency_ns: u64 =
             ends.iter().map(|store| scenario.latencies_ns[*store as usize - 1]).sum();

@@ -9,22 +9,40 @@
 
 mod cluster;
 mod recording;
-pub(crate) mod scenario;
+mod scenario;
 mod store;
 
-use anyhow::Result;
-use serde_json::json;
+use raftlens_model::TraceSet;
 
 use self::cluster::Cluster;
 use self::recording::Recording;
-use self::scenario::{Choice, Scenario};
-use super::injection::Run;
+use self::scenario::Scenario;
+pub use self::scenario::{Choice, Condition, Fault, FaultKind, LOADED_NS, UnknownCondition};
 
 const MS: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MS;
 
-/// Runs a seed, and again without its fault for the p99 that a fix would give.
-pub(crate) fn simulate(seed: u64, choice: &Choice) -> Result<Run> {
+/// The traces of one seed, and their ground truth.
+#[derive(Debug)]
+pub struct Run {
+    /// The spans of all stores, as an exporter or a dump would have them.
+    pub traces: TraceSet,
+    /// The conditions of the run.
+    pub conditions: Vec<Condition>,
+    /// The injected fault, if any.
+    pub fault: Option<Fault>,
+    /// The p99 of the reads, in nanoseconds.
+    pub p99_ns: u64,
+    /// The p99 of the same reads without the fault, in nanoseconds: what a fix would give.
+    pub p99_without_fault_ns: u64,
+}
+
+/// Runs a seed with its fault, and again without it.
+///
+/// # Errors
+///
+/// Fails if raft-rs rejects a proposal or a message of a simulated store.
+pub fn simulate(seed: u64, choice: &Choice) -> raft::Result<Run> {
     let scenario = Scenario::draw(seed, choice);
     let mut recording = Recording::new(&scenario);
     let p99_ns = Cluster::run(&scenario, &mut recording)?;
@@ -32,18 +50,11 @@ pub(crate) fn simulate(seed: u64, choice: &Choice) -> Result<Run> {
     let healthy = Scenario { fault: None, ..scenario.clone() };
     let p99_without_fault_ns = Cluster::run(&healthy, &mut Recording::default())?;
 
-    let conditions: Vec<&str> =
-        scenario.conditions.iter().map(|condition| condition.as_str()).collect();
-    let details = json!({
-        "conditions": conditions,
-        "fault": scenario.fault.as_ref().map(|fault| fault.kind.as_str()),
-        "at_fault": scenario.fault.as_ref().map_or(&[][..], |fault| &fault.stores),
-        "p99_ns": p99_ns,
-        "p99_without_fault_ns": p99_without_fault_ns,
-    });
     Ok(Run {
-        planted: Vec::from_iter(scenario.planted()),
         traces: recording.take(&scenario),
-        details,
+        conditions: scenario.conditions,
+        fault: scenario.fault,
+        p99_ns,
+        p99_without_fault_ns,
     })
 }

@@ -1,21 +1,22 @@
 //! Draws the cluster, the load and the fault of one run. Store 1 leads every Raft group.
 
 use std::ops::Range;
+use std::str::FromStr;
 
-use raftlens_core::sim::known_causes::{Cause, Plant, Planted};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
-use super::{MS, SECOND};
+use crate::{MS, SECOND};
 
-pub(super) const LEADER: u64 = 1;
+pub(crate) const LEADER: u64 = 1;
 /// The time in which clients send requests, in nanoseconds. The leader is elected before.
-pub(super) const LOADED_NS: Range<u64> = SECOND..16 * SECOND;
+pub const LOADED_NS: Range<u64> = SECOND..16 * SECOND;
 
 /// A way in which production differs from three nearby stores with complete traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Condition {
+pub enum Condition {
+    /// Five voters instead of three.
     FiveVoters,
     /// Followers are up to 80 ms (RTT) from the leader.
     Distance,
@@ -43,123 +44,122 @@ impl Condition {
         (Condition::Dump, "dump", 0.2),
     ];
 
-    pub(super) fn as_str(self) -> &'static str {
+    /// The name of the condition, which `parse` accepts.
+    pub fn as_str(self) -> &'static str {
         Condition::ALL[self as usize].1
     }
 }
 
+impl FromStr for Condition {
+    type Err = UnknownCondition;
+
+    fn from_str(name: &str) -> Result<Condition, UnknownCondition> {
+        let known = Condition::ALL.iter().find(|row| row.1 == name.trim());
+        known.map(|row| row.0).ok_or_else(|| UnknownCondition(name.to_owned()))
+    }
+}
+
+/// A name that no [`Condition`] has.
+#[derive(Debug, thiserror::Error)]
+#[error("`{0}` is unknown; use random, none, or some of {names}", names = Condition::ALL.map(|row| row.1).join(", "))]
+pub struct UnknownCondition(String);
+
+/// What a fault slows down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FaultKind {
+pub enum FaultKind {
+    /// The leader's fsyncs are slow.
     LeaderDisk,
     /// So many of the nearest followers have slow disks that the quorum needs one, or a far voter.
     VoterDisks,
+    /// The Raft thread of the leader or of a follower pauses.
     Stall,
+    /// The leader applies slowly.
     Apply,
+    /// A link of the leader has extra latency.
     Latency,
+    /// A link of the leader loses packets, which TCP retransmits.
     PacketLoss,
+    /// Large entries delay the messages behind them.
     LargeEntries,
+    /// Bursts of writes to one Raft group occupy the thread that it shares with others.
     HotGroup,
+    /// More reads arrive than the leader can serve.
     Overload,
 }
 
 impl FaultKind {
-    /// Every kind, with its name and the cause that a report should give.
-    const ALL: [(FaultKind, &str, Cause); 9] = [
-        (FaultKind::LeaderDisk, "leader-disk", Cause::DiskSync),
-        (FaultKind::VoterDisks, "voter-disks", Cause::DiskSync),
-        (FaultKind::Stall, "stall", Cause::RuntimeStall),
-        (FaultKind::Apply, "apply", Cause::ApplyLagLeader),
-        (FaultKind::Latency, "latency", Cause::QuorumNetwork),
-        (FaultKind::PacketLoss, "packet-loss", Cause::QuorumNetwork),
-        (FaultKind::LargeEntries, "large-entries", Cause::QuorumNetwork),
-        (FaultKind::HotGroup, "hot-group", Cause::PollerBusy),
-        (FaultKind::Overload, "overload", Cause::PollerBusy),
+    /// Every kind.
+    pub const ALL: [FaultKind; 9] = [
+        FaultKind::LeaderDisk,
+        FaultKind::VoterDisks,
+        FaultKind::Stall,
+        FaultKind::Apply,
+        FaultKind::Latency,
+        FaultKind::PacketLoss,
+        FaultKind::LargeEntries,
+        FaultKind::HotGroup,
+        FaultKind::Overload,
     ];
 
-    pub(super) fn as_str(self) -> &'static str {
-        FaultKind::ALL[self as usize].1
+    /// The name of the kind in `truth.json`.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            FaultKind::LeaderDisk => "leader-disk",
+            FaultKind::VoterDisks => "voter-disks",
+            FaultKind::Stall => "stall",
+            FaultKind::Apply => "apply",
+            FaultKind::Latency => "latency",
+            FaultKind::PacketLoss => "packet-loss",
+            FaultKind::LargeEntries => "large-entries",
+            FaultKind::HotGroup => "hot-group",
+            FaultKind::Overload => "overload",
+        }
     }
-}
-
-/// An invalid combination of `--conditions` and `--inject`.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ChoiceError {
-    #[error("--conditions: `{0}` is unknown; use random, none, or some of {names}", names = Condition::ALL.map(|row| row.1).join(", "))]
-    Condition(String),
-    #[error(
-        "--inject: with --conditions, use random, none, or one of disk_sync, runtime_stall, \
-         apply_lag_leader, quorum_network and poller_busy"
-    )]
-    Cause,
 }
 
 /// What the user fixed; the seed chooses the rest.
-pub(crate) struct Choice {
-    conditions: Option<Vec<Condition>>,
-    /// The possible faults; `None` is a run without one.
-    faults: Vec<Option<FaultKind>>,
-}
-
-impl Choice {
-    pub(crate) fn parse(conditions: &str, plant: &Plant) -> Result<Choice, ChoiceError> {
-        let parse = |name: &str| {
-            let known = Condition::ALL.iter().find(|row| row.1 == name.trim());
-            known.map(|row| row.0).ok_or_else(|| ChoiceError::Condition(name.to_owned()))
-        };
-        let conditions = match conditions {
-            "random" => None,
-            "none" => Some(Vec::new()),
-            list => Some(list.split(',').map(parse).collect::<Result<_, _>>()?),
-        };
-
-        let kinds = FaultKind::ALL.iter();
-        let faults: Vec<_> = match plant {
-            Plant::Random => kinds.map(|row| Some(row.0)).chain([None; 2]).collect(),
-            Plant::These(causes) if causes.is_empty() => vec![None],
-            Plant::These(causes) => {
-                kinds.filter(|row| *causes == [row.2]).map(|row| Some(row.0)).collect()
-            }
-        };
-        if faults.is_empty() {
-            return Err(ChoiceError::Cause);
-        }
-        Ok(Choice { conditions, faults })
-    }
+#[derive(Debug)]
+pub struct Choice {
+    /// The conditions, or `None` to draw them.
+    pub conditions: Option<Vec<Condition>>,
+    /// The possible faults, each as likely as the others; `None` is a run without one.
+    pub faults: Vec<Option<FaultKind>>,
 }
 
 /// A fault, which is active for the first `length_ns` of every `period_ns`.
 #[derive(Clone, Debug)]
-pub(super) struct Fault {
-    pub(super) kind: FaultKind,
+pub struct Fault {
+    /// What it slows down.
+    pub kind: FaultKind,
     /// The faulty stores, or the ends of the faulty links.
-    pub(super) stores: Vec<u64>,
+    pub stores: Vec<u64>,
     /// The delay that it adds, in nanoseconds.
-    pub(super) delay_ns: u64,
-    pub(super) period_ns: u64,
+    pub delay_ns: u64,
+    period_ns: u64,
     length_ns: u64,
 }
 
 /// Everything that determines a run.
 #[derive(Clone, Debug)]
-pub(super) struct Scenario {
-    pub(super) seed: u64,
-    pub(super) conditions: Vec<Condition>,
+pub(crate) struct Scenario {
+    pub(crate) seed: u64,
+    pub(crate) conditions: Vec<Condition>,
     /// The one-way latency between each store and the leader in nanoseconds, in ascending order.
-    pub(super) latencies_ns: Vec<u64>,
-    pub(super) groups: usize,
-    pub(super) reads_per_second: f64,
-    pub(super) writes_per_second: f64,
+    pub(crate) latencies_ns: Vec<u64>,
+    pub(crate) groups: usize,
+    pub(crate) reads_per_second: f64,
+    pub(crate) writes_per_second: f64,
     /// The time of a normal fsync, in nanoseconds.
-    pub(super) fsync_ns: u64,
+    pub(crate) fsync_ns: u64,
     /// The CPU time for one request or message, in nanoseconds.
-    pub(super) cpu_ns: u64,
+    pub(crate) cpu_ns: u64,
     /// Whether the stores tell the adapter when each message arrived.
-    pub(super) has_arrival_times: bool,
-    pub(super) fault: Option<Fault>,
+    pub(crate) has_arrival_times: bool,
+    pub(crate) fault: Option<Fault>,
 }
 
 impl Scenario {
-    pub(super) fn draw(seed: u64, choice: &Choice) -> Scenario {
+    pub(crate) fn draw(seed: u64, choice: &Choice) -> Scenario {
         let rng = &mut SmallRng::seed_from_u64(seed);
         let mut drawn: Vec<Condition> =
             Condition::ALL.iter().filter(|row| rng.random_bool(row.2)).map(|row| row.0).collect();
@@ -232,32 +232,21 @@ impl Scenario {
         }
     }
 
-    pub(super) fn has(&self, condition: Condition) -> bool {
+    pub(crate) fn has(&self, condition: Condition) -> bool {
         self.conditions.contains(&condition)
     }
 
-    pub(super) fn voters(&self) -> u64 {
+    pub(crate) fn voters(&self) -> u64 {
         self.latencies_ns.len() as u64
     }
 
     /// Returns the delay that a fault of this kind adds on all of `stores` at a time, in nanoseconds.
-    pub(super) fn delay_ns(&self, kind: FaultKind, stores: &[u64], now_ns: u64) -> u64 {
+    pub(crate) fn delay_ns(&self, kind: FaultKind, stores: &[u64], now_ns: u64) -> u64 {
         let Some(fault) = &self.fault else { return 0 };
         let is_active = LOADED_NS.contains(&now_ns) && now_ns % fault.period_ns < fault.length_ns;
         let is_affected =
             fault.kind == kind && stores.iter().all(|store| fault.stores.contains(store));
 
         if is_active && is_affected { fault.delay_ns } else { 0 }
-    }
-
-    pub(super) fn planted(&self) -> Option<Planted> {
-        let fault = self.fault.as_ref()?;
-        Some(Planted {
-            ailment: FaultKind::ALL[fault.kind as usize].2,
-            node: *fault.stores.first()?,
-            region: 1,
-            span_ns: LOADED_NS,
-            strength_ns: fault.delay_ns,
-        })
     }
 }

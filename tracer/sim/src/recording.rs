@@ -4,36 +4,36 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use raftlens_model::{Attribute, Resource, Span, TraceSet, Value};
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_tracer::model::{Attribute, Resource, Span, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use tracing::Dispatch;
 
-use super::SECOND;
-use super::scenario::{Condition, Scenario};
+use crate::SECOND;
+use crate::scenario::{Condition, Scenario};
 
 /// The memory of a recorder in bytes: enough for the requests in flight during an overload.
 const MEMORY_BYTES: usize = 16 << 20;
 
 /// The true time, in nanoseconds since the start of the run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct VirtualTime(Arc<AtomicU64>);
+pub(crate) struct VirtualTime(Arc<AtomicU64>);
 
 impl VirtualTime {
-    pub(super) fn now_ns(&self) -> u64 {
+    pub(crate) fn now_ns(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
 
-    pub(super) fn set(&self, now_ns: u64) {
+    pub(crate) fn set(&self, now_ns: u64) {
         self.0.store(now_ns, Ordering::Relaxed);
     }
 }
 
 /// The recorders of a run. The default has none.
 #[derive(Default)]
-pub(super) struct Recording {
-    pub(super) time: VirtualTime,
+pub(crate) struct Recording {
+    pub(crate) time: VirtualTime,
     recorders: Vec<FlightRecorder>,
     /// The kept spans. Their resource is the index of their recorder.
     spans: Vec<Span>,
@@ -42,7 +42,7 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    pub(super) fn new(scenario: &Scenario) -> Recording {
+    pub(crate) fn new(scenario: &Scenario) -> Recording {
         let mut rng = SmallRng::seed_from_u64(!scenario.seed);
         let one_in = rng.random_range(2..=6);
         let sampling = if scenario.has(Condition::Sampling) { one_in } else { 1 };
@@ -72,12 +72,12 @@ impl Recording {
     }
 
     /// Returns the subscriber of a store.
-    pub(super) fn dispatch(&self, store: u64) -> Dispatch {
+    pub(crate) fn dispatch(&self, store: u64) -> Dispatch {
         self.recorders.get(store as usize - 1).cloned().map_or_else(Dispatch::none, Dispatch::new)
     }
 
     /// Takes the kept traces, before a recorder evicts any.
-    pub(super) fn poll(&mut self) {
+    pub(crate) fn poll(&mut self) {
         for (resource, recorder) in (0..).zip(&self.recorders) {
             self.spans.extend(
                 recorder.take_kept().spans.into_iter().map(|span| Span { resource, ..span }),
@@ -87,7 +87,7 @@ impl Recording {
 
     /// Returns the spans as an exporter or a dump would have them, without those of this machine's
     /// attributes that would make runs differ.
-    pub(super) fn take(mut self, scenario: &Scenario) -> TraceSet {
+    pub(crate) fn take(mut self, scenario: &Scenario) -> TraceSet {
         let is_wanted = |key: &str| match key.split('.').next() {
             Some("raftlens") => scenario.has(Condition::Dump),
             prefix => !matches!(prefix, Some("code" | "thread" | "target")),
