@@ -8,15 +8,13 @@
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
 mod process;
-#[path = "../tracer/benches/ingest/spans.rs"]
-#[allow(unreachable_pub)]
-mod spans;
 
 use std::fs::{self, File};
 use std::io::BufWriter;
 use std::path::Path;
 
 use process::{Run, measure, raftlens};
+use raftlens_test_support::realistic_spans;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;
 
@@ -49,7 +47,7 @@ fn main() {
         write(input, *count, raft_runs());
         compare(&format!("{count} Raft spans"), input, *runs);
 
-        let mut maker = spans::Maker::new(1);
+        let mut maker = realistic_spans::Maker::new(1);
         write(input, *count, || maker.request(BATCH_SPANS));
         compare(&format!("{count} service spans"), input, *runs);
     }

@@ -10,9 +10,6 @@
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
 mod process;
-#[path = "../tracer/benches/ingest/spans.rs"]
-#[allow(unreachable_pub)]
-mod spans;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -21,6 +18,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use process::{Run, measure};
+use raftlens_test_support::realistic_spans;
 use raftlens_tracer::format::{Format, write};
 use raftlens_tracer::model::{Span, SpanKind, TraceSet, Value};
 use serde_json::json;
@@ -161,7 +159,7 @@ fn count(file: &Path, spans: usize) -> Option<Run> {
 
 /// The same spans in each format.
 fn inputs(folder: &Path, spans: usize) -> Vec<(&'static str, PathBuf)> {
-    let mut maker = spans::Maker::new(1);
+    let mut maker = realistic_spans::Maker::new(1);
     let mut all = TraceSet::default();
     let mut lines = Vec::new();
     while all.spans.len() < spans {

@@ -8,13 +8,11 @@
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-#[path = "../../tracer/tests/synthetic_services/mod.rs"]
-pub(crate) mod synthetic_services;
-
 use std::collections::BTreeMap;
 use std::fs;
 use std::process::Command;
 
+use raftlens_test_support::synthetic_services;
 use raftlens_tracer::format::{Format, write_file};
 use serde_json::{Value, json};
 

@@ -9,10 +9,9 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
+use raftlens_test_support::workload::{Fault, MS, Workload};
 use raftlens_tracer::format::{self, Format};
 use serde_json::Value;
-
-use crate::invariants::workload::{Fault, MS, Workload};
 
 const PINS: &str = "tests/cli/json_fields.txt";
 

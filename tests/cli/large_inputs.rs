@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 
+use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use serde_json::Value;
 
 use crate::invariants::command::Sandbox;
-use crate::invariants::workload::{Fault, Workload};
 use crate::production::Run;
 
 const INPUT: &str = "in.otlp.jsonl";

@@ -6,6 +6,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use raftlens_test_support::synthetic_services;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
 use raftlens_tracer::incident::{Incident, MarkKind};
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
@@ -14,7 +15,6 @@ use raftlens_tracer::view::SpanView as _;
 use raftlens_viz::{call_flow, incident_timeline, sequence};
 use roxmltree::{Document, Node};
 
-use crate::injected_services::synthetic_services;
 use crate::production::{Run, seeds};
 use crate::sequence::{accented, assert_legible, stdout};
 

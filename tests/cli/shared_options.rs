@@ -1,9 +1,9 @@
 //! Sibling subcommands take the same options, with the same effect.
 
+use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 
 use crate::invariants::command::Sandbox;
-use crate::invariants::workload::{Fault, Workload};
 
 const HEADER: &str = "trace_id,span_id,service,name,start_time,duration_ms\n";
 const CART: &str =

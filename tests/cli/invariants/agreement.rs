@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::runner::config;
+use raftlens_test_support::workload::{Fault, MS, Workload, workloads};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Resource, Span, SpanId, TraceId, TraceSet};
 use raftlens_viz::{FlowGraph, Options};
 use serde_json::Value;
 
 use super::command::Sandbox;
-use super::runner::config;
-use super::workload::{Fault, MS, Workload, workloads};
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().unwrap().iter()

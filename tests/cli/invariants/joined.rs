@@ -1,12 +1,12 @@
 //! Evidence is joined before it is judged: a second record adds nothing, and a useless file costs nothing.
 
+use raftlens_test_support::workload::MS;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Span, SpanId, TraceId, TraceSet};
 use serde_json::json;
 
 use super::command::Sandbox;
 use super::matrix::{Kind, causes, items, services};
-use super::workload::MS;
 
 const EXPORTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cli/exports");
 

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_test_support::workload::{Fault, MS, Workload};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{TraceId, TraceSet, Value as Attr};
 use rand::SeedableRng as _;
@@ -11,7 +12,6 @@ use rand::seq::IndexedRandom as _;
 use serde_json::{Value, json};
 
 use super::command::Sandbox;
-use super::workload::{Fault, MS, Workload};
 
 const SEED: u64 = 7;
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tracer/tests");

@@ -6,8 +6,4 @@ mod exports;
 mod joined;
 mod matrix;
 mod one_report;
-#[path = "../../../tracer/tests/invariants/runner.rs"]
-mod runner;
 mod sharing;
-#[path = "../../../tracer/tests/invariants/workload.rs"]
-pub(crate) mod workload;

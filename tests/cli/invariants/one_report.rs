@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::runner::config;
+use raftlens_test_support::workload::{MS, workloads};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
 use raftlens_tracer::reader_view::reader_view;
 use serde_json::{Value, json};
 
 use super::command::Sandbox;
-use super::runner::config;
-use super::workload::{MS, workloads};
 
 const FAULTS: [&str; 4] =
     ["quorum_network,apply_lag_replica", "lease_expired", "leader_change", "disk_sync"];

@@ -1,10 +1,10 @@
 //! Reports, charts, pages and error messages hold no secrets and cannot control a terminal.
 
+use raftlens_test_support::workload::{Fault, TENANT, Workload, text};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Status, TraceSet};
 
 use super::command::Sandbox;
-use super::workload::{Fault, TENANT, Workload, text};
 
 const SECRET: &str = "Zq7Lw2Xv9Kd4Hs8B";
 

@@ -11,16 +11,13 @@
 
 mod memory;
 mod peers;
-#[path = "../../tests/synthetic_reads/mod.rs"]
-mod synthetic_reads;
 
 use std::time::{Duration, Instant};
 
+use raftlens_test_support::synthetic_reads::Reads;
 use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format::{Format, stream, write};
 use raftlens_tracer::model::TraceSet;
-
-use synthetic_reads::Reads;
 
 /// The number of reads per batch, which has about as many spans as a batch from a file.
 const BATCH: usize = 100;

@@ -7,17 +7,16 @@
 // A benchmark reads the clock and prints.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used, unreachable_pub)]
 
-mod spans;
 mod turns;
 
 use std::io::Write;
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
+use raftlens_test_support::realistic_spans::Maker;
 use raftlens_tracer::format::{Format, read_as, stream, write};
 use raftlens_tracer::model::TraceSet;
 
-use spans::Maker;
 use turns::{Row, take_turns};
 
 /// The batch size of an exporter, in spans.

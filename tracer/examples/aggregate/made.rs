@@ -4,9 +4,8 @@
 use std::io::{self, Read};
 use std::str::FromStr;
 
+use raftlens_test_support::realistic_spans::Maker;
 use raftlens_tracer::format::{Format, write};
-
-use crate::spans::Maker;
 
 /// The size of the repeated block: larger than the CPU caches, and with more distinct strings than
 /// a reader interns.

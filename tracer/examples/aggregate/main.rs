@@ -13,8 +13,6 @@
 )]
 
 mod made;
-#[path = "../../benches/ingest/spans.rs"]
-mod spans;
 
 use std::collections::HashMap;
 use std::error::Error;

@@ -4,6 +4,7 @@ use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::workload::workloads;
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{Explainer, Settings};
 use raftlens_tracer::format::{Format, Notice, Warning};
@@ -15,7 +16,6 @@ use rand::{Rng as _, SeedableRng as _};
 use crate::config;
 use crate::encoding::{export_lines, write};
 use crate::reading::{Outcome, deliveries};
-use crate::workload::workloads;
 
 /// A line that a collector's file exporter writes between traces.
 const LOG_RECORDS: &str =

@@ -3,6 +3,7 @@
 use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
+use raftlens_test_support::workload::{MS, TENANT, Workload, text, workloads};
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{Explained, Explainer, Settings};
 use raftlens_tracer::format;
@@ -13,7 +14,6 @@ use rand::seq::SliceRandom as _;
 
 use crate::config;
 use crate::encoding::export_lines;
-use crate::workload::{MS, TENANT, Workload, text, workloads};
 
 /// The figures that hold for every request, whatever is considered slow.
 #[derive(Debug, PartialEq)]

@@ -4,13 +4,13 @@ use std::collections::HashMap;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::edge_case_traces::Maker;
+use raftlens_test_support::workload::{MS, Workload, workloads};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{CriticalPath, Explainer, Settings, critical_path};
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;
-use crate::edge_case_traces::Maker;
-use crate::workload::{MS, Workload, workloads};
 
 /// The rounding of a span by a tracer with a coarse wall clock. Its duration stays exact.
 #[derive(Clone, Copy, Debug)]

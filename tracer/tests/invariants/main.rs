@@ -8,14 +8,10 @@ mod accounting;
 mod analysis;
 mod archives;
 mod critical_path;
-#[path = "../edge_case_traces/mod.rs"]
-mod edge_case_traces;
 mod encoding;
 mod logs;
 mod reading;
 mod round_trip;
-mod runner;
 mod tables;
-mod workload;
 
-use runner::config;
+use raftlens_test_support::runner::config;

@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::workload::workloads;
 use raftlens_tracer::Threads;
 use raftlens_tracer::format::{self, Format, ReadOptions};
 use raftlens_tracer::model::TraceSet;
@@ -13,7 +14,6 @@ use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::{canonical, difference, export_lines, gzip, write, zstd};
-use crate::workload::workloads;
 
 #[derive(Clone, Copy, Debug)]
 enum Compression {

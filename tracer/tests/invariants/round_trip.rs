@@ -2,14 +2,14 @@
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_test_support::edge_case_traces::Maker;
+use raftlens_test_support::workload::workloads;
 use raftlens_tracer::format::{Format, losses};
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;
-use crate::edge_case_traces::Maker;
 use crate::encoding::{canonical, difference, write};
 use crate::reading::deliveries;
-use crate::workload::workloads;
 
 /// Realistic traces, or small sets of extreme ids, times, keys and values.
 fn trace_sets() -> impl Strategy<Value = TraceSet> {

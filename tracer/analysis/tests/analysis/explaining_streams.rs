@@ -9,8 +9,7 @@ use raftlens_analysis::explain::{
 };
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
-
-use crate::synthetic_reads::Reads;
+use raftlens_test_support::synthetic_reads::Reads;
 
 const MIB: usize = 1 << 20;
 

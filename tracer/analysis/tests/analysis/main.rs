@@ -15,10 +15,6 @@ mod path_totals;
 mod reader_view;
 mod retention;
 mod services;
-#[path = "../../../tests/synthetic_reads/mod.rs"]
-mod synthetic_reads;
-#[path = "../../../tests/synthetic_services/mod.rs"]
-mod synthetic_services;
 mod threads;
 mod viewer;
 mod waiting;

@@ -9,8 +9,7 @@ use raftlens_analysis::show::viewer;
 use raftlens_formats::format::{self, Format};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
-
-use crate::synthetic_reads::Reads;
+use raftlens_test_support::synthetic_reads::Reads;
 
 fn recorded() -> TraceSet {
     let mut reads = Reads::new(7);

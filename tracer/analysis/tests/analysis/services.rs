@@ -5,9 +5,9 @@
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-use crate::synthetic_services::{Cause, make, make_with};
 use raftlens_analysis::explain::{Explained, Explainer, ReasonKind, Settings};
 use raftlens_model::TraceSet;
+use raftlens_test_support::synthetic_services::{Cause, make, make_with};
 
 fn explain(traces: TraceSet) -> Explained {
     let mut explainer =

@@ -1,18 +1,15 @@
 //! The result of the analysis does not depend on the thread count.
 
-#[path = "../../../benches/ingest/spans.rs"]
-#[allow(unreachable_pub)]
-mod spans;
-
 use std::num::NonZeroUsize;
 
 use raftlens_analysis::explain::{Explainer, Settings};
 use raftlens_formats::format::{self, Format};
 use raftlens_model::threads::Threads;
+use raftlens_test_support::realistic_spans;
 
 #[test]
 fn analysis_does_not_depend_on_the_thread_count() {
-    let mut maker = spans::Maker::new(1);
+    let mut maker = realistic_spans::Maker::new(1);
     let mut file = Vec::new();
     for _ in 0..400 {
         format::write(&maker.request(100), &mut file, Format::OtlpJsonLines).unwrap();

@@ -2,10 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::edge_case_traces::Maker;
 use raftlens_formats::format::{Detail, Fate, Format, losses, read, write};
 use raftlens_model::parents::Parents;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_test_support::edge_case_traces::Maker;
 
 /// The writable formats.
 const WRITTEN: [Format; 5] = [
@@ -104,8 +104,7 @@ fn reported_losses_match_actual_losses() {
 
 /// A set with each detail once, and nothing else of the kind.
 fn example(detail: Detail) -> TraceSet {
-    let mut set =
-        read(&include_bytes!("../../../tests/edge_case_traces/plain.json")[..]).unwrap().traces;
+    let mut set = read(&include_bytes!("plain.json")[..]).unwrap().traces;
     let link = set.spans[0].links[0].clone();
     let span = &mut set.spans[1];
     match detail {
@@ -198,8 +197,7 @@ fn losses_display_as_one_line() {
         reported.to_string(),
         "kept in tags that only raftlens reads: 1 time finer than a microsecond"
     );
-    let plain =
-        read(&include_bytes!("../../../tests/edge_case_traces/plain.json")[..]).unwrap().traces;
+    let plain = read(&include_bytes!("plain.json")[..]).unwrap().traces;
     for format in WRITTEN {
         assert!(losses(&plain, format).is_none());
         assert_same(&through(&plain, format), &plain, &format.to_string());

@@ -3,8 +3,6 @@
 
 mod chrome;
 mod conversions;
-#[path = "../../../tests/edge_case_traces/mod.rs"]
-mod edge_case_traces;
 mod exported_spans;
 mod generic;
 mod jobs_and_builds;
@@ -12,8 +10,6 @@ mod mappings;
 mod missing_fields;
 mod otlp_json;
 mod otlp_protobuf;
-#[path = "../random_traces/mod.rs"]
-mod random_traces;
 mod rejected_files;
 mod round_trips;
 mod streams;

@@ -4,8 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftlens_formats::format::{Format, FormatError, read, read_partial, stream};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId};
-
-use crate::random_traces::{Maker, content, written};
+use raftlens_test_support::random_traces::{Maker, content, written};
 
 /// A request on one line.
 fn request(seed: u64) -> String {

@@ -4,10 +4,9 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
 use raftlens_formats::format::{Format, FormatError, detect, read, read_as, read_partial, write};
 use raftlens_model::TraceSet;
+use raftlens_test_support::random_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
-
-use crate::random_traces::{Maker, content, written};
 
 fn sample(name: &str) -> Vec<u8> {
     let directory = "../../../shared/samples/otlp/";

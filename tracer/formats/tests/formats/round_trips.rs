@@ -2,10 +2,9 @@
 
 use raftlens_formats::format::{Format, FormatError, OtlpLines, detect, read, read_partial, write};
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
+use raftlens_test_support::random_traces::{Maker, content};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
-
-use crate::random_traces::{Maker, content};
 
 /// The writable text formats.
 const WRITTEN: [Format; 4] =

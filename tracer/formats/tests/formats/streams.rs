@@ -11,10 +11,9 @@ use raftlens_formats::format::{
     stream_with,
 };
 use raftlens_model::TraceSet;
+use raftlens_test_support::random_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
-
-use crate::random_traces::{Maker, content, written};
 
 /// The formats that are streamed.
 const STREAMED: [Format; 4] =

@@ -1,15 +1,12 @@
 //! Results do not depend on the thread count, also for corrupt or misleading inputs.
 
-#[path = "../../../benches/ingest/spans.rs"]
-#[allow(unreachable_pub)]
-mod spans;
-
 use std::io::BufReader;
 use std::num::NonZeroUsize;
 
 use raftlens_formats::format::{self, Format, FormatError, ReadOptions};
 use raftlens_model::threads::Threads;
 use raftlens_model::{Resource, Span, TraceSet};
+use raftlens_test_support::realistic_spans;
 
 fn threads(count: usize) -> Threads {
     Threads::new(NonZeroUsize::new(count).unwrap())
@@ -17,7 +14,7 @@ fn threads(count: usize) -> Threads {
 
 /// The same spans as OTLP JSON lines and as Jaeger JSON.
 fn files(requests: usize) -> [String; 2] {
-    let mut maker = spans::Maker::new(1);
+    let mut maker = realistic_spans::Maker::new(1);
     let (mut lines, mut jaeger, mut all) = (Vec::new(), Vec::new(), TraceSet::default());
     for _ in 0..requests {
         let request = maker.request(100);
@@ -79,7 +76,8 @@ fn streams_do_not_depend_on_the_thread_count() {
 /// Lists whose items need each other: Chrome's events, and Zipkin's spans, whose halves share an id.
 fn lists() -> [String; 2] {
     let mut chrome = Vec::new();
-    format::write(&spans::Maker::new(1).request(5_000), &mut chrome, Format::ChromeJson).unwrap();
+    format::write(&realistic_spans::Maker::new(1).request(5_000), &mut chrome, Format::ChromeJson)
+        .unwrap();
     let half = |at: usize| {
         let (trace, kind) = (at / 2 + 1, ["CLIENT", "SERVER"][at % 2]);
         format!(

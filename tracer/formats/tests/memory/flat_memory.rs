@@ -3,8 +3,8 @@
 use std::io::{self, BufReader, Read};
 
 use raftlens_formats::format::{Format, stream};
+use raftlens_test_support::random_traces::{Maker, written};
 
-use crate::random_traces::{Maker, written};
 use crate::{ALLOCATOR, lock_allocator};
 
 const MIB: usize = 1 << 20;

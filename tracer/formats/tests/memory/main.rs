@@ -3,8 +3,6 @@
 
 mod flat_memory;
 mod fuzz_seeds;
-#[path = "../random_traces/mod.rs"]
-mod random_traces;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,5 +1,4 @@
 //! Generates trace sets of every shape that the model allows.
-#![allow(dead_code, unreachable_pub, reason = "each test takes what it needs")]
 
 use raftlens_formats::format::{Format, write};
 use raftlens_model::{
@@ -13,6 +12,7 @@ use rand::{Rng, SeedableRng};
 pub struct Maker(pub SmallRng);
 
 impl Maker {
+    /// A generator whose output the seed determines.
     pub fn new(seed: u64) -> Self {
         Maker(SmallRng::seed_from_u64(seed))
     }
@@ -75,6 +75,7 @@ impl Maker {
         base + self.0.random_range(0..5_000) * if self.0.random() { 1 } else { 1000 }
     }
 
+    /// Returns the next span link.
     pub fn link(&mut self) -> Link {
         let has_details = self.0.random();
         Link {
@@ -136,6 +137,7 @@ impl Maker {
         }
     }
 
+    /// Returns the next trace set.
     pub fn set(&mut self) -> TraceSet {
         let count = self.0.random_range(1..=3);
         let resources = (0..count)

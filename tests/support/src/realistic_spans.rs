@@ -27,6 +27,7 @@ pub struct Maker {
 }
 
 impl Maker {
+    /// A generator whose output the seed determines.
     pub fn new(seed: u64) -> Self {
         Maker { random: SmallRng::seed_from_u64(seed), clock_ns: 1_790_000_000_000_000_000 }
     }

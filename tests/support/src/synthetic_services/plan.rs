@@ -6,19 +6,28 @@ use rand::{Rng as _, SeedableRng as _};
 
 /// The causes that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cause {
+pub enum Cause {
+    /// No cause: a healthy run.
     Nothing,
     /// Requests with one value of an attribute are slow.
     Attribute,
     /// Requests with a large number are slow.
     Range,
+    /// One operation has more self time.
     SlowOperation,
+    /// An operation repeats a call (N+1).
     RepeatedCalls,
+    /// A call fails and is retried.
     Retries,
+    /// One of several parallel calls is a straggler.
     OneSlowOfMany,
+    /// Calls that are usually parallel run in sequence.
     CallsInSequence,
+    /// An RPC spends longer in the network.
     OnTheWay,
+    /// A message waits longer in its queue.
     Queue,
+    /// The first call of an instance is slow (cold start).
     FirstCall,
 }
 

@@ -1,14 +1,14 @@
 //! Generates traces of a random service topology, with an optional injected fault.
 
 use proptest::prelude::*;
-use raftlens_tracer::model::{
+use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
 /// One millisecond in nanoseconds.
-pub(crate) const MS: u64 = 1_000_000;
+pub const MS: u64 = 1_000_000;
 /// Start of the first request, in nanoseconds since the Unix epoch.
 const EPOCH_NS: u64 = 1_780_000_000_000 * MS;
 /// Time between the starts of two requests, in nanoseconds.
@@ -20,11 +20,12 @@ const OPERATIONS: [&str; 7] =
     ["checkout", "lookup", "reserve", "charge", "render", "rank", "audit"];
 const TENANTS: [&str; 6] = ["amber", "birch", "cedar", "dune", "elm", "fern"];
 /// The attribute of a root span that names its tenant.
-pub(crate) const TENANT: &str = "tenant";
+pub const TENANT: &str = "tenant";
 
 /// The fault that makes some requests slow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fault {
+pub enum Fault {
+    /// No request is slow.
     None,
     /// The last operation is slow for one tenant.
     SlowTenant,
@@ -34,18 +35,23 @@ pub(crate) enum Fault {
 
 /// The parameters of a set of traces; proptest shrinks these.
 #[derive(Clone, Debug)]
-pub(crate) struct Workload {
-    pub(crate) seed: u64,
-    pub(crate) requests: usize,
-    pub(crate) services: usize,
-    pub(crate) operations: usize,
+pub struct Workload {
+    /// The seed of the topology and of all durations.
+    pub seed: u64,
+    /// The number of requests, each of which is one trace.
+    pub requests: usize,
+    /// The number of services.
+    pub services: usize,
+    /// The number of operations in the call graph.
+    pub operations: usize,
     /// Whether an operation may make its calls in parallel.
-    pub(crate) has_fan_out: bool,
-    pub(crate) fault: Fault,
+    pub has_fan_out: bool,
+    /// The injected fault.
+    pub fault: Fault,
 }
 
 /// Workloads with a number of requests in the given range.
-pub(crate) fn workloads(requests: std::ops::Range<usize>) -> impl Strategy<Value = Workload> {
+pub fn workloads(requests: std::ops::Range<usize>) -> impl Strategy<Value = Workload> {
     let faults =
         prop_oneof![Just(Fault::None), Just(Fault::SlowTenant), Just(Fault::SlowOperation)];
     let sizes = (requests, 1..=SERVICES.len(), 1..=OPERATIONS.len());
@@ -80,7 +86,7 @@ struct Request<'a> {
 
 impl Workload {
     /// Generates the traces in order of time. Every trace is complete, and its root span comes last.
-    pub(crate) fn traces(&self) -> TraceSet {
+    pub fn traces(&self) -> TraceSet {
         let mut random = SmallRng::seed_from_u64(self.seed);
         let services = self.services.min(self.operations);
         let operation = |index: usize| Operation {
@@ -148,6 +154,6 @@ impl Request<'_> {
 }
 
 /// An attribute with a string value.
-pub(crate) fn text(key: &str, value: &str) -> Attribute {
+pub fn text(key: &str, value: &str) -> Attribute {
     Attribute { key: key.into(), value: Value::Str(value.into()) }
 }

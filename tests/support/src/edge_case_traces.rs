@@ -8,10 +8,10 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 /// Makes trace sets.
-pub(crate) struct Maker {
+pub struct Maker {
     random: SmallRng,
     /// Whether to make what formats are known to lose.
-    pub(crate) is_lossy: bool,
+    pub is_lossy: bool,
 }
 
 const TIMES: [u64; 9] = [
@@ -52,7 +52,8 @@ const KEYS: [&str; 22] = [
 ];
 
 impl Maker {
-    pub(crate) fn new(seed: u64) -> Self {
+    /// A generator whose output the seed determines.
+    pub fn new(seed: u64) -> Self {
         Maker { random: SmallRng::seed_from_u64(seed), is_lossy: false }
     }
 
@@ -199,7 +200,7 @@ impl Maker {
     }
 
     /// A set.
-    pub(crate) fn set(&mut self) -> TraceSet {
+    pub fn set(&mut self) -> TraceSet {
         let count = 1 + self.count(2) as u32;
         let resources = (0..count).map(|_| self.resource()).collect();
         let mut spans: Vec<_> = (0..1 + self.count(11)).map(|_| self.span(count)).collect();

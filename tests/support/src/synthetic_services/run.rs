@@ -30,7 +30,6 @@ struct Run<'a> {
     extra_us: f64,
     median_us: f64,
     connected: HashSet<(usize, usize)>,
-    names: HashSet<String>,
     /// For each request: its root operation, its duration, and whether it had the cause.
     took_us: Vec<(usize, f64, bool)>,
 }
@@ -63,7 +62,6 @@ pub(super) fn run(shop: &Shop, seed: u64) -> Made {
         extra_us: 0.0,
         median_us: 0.0,
         connected: HashSet::new(),
-        names: HashSet::new(),
         took_us: Vec::new(),
     };
     run.median_us = run.usual();

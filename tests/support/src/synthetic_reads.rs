@@ -1,5 +1,4 @@
 //! Generates the reads of a three-store cluster from a seed, for tests and benchmarks.
-#![allow(dead_code, unreachable_pub, reason = "each user takes what it needs")]
 
 use raftlens_model::{ArcStr, Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
@@ -20,6 +19,7 @@ pub struct Reads {
 }
 
 impl Reads {
+    /// A generator whose output the seed determines.
     pub fn new(seed: u64) -> Self {
         Reads {
             random: SmallRng::seed_from_u64(seed),

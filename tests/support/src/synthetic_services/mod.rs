@@ -5,25 +5,24 @@
 //! The noise is that of real traces: varying durations, random pauses and errors, and unrelated
 //! attributes.
 
-#![allow(dead_code, reason = "each test uses its part of it")]
-
 mod plan;
 mod run;
 
 use raftlens_model::TraceSet;
 
-pub(crate) use plan::{Cause, Shop};
+pub use plan::Cause;
+use plan::Shop;
 
 /// A run with its ground truth.
-pub(crate) struct Made {
+pub struct Made {
     /// All spans.
-    pub(crate) traces: TraceSet,
+    pub traces: TraceSet,
     /// The causes that `raftlens slow --score` must find; none in a clean run.
-    pub(crate) causes: Vec<String>,
+    pub causes: Vec<String>,
     /// A description of the injected cause.
-    pub(crate) description: String,
+    pub description: String,
     /// The number of requests that it slowed by at least 50%.
-    pub(crate) slowed: usize,
+    pub slowed: usize,
 }
 
 /// Minimum number of requests that an injected cause must slow.
@@ -31,7 +30,7 @@ const SLOWED_MIN: usize = 10;
 
 /// Generates the run of a seed. If the cause slows too few requests, because it is off the critical
 /// path or rarely reached, another shop is planned.
-pub(crate) fn make(seed: u64) -> Made {
+pub fn make(seed: u64) -> Made {
     let cause = Cause::of(seed);
     let plans = (0..100).map(|other| Shop::plan(seed.wrapping_add(other << 32), cause));
     let mut runs = plans.map(|shop| run::run(&shop, seed));
@@ -42,6 +41,6 @@ pub(crate) fn make(seed: u64) -> Made {
 }
 
 /// Generates the run of a seed with the given cause.
-pub(crate) fn make_with(seed: u64, cause: Cause) -> Made {
+pub fn make_with(seed: u64, cause: Cause) -> Made {
     run::run(&Shop::plan(seed, cause), seed)
 }

@@ -6,7 +6,7 @@ use proptest::test_runner::{Config, RngSeed};
 const SEED: u64 = 1;
 
 /// Runs `cases` cases from a fixed seed, unless `PROPTEST_CASES` or `PROPTEST_RNG_SEED` is set.
-pub(crate) fn config(cases: u32) -> Config {
+pub fn config(cases: u32) -> Config {
     let from_env = Config::default();
     let is_set = |name| std::env::var_os(name).is_some();
     Config {
