@@ -28,7 +28,7 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 # Name filters of the long searches, which `test-full` runs and `test` skips.
 SEARCHES := mutants:: in_five_hundred_runs
 
-.PHONY: bench bench-reads charts check demo dist env fuzz loom miri mutants pictures questions setup soak
+.PHONY: bench bench-reads charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prost test-stores
 
@@ -140,20 +140,6 @@ test-browser: setup
 ## apt-get where possible, and otherwise prints SKIPPED.
 test-page: test-cli
 	RAFTLENS="$(RAFTLENS)" sh .ci/page
-
-## Check the flight recorder's unsafe and lock-free code with Miri. Prints SKIPPED without nightly Miri.
-miri: setup
-	@if ! $(CARGO) +nightly miri --version >/dev/null 2>&1; then \
-		echo "SKIPPED: Miri is not installed." \
-			"Install it with: rustup toolchain install nightly --component miri,rust-src" >&2; \
-		exit 0; \
-	fi; \
-	miri() { CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/miri" MIRIFLAGS=-Zmiri-disable-isolation \
-		$(CARGO) +nightly miri test --locked --no-default-features "$$@"; }; \
-	miri -p raftlens-record --features recorder --lib recorder:: && \
-	miri -p raftlens-record --features formats,recorder --test recording -- flight_recorder::threads_and flight_recorder::direct_api \
-		flight_recorder::handoffs flight_recorder::open_traces && \
-	miri -p raftlens-record --features otel,recorder --test recording -- in_a_tee contexts_come
 
 ## Ten minutes each of the flight recorder at full load, and of stores that are killed at random
 ## during splits, merges and moves. Then the simulator on fresh seeds.

@@ -51,16 +51,12 @@ fn a_worker_pool_is_found_and_is_no_n_plus_1() {
 
 #[test]
 fn a_smaller_pool_is_a_regression_although_no_call_is_slower() {
-    for (workers, label) in [(3, "concurrency limit"), (1, "N+1")] {
+    for (workers, label) in [(3, "concurrency limit"), (1, "lost parallelism")] {
         let mut explained = fan_outs(workers, 900_000).explain_all();
         explained.compare_with(&fan_outs(100, 900_000).explain_all());
         let found = explained.paths.reasons();
         assert!(found.findings[0].is_current(), "{:?}", found.reasons);
-        assert!(
-            [label, "lost parallelism"].contains(&found.findings[0].label),
-            "{:?}",
-            found.reasons
-        );
+        assert_eq!(found.findings[0].label, label, "{:?}", found.reasons);
     }
 }
 
