@@ -56,7 +56,11 @@ pub(crate) fn analyze(
 
     let Some(reason) = analysis.needs_whole_input() else { return Ok(Some(analysis)) };
     if analysis.is_streamed() {
-        note!("{}: loading all {} spans: {reason}", source_names(inputs), analysis.totals().spans);
+        note!(
+            "{}: loading all {} spans: {reason}",
+            source_names(inputs),
+            analysis.breakdown().input.spans
+        );
     }
     Ok(None)
 }

@@ -1,14 +1,19 @@
 //! Released names and entry points. Nothing else in the crate uses them.
 
 use raftlens_graph::FlowGraph;
-use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::explain::attribute;
+use raftlens_tracer::analysis::{Analysis, Finding, Options};
+use raftlens_tracer::explain::{Explained, attribute};
 use raftlens_tracer::model::TraceSet;
 
 use crate::call_flow::{CallFlow, CallFlowError, CallFlowOptions};
-use crate::page::Page;
+use crate::page::{CountedRequests, Page};
 
 impl Page {
+    /// Adds analyzed traces that are a sample of the requests counted in `all`.
+    pub fn add_counted(&mut self, explained: Explained, all: Vec<CountedRequests>) {
+        self.show_counted(Analysis::from_totals(explained, &Options::embedded()), all);
+    }
+
     #[doc(hidden)]
     #[deprecated = "renamed to `show_provisional`"]
     pub fn show_so_far(&mut self, traces: TraceSet) {

@@ -203,7 +203,12 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
         let report = after.report();
         let found: Vec<&Finding> = report.findings.iter().collect();
         if !found.is_empty() {
-            findings::render(&mut document, &found, after.totals().paths.reasons(), found.len());
+            findings::render(
+                &mut document,
+                &found,
+                &after.breakdown().requests.search,
+                found.len(),
+            );
         }
         for budget in &report.budgets {
             budget::summary(&mut document, budget);
@@ -256,7 +261,7 @@ impl Runs {
             before,
             &if has_one_read { options.clone() } else { options.for_baseline() },
         ));
-        if !has_one_read || before.totals().paths.all_durations().count() > 1 {
+        if !has_one_read || before.breakdown().requests.received > 1 {
             options.baseline = Some(Arc::clone(&before));
         }
 

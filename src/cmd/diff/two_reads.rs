@@ -93,8 +93,8 @@ impl<'a> TwoReads<'a> {
 
 fn only_read(analysis: &Analysis) -> Option<&Request> {
     // A single read among many other requests is not the subject of the input.
-    let totals = analysis.totals();
-    if totals.reads.count() != 1 || totals.paths.all_durations().count() > 1 {
+    let breakdown = analysis.breakdown();
+    if breakdown.reads.records.all != 1 || breakdown.requests.received > 1 {
         return None;
     }
     analysis

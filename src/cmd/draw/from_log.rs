@@ -30,11 +30,8 @@ pub(super) fn draw(
     timings.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
     let mut branches = Vec::new();
     if traces.spans.iter().any(|span| span.has(Key::LogMetrics)) {
-        branches = Analysis::from_traces(traces.clone(), &Default::default())
-            .totals()
-            .reads
-            .logs()
-            .read_branches();
+        let analysis = Analysis::from_traces(traces.clone(), &Default::default());
+        branches.clone_from(&analysis.breakdown().nodes.read_branches);
     }
     if timings.spans.is_empty() && branches.is_empty() {
         return Ok(None);

@@ -245,7 +245,7 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     let mut gaps = analysis.report().gaps.clone();
     gaps.retain(|gap| matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged));
     caveats::gaps(&mut document, &gaps);
-    caveats::clock_skew(&mut document, &analysis.totals().clocks);
+    caveats::clock_skew(&mut document, &analysis.breakdown().input.clocks);
     choice.render_others(&mut document);
     output::document(&document);
     Ok(ExitCode::SUCCESS)

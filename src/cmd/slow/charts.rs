@@ -26,12 +26,12 @@ pub(crate) fn draw(
     inputs: &[&str],
 ) -> Result<()> {
     let limit = if analysis.is_streamed() { SLOWEST_PER_GROUP } else { usize::MAX };
-    let groups = analysis.totals().reads.groups();
-    let wanted = groups.iter().flat_map(|(_, group)| group.slowest_traces(limit)).collect();
+    let groups = &analysis.breakdown().reads.groups;
+    let wanted = groups.iter().flat_map(|group| group.traces.iter().take(limit)).copied().collect();
     let drawn = picture::Drawn::new(analysis, inputs, wanted)?;
 
     let analysis = drawn.analysis;
-    let (groups, findings) = (analysis.totals().reads.groups(), &analysis.report().findings);
+    let (groups, findings) = (&analysis.breakdown().reads.groups, &analysis.report().findings);
 
     std::fs::create_dir_all(directory)
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
@@ -56,8 +56,9 @@ pub(crate) fn draw(
     }
     let traces = drawn.traces()?;
 
-    for (name, group) in &groups {
-        let ids: HashSet<TraceId> = group.slowest_traces(limit).into_iter().collect();
+    for group in groups {
+        let name = &group.name;
+        let ids: HashSet<TraceId> = group.traces.iter().take(limit).copied().collect();
         let spans = analysis
             .traces()
             .unwrap_or(traces)
@@ -79,7 +80,7 @@ pub(crate) fn draw(
             findings.iter().filter(|finding| finding.label == *name).cloned().collect();
         drawn.write(&path(name), &part, &own, &title)?;
     }
-    let is_group = |label: &str| groups.iter().any(|(name, _)| *name == label);
+    let is_group = |label: &str| groups.iter().any(|group| group.name == label);
     let others = (1..).zip(findings).filter(|(_, finding)| !is_group(finding.label));
     for (rank, finding) in others.take(MAX_FINDINGS) {
         let name = format!("{rank} {}", finding.label);

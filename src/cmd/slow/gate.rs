@@ -20,7 +20,7 @@ pub(crate) fn check(analysis: &Analysis, tolerance: f64, inputs: &[String]) -> R
     let (Some(before), [_, ..]) = (&analysis.options().baseline, inputs) else {
         return Ok(ExitCode::SUCCESS);
     };
-    let found = analysis.totals().worse_than(before.totals(), tolerance);
+    let found = analysis.worse_than(before, tolerance);
     let baseline = inputs.join(", ");
 
     // A log without requests beside the traces does no harm.

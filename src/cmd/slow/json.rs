@@ -1,8 +1,8 @@
 //! JSON output of `raftlens slow`.
 
 use raftlens_tracer::analysis::details::{
-    ClockPair, Difference, Group, JudgedRead, Operation, Outcome, Reasons, Sketch, StateTotal,
-    Totals,
+    Breakdown, ClockPair, Difference, Operation, Outcome, Sketch, SlowGroup, SlowRequest,
+    StateTotal,
 };
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
 use serde_json::{Map, Value, json};
@@ -27,28 +27,28 @@ pub(crate) fn request(request: &Request) -> Value {
 }
 
 /// One of the slowest reads of a group, with its verdict.
-fn read(judged: &JudgedRead) -> Value {
+fn read(read: &SlowRequest) -> Value {
     json!({
-        "trace_id": judged.read.trace_id.to_string(),
-        "duration_ns": judged.read.duration_ns,
-        "cause": judged.verdict.cause.as_str(),
-        "verdict": judged.verdict.sentence,
-        "evidence": judged.verdict.evidence,
-        "next": judged.next_step(),
+        "trace_id": read.trace_id.to_string(),
+        "duration_ns": read.duration_ns,
+        "cause": read.cause.as_str(),
+        "verdict": read.headline,
+        "evidence": read.evidence,
+        "next": read.help,
     })
 }
 
 /// The report on Raft reads.
-pub(crate) fn reads(totals: &Totals, top: usize) -> Value {
-    let reads = &totals.reads;
-    let group = |(name, group): &(&str, &Group)| {
+pub(crate) fn reads(breakdown: &Breakdown, top: usize) -> Value {
+    let reads = &breakdown.reads;
+    let group = |group: &SlowGroup| {
         json!({
-            "name": name,
+            "name": group.name,
             "count": group.count,
             "total_ns": group.total_ns,
-            "stands_out": group.stands_out(),
-            "verdicts": counted("verdict", group.sentences()),
-            "places": counted("place", group.places()),
+            "stands_out": group.stands_out,
+            "verdicts": counted("verdict", &group.headlines),
+            "places": counted("place", &group.places),
             "slowest": group.slowest.iter().take(top).map(read).collect::<Vec<_>>(),
         })
     };
@@ -65,42 +65,47 @@ pub(crate) fn reads(totals: &Totals, top: usize) -> Value {
             &total.times,
         )
     };
-    let limits = reads.limits().map(|limit| {
+    let limits = reads.thresholds.iter().map(|limit| {
         json!({
-            "asked": limit.asked.as_str(), "reads": limit.reads,
+            "asked": limit.kind.as_str(), "reads": limit.requests,
             "first_limit_ns": limit.first_ns, "limit_ns": limit.last_ns,
         })
     });
     let found = json!({
-        "reads": reads.count(),
-        "judged": reads.judged(),
-        "failed": reads.failed(),
-        "groups": reads.groups().iter().take(top).map(group).collect::<Vec<_>>(),
-        "differences": reads.differences().iter().take(top).map(difference).collect::<Vec<_>>(),
-        "states": reads.states().iter().map(state).collect::<Vec<_>>(),
+        "reads": reads.records.all,
+        "judged": reads.records.slow_or_failed,
+        "failed": reads.records.failed,
+        "groups": reads.groups.iter().take(top).map(group).collect::<Vec<_>>(),
+        "differences": reads.correlations.iter().take(top).map(difference).collect::<Vec<_>>(),
+        "states": reads.states.iter().map(state).collect::<Vec<_>>(),
         "limits": limits.collect::<Vec<_>>(),
-        "write_what_if": totals.writes.outcomes().iter().map(outcome).collect::<Vec<_>>(),
-        "what_if": reads.outcomes().iter().map(outcome).collect::<Vec<_>>(),
+        "write_what_if": breakdown.writes.what_if.iter().map(outcome).collect::<Vec<_>>(),
+        "what_if": reads.what_if.iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_diagnostics(with_times(found, reads.durations()), totals)
+    with_diagnostics(with_times(found, &reads.durations), breakdown)
 }
 
 /// The whole report: the findings and budgets, and the details of each kind of input that it has.
 pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
-    let (report, totals, top) = (analysis.report(), analysis.totals(), analysis.options().top);
+    let (report, breakdown, top) =
+        (analysis.report(), analysis.breakdown(), analysis.options().top);
     let mut object = match analysis.logs() {
-        Some(logs) => {
-            with_requests(super::log_json::as_json(totals, logs, top, is_by_digest), totals, top)
+        Some(logs) => with_requests(
+            super::log_json::as_json(breakdown, logs, top, is_by_digest),
+            breakdown,
+            top,
+        ),
+        None if breakdown.reads.records.all + breakdown.writes.records.all == 0 => {
+            requests(breakdown, top)
         }
-        None if totals.reads.count() + totals.writes.count() == 0 => requests(totals, top),
-        None => with_requests(reads(totals, top), totals, top),
+        None => with_requests(reads(breakdown, top), breakdown, top),
     };
 
     object["findings"] =
         report.findings.iter().take(top).map(|found| finding(analysis, found)).collect();
     object["budgets"] = budgets(&report.budgets, top);
     if let added @ 1.. = analysis.options().origin.context_spans {
-        object["spans"] = json!(totals.spans.saturating_sub(added));
+        object["spans"] = json!(breakdown.input.spans.saturating_sub(added));
         object["context_spans"] = json!(added);
     }
     object["gaps"] = json!(report.gaps);
@@ -133,11 +138,11 @@ pub(crate) fn budgets(budgets: &[Budget], top: usize) -> Value {
 /// Adds the report on ordinary requests to that on a store, if the input has both.
 ///
 /// Its fields keep their names. Those that the report on a store has too go into `other_requests`.
-fn with_requests(mut report: Value, totals: &Totals, top: usize) -> Value {
-    if totals.paths.reasons().requests == 0 {
+fn with_requests(mut report: Value, breakdown: &Breakdown, top: usize) -> Value {
+    if breakdown.requests.search.requests == 0 {
         return report;
     }
-    let mut others = requests(totals, top);
+    let mut others = requests(breakdown, top);
     for key in [
         "requests",
         "slow",
@@ -157,41 +162,39 @@ fn with_requests(mut report: Value, totals: &Totals, top: usize) -> Value {
 }
 
 /// The report on requests other than Raft reads.
-fn requests(totals: &Totals, top: usize) -> Value {
-    let paths = &totals.paths;
-    let operation = |totals: &&Operation| {
+fn requests(breakdown: &Breakdown, top: usize) -> Value {
+    let (requests, search) = (&breakdown.requests, &breakdown.requests.search);
+    let operation = |operation: &Operation| {
         json!({
-            "operation": &*totals.name,
-            "service": &*totals.service,
-            "on_path_ns": saturating_u64(totals.on_path.sum_ns()),
-            "spans": totals.spans,
-            "requests": totals.on_path.count(),
-            "p50_ns": totals.on_path.quantile_ns(0.5),
-            "p99_ns": totals.on_path.quantile_ns(0.99),
-            "spans_beside": totals.slack.count(),
-            "slack_p50_ns": totals.slack.quantile_ns(0.5),
+            "operation": &*operation.name,
+            "service": &*operation.service,
+            "on_path_ns": saturating_u64(operation.on_path.sum_ns()),
+            "spans": operation.spans,
+            "requests": operation.on_path.count(),
+            "p50_ns": operation.on_path.quantile_ns(0.5),
+            "p99_ns": operation.on_path.quantile_ns(0.99),
+            "spans_beside": operation.slack.count(),
+            "slack_p50_ns": operation.slack.quantile_ns(0.5),
         })
     };
-    let renamed = |(name, names): (&str, usize)| json!({"operation": name, "names": names});
-    let Reasons { reasons, limits, failed, sampled, .. } = paths.reasons();
-    let operations = paths.operations();
-    let shown = operations.iter().filter(|operation| operation.spans > 0).take(top);
+    let renamed = |(name, names): &(String, usize)| json!({"operation": name, "names": names});
+    let shown = requests.operations.iter().filter(|operation| operation.spans > 0).take(top);
     let found = json!({
         "reads": 0,
-        "requests": paths.reasons().requests,
-        "sampled_traces": sampled,
-        "failed": failed,
-        "explained_by_reads": paths.reasons().explained_by_reads,
-        "new_errors": paths.reasons().new_errors,
-        "defects": paths.reasons().defects,
-        "slow": paths.reasons().slow,
-        "reasons": reasons.iter().take(top).collect::<Vec<_>>(),
-        "limits": limits.iter().take(top).collect::<Vec<_>>(),
+        "requests": search.requests,
+        "sampled_traces": search.sampled_traces,
+        "failed": search.failed,
+        "explained_by_reads": search.explained_by_reads,
+        "new_errors": search.new_errors,
+        "defects": search.defects,
+        "slow": search.slow,
+        "reasons": search.reasons.iter().take(top).collect::<Vec<_>>(),
+        "limits": search.thresholds.iter().take(top).collect::<Vec<_>>(),
         "operations": shown.map(operation).collect::<Vec<_>>(),
-        "renamed": paths.renamed().into_iter().take(top).map(renamed).collect::<Vec<_>>(),
-        "what_if": paths.outcomes().iter().map(outcome).collect::<Vec<_>>(),
+        "renamed": requests.renamed.iter().take(top).map(renamed).collect::<Vec<_>>(),
+        "what_if": requests.what_if.iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_diagnostics(with_times(found, paths.durations()), totals)
+    with_diagnostics(with_times(found, &requests.durations), breakdown)
 }
 
 fn saturating_u64(ns: u128) -> u64 {
@@ -223,7 +226,7 @@ fn outcome(it: &Outcome) -> Value {
 }
 
 /// Adds clock skew and data quality information.
-fn with_diagnostics(mut object: Value, totals: &Totals) -> Value {
+fn with_diagnostics(mut object: Value, breakdown: &Breakdown) -> Value {
     let pair = |clocks: &ClockPair| {
         json!({
             "node": clocks.node, "against": clocks.against,
@@ -231,28 +234,28 @@ fn with_diagnostics(mut object: Value, totals: &Totals) -> Value {
             "at_least_ns": clocks.interval.at_least_ns, "at_most_ns": clocks.interval.at_most_ns,
             "messages": clocks.interval.messages,
             "contradictory": clocks.ahead_ns.is_none(), "changed": clocks.has_moved,
-            "drift_ppm": totals.clocks.drift_ppm(clocks),
+            "drift_ppm": breakdown.input.clocks.drift_ppm(clocks),
         })
     };
-    let clocks: Vec<Value> = totals.clocks.pairs().iter().map(pair).collect();
+    let clocks: Vec<Value> = breakdown.input.clocks.pairs().iter().map(pair).collect();
     let unfit = json!({
-        "missing_carriers": totals.missing_carriers,
-        "late_spans": totals.unfit.late_spans,
-        "cut_traces": totals.unfit.cut_traces,
-        "left_out_spans": totals.unfit.left_out_spans,
-        "requests_without_root": totals.paths.without_root(),
-        "requests_outlasted": totals.paths.outlasted().0,
-        "outlasted_ns": totals.paths.outlasted().1,
-        "sent_again": totals.sent_again,
+        "missing_carriers": breakdown.input.missing_batch_leaders,
+        "late_spans": breakdown.input.overflow.late_spans,
+        "cut_traces": breakdown.input.overflow.cut_traces,
+        "left_out_spans": breakdown.input.overflow.left_out_spans,
+        "requests_without_root": breakdown.requests.without_root,
+        "requests_outlasted": breakdown.requests.with_async_work,
+        "outlasted_ns": breakdown.requests.async_work_ns,
+        "sent_again": breakdown.input.duplicate_spans,
     });
     if let Some(object) = object.as_object_mut() {
-        object.insert("spans".to_owned(), json!(totals.spans));
+        object.insert("spans".to_owned(), json!(breakdown.input.spans));
         object.insert("clocks".to_owned(), json!(clocks));
         object.insert("unfit".to_owned(), unfit);
     }
     object
 }
 
-fn counted(name: &str, all: Vec<(&str, usize)>) -> Vec<Value> {
-    all.into_iter().map(|(what, count)| json!({name: what, "reads": count})).collect()
+fn counted(name: &str, all: &[(String, usize)]) -> Vec<Value> {
+    all.iter().map(|(what, count)| json!({name: what, "reads": count})).collect()
 }

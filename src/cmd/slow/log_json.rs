@@ -1,59 +1,62 @@
 //! The JSON report on store logs and metrics.
 
-use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::analysis::details::{
-    Diagnosis, DigestTotals, LogFinding, LogReport, Logs, Occurrence, Totals, WarningGroup,
+    Breakdown, Diagnosis, DigestTotals, LogFinding, LogReport, Occurrence, SlowGroup, WarningGroup,
 };
 use serde_json::{Value, json};
 
 use crate::cmd::slow::json as slow_json;
 
 /// Returns the report: reads in the same form as for traces, plus the fields of logs.
-pub(crate) fn as_json(totals: &Totals, found: &LogReport, top: usize, is_by_digest: bool) -> Value {
-    let logs = totals.reads.logs();
-    let mut report = slow_json::reads(totals, top);
-    let writes = totals.writes.groups().into_iter().take(top).map(|(name, group)| {
+pub(crate) fn as_json(
+    breakdown: &Breakdown,
+    found: &LogReport,
+    top: usize,
+    is_by_digest: bool,
+) -> Value {
+    let Breakdown { reads, writes, nodes, .. } = breakdown;
+    let mut report = slow_json::reads(breakdown, top);
+    let write_groups = writes.groups.iter().take(top).map(|group| {
         let first = group.slowest.first();
         json!({
-            "name": name,
+            "name": group.name,
             "count": group.count,
             "total_ns": group.total_ns,
-            "verdict": first.map(|slowest| &slowest.verdict.sentence),
-            "evidence": first.map(|slowest| &slowest.verdict.evidence),
-            "next": first.map(|slowest| slowest.next_step()),
+            "verdict": first.map(|slowest| &slowest.headline),
+            "evidence": first.map(|slowest| &slowest.evidence),
+            "next": first.map(|slowest| slowest.help),
         })
     });
-    report["write_groups"] = writes.collect();
-    add_confidence(&mut report["groups"], logs);
-    add_confidence(&mut report["write_groups"], totals.writes.logs());
+    report["write_groups"] = write_groups.collect();
+    add_confidence(&mut report["groups"], &reads.groups);
+    add_confidence(&mut report["write_groups"], &writes.groups);
     report["digests"] = found.digests.iter().take(top).map(digest).collect();
     if is_by_digest {
         report["groups"] = report["digests"].clone();
-    } else if totals.reads.count() == 0 {
+    } else if reads.records.all == 0 {
         // Keep causes under `groups` even if only writes were slow.
         report["groups"] = report["write_groups"].clone();
     }
     report["log_findings"] =
         found.findings.iter().take(top).map(|found| finding(found, top)).collect();
     report["unrecognized_warnings"] = found.warnings.iter().map(warning).collect();
-    report["occurrences"] = logs.occurrences().iter().take(top).map(occurrence).collect();
+    report["occurrences"] = nodes.occurrences.iter().take(top).map(occurrence).collect();
     report["nodes"] =
-        logs.nodes().map(|node| json!({"name": &*node.name, "file": &*node.file})).collect();
-    report["measured"] = logs.measured_lines().into();
+        nodes.names.iter().map(|node| json!({"name": &*node.name, "file": &*node.file})).collect();
+    report["measured"] = json!(nodes.measurements);
     report["input_limits"] = json!(found.limits);
     report["failed_requests"] = found.failed.into();
     report["traced_requests"] = found.traced.count().into();
-    report["writes"] = totals.writes.count().into();
+    report["writes"] = writes.records.all.into();
     report
 }
 
 /// Adds the confidence and the alternatives to each group that is named after a cause.
-fn add_confidence(groups: &mut Value, logs: &Logs) {
-    for group in groups.as_array_mut().into_iter().flatten() {
-        let cause = Cause::ALL.iter().find(|cause| group["name"] == cause.as_str());
-        if let Some(diagnosis) = cause.and_then(|cause| logs.diagnosis(*cause)) {
-            group["confidence"] = diagnosis.confidence.as_str().into();
-            group["alternatives"] = alternatives(diagnosis);
+fn add_confidence(objects: &mut Value, groups: &[SlowGroup]) {
+    for (object, group) in objects.as_array_mut().into_iter().flatten().zip(groups) {
+        if let Some(diagnosis) = &group.diagnosis {
+            object["confidence"] = diagnosis.confidence.as_str().into();
+            object["alternatives"] = alternatives(diagnosis);
         }
     }
 }

@@ -220,15 +220,15 @@ fn warn(args: &SlowArgs, analysis: &Analysis) {
 
 /// Writes the report to standard output, or to the file of `-o`.
 fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
-    let (file, paths) = (args.report_file(), &analysis.totals().paths);
+    let file = args.report_file();
     let is_by_digest = args.group_by == GroupBy::Digest;
     let text = match args.format() {
         // Stack frame names have no control characters, and stacks must not be truncated.
         FormatArg::Folded if file.is_none() => {
-            paths.each_stack(&mut |line| output::text(&format!("{line}\n")));
+            analysis.each_stack(&mut |line| output::text(&format!("{line}\n")));
             return Ok(());
         }
-        FormatArg::Folded => paths.stacks().iter().flat_map(|line| [line, "\n"]).collect(),
+        FormatArg::Folded => sorted_stacks(analysis),
         FormatArg::Json => {
             terminal::json(&format!("{:#}", json::report(analysis, is_by_digest))) + "\n"
         }
@@ -252,6 +252,15 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
         None => output::text(&text),
     }
     Ok(())
+}
+
+/// Returns the folded stacks as the text of a file.
+fn sorted_stacks(analysis: &Analysis) -> String {
+    let mut lines = Vec::new();
+    analysis.each_stack(&mut |line| lines.push(line.to_owned()));
+    lines.sort_unstable();
+
+    lines.iter().flat_map(|line| [line, "\n"]).collect()
 }
 
 /// Draws what `-o` names, unless it names a file for the report.
@@ -278,16 +287,15 @@ fn draw(args: &SlowArgs, analysis: &mut Analysis) -> Result<()> {
 /// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
 /// other requests, strongest first.
 fn found_causes(analysis: &Analysis) -> Vec<String> {
-    let reads = &analysis.totals().reads;
-    if reads.count() == 0 {
+    let reads = &analysis.breakdown().reads;
+    if reads.records.all == 0 {
         // The description of a lone trace does not claim that anything is wrong.
         let findings = analysis.report().findings.iter();
         return findings.filter(|found| found.basis != Basis::OneTrace).map(score_label).collect();
     }
 
-    let groups = reads.groups().into_iter();
-    let counted =
-        groups.filter_map(|(_, group)| Some((group.slowest.first()?.verdict.cause, group.count)));
+    let groups = reads.groups.iter();
+    let counted = groups.filter_map(|group| Some((group.slowest.first()?.cause, group.count)));
     let mut causes: Vec<_> = counted.collect();
     causes.order_by_key(|(cause, count)| (Reverse(*count), *cause));
     causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()

@@ -17,7 +17,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_tracer::analysis::details::Wanted;
-use raftlens_tracer::analysis::{Analysis, Retain};
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::{CountedRequests, Page};
@@ -116,7 +116,8 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
                 asked.requests, asked.fetched
             ));
         }
-        page.add_counted(asked.explained, counted.collect());
+        let sample = Analysis::from_totals(asked.explained, &Options::embedded());
+        page.show_counted(sample, counted.collect());
         return Ok(page);
     }
 

@@ -7,9 +7,9 @@ use super::{assert_none, rust_files};
 const ANALYSIS: &str = "tracer/analysis/src/";
 
 /// The top-level modules of the analysis. Each may import only those before it.
-const STAGES: [&str; 10] = [
-    "tuning", "stats", "results", "prepare", "account", "detect", "report", "analysis", "show",
-    "compat",
+const STAGES: [&str; 11] = [
+    "tuning", "stats", "results", "prepare", "account", "requests", "detect", "report", "analysis",
+    "show", "compat",
 ];
 
 /// The code that turns an analysis into an output.
@@ -20,6 +20,14 @@ const RENDERERS: [&str; 5] = [
     "viz/src/",
     "src/",
 ];
+
+/// The files through which outputs name the types of the analysis, and the module that has detectors.
+const EXPORTS: [&str; 2] = ["analysis/breakdown.rs", "analysis/details.rs"];
+const BACKEND: &str = "analysis/backend.rs";
+
+/// The code that may use `analysis::backend`: it runs the analysis on a sample, and renders nothing.
+const BACKENDS: [&str; 2] =
+    ["tracer/net/src/database/", "tracer/net/src/forward/causes/analysis.rs"];
 
 /// The steps of the analysis that a renderer could reach through a type or a module that it may name.
 const STEPS: [&str; 9] = [
@@ -35,13 +43,12 @@ const STEPS: [&str; 9] = [
 ];
 
 /// The methods that `compat` adds to current types.
-const RELEASED_METHODS: [&str; 7] = [
+const RELEASED_METHODS: [&str; 6] = [
     "CallFlow::of_difference(",
     "CallFlow::new(",
     "Sequence::from_trace(",
     "Sequence::from_first_finding(",
     "Totals::from_traces(",
-    "totals().report(",
     "verdict.label(",
 ];
 
@@ -69,10 +76,31 @@ fn faults(name: &str, text: &str) -> Vec<String> {
     forbidden.retain(|call| code.contains(call) || paths.iter().any(|path| path.ends_with(call)));
 
     let imports = paths.iter().map(String::as_str).filter(|path| !may_import(name, path));
-    imports.chain(forbidden).map(|what| format!("{name} must not use {what}")).collect()
+    let exports = exported_detectors(name, text);
+    imports
+        .chain(forbidden)
+        .chain(exports)
+        .map(|what| format!("{name} must not use {what}"))
+        .collect()
+}
+
+/// Returns the lines of `analysis/` through which an output could name something in `detect/`.
+fn exported_detectors<'a>(name: &str, text: &'a str) -> Vec<&'a str> {
+    let Some(file) = name.strip_prefix(ANALYSIS) else { return Vec::new() };
+    if !file.starts_with("analysis/") || file == BACKEND {
+        return Vec::new();
+    }
+
+    let is_export = |line: &&str| line.starts_with("pub") || EXPORTS.contains(&file);
+    let has_detector = |line: &&str| line.contains("detect::") || line.contains("backend::");
+    text.lines().filter(is_export).filter(has_detector).collect()
 }
 
 fn may_import(name: &str, path: &str) -> bool {
+    if path.contains("analysis::backend") {
+        return BACKENDS.iter().any(|backend| name.starts_with(backend));
+    }
+
     let Some(file) = name.strip_prefix(ANALYSIS) else {
         // The released functions that query a backend take `Settings`.
         let is_released =
@@ -114,6 +142,11 @@ fn each_kind_of_violation_is_noticed() {
             "use crate::account::raft::attribution::{Share, attribute};",
         ),
         ("tracer/analysis/src/analysis/x.rs", "fn f() { crate::explain::judge(read, context); }"),
+        ("tracer/analysis/src/analysis/details.rs", "pub use crate::detect::totals::Totals;"),
+        ("tracer/analysis/src/analysis/breakdown.rs", "use crate::detect::totals::Totals;"),
+        ("tracer/analysis/src/analysis/mod.rs", "pub(crate) use crate::detect::totals::Totals;"),
+        ("tracer/analysis/src/show/x.rs", "use crate::analysis::backend::Totals;"),
+        ("src/cmd/slow/x.rs", "use raftlens_tracer::analysis::{Analysis, backend::Totals};"),
         ("viz/src/page/x.rs", "use raftlens_tracer::explain::{Explainer, judge};"),
         ("src/cmd/slow/x.rs", "fn f() { LogReport::new(reads, writes); }"),
         ("examples/x.rs", "fn f() { CallFlow::new(&traces, &[], &options); }"),

@@ -9,6 +9,7 @@ mod compat;
 mod detect;
 mod prepare;
 mod report;
+mod requests;
 mod results;
 pub mod show;
 mod stats;

@@ -153,9 +153,8 @@ impl<'a> Stream<'a> {
         }
 
         let are_writes = population == Population::Writes;
-        let totals = if are_writes { &analysis.totals().writes } else { &analysis.totals().reads };
-        let totals_ns =
-            totals.states().iter().map(|total| (total.state, total.times.sum_ns())).collect();
+        let states = &analysis.breakdown().store(population).states;
+        let totals_ns = states.iter().map(|total| (total.state, total.times.sum_ns())).collect();
         let known = analysis.requests().iter().filter(|request| request.population == population);
         let mut flow = ReadFlow::new(&totals_ns, known.filter_map(Request::waits), finding);
 

@@ -74,7 +74,7 @@ impl Content {
         self.baseline_latency = analysis.options().baseline.as_deref().and_then(findings::latency);
         self.notes.extend(findings::notes(&analysis));
 
-        let spans = analysis.totals().spans;
+        let spans = analysis.breakdown().input.spans;
         let batch = self.add_rows(analysis);
         if batch.analysis.is_streamed() {
             self.describe_sample(&batch.analysis, spans);

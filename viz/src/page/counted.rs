@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_tracer::analysis::details::{Totals, TraceSummary};
-use raftlens_tracer::analysis::{Analysis, Options};
+use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::details::TraceSummary;
 
 use super::Page;
 use super::content::Content;
@@ -22,10 +22,11 @@ pub struct CountedRequests {
 }
 
 impl Page {
-    /// Adds analyzed traces that are a sample of the requests counted in `all`.
-    pub fn add_counted(&mut self, explained: Totals, all: Vec<CountedRequests>) {
+    /// Shows the analysis of a sample of the requests counted in `all`.
+    #[doc(hidden)]
+    pub fn show_counted(&mut self, sample: Analysis, all: Vec<CountedRequests>) {
         self.change().request_counts = all;
-        self.show(Analysis::from_totals(explained, &Options::embedded()));
+        self.show(sample);
     }
 }
 

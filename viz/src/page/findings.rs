@@ -1,7 +1,7 @@
 //! The page's top-level findings: those of the report, with the requests that each finding affects.
 
 use foldhash::HashMap;
-use raftlens_tracer::analysis::details::{Pattern, Reason, Reasons, RequestLimit, Totals};
+use raftlens_tracer::analysis::details::{Breakdown, Pattern, Reason, RequestLimit};
 use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::incident::summary;
 use raftlens_tracer::model::TraceId;
@@ -15,22 +15,22 @@ const MAX_LIMITS: usize = 50;
 
 /// The latency of all requests of a baseline, Raft reads included.
 pub(super) fn latency(baseline: &Analysis) -> Option<BaselineLatency> {
-    let baseline = baseline.totals();
-    let mut all = baseline.paths.durations().clone();
-    all.merge(baseline.reads.durations());
-    all.merge(baseline.writes.durations());
+    let baseline = baseline.breakdown();
+    let mut all = baseline.requests.durations.clone();
+    all.merge(&baseline.reads.durations);
+    all.merge(&baseline.writes.durations);
     let [p50, p95, p99] = [0.5, 0.95, 0.99].map(|quantile| all.quantile_ns(quantile));
     Some(BaselineLatency { requests: all.count(), p50: p50?, p95: p95?, p99: p99? })
 }
 
 /// Returns the caveats of an analysis.
 pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
-    let totals = analysis.totals();
-    let skewed = totals.clocks.pairs().into_iter().filter(|pair| pair.ahead_ns != Some(0));
+    let breakdown = analysis.breakdown();
+    let skewed = breakdown.input.clocks.pairs().into_iter().filter(|pair| pair.ahead_ns != Some(0));
     let mut notes: Vec<String> = skewed
         .map(|pair| format!("clock skew between {} and {} was corrected", pair.node, pair.against))
         .collect();
-    if let orphans @ 1.. = totals.paths.without_root() {
+    if let orphans @ 1.. = breakdown.requests.without_root {
         notes.push(format!("orphan spans: {orphans}; the input may be incomplete"));
     }
     notes.extend(
@@ -42,30 +42,30 @@ pub(super) fn notes(analysis: &Analysis) -> Vec<String> {
 
 /// Returns the slow thresholds of reads, writes and other requests.
 pub(super) fn thresholds(analysis: &Analysis) -> Vec<Threshold> {
-    let Totals { reads, writes, paths, .. } = analysis.totals();
+    let Breakdown { reads, writes, requests, .. } = analysis.breakdown();
     let mut thresholds = Vec::new();
 
     // A store decides by its own threshold what it logs, and all of that is slow.
-    if analysis.logged_requests() < reads.request_count() + writes.request_count() {
+    if analysis.logged_requests() < reads.requests + writes.requests {
         let of_reads =
-            reads.limits().map(|limit| (format!("{} reads", limit.asked.as_str()), limit));
+            reads.thresholds.iter().map(|limit| (format!("{} reads", limit.kind.as_str()), limit));
         for (what, limit) in
-            of_reads.chain(writes.limits().map(|limit| ("writes".to_owned(), limit)))
+            of_reads.chain(writes.thresholds.iter().map(|limit| ("writes".to_owned(), limit)))
         {
             thresholds.push(Threshold {
                 what,
                 from: limit.last_ns,
                 median: None,
                 slow: None,
-                requests: limit.reads,
+                requests: limit.requests,
             });
         }
     }
-    thresholds.extend(request_thresholds(paths.reasons()));
+    thresholds.extend(request_thresholds(&requests.search.thresholds));
     thresholds
 }
 
-fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
+fn request_thresholds(limits: &[RequestLimit]) -> Vec<Threshold> {
     let limit = |limit: &RequestLimit| Threshold {
         what: limit.operation.clone(),
         from: limit.limit_ns,
@@ -74,7 +74,7 @@ fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
         requests: limit.requests,
     };
     // Too few requests give no baseline.
-    let known = reasons.limits.iter().filter(|limit| limit.limit_ns < u64::MAX);
+    let known = limits.iter().filter(|limit| limit.limit_ns < u64::MAX);
     known.take(MAX_LIMITS).map(limit).collect()
 }
 

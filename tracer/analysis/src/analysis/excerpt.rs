@@ -17,10 +17,11 @@ use crate::account::timeline::node_work::NodeWork;
 use crate::analysis::index::{Index, TraceSummary};
 use crate::analysis::replay::Replayed;
 use crate::analysis::{Analysis, Class, Options, Population, Request};
-use crate::detect::request::InStore;
-use crate::detect::retention::{LONGEST, TraceIds, rank};
+use crate::detect::retention::{LONGEST, rank};
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::{Input, InputError};
+use crate::prepare::wanted::TraceIds;
+use crate::requests::request::InStore;
 
 /// The random sample has one span per this many bytes of the window, and so has that of the slow
 /// requests. By default, both together are about what a saved page has room for.

@@ -10,8 +10,8 @@ use raftlens_model::view::{SpanSet as _, SpanView};
 use raftlens_model::{ArcStr, TraceId};
 
 use crate::account::timeline::node_work::NodeWork;
-use crate::detect::retention::TraceIds;
 use crate::prepare::corrections::Corrections;
+use crate::prepare::wanted::TraceIds;
 use crate::prepare::window::linked_traces::Part;
 
 /// The number of links that are followed from a trace: a message, its consumer, and that one's message.

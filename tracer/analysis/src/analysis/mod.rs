@@ -9,6 +9,9 @@
 //! output renders this value and decides nothing, so all of them agree.
 
 #[doc(hidden)]
+pub mod backend;
+pub(crate) mod breakdown;
+#[doc(hidden)]
 pub mod details;
 mod excerpt;
 mod index;
@@ -18,6 +21,7 @@ pub(crate) mod options;
 pub(crate) mod pipeline;
 mod replay;
 mod rounds;
+mod summarize;
 mod warnings;
 
 use std::mem;
@@ -28,20 +32,22 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use crate::account::timeline::history::History;
+use crate::analysis::breakdown::Breakdown;
 use crate::analysis::index::Index;
 use crate::analysis::pipeline::Pipeline;
-use crate::detect::logs::report::LogReport;
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::InputNote;
 use crate::report;
+use crate::results::logs::LogReport;
 use crate::results::report::Scope;
+use crate::stats::regression_gate::WorseThan;
 
-pub use crate::detect::explanation::Explanation;
-pub(crate) use crate::detect::explanation::Subject;
-pub use crate::detect::request::{Class, Request};
 pub use crate::prepare::filter::Filter;
 pub use crate::prepare::inputs::{Input, InputError};
 pub use crate::prepare::period::Moment;
+pub use crate::requests::explanation::Explanation;
+pub(crate) use crate::requests::explanation::Subject;
+pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{Budget, Population};
 pub use crate::results::cause::Cause;
 pub use crate::results::confidence::Confidence;
@@ -71,7 +77,8 @@ pub struct Analysis {
     report: Report,
     /// The retained requests, sorted by trace and span.
     requests: Vec<Request>,
-    /// The aggregates behind the report, and the retained spans.
+    breakdown: Breakdown,
+    /// The state of the detectors, for use as a baseline, and the retained spans. No output sees it.
     totals: Totals,
     logs: Option<LogReport>,
     pub(crate) history: History,
@@ -105,7 +112,7 @@ impl Analysis {
     /// Analyzes spans that are in memory, and retains all of them. Unlike [`analyze`], it neither
     /// redacts nor renames them.
     pub fn from_traces(traces: TraceSet, options: &Options) -> Analysis {
-        Analysis::from_totals(details::detect(vec![traces], options), options)
+        Analysis::from_totals(backend::detect(vec![traces], options), options)
     }
 
     /// Runs the last stage. A backend corrects the totals of its sample before that.
@@ -147,6 +154,7 @@ impl Analysis {
         Analysis {
             report,
             requests,
+            breakdown: summarize::summarize(&mut totals, options.is_baseline),
             history: mem::take(&mut totals.reads.history),
             totals,
             logs,
@@ -210,12 +218,29 @@ impl Analysis {
         self.requests.shrink_to_fit();
         self.totals.paths = Default::default();
         (self.totals.reads, self.totals.writes) = Default::default();
+
+        // Pictures of single requests still need the clocks.
+        let input = mem::take(&mut self.breakdown.input);
+        self.breakdown = Breakdown { input, ..Breakdown::default() };
     }
 
-    /// Returns the aggregates behind the report, for `--verbose` and `--json`.
+    /// Returns the figures behind the report, for `--verbose` and `--json`.
     #[doc(hidden)]
-    pub fn totals(&self) -> &Totals {
-        &self.totals
+    pub fn breakdown(&self) -> &Breakdown {
+        &self.breakdown
+    }
+
+    /// Calls `emit` with each critical path as a line of folded stacks, if the options kept them.
+    #[doc(hidden)]
+    pub fn each_stack(&self, emit: &mut dyn FnMut(&str)) {
+        self.totals.paths.each_stack(emit);
+    }
+
+    /// Tests whether latency or error rate regressed from `baseline`. `tolerance` is the fraction by
+    /// which latency may rise, such as 0.1.
+    #[doc(hidden)]
+    pub fn worse_than(&self, baseline: &Analysis, tolerance: f64) -> WorseThan {
+        self.totals.worse_than(&baseline.totals, tolerance)
     }
 
     /// Returns the details of logs and metrics, if the input has any.
@@ -227,7 +252,7 @@ impl Analysis {
     /// Returns the number of counted requests that were judged by the logs.
     #[doc(hidden)]
     pub fn logged_requests(&self) -> usize {
-        self.totals.reads.logged + self.totals.writes.logged
+        self.breakdown.logged_requests()
     }
 
     #[doc(hidden)]

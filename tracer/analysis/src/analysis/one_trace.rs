@@ -15,13 +15,14 @@ use serde::Serialize;
 
 use crate::account::critical_path::request_path;
 use crate::analysis::Analysis;
-use crate::detect::request::{Class, Request};
-use crate::detect::services::diff::{Comparison, compare_requests};
-use crate::detect::services::single::{TimeReason, failure, time_reasons};
+use crate::detect::services::diff::compare_requests;
+use crate::detect::services::single::{failure, time_reasons};
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::names::label_of;
+use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
 use crate::results::finding::{Basis, Finding, ReasonKind};
+use crate::results::one_request::{Comparison, TimeReason};
 use crate::results::wait_labels::wait_label;
 
 /// A read or write stands for its caller's request from 1/N of that request's time on.

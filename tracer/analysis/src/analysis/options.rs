@@ -8,14 +8,14 @@ use raftlens_model::threads::Threads;
 
 use crate::account::what_if::WhatIf;
 use crate::analysis::Analysis;
-use crate::detect::retention::Wanted;
-use crate::detect::store::read_totals::GroupBy;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::batches::Inputs;
 use crate::prepare::inputs::origin::Origin;
 use crate::prepare::inputs::{Input, InputError, Observer, Reading};
 use crate::prepare::mapping::SpanMapping;
 use crate::prepare::period::{Moment, Period};
+use crate::prepare::wanted::Wanted;
+use crate::results::tables::GroupBy;
 
 /// A window that holds any input, in bytes. The window is doubled in places.
 pub(crate) const UNBOUNDED_WINDOW: usize = usize::MAX / 2;

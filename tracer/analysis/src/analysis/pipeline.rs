@@ -82,7 +82,7 @@ impl Pipeline {
         pipeline.set_filter(options.filter.clone());
         pipeline.rounds.get().spans.timelines.fetched.clone_from(&options.origin.complete_ns);
         if let Some(baseline) = &options.baseline {
-            pipeline.set_baseline(baseline.totals());
+            pipeline.set_baseline(&baseline.totals);
         }
         pipeline
     }

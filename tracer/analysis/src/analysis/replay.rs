@@ -11,12 +11,12 @@ use raftlens_model::assemble::remove_superseded;
 use raftlens_model::stored_verdicts::Verdicts;
 
 use crate::analysis::Analysis;
-use crate::detect::retention::TraceIds;
 use crate::prepare::defects::{Defects, workers};
 use crate::prepare::inputs::batches::Inputs;
 use crate::prepare::inputs::{Input, InputError, Observer};
 use crate::prepare::modules::Modules;
 use crate::prepare::stored::Stored;
+use crate::prepare::wanted::TraceIds;
 use crate::prepare::window::chunks::Chunks;
 
 /// An input is out of order if more than 1/N of its spans came after their trace had left the window.

@@ -27,8 +27,6 @@ use crate::analysis::options::{Options, Retain};
 use crate::detect::logs::incidents::incidents;
 use crate::detect::logs::tables::is_server_error;
 use crate::detect::raft::surroundings::SpanContext;
-use crate::detect::request::Request;
-use crate::detect::retention::Wanted;
 use crate::detect::services::analyzer::Attributes;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::services::paths::walked::{WalkedRequest, walk};
@@ -37,8 +35,10 @@ use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::attributes::{AttributeIds, NewAttributes};
 use crate::prepare::clocks::{Clocks, Shifts};
 use crate::prepare::defects::{self, Repair};
+use crate::prepare::wanted::Wanted;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
+use crate::requests::request::Request;
 use crate::results::budget::Population;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.

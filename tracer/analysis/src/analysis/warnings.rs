@@ -3,12 +3,12 @@
 use raftlens_formats::format::Warning;
 
 use crate::analysis::Analysis;
-use crate::detect::store::read_totals::GroupBy;
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
 use crate::results::figures::{count, duration};
 use crate::results::finding::Basis;
+use crate::results::tables::GroupBy;
 
 /// A threshold that drifts by more than this factor during the input is reported.
 const MAX_DRIFT: f64 = 1.1;

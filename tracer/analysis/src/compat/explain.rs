@@ -18,17 +18,21 @@ pub use crate::account::raft::attribution::{
 pub use crate::account::raft::engine::EngineUse;
 pub use crate::account::raft::facts::{self, Ack, Facts, MailboxWait, ReadKind, ThreadActivity};
 pub use crate::account::what_if::{self, Outcome, WhatIf, WhatIfError};
-pub use crate::detect::raft::surroundings::{Leaders, Surroundings};
-pub use crate::detect::services::diff::{ComparedPart, Comparison, PartChange, compare_requests};
-pub use crate::detect::services::paths::path_totals::{self, Operation, PathTotals};
-pub use crate::detect::services::reason::{
-    CallsBetween, Changed, NewError, Reason, Reasons, RequestLimit,
-};
-pub use crate::detect::services::single::{TimeReason, time_reasons};
-pub use crate::detect::store::contrast::{self, Difference, contrast};
-pub use crate::detect::store::read_totals::{
-    self, Group, GroupBy, JudgedRead, Limit, ReadTotals, StateTotal,
-};
+pub use crate::detect::raft::surroundings::Surroundings;
+pub use crate::detect::services::diff::compare_requests;
+pub use crate::detect::services::paths::path_totals::{self, PathTotals};
+pub use crate::detect::services::reason::{CallsBetween, Reasons};
+pub use crate::detect::services::single::time_reasons;
+pub use crate::detect::store::contrast::{self, contrast};
+pub use crate::detect::store::read_totals::{self, Group, JudgedRead, Limit, ReadTotals};
+pub use crate::requests::request::Leaders;
+pub use crate::results::one_request::TimeReason;
+pub use crate::results::one_request::{ComparedPart, Comparison, PartChange};
+pub use crate::results::reason::{Changed, Reason};
+pub use crate::results::tables::Difference;
+pub use crate::results::tables::Operation;
+pub use crate::results::tables::{GroupBy, StateTotal};
+pub use crate::results::tables::{NewError, RequestLimit};
 
 pub use crate::prepare::clocks::{self, ClockPair, Clocks, Interval};
 pub use crate::prepare::defects;
@@ -76,13 +80,13 @@ pub mod logged {
     pub use crate::account::logs::Logged;
     pub use crate::account::logs::waits::{LoggedWait, LoggedWaits};
     pub use crate::detect::logs::cluster::Logs;
-    pub use crate::detect::logs::diagnosis::{Alternative, Diagnosis};
-    pub use crate::detect::logs::occurrences::Occurrence;
-    pub use crate::detect::logs::report::{LogFinding, LogReport, WarningGroup};
-    pub use crate::detect::logs::summary::{DigestTotals, Example, RecordKind};
     pub use crate::detect::logs::tables::next_step;
-    pub use crate::detect::logs::tikv_metrics::ReadBranch;
     pub use crate::results::evidence::{Evidence, NodeName};
+    pub use crate::results::logs::Occurrence;
+    pub use crate::results::logs::ReadBranch;
+    pub use crate::results::logs::{Alternative, Diagnosis};
+    pub use crate::results::logs::{DigestTotals, Example, RecordKind};
+    pub use crate::results::logs::{LogFinding, LogReport, WarningGroup};
 }
 
 /// The verdict on one Raft read or write.

@@ -9,9 +9,9 @@ use crate::account::what_if::WhatIf;
 use crate::analysis::options::{Options, Retain, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 use crate::detect::services::reason::CallsBetween;
-use crate::detect::store::read_totals::GroupBy;
 use crate::prepare::filter::Filter;
 use crate::results::report::Report;
+use crate::results::tables::GroupBy;
 
 pub use crate::detect::totals::Totals as Explained;
 

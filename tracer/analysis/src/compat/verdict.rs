@@ -1,9 +1,9 @@
 //! The released way to judge one read, outside of an analysis.
 
 use crate::account::raft::attribution::Attribution;
-use crate::detect::explanation::CANCELLED_LABEL;
 use crate::detect::raft::failures::CANCELLED;
 use crate::detect::raft::verdict::{ReadBaseline, explain_traced};
+use crate::requests::explanation::CANCELLED_LABEL;
 use crate::results::verdict::Verdict;
 
 /// Explains the latency or the failure of a read or write.

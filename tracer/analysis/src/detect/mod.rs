@@ -12,10 +12,8 @@
 //! `store/` classifies and adds up the reads and writes for the first two. No detector replaces the
 //! result of another: all findings go to the ranking of the next stage.
 
-pub(crate) mod explanation;
 pub(crate) mod logs;
 pub(crate) mod raft;
-pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod services;
 pub(crate) mod store;

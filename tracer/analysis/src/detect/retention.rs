@@ -1,41 +1,18 @@
 //! Chooses the requests that are retained of an input that exceeds the window.
 
 use std::cmp::Reverse;
-use std::collections::HashSet;
 
-use foldhash::fast::RandomState;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId};
 
-use crate::detect::request::{Class, Request};
-use crate::prepare::trace_query::TraceQuery;
+use crate::prepare::wanted::{TraceIds, Wanted};
+use crate::requests::request::{Class, Request};
 use crate::stats::span_hash;
 
 /// The number of normal requests in the sample, and of slow ones: more than a saved page has room for.
 pub(crate) const SAMPLE_REQUESTS: usize = 4_096;
 /// The number of the longest requests that are retained in any case: one screen of a sorted list.
 pub(crate) const LONGEST: usize = 32;
-
-/// The number of the slowest reads of each group that are retained for its chart; enough for a p99.
-pub const SLOWEST_PER_GROUP: usize = 200;
-
-/// A set of traces.
-pub type TraceIds = HashSet<TraceId, RandomState>;
-
-/// The requests to retain beyond the examples of findings, the longest ones and a sample.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Wanted {
-    /// Those of this trace.
-    pub trace: Option<TraceQuery>,
-    /// All slow and failed ones. Memory grows with their number.
-    pub all_slow: bool,
-}
-
-impl Wanted {
-    pub(crate) fn has_trace(self, trace: TraceId) -> bool {
-        self.trace.is_some_and(|query| query.matches(trace))
-    }
-}
 
 /// Returns the place of a trace in a random order that is the same in every pass.
 pub(crate) fn rank(trace: TraceId) -> u64 {

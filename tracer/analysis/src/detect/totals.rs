@@ -3,11 +3,11 @@
 use raftlens_model::TraceSet;
 use raftlens_model::redact::Redaction;
 
-use crate::detect::logs::report::LogReport;
 use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::window::open_traces::Overflow;
+use crate::results::logs::LogReport;
 use crate::stats::regression_gate::WorseThan;
 
 /// The totals and findings of the detectors, before they are ranked.

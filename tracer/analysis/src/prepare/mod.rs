@@ -23,4 +23,5 @@ pub(crate) mod processes;
 pub(crate) mod roles;
 pub(crate) mod stored;
 pub(crate) mod trace_query;
+pub(crate) mod wanted;
 pub(crate) mod window;

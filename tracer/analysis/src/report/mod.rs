@@ -13,14 +13,14 @@ use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
 
-use crate::detect::logs::report::LogReport;
-use crate::detect::request::{Class, Request};
 use crate::detect::totals::Totals;
 use crate::detect::{logs, store};
+use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
 use crate::results::confidence::Confidence;
 use crate::results::finding::Basis;
 use crate::results::gap::GapKind;
+use crate::results::logs::LogReport;
 use crate::results::report::{Report, Scope};
 use crate::stats::bursts::period_ns;
 

@@ -8,7 +8,8 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use raftlens_analysis::analysis::details::{Reasons, Totals, adjusted_count, detect};
+use raftlens_analysis::analysis::backend::{Reasons, Totals, detect};
+use raftlens_analysis::analysis::details::adjusted_count;
 use raftlens_analysis::analysis::{Options, Retain};
 use raftlens_analysis::explain::Settings;
 use raftlens_model::{Span, TraceId, TraceSet};

@@ -39,7 +39,8 @@ mod tempo;
 mod thresholds;
 
 use clickhouse::run;
-use raftlens_analysis::analysis::details::{Reason, Totals};
+use raftlens_analysis::analysis::backend::Totals;
+use raftlens_analysis::analysis::details::Reason;
 use raftlens_analysis::explain::Settings;
 
 use crate::live::clickhouse::connection::Connection;

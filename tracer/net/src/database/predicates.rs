@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use raftlens_analysis::analysis::Finding;
-use raftlens_analysis::analysis::details::keys::{is_of_time, is_symptom};
+use raftlens_analysis::analysis::backend::keys::{is_of_time, is_symptom};
 use raftlens_analysis::analysis::details::{self, Component, ReasonKind, Test};
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;

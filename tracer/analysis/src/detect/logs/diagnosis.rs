@@ -3,14 +3,14 @@
 use std::fmt;
 
 use raftlens_formats::logs::details::AUTHORIZATION;
-use raftlens_model::{ArcStr, WaitState};
 
 use super::tables;
 use crate::account::raft::facts::Facts;
-use crate::detect::explanation::Explanation;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::{Alternative, Diagnosis};
 use crate::results::place::Place;
 
 /// Maximum number of alternatives; a longer list would say nothing.
@@ -21,49 +21,11 @@ const ORDINARY: &str = "ordinary";
 pub(super) const UNNAMED_MEMBER: &str = "the serving member";
 pub(super) const UNNAMED_PEER: &str = "a peer";
 
-/// Another cause that the input does not rule out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Alternative {
-    /// The cause.
-    pub cause: Cause,
-    /// The metric that confirms it or rules it out.
-    pub check: Option<&'static str>,
-}
-
 impl fmt::Display for Alternative {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "also possible: {}", self.cause.as_str())?;
         self.check.iter().try_for_each(|check| write!(f, "; check {check}"))
     }
-}
-
-/// Why a logged request was slow or failed, or what was wrong with a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Diagnosis {
-    /// The best supported cause.
-    pub cause: Cause,
-    /// The strength of the evidence.
-    pub confidence: Confidence,
-    /// The cause in one sentence.
-    pub summary: String,
-    /// The supporting lines; that of the request is first.
-    pub evidence: Vec<Evidence>,
-    /// The reasoning, and the limits of the input.
-    pub notes: Vec<String>,
-    /// At most two other causes that fit the input.
-    pub alternatives: Vec<Alternative>,
-    /// The next step, in the terms of the store.
-    pub help: Vec<String>,
-    /// The members at fault, the most suspect first: a link has two ends.
-    pub(super) members: Vec<ArcStr>,
-    /// The member that all slow links lead from, if each of `members` is the other end of one.
-    pub(super) hub: Option<ArcStr>,
-    /// The key of the advice, if it is more specific than the cause.
-    pub(super) topic: Option<&'static str>,
-    /// The wait state with the most time, and that time in nanoseconds.
-    pub(super) longest_wait: Option<(WaitState, u64)>,
 }
 
 impl Diagnosis {

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_model::ArcStr;
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::metrics::Metrics;
 use super::{etcd_metrics, hashicorp, kube_metrics, tikv_metrics};
 use crate::account::logs::{HASHICORP, KUBERNETES, TIKV};
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::logs::Diagnosis;
 
 /// The words in file names that tell two dumps of one node apart.
 const DUMP_WORDS: [&str; 10] =

@@ -5,11 +5,11 @@ use std::fmt;
 use raftlens_model::duration::write_duration;
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::dumps::Dump;
 use super::metrics::{Metrics, Quantile, SAMPLES_MIN, Series};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::logs::Diagnosis;
 
 /// The disk histograms, each with its name and the p99 limit of etcd's FAQ in nanoseconds.
 const DISK: [(&str, &str, u64); 2] =

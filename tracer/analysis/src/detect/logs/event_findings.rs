@@ -7,18 +7,17 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::events::{Event, Window};
 use super::hashicorp;
 use super::incidents::shutdown_before;
 use super::node_log::NodeLog;
-use super::report::LogFinding;
 use super::tables::{self, Meaning, Role};
 use crate::account::logs::{ETCD, EVENT, KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::{Diagnosis, LogFinding};
 
 /// Events within this many nanoseconds of a request belong to the same incident.
 const NEAR_NS: u64 = 10_000_000_000;

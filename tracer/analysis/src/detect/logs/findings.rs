@@ -3,9 +3,8 @@
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
-use super::report::{LogFinding, LogReport};
-use super::summary::RecordKind;
 use crate::results::finding::{Basis, Finding};
+use crate::results::logs::{LogFinding, LogReport, RecordKind};
 use crate::stats::significance::Counts;
 
 /// Returns one finding per cause, strongest first, with the evidence of logs and metrics together.

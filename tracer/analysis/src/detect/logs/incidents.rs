@@ -5,7 +5,6 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, TraceId, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::events::{Event, Window};
 use super::node_log::NodeLog;
 use super::{event_findings, hashicorp, tables};
@@ -13,6 +12,7 @@ use crate::account::logs::{EVENT, HASHICORP, Logged};
 use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::Facts;
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::logs::Diagnosis;
 
 /// Parts of etcd's error messages, and the errors given to stand-ins.
 pub(super) const TOO_MANY: &str = "too many requests";

@@ -6,7 +6,6 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::events::Window;
 use super::kube_metrics::{self, Layer, MAX_MEAN_RATIO};
 use super::{event_findings, verdict};
@@ -16,6 +15,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// A list is large from twice the default page size on, and a response from this many bytes on.
 const LARGE_OBJECTS: i64 = 1_000;

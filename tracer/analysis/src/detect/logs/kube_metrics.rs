@@ -3,10 +3,10 @@
 use raftlens_formats::logs::details::AUTHORIZATION;
 use raftlens_model::duration::write_duration;
 
-use super::diagnosis::Diagnosis;
 use super::dumps::Dump;
 use super::metrics::{Metrics, SAMPLES_MIN};
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 /// A layer is slow from this mean on, in nanoseconds: several times a whole healthy request.
 const SLOW_MEAN_NS: u64 = 50_000_000;

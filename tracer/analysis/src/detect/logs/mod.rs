@@ -43,10 +43,10 @@ pub(crate) mod waits_of_node;
 
 use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
-use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
-use crate::detect::logs::diagnosis::Diagnosis;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 /// Applies the rules of the request's store. The result may lack evidence and advice.
 fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {

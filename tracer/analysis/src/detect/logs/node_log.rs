@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use raftlens_formats::logs::EventKind;
 use raftlens_model::{ArcStr, Happening};
 
-use super::diagnosis::Diagnosis;
 use super::events::{Event, Events, Window};
 use super::memo::Memo;
 use crate::account::logs::{ETCD, HASHICORP, LIBRARIES};
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::logs::Diagnosis;
 
 /// Limit for the events of one kind and node, which take about 130 bytes each.
 const KEPT_MAX: usize = 500_000;

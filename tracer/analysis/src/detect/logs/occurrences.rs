@@ -3,30 +3,11 @@
 use std::cmp::Reverse;
 
 use raftlens_formats::logs::EventKind;
-use raftlens_model::Happening;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::tables::{self, next_step_of};
-use crate::results::evidence::NodeName;
-
-/// The events of one kind on one node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Occurrence {
-    /// The node.
-    pub node: NodeName,
-    /// The kind of event.
-    pub what: Happening,
-    /// The number of events.
-    pub count: usize,
-    /// The longest logged duration, in nanoseconds.
-    pub longest_ns: Option<u64>,
-    /// The file and line of the longest.
-    pub place: String,
-    /// The advice, if such events can delay requests.
-    pub next: Option<&'static str>,
-}
+use crate::results::logs::Occurrence;
 
 impl Logs {
     /// Returns the events that can delay requests, longest first.

@@ -5,92 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::EventKind;
 use raftlens_formats::logs::details::ERROR_LEVEL;
-use raftlens_model::sketch::Sketch;
+use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
-use raftlens_model::{ArcStr, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::events::Window;
-use super::summary::{CauseTotals, DigestTotals, Example, RecordKind};
+use super::summary::CauseTotals;
 use super::{event_findings, hashicorp, tables};
 use crate::account::logs::HASHICORP;
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
-use crate::stats::bursts::{BURST_GAP_NS, Bursts};
+use crate::results::logs::{
+    Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
+};
+use crate::stats::bursts::BURST_GAP_NS;
 
 /// Slow requests that are more than this many seconds apart are in different bursts.
 const BURST_GAP_S: u64 = BURST_GAP_NS / 1_000_000_000;
 /// A finding cites further lines for its cause up to this total.
 const EVIDENCE_MAX: usize = 8;
-
-/// One cause, with the requests or events that it explains.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct LogFinding {
-    /// The diagnosis of the slowest request, or of the events.
-    pub diagnosis: Diagnosis,
-    /// The durations of the slow requests, by kind; empty for events and metrics.
-    pub durations: BTreeMap<RecordKind, Sketch>,
-    /// The number of requests or log lines; 0 for metrics.
-    pub count: u64,
-    /// The total duration of the requests, or the longest of the events, in nanoseconds.
-    pub time_ns: u64,
-    /// The slowest request.
-    pub example: Option<Example>,
-    /// The statements by digest, highest total first.
-    pub digests: Vec<DigestTotals>,
-    /// The wait states and nodes in which its requests spent most of their time.
-    pub(super) waits: Vec<(WaitState, ArcStr)>,
-    /// The times of its requests or, without any, of its events.
-    pub(super) bursts: Bursts,
-}
-
-/// Warnings or errors of one template that no message table has.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct WarningGroup {
-    /// The message, with `<*>` for its variable words.
-    pub template: ArcStr,
-    /// The number of lines.
-    pub count: u64,
-    /// The time of the first and last, in nanoseconds since the Unix epoch.
-    pub period_ns: (u64, u64),
-    /// Whether their level is error or higher.
-    pub is_error: bool,
-    /// The first line.
-    pub first: Evidence,
-}
-
-/// Everything that logs and metrics show.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct LogReport {
-    /// The number of nodes with a log, by store.
-    pub nodes: BTreeMap<ArcStr, usize>,
-    /// The number of nodes with metrics.
-    pub dumps: usize,
-    /// The time of the slow requests or, without any, of the logs, in nanoseconds since the Unix epoch.
-    pub period_ns: Option<(u64, u64)>,
-    /// The durations of all slow requests, by kind.
-    pub durations: BTreeMap<RecordKind, Sketch>,
-    /// The number of failed requests.
-    pub failed: u64,
-    /// The number of bursts in which the slow requests came.
-    pub bursts: usize,
-    /// The durations of all requests in etcd's traces, slow or not.
-    pub traced: Sketch,
-    /// The slow requests that are within the latency tail of a healthy cluster, and have no cause.
-    pub ordinary: Sketch,
-    /// The causes that the input cannot show, and the log level or the metrics that would.
-    pub limits: Vec<String>,
-    /// The findings, strongest first.
-    pub findings: Vec<LogFinding>,
-    /// All statements by digest, highest total first.
-    pub digests: Vec<DigestTotals>,
-    /// The unrecognized errors and then the warnings, each most frequent first.
-    pub warnings: Vec<WarningGroup>,
-}
 
 impl LogReport {
     /// Builds the report from the [`Logs`] of an analysis's reads and of its writes.

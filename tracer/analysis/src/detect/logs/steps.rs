@@ -9,7 +9,6 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, StoreStep, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::event_findings::region_name;
 use super::tables;
 use crate::account::logs::Logged;
@@ -19,6 +18,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// Waits other than the longest are cited if they take 1/N of the duration or more.
 const CITED_RATIO: u64 = 5;

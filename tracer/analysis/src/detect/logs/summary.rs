@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::redact::Redaction;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::{ArcStr, TraceId, WaitState};
+use raftlens_model::{ArcStr, WaitState};
 
-use super::diagnosis::Diagnosis;
 use crate::account::logs::details::Detail;
 use crate::account::logs::{APPLY, ETCD, EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
+use crate::results::logs::{Diagnosis, DigestTotals, Example, RecordKind};
 use crate::stats::bursts::Bursts;
 
 /// Maximum number of digests per cause; further ones are merged under an empty digest.
@@ -20,56 +20,6 @@ const DIGESTS_MAX: usize = 2_000;
 const WAITS_MAX: usize = 64;
 /// Maximum number of distinct seconds that are kept to count bursts.
 const SECONDS_MAX: usize = 100_000;
-
-/// The subject of a log record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum RecordKind {
-    /// A read request.
-    Read,
-    /// A write request.
-    Write,
-    /// An SQL statement.
-    Statement,
-    /// One coprocessor request of a statement.
-    StoreRequest,
-    /// The apply phase of a write on one member.
-    Apply,
-    /// A node event, such as a late heartbeat.
-    Event,
-}
-
-/// The slowest request with a cause.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Example {
-    /// Its trace.
-    pub trace_id: TraceId,
-    /// Its operation, such as `range`.
-    pub operation: ArcStr,
-    /// Its request text or SQL.
-    pub request: Option<ArcStr>,
-    /// Its start, in nanoseconds since the Unix epoch.
-    pub start_ns: u64,
-    /// Its duration in nanoseconds.
-    pub duration_ns: u64,
-}
-
-/// The slow statements with one digest.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct DigestTotals {
-    /// TiDB's digest; empty if the log has none.
-    pub digest: ArcStr,
-    /// The statement, with `?` for its literals.
-    pub statement: String,
-    /// Their durations.
-    pub durations: Sketch,
-    /// The total time in the longest wait state of each, in nanoseconds.
-    pub wait_ns: u64,
-    /// The cause that accounts for most of their time.
-    pub cause: Cause,
-}
 
 /// The slow requests with one cause.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,11 +7,11 @@ use raftlens_formats::logs::EventKind;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
-use super::diagnosis::Diagnosis;
 use crate::account::logs::Logged;
 use crate::account::raft::facts::Facts;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::logs::Diagnosis;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
 const ADVICE: [&str; 10] = [

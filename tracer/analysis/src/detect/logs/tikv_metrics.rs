@@ -7,12 +7,12 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::dumps::Dump;
 use super::metrics::{Metrics, Quantile, Series};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::{Diagnosis, ReadBranch};
 
 /// A p99 above this many nanoseconds is a finding. A healthy store stays below 10 ms.
 const SLOW_P99_NS: u64 = 40_000_000;
@@ -37,24 +37,6 @@ const REJECTIONS: [(&str, Cause); 9] = [
     ("safe_ts", Cause::ApplyLagReplica),
     ("wait_data", Cause::SnapshotInstall),
 ];
-
-/// The reads that took one branch of TiKV's read path, summed over all stores.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct ReadBranch {
-    /// Its name, such as `local read`.
-    pub name: &'static str,
-    /// Its function in the documented charts.
-    pub function: &'static str,
-    /// The number of reads.
-    pub count: u64,
-    /// Their total time in nanoseconds; 0 if the dump lacks it.
-    pub total_ns: u64,
-    /// The upper bound of the p99 on the slowest store, in nanoseconds.
-    pub p99_ns: Option<u64>,
-    /// The reasons for which the local reader rejected reads, if they lead to this branch.
-    pub reasons: Option<String>,
-}
 
 impl Logs {
     /// Returns the branches of the read path that TiKV's metrics cover.

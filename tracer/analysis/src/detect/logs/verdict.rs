@@ -19,7 +19,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
-use super::diagnosis::{Diagnosis, UNNAMED_MEMBER, UNNAMED_PEER, weigh};
+use super::diagnosis::{UNNAMED_MEMBER, UNNAMED_PEER, weigh};
 use super::events::{Event, Window};
 use super::incidents;
 use super::node_log::NodeLog;
@@ -29,6 +29,7 @@ use crate::detect::logs::waits_of_node::Waits;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// A timer that fires this many nanoseconds late shows a stalled process: two heartbeat intervals.
 const LATE_TIMER_NS: u64 = 200_000_000;

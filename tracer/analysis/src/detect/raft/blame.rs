@@ -3,7 +3,7 @@
 use super::evidence::on_store;
 use crate::account::raft::facts::Facts;
 use crate::account::timeline::store::Activity;
-use crate::detect::explanation::{Subject, confidence};
+use crate::requests::explanation::{Subject, confidence};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;

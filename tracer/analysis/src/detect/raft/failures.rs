@@ -6,12 +6,12 @@ use raftlens_model::duration::write_duration;
 use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::{is_timeout, known_error};
-use crate::detect::explanation::Subject;
 use crate::detect::raft::evidence::{on_store, store_or, the_leader};
 use crate::detect::raft::quorum::SLOW_RATIO;
-use crate::detect::raft::surroundings::Leaders;
 use crate::detect::raft::threads::mailbox_cause;
 use crate::detect::raft::verdict::ReadBaseline;
+use crate::requests::explanation::Subject;
+use crate::requests::request::Leaders;
 use crate::results::cause::Cause;
 
 /// The verdict on a request whose client went away before it was slow.

@@ -12,7 +12,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::route::{LinkId, Transit};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::holdups::Mechanism;
-use crate::detect::explanation::Subject;
+use crate::requests::explanation::Subject;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::{Period, length, widened};

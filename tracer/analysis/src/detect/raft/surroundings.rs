@@ -21,6 +21,7 @@ use crate::detect::logs::cluster::Logs;
 use crate::detect::logs::waits_of_node::WaitsOfNodes;
 use crate::detect::raft::quorum::{ack_window, completing_ack};
 use crate::prepare::roles::Role;
+use crate::requests::request::Leaders;
 use crate::results::cause::Cause;
 use crate::stats::periods::length;
 
@@ -32,19 +33,6 @@ const MAX_SELECTIONS: usize = 1 << 18;
 const MAX_RETAINED: usize = 100_000;
 /// Part of the error message of a read whose leader stepped down.
 const STEPPED_DOWN: &str = "leader or term changed";
-
-/// The leaders of a region around one moment, inferred from the reads that they served.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Leaders {
-    /// The store that served the last read before it.
-    pub before: Option<i64>,
-    /// The store that served the first read after it.
-    pub after: Option<i64>,
-    /// The time between those reads, in nanoseconds; `u64::MAX` if none followed.
-    pub gap_ns: u64,
-    /// Whether the gap is longer than an election.
-    pub was_long: bool,
-}
 
 /// The context from the other reads and spans of an input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

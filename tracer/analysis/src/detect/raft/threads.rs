@@ -9,7 +9,7 @@ use super::waits::Wait;
 use crate::account::raft::facts::{MailboxWait, ThreadActivity};
 use crate::account::timeline::coverage::Observed;
 use crate::account::timeline::store::{Activity, ActivityKind};
-use crate::detect::explanation::Subject;
+use crate::requests::explanation::Subject;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::gap::GapKind;

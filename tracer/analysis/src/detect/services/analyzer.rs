@@ -25,10 +25,10 @@ use super::select::attributes::Splitter;
 use super::select::slow::{Affected, Slow, Thresholds};
 use super::{budget, compare, detect, keys, render};
 use crate::account::critical_path::CriticalPath;
-use crate::detect::retention::{TraceIds, Wanted};
 use crate::detect::services::extract::census::{Census, Durations};
 use crate::prepare::attributes::AttributeIds;
 use crate::prepare::defects::Defect;
+use crate::prepare::wanted::{TraceIds, Wanted};
 use crate::tuning::TUNING;
 
 /// The interned attributes of a stream's spans and of its current resources.

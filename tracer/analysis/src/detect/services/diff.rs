@@ -15,13 +15,13 @@ use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView;
 use raftlens_model::{Attribute, TraceSet, Value};
-use serde::Serialize;
 
 use super::extract::tree::Request;
-use super::single::{TimeReason, time_reasons};
+use super::single::time_reasons;
 use crate::account::critical_path::request_path;
 use crate::prepare::names::service_of;
 use crate::results::finding::ReasonKind;
+use crate::results::one_request::{ComparedPart, Comparison, PartChange, TimeReason};
 
 /// Most differing attributes that are listed.
 const ATTRIBUTES_MAX: usize = 10;
@@ -31,52 +31,6 @@ const VALUE_MAX: usize = 100;
 const DEPTH_MAX: usize = 200;
 /// Least share of the difference for a call to be named as its cause.
 const REASON_MIN: f64 = 0.3;
-
-/// Which of the two requests has a call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum PartChange {
-    /// Only the second request has it.
-    New,
-    /// Only the first one has it.
-    Missing,
-    /// Both have it.
-    Both,
-}
-
-/// The calls of one operation under one parent, in both requests.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct ComparedPart {
-    /// Which of the requests has it.
-    pub change: PartChange,
-    /// The service and name of each ancestor, followed by its own.
-    pub path: Vec<String>,
-    /// The number of calls, before and after.
-    pub calls: [u64; 2],
-    /// Its self time on the critical path, before and after, in nanoseconds; for a new or missing
-    /// call, including its descendants.
-    pub own_ns: [u64; 2],
-    /// Its additional time in the second request, as a fraction of the whole difference.
-    pub share: f64,
-}
-
-/// The comparison of two requests.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct Comparison {
-    /// The durations of both, in nanoseconds.
-    pub duration_ns: [u64; 2],
-    /// Why they differ, in one sentence.
-    pub reason: String,
-    /// Supporting facts, one line each.
-    pub evidence: Vec<String>,
-    /// All parts, those that account for the most first.
-    pub parts: Vec<ComparedPart>,
-    /// Attributes of the requests that differ, as `region: eu-1 -> eu-2`.
-    pub attributes: Vec<String>,
-}
 
 /// Calls of one operation by one caller.
 #[derive(Debug, Default)]

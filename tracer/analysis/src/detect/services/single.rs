@@ -9,7 +9,6 @@ use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanKind, TraceSet};
-use serde::Serialize;
 
 use super::detect;
 use super::detect::timers::timeout_of;
@@ -25,42 +24,12 @@ use crate::account::waits::{self, InferredWait};
 use crate::prepare::names::{component_of, label_of, operation_of, service_of};
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Basis, Finding, Part, Pattern, ReasonKind, ShareOf};
+use crate::results::one_request::TimeReason;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
 /// Most reasons for one request.
 const REASONS_MAX: usize = 6;
-
-/// Where time of one request went, and why.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
-pub struct TimeReason {
-    /// The category.
-    pub kind: ReasonKind,
-    /// The operation, such as `payment POST bank`.
-    pub what: String,
-    /// The index of the span in the span set.
-    pub span: usize,
-    /// The critical-path time that it accounts for, in nanoseconds.
-    pub ns: u64,
-    /// The same as a fraction of the request's duration.
-    pub share: f64,
-    /// The reason in one line.
-    pub sentence: String,
-    /// Supporting facts, one line each.
-    pub evidence: Vec<String>,
-    /// The time of the calls that a pattern compares it with, in nanoseconds.
-    #[serde(skip)]
-    pub(crate) peers_ns: u64,
-    /// The inferred wait that put it on the critical path.
-    #[serde(skip)]
-    pub(crate) inferred: Option<String>,
-    /// Whether it is the self time of all calls of its operation.
-    #[serde(skip)]
-    pub(crate) is_sum: bool,
-    #[serde(skip)]
-    help: Option<&'static str>,
-}
 
 impl TimeReason {
     /// Returns a short term for reports, as [`Finding::label`] is.

@@ -8,9 +8,9 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, TraceId, WaitState};
 
 use crate::account::raft::attribution::Attribution;
-use crate::detect::explanation::{Explanation, Subject};
 use crate::detect::store::tail::{Slowdown, TailTest};
 use crate::detect::store::wait_totals::WaitSite;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;

@@ -14,6 +14,7 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::account::raft::attribution::Attribution;
+pub use crate::results::tables::Difference;
 use crate::results::wait_labels::wait_label;
 
 /// Maximum number of distinct attribute values per side. Further values are not counted.
@@ -27,23 +28,6 @@ const BATCHED: &str = "joined a carrier";
 const UNBATCHED: &str = "alone in its round";
 /// The number of power-of-two buckets for batch sizes.
 const BATCHES: usize = 32;
-
-/// A wait state or attribute value that correlates with slow reads.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Difference {
-    /// The label, such as `wait quorum` or `region 4`.
-    pub what: String,
-    /// The fraction of the mean excess latency that it accounts for; 1 is all of it.
-    pub share: f64,
-    /// The number of slow reads that have it.
-    pub slow_with: usize,
-    /// The total number of slow reads.
-    pub slow: usize,
-    /// The number of normal reads that have it.
-    pub normal_with: usize,
-    /// The total number of normal reads.
-    pub normal: usize,
-}
 
 impl Difference {
     /// Returns the name in reports. It may change between releases; [`what`](Self::what) does not.

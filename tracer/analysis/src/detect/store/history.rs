@@ -2,7 +2,7 @@
 
 use crate::account::raft::attribution::Attribution;
 use crate::account::timeline::history::{History, Judged, Track};
-use crate::detect::explanation::Explanation;
+use crate::requests::explanation::Explanation;
 use crate::results::place::Place;
 
 /// Adds a request and, if it has a verdict, its wait to each place at fault.

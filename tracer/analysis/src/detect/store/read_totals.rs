@@ -17,18 +17,20 @@ use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::timeline::history::History;
 use crate::account::what_if::{Outcome, WhatIf};
-use crate::detect::explanation::Explanation;
 use crate::detect::logs::cluster::Logs;
-use crate::detect::request::Request;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
 use crate::detect::store::component_test::{StoreSpans, waits_stand_out};
-use crate::detect::store::contrast::{Difference, Sums, contrast_sums};
+use crate::detect::store::contrast::{Sums, contrast_sums};
 use crate::detect::store::extend_range;
 use crate::detect::store::tail::{Runs, Slowdown};
 use crate::detect::store::wait_totals::WaitTotals;
+use crate::requests::explanation::Explanation;
+use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
 use crate::results::gap::Gap;
+use crate::results::tables::Difference;
+pub use crate::results::tables::{GroupBy, StateTotal};
 use crate::results::verdict::Verdict;
 use crate::stats::regression_gate::{Outcomes, WorseThan};
 
@@ -38,20 +40,6 @@ const MAX_KINDS: usize = 256;
 const MAX_GROUPS: usize = 1_000;
 /// Maximum number of trace ids retained per group, for its slowest reads.
 const MAX_IDS: usize = 2_000;
-
-/// The grouping key for slow reads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum GroupBy {
-    /// The cause.
-    #[default]
-    Cause,
-    /// The region that was read.
-    Region,
-    /// The store that served the read.
-    Store,
-    /// The read mode.
-    Mode,
-}
 
 /// A read with its verdict.
 #[derive(Clone, Debug)]
@@ -98,15 +86,6 @@ pub struct Limit {
     pub first_ns: u64,
     /// The threshold for the last reads, in nanoseconds.
     pub last_ns: u64,
-}
-
-/// The time of all reads in one wait state.
-#[derive(Clone, Debug)]
-pub struct StateTotal {
-    /// The state.
-    pub state: WaitState,
-    /// The time that each read spent in the state, for the reads that entered it.
-    pub times: Sketch,
 }
 
 /// The aggregates over all reads.

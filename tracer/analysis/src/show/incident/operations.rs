@@ -60,7 +60,9 @@ pub(super) fn draw(
             );
         }
     }
-    if traces.is_none_or(|traces| (traces.spans.len() as u64) < analysis.totals().spans / 10 * 9) {
+    if traces.is_none_or(|traces| {
+        (traces.spans.len() as u64) < analysis.breakdown().input.spans / 10 * 9
+    }) {
         let shown =
             if analysis.is_streamed() { "Dots, lanes and their counts" } else { "The lanes" };
         incident.notes.push(format!("{shown} have only a part of the spans."));

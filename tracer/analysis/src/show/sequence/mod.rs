@@ -80,7 +80,7 @@ impl Sequence {
                 assembly,
                 root,
                 &analysis.reasons(assembly, root),
-                &analysis.totals().clocks,
+                &analysis.breakdown().input.clocks,
             )),
         }
     }

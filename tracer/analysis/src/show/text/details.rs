@@ -4,19 +4,22 @@ use raftlens_model::operation_names::NAMES_MAX;
 use raftlens_model::sketch::Sketch;
 
 use crate::account::what_if::Outcome;
-use crate::analysis::details::{Group, GroupBy, PathTotals, ReadTotals, Reasons};
+use crate::analysis::breakdown::{CauseSearch, RequestBreakdown, SlowGroup, StoreBreakdown};
 use crate::analysis::options::Options;
+use crate::results::budget::Population;
 use crate::results::figures::{change, count, duration, percent, share};
+use crate::results::tables::{Difference, GroupBy};
 use crate::results::wait_labels::wait_label;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::Document;
 use crate::show::document::table::Table;
+use crate::show::text::budget;
 
 /// Maximum number of verdicts, locations and thresholds in a list.
 const MAX_LISTED: usize = 3;
 
 /// One row for each of the first `rows` groups, and one for all others.
-pub(super) fn group_table(groups: &[(&str, &Group)], noun: &str, options: &Options) -> Table {
+pub(super) fn group_table(groups: &[SlowGroup], noun: &str, options: &Options) -> Table {
     let (is_by_cause, rows) = (options.group_by == GroupBy::Cause, options.top);
     let mut table = Table::new([
         (if is_by_cause { "cause" } else { "group" }, Left),
@@ -26,25 +29,24 @@ pub(super) fn group_table(groups: &[(&str, &Group)], noun: &str, options: &Optio
         ("max", Right),
         ("what happened", Left),
     ]);
-    let total_ns = |groups: &[(&str, &Group)]| {
-        groups.iter().fold(0_u64, |sum, (_, group)| sum.saturating_add(group.total_ns))
+    let total_ns = |groups: &[SlowGroup]| {
+        groups.iter().fold(0_u64, |sum, group| sum.saturating_add(group.total_ns))
     };
-    let mut row = |name: String, members: &[(&str, &Group)], what: String| {
-        let reads: usize = members.iter().map(|(_, group)| group.count).sum();
-        let slowest = members.iter().filter_map(|(_, group)| group.slowest.first());
-        let max_ns = slowest.map(|slowest| slowest.read.duration_ns).max().unwrap_or(0);
+    let mut row = |name: String, members: &[SlowGroup], what: String| {
+        let reads: usize = members.iter().map(|group| group.count).sum();
+        let slowest = members.iter().filter_map(|group| group.slowest.first());
+        let max_ns = slowest.map(|slowest| slowest.duration_ns).max().unwrap_or(0);
         let ns = total_ns(members);
         let share = share(ns, total_ns(groups));
         table.row([name, reads.to_string(), duration(ns), share, duration(max_ns), what]);
     };
     let (shown, rest) = groups.split_at(rows.min(groups.len()));
-    for member @ (name, group) in shown {
-        let sentences = group.sentences();
-        let listed = sentences.iter().take(MAX_LISTED).map(|(text, reads)| match *reads {
-            all if all == group.count => (*text).to_owned(),
+    for group in shown {
+        let listed = group.headlines.iter().take(MAX_LISTED).map(|(text, reads)| match *reads {
+            all if all == group.count => text.clone(),
             some => format!("{text} ({some})"),
         });
-        row((*name).to_owned(), &[*member], listed.collect::<Vec<_>>().join("; "));
+        row(group.name.clone(), std::slice::from_ref(group), listed.collect::<Vec<_>>().join("; "));
     }
     if !rest.is_empty() {
         row(format!("{} more", rest.len()), rest, format!("--top {}", groups.len()));
@@ -52,8 +54,11 @@ pub(super) fn group_table(groups: &[(&str, &Group)], noun: &str, options: &Optio
     table
 }
 
-pub(super) fn correlated_attributes(document: &mut Document, reads: &ReadTotals, top: usize) {
-    let differences = reads.differences();
+pub(super) fn correlated_attributes(
+    document: &mut Document,
+    differences: &[Difference],
+    top: usize,
+) {
     let mut table =
         Table::new([("excess", Right), ("slow", Right), ("normal", Right), ("attribute", Left)]);
     for found in differences.iter().take(top) {
@@ -70,7 +75,8 @@ pub(super) fn correlated_attributes(document: &mut Document, reads: &ReadTotals,
 }
 
 /// Adds the time of all reads by wait state, and the slow thresholds.
-pub(super) fn wait_states(document: &mut Document, reads: &ReadTotals, noun: &str) {
+pub(super) fn wait_states(document: &mut Document, store: &StoreBreakdown, population: Population) {
+    let noun = budget::noun(population);
     let mut table = Table::new([
         ("share", Right),
         (&*format!("{noun}s"), Right),
@@ -78,34 +84,34 @@ pub(super) fn wait_states(document: &mut Document, reads: &ReadTotals, noun: &st
         ("p99", Right),
         ("wait state (a name for --what-if)", Left),
     ]);
-    for total in reads.states() {
+    for total in &store.states {
         let [p50, p99] = percentiles(&total.times);
-        let share = share(total.times.sum_ns(), reads.durations().sum_ns());
+        let share = share(total.times.sum_ns(), store.durations.sum_ns());
         let label = wait_label(total.state).to_owned();
         table.row([share, total.times.count().to_string(), p50, p99, label]);
     }
     document.heading(format!("time of all {noun}s, by wait state:")).table(table);
 
     // A store decides by its own threshold what it logs.
-    if reads.logged == reads.request_count() {
+    if store.logged == store.requests {
         return;
     }
     let mut table =
         Table::new([("threshold", Right), (&*format!("{noun}s"), Right), ("read mode", Left)]);
-    for limit in reads.limits() {
+    for limit in &store.thresholds {
         table.row([
             &*duration(limit.last_ns),
-            &limit.reads.to_string(),
-            if reads.are_writes { noun } else { limit.asked.as_str() },
+            &limit.requests.to_string(),
+            if population == Population::Writes { noun } else { limit.kind.as_str() },
         ]);
     }
     document.heading("slow thresholds:").table(table);
 }
 
-pub(super) fn thresholds(document: &mut Document, found: &Reasons) {
+pub(super) fn thresholds(document: &mut Document, found: &CauseSearch) {
     let mut table =
         Table::new([("threshold", Right), ("p50", Right), ("slow", Right), ("operation", Left)]);
-    for limit in found.limits.iter().filter(|limit| limit.slow > 0).take(MAX_LISTED) {
+    for limit in found.thresholds.iter().filter(|limit| limit.slow > 0).take(MAX_LISTED) {
         let slow = format!("{}/{}", limit.slow, limit.requests);
         table.row([&duration(limit.limit_ns), &duration(limit.median_ns), &slow, &limit.operation]);
     }
@@ -115,14 +121,14 @@ pub(super) fn thresholds(document: &mut Document, found: &Reasons) {
 }
 
 /// Adds each operation's self time on the critical path, with percentiles per request.
-pub(super) fn critical_path(document: &mut Document, paths: &PathTotals, top: usize) {
-    let all = paths.durations();
+pub(super) fn critical_path(document: &mut Document, requests: &RequestBreakdown, top: usize) {
+    let all = &requests.durations;
     let total = |sketch: &Sketch| duration(u64::try_from(sketch.sum_ns()).unwrap_or(u64::MAX));
     let mut columns = vec![("share", Right), ("self", Right), ("spans", Right)];
     columns.extend([("p50", Right), ("p99", Right)].into_iter().filter(|_| all.count() > 1));
     columns.extend([("off path", Right), ("slack p50", Right)]);
     let mut table = Table::new(columns.into_iter().chain([("operation", Left)]));
-    for operation in paths.operations().iter().filter(|operation| operation.spans > 0).take(top) {
+    for operation in requests.operations.iter().filter(|operation| operation.spans > 0).take(top) {
         let times = &operation.on_path;
         let mut row =
             vec![share(times.sum_ns(), all.sum_ns()), total(times), operation.spans.to_string()];
@@ -137,8 +143,7 @@ pub(super) fn critical_path(document: &mut Document, paths: &PathTotals, top: us
 }
 
 /// Notes the operations whose names contain IDs.
-pub(super) fn renamed(document: &mut Document, paths: &PathTotals) {
-    let renamed = paths.renamed();
+pub(super) fn renamed(document: &mut Document, renamed: &[(String, usize)]) {
     for (name, names) in renamed.iter().take(MAX_LISTED) {
         let at_least = if *names >= NAMES_MAX { "at least " } else { "" };
         document

@@ -1,6 +1,6 @@
 //! Renders findings, one block each.
 
-use crate::analysis::details::Reasons;
+use crate::analysis::breakdown::CauseSearch;
 use crate::results::figures::{count, duration, percent, time_range};
 use crate::results::finding::{Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
@@ -10,7 +10,7 @@ use crate::show::document::{Document, Table};
 const BRIEF_BLOCKS: usize = 2;
 
 /// Adds the findings on requests other than those of a Raft store, and what they are based on.
-pub fn render(document: &mut Document, findings: &[&Finding], found: &Reasons, top: usize) {
+pub fn render(document: &mut Document, findings: &[&Finding], found: &CauseSearch, top: usize) {
     if !findings.iter().any(|finding| finding.is_current())
         && found.requests > 1
         && found.explained_by_reads == 0
@@ -31,7 +31,7 @@ pub fn render(document: &mut Document, findings: &[&Finding], found: &Reasons, t
         }
         document.heading("errors that the baseline lacks:").table(table);
     }
-    if let Some(traces) = found.sampled {
+    if let Some(traces) = found.sampled_traces {
         document
             .blank()
             .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));

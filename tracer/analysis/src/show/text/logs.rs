@@ -6,7 +6,7 @@ use raftlens_model::sketch::Sketch;
 
 use crate::analysis::Analysis;
 use crate::analysis::details::{
-    DigestTotals, Example, GroupBy, LogFinding, LogReport, Logs, RecordKind,
+    DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
 };
 use crate::analysis::options::Options;
 use crate::results::evidence::Evidence;
@@ -37,7 +37,7 @@ pub(super) fn render(
     findings: &[&Finding],
 ) {
     let Options { top, group_by, .. } = *text.analysis.options();
-    let logs = text.analysis.totals().reads.logs();
+    let nodes = &text.analysis.breakdown().nodes;
     let findings: Vec<Detailed<'_>> = findings
         .iter()
         .filter_map(|finding| {
@@ -72,7 +72,7 @@ pub(super) fn render(
         ));
     }
     if findings.is_empty() {
-        add_occurrences(document, logs, top);
+        add_occurrences(document, &nodes.occurrences, top);
     }
     add_warnings(document, found);
     document.blank();
@@ -80,7 +80,7 @@ pub(super) fn render(
     // The finding of a single dump has quoted it already.
     let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len();
     if !is_quoted || document.is_verbose() {
-        for line in logs.measured_lines() {
+        for line in &nodes.measurements {
             document.paragraph(format!("metrics of {line}"));
         }
     }
@@ -88,7 +88,7 @@ pub(super) fn render(
         let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
         document.note(format!("no event or metric explains {slow} (max {max}), as in the latency tail of a healthy cluster"));
     }
-    for line in logs.clock_lines().iter().chain(&found.limits) {
+    for line in nodes.clock_notes.iter().chain(&found.limits) {
         document.note(line);
     }
 }
@@ -211,11 +211,17 @@ fn group_table(analysis: &Analysis, top: usize) -> Table {
         ("max", Right),
         ("cause of the slowest", Left),
     ]);
-    for totals in [&analysis.totals().reads, &analysis.totals().writes] {
-        for (name, group) in totals.groups().into_iter().take(top) {
+    for store in [&analysis.breakdown().reads, &analysis.breakdown().writes] {
+        for group in store.groups.iter().take(top) {
             let Some(slowest) = group.slowest.first() else { continue };
-            let (max, cause) = (duration(slowest.read.duration_ns), slowest.verdict.cause.as_str());
-            table.row([name, &group.count.to_string(), &duration(group.total_ns), &max, cause]);
+            let (max, cause) = (duration(slowest.duration_ns), slowest.cause.as_str());
+            table.row([
+                &*group.name,
+                &group.count.to_string(),
+                &duration(group.total_ns),
+                &max,
+                cause,
+            ]);
         }
     }
     table
@@ -371,10 +377,9 @@ fn shortened(text: &str, max_chars: usize) -> String {
 }
 
 /// Lists the events that can delay requests, for a log without findings.
-fn add_occurrences(document: &mut Document, logs: &Logs, top: usize) {
+fn add_occurrences(document: &mut Document, occurrences: &[Occurrence], top: usize) {
     let mut table =
         Table::new([("event", Left), ("node", Left), ("n", Right), ("max", Right), ("line", Left)]);
-    let occurrences = logs.occurrences();
     for event in occurrences.iter().take(top) {
         let max = event.longest_ns.map_or("-".to_owned(), duration);
         table.row([

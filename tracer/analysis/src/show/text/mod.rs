@@ -11,11 +11,12 @@ use std::fmt;
 use raftlens_model::sorting::Order as _;
 
 use crate::analysis::Analysis;
-use crate::analysis::details::{GroupBy, ReadTotals, Totals};
+use crate::analysis::breakdown::{Breakdown, StoreBreakdown};
 use crate::results::budget::{Budget, BudgetRow, Population};
 use crate::results::figures::{count, duration};
 use crate::results::finding::{Basis, Finding};
 use crate::results::report::Scope;
+use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
 
 /// Rows of a budget without `--verbose`, so that the report fits a terminal of 24 lines.
@@ -85,7 +86,7 @@ impl Text<'_> {
 
         self.repairs(document);
         caveats::gaps(document, &report.gaps);
-        caveats::clock_skew(document, &self.analysis.totals().clocks);
+        caveats::clock_skew(document, &self.analysis.breakdown().input.clocks);
         document.note(match report.scope {
             Scope::Source => {
                 "the input is an export of slow requests; the figures are those of its source"
@@ -120,17 +121,16 @@ impl Text<'_> {
         }
     }
 
-    /// Returns the totals behind the budget of reads or writes.
-    fn totals(&self, budget: &Budget) -> &ReadTotals {
-        let totals = self.analysis.totals();
-        if budget.population == Population::Writes { &totals.writes } else { &totals.reads }
+    /// Returns the figures behind the budget of reads or writes.
+    fn figures(&self, budget: &Budget) -> &StoreBreakdown {
+        self.analysis.breakdown().store(budget.population)
     }
 
     /// Returns the budgets of reads and writes in a section, that of the first finding first.
     fn store_budgets(&self, section: Section) -> Vec<&Budget> {
         let mut budgets: Vec<&Budget> = self.analysis.report().budgets.iter().collect();
         budgets.retain(|budget| {
-            let is_logged = self.totals(budget).logged as u64 == budget.requests;
+            let is_logged = self.figures(budget).logged as u64 == budget.requests;
             budget.population != Population::Requests && is_logged == (section == Section::Logs)
         });
         budgets.order_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
@@ -179,7 +179,7 @@ impl Text<'_> {
         if document.is_verbose() && !budgets.is_empty() {
             details::correlated_attributes(
                 document,
-                &self.analysis.totals().reads,
+                &self.analysis.breakdown().reads.correlations,
                 self.analysis.options().top,
             );
         }
@@ -188,13 +188,13 @@ impl Text<'_> {
 
     fn store_details(&self, document: &mut Document, budgets: &[&Budget], has_totals: bool) {
         for budget in budgets {
-            let (totals, noun) = (self.totals(budget), budget::noun(budget.population));
+            let (store, noun) = (self.figures(budget), budget::noun(budget.population));
             if has_totals {
-                details::wait_states(document, totals, noun);
+                details::wait_states(document, store, budget.population);
             }
-            details::what_if(document, totals.outcomes(), noun);
-            if totals.ungrouped() > 0 {
-                let (omitted, groups) = (count(totals.ungrouped(), noun), totals.groups().len());
+            details::what_if(document, &store.what_if, noun);
+            if store.ungrouped > 0 {
+                let (omitted, groups) = (count(store.ungrouped, noun), store.groups.len());
                 document
                     .blank()
                     .warning(format!("{omitted} omitted: there are more than {groups} groups"));
@@ -204,13 +204,13 @@ impl Text<'_> {
 
     /// Adds the findings on a store, and its slow requests that belong to none.
     fn causes(&self, document: &mut Document, found: &[&Finding]) {
-        let Totals { reads, writes, .. } = self.analysis.totals();
+        let Breakdown { reads, writes, .. } = self.analysis.breakdown();
         let options = self.analysis.options();
 
         document.blank();
         if found.is_empty() {
             document.paragraph(
-                match (reads.slow_count() + writes.slow_count(), writes.request_count()) {
+                match (reads.slow_or_failed + writes.slow_or_failed, writes.requests) {
                     (0, 0) => "no slow or failed reads",
                     (0, _) => "no slow or failed reads or writes",
                     _ => "no statistically significant cause",
@@ -219,21 +219,20 @@ impl Text<'_> {
         }
         findings::blocks(document, found, options.top);
 
-        for (noun, totals) in [("read", reads), ("write", writes)] {
-            let mut groups = totals.groups();
+        for (noun, StoreBreakdown { groups, .. }) in [("read", reads), ("write", writes)] {
             if !groups.is_empty() && (document.is_verbose() || options.group_by != GroupBy::Cause) {
                 document
                     .heading(format!("slow and failed {noun}s:"))
-                    .table(details::group_table(&groups, noun, options));
+                    .table(details::group_table(groups, noun, options));
                 continue;
             }
 
-            groups.retain(|(label, group)| {
-                !group.stands_out() && found.iter().all(|finding| finding.label != *label)
+            let tail = groups.iter().filter(|group| {
+                !group.stands_out && found.iter().all(|finding| finding.label != group.name)
             });
-            let slowest = groups.iter().filter_map(|(_, group)| group.slowest.first());
-            if let Some(max_ns) = slowest.map(|slowest| slowest.read.duration_ns).max() {
-                let slow: usize = groups.iter().map(|(_, group)| group.count).sum();
+            let slowest = tail.clone().filter_map(|group| group.slowest.first());
+            if let Some(max_ns) = slowest.map(|slowest| slowest.duration_ns).max() {
+                let slow: usize = tail.map(|group| group.count).sum();
                 let (slow, max) = (count(slow, &format!("slow {noun}")), duration(max_ns));
                 document.note(format!(
                     "ordinary latency tail: {slow}, max {max}; --verbose lists their causes"
@@ -252,35 +251,35 @@ impl Text<'_> {
             }
             None => return,
         };
-        let paths = &self.analysis.totals().paths;
-        let reasons = paths.reasons();
+        let requests = &self.analysis.breakdown().requests;
+        let search = &requests.search;
 
         // Repairs change the figures, so they follow the budget at once.
         budget::summary(document, budget);
         self.budget(document, budget);
         self.repairs(document);
-        caveats::defects(document, &reasons.defects);
+        caveats::defects(document, &search.defects);
 
-        if reasons.explained_by_reads > 0 && found.is_empty() {
+        if search.explained_by_reads > 0 && found.is_empty() {
             document.blank().paragraph("the slow ones waited for the Raft store above");
         }
-        findings::render(document, found, reasons, options.top);
+        findings::render(document, found, search, options.top);
 
         if document.is_verbose() || budget.p50_ns.is_none() {
-            details::thresholds(document, reasons);
+            details::thresholds(document, search);
         }
         if document.is_verbose() || self.has_totals {
-            details::critical_path(document, paths, options.top);
+            details::critical_path(document, requests, options.top);
         }
-        details::renamed(document, paths);
-        let outcomes = paths
-            .outcomes()
+        details::renamed(document, &requests.renamed);
+        let outcomes = requests
+            .what_if
             .iter()
             .filter(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
         details::what_if(document, &outcomes.cloned().collect::<Vec<_>>(), "request");
 
         document.blank();
-        if found.iter().any(|finding| finding.is_current()) || reasons.explained_by_reads > 0 {
+        if found.iter().any(|finding| finding.is_current()) || search.explained_by_reads > 0 {
             return;
         }
         if budget.slow > 0 {

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::analysis::details::detect;
+use raftlens_analysis::analysis::backend::detect;
 use raftlens_analysis::analysis::{Analysis, Options};
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet};
 use tokio::sync::watch;

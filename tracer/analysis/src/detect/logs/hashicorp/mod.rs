@@ -17,7 +17,6 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
-use super::diagnosis::Diagnosis;
 use super::events::{Event, Window};
 use super::node_log::NodeLog;
 use super::verdict;
@@ -26,6 +25,7 @@ use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// A request without any evidence is part of the latency tail below this many nanoseconds, and below
 /// twice that if the metrics are normal. Fault-free clusters on an overloaded machine reached 502 ms.

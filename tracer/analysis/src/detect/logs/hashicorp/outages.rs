@@ -14,11 +14,11 @@ use raftlens_model::sorting::Order as _;
 
 use super::{Problem, nodes};
 use crate::detect::logs::cluster::Logs;
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The longest heartbeat timeout, with the defaults of Vault and Consul: twice 5 s.

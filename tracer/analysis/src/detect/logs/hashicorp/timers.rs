@@ -13,10 +13,10 @@ use raftlens_model::sorting::Order as _;
 use super::Problem;
 use crate::account::logs::HASHICORP;
 use crate::detect::logs::cluster::Logs;
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::dumps::Dump;
 use crate::detect::logs::metrics::{Metrics, SAMPLES_MIN};
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 /// A mean of this many nanoseconds is slow whatever the others are. Fault-free clusters on an
 /// overloaded machine reached 83 ms.

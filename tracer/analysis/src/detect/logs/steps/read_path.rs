@@ -6,11 +6,11 @@ use raftlens_model::Happening;
 
 use super::Case;
 use super::nearby::NEAR_NS;
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::event_findings::region_name;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::tikv_metrics;
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 /// TiKV retries a lost ReadIndex after an election timeout, 10 s by default; a wait of twice that
 /// was not retried.

@@ -5,12 +5,12 @@
 use raftlens_model::Happening;
 
 use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::etcd_metrics;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::logs::Diagnosis;
 
 /// etcd logs the time by which a heartbeat exceeds two intervals, so the gap is this much longer.
 const HEARTBEAT_GAP_NS: u64 = 200_000_000;

@@ -8,13 +8,13 @@ use raftlens_model::duration::write_duration;
 
 use super::disk::is_back_to_back;
 use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::incidents::shutdown_before;
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// A cluster without a leader for this many nanoseconds had time for several elections.
 const LEADERLESS_NS: u64 = 10_000_000_000;

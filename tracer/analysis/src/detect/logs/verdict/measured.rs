@@ -3,12 +3,12 @@
 use raftlens_model::Happening;
 
 use super::Case;
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::dumps::Dump;
 use crate::detect::logs::etcd_metrics;
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::logs::Diagnosis;
 
 /// A request waits for at most this many fsyncs or round trips in sequence.
 const SEQUENTIAL_MAX: u64 = 4;

@@ -4,13 +4,13 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, MOMENT_NS, NEAR_NS};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::detect::logs::waits_of_node::Waits;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Diagnosis;
 
 /// An fsync below 200 ms makes no heartbeat late, and a request waits for up to two. A longer wait
 /// than this many nanoseconds was therefore not for a disk that left no trace.

@@ -2,8 +2,8 @@
 
 use super::Case;
 use crate::account::logs::{ETCD, KUBERNETES};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 impl Case<'_> {
     pub(super) fn has_sparse_log(&self) -> bool {

@@ -5,8 +5,8 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, LATE_TIMER_NS, MOMENT_NS};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::results::cause::Cause;
+use crate::results::logs::Diagnosis;
 
 /// etcd's `readIndexRetryTime` in nanoseconds.
 const RETRY_NS: u64 = 500_000_000;

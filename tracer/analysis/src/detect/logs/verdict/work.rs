@@ -3,11 +3,11 @@
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, MOMENT_NS, UNLOGGED_FSYNCS};
-use crate::detect::logs::diagnosis::Diagnosis;
 use crate::detect::logs::events::Window;
 use crate::detect::logs::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
+use crate::results::logs::Diagnosis;
 
 /// A response is large from this many bytes or keys on.
 const LARGE_BYTES: i64 = 1 << 20;

@@ -6,7 +6,7 @@ use raftlens_model::sorting::Order as _;
 
 use crate::detect::services::extract::dataset::Dataset;
 use crate::detect::services::extract::row::Row;
-use crate::detect::services::reason::NewError;
+use crate::results::tables::NewError;
 
 /// Most messages that are listed: the most frequent.
 const LISTED_MAX: usize = 20;

@@ -9,8 +9,8 @@ use raftlens_model::view::{SpanSet, SpanView};
 
 use crate::account::slack::{Times, add_up, headroom_ns};
 use crate::account::what_if::{Outcome, WhatIf};
-use crate::detect::services::paths::path_totals::Operation;
 use crate::detect::services::paths::walked::WalkedRequest;
+use crate::results::tables::Operation;
 use crate::stats::regression_gate::Outcomes;
 
 /// The aggregates over critical paths, other than the per-operation totals.

@@ -9,8 +9,8 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::{SpanSet, SpanView};
 
-use crate::detect::services::paths::path_totals::Operation;
 use crate::prepare::names::operation_of;
+use crate::results::tables::Operation;
 
 /// Maximum number of distinct operations. Further ones share one overflow entry.
 const MAX_OPERATIONS: usize = 2_000;

@@ -14,13 +14,11 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
-use raftlens_model::{ArcStr, SpanId, TraceId, TraceSet};
+use raftlens_model::{SpanId, TraceId, TraceSet};
 
 use crate::account::critical_path::CriticalPath;
 use crate::account::stacks::Stacks;
 use crate::account::what_if::{Outcome, WhatIf};
-use crate::detect::request::{Class, Request};
-use crate::detect::retention::Wanted;
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::extract::row::late_start_ns;
@@ -32,25 +30,13 @@ use crate::detect::services::select::slow::Thresholds;
 use crate::detect::services::single::findings_of_slowest;
 use crate::prepare::attributes::AttributeIds;
 use crate::prepare::defects::{Defect, Defects};
+use crate::prepare::wanted::Wanted;
+use crate::requests::request::{Class, Request};
 use crate::results::budget::{Budget, Population};
 use crate::results::report::Report;
+pub use crate::results::tables::Operation;
 use crate::stats::regression_gate::WorseThan;
 use crate::tuning::TUNING;
-
-/// The aggregates of one operation over all critical paths.
-#[derive(Clone, Debug, Default)]
-pub struct Operation {
-    /// The service name; empty if unknown.
-    pub service: ArcStr,
-    /// The name of its spans.
-    pub name: ArcStr,
-    /// Its self time on each critical path that it is on.
-    pub on_path: Sketch,
-    /// The number of its spans on critical paths.
-    pub spans: usize,
-    /// The slack of its spans off the critical path.
-    pub slack: Sketch,
-}
 
 impl Operation {
     fn to_name(&self) -> OperationName {

@@ -13,7 +13,7 @@ use raftlens_model::sorting::Order as _;
 use crate::detect::services::extract::census::Durations;
 use crate::detect::services::extract::dataset::Dataset;
 use crate::detect::services::extract::row::Row;
-use crate::detect::services::reason::RequestLimit;
+use crate::results::tables::RequestLimit;
 use crate::stats::significance::Distribution;
 use crate::tuning::TUNING;
 

@@ -6,8 +6,7 @@ use serde::Serialize;
 
 use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
-use crate::detect::explanation::Explanation;
-use crate::detect::raft::surroundings::Leaders;
+use crate::requests::explanation::Explanation;
 use crate::results::budget::Population;
 
 /// The outcome of a request. Variants are ordered from best to worst.
@@ -59,6 +58,19 @@ pub(crate) struct InStore {
     pub(crate) leaders: Option<Leaders>,
     /// The leader at its start, by the logs.
     pub(crate) logged_leader: Option<ArcStr>,
+}
+
+/// The leaders of a region around one moment, inferred from the reads that they served.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Leaders {
+    /// The store that served the last read before it.
+    pub before: Option<i64>,
+    /// The store that served the first read after it.
+    pub after: Option<i64>,
+    /// The time between those reads, in nanoseconds; `u64::MAX` if none followed.
+    pub gap_ns: u64,
+    /// Whether the gap is longer than an election.
+    pub was_long: bool,
 }
 
 impl Request {

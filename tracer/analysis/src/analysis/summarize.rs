@@ -1,0 +1,138 @@
+//! Copies the totals of the detectors into a [`Breakdown`].
+
+use crate::analysis::breakdown::{
+    Breakdown, CauseSearch, InputBreakdown, NodeBreakdown, RecordCounts, RequestBreakdown,
+    SlowGroup, SlowRequest, StoreBreakdown, StoreThreshold,
+};
+use crate::detect::logs::cluster::Logs;
+use crate::detect::services::paths::path_totals::PathTotals;
+use crate::detect::services::reason::Reasons;
+use crate::detect::store::read_totals::{Group, JudgedRead, Limit, ReadTotals};
+use crate::detect::totals::Totals;
+use crate::results::cause::Cause;
+
+/// Returns the figures of a finished analysis. The clocks move into them.
+pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
+    let input = InputBreakdown {
+        spans: totals.spans,
+        duplicate_spans: totals.sent_again,
+        overflow: totals.unfit,
+        missing_batch_leaders: totals.missing_carriers,
+        clocks: std::mem::take(&mut totals.clocks),
+    };
+
+    Breakdown {
+        input,
+        reads: store(&totals.reads),
+        writes: store(&totals.writes),
+        requests: requests(&totals.paths, is_baseline),
+        // The totals of reads and of writes see the same events.
+        nodes: nodes(totals.reads.logs()),
+    }
+}
+
+fn store(totals: &ReadTotals) -> StoreBreakdown {
+    let records = RecordCounts {
+        all: totals.count(),
+        slow_or_failed: totals.judged(),
+        failed: totals.failed(),
+    };
+    let groups = totals.groups().into_iter();
+
+    StoreBreakdown {
+        requests: totals.request_count(),
+        slow_or_failed: totals.slow_count(),
+        logged: totals.logged,
+        records,
+        durations: totals.durations().clone(),
+        states: totals.states(),
+        thresholds: totals.limits().map(threshold).collect(),
+        groups: groups.map(|(name, group)| slow_group(name, group, totals.logs())).collect(),
+        ungrouped: totals.ungrouped(),
+        correlations: totals.differences(),
+        what_if: totals.outcomes().to_vec(),
+    }
+}
+
+fn threshold(limit: &Limit) -> StoreThreshold {
+    StoreThreshold {
+        kind: limit.asked,
+        requests: limit.reads,
+        first_ns: limit.first_ns,
+        last_ns: limit.last_ns,
+    }
+}
+
+fn slow_group(name: &str, group: &Group, logs: &Logs) -> SlowGroup {
+    let cause = Cause::ALL.iter().find(|cause| cause.as_str() == name);
+
+    SlowGroup {
+        name: name.to_owned(),
+        count: group.count,
+        total_ns: group.total_ns,
+        stands_out: group.stands_out(),
+        headlines: owned(group.sentences()),
+        places: owned(group.places()),
+        slowest: group.slowest.iter().map(slow_request).collect(),
+        traces: group.slowest_traces(usize::MAX),
+        diagnosis: cause.and_then(|cause| logs.diagnosis(*cause)).cloned(),
+    }
+}
+
+fn slow_request(judged: &JudgedRead) -> SlowRequest {
+    SlowRequest {
+        trace_id: judged.read.trace_id,
+        duration_ns: judged.read.duration_ns,
+        cause: judged.verdict.cause,
+        headline: judged.verdict.sentence.clone(),
+        evidence: judged.verdict.evidence.clone(),
+        help: judged.next_step(),
+    }
+}
+
+fn requests(paths: &PathTotals, is_baseline: bool) -> RequestBreakdown {
+    // The search runs on first use, and nothing shows that of a baseline.
+    let search = if is_baseline { CauseSearch::default() } else { search(paths.reasons()) };
+    let (with_async_work, async_work_ns) = paths.outlasted();
+
+    RequestBreakdown {
+        received: paths.all_durations().count(),
+        durations: paths.durations().clone(),
+        operations: paths.operations().into_iter().cloned().collect(),
+        renamed: owned(paths.renamed()),
+        without_root: paths.without_root(),
+        with_async_work,
+        async_work_ns,
+        what_if: paths.outcomes().to_vec(),
+        search,
+    }
+}
+
+fn search(found: &Reasons) -> CauseSearch {
+    CauseSearch {
+        requests: found.requests,
+        slow: found.slow,
+        failed: found.failed,
+        sampled_traces: found.sampled,
+        compared: found.compared,
+        explained_by_reads: found.explained_by_reads,
+        thresholds: found.limits.clone(),
+        new_errors: found.new_errors.clone(),
+        defects: found.defects.clone(),
+        reasons: found.reasons.clone(),
+    }
+}
+
+fn nodes(logs: &Logs) -> NodeBreakdown {
+    NodeBreakdown {
+        names: logs.nodes().cloned().collect(),
+        occurrences: logs.occurrences(),
+        measurements: logs.measured_lines(),
+        clock_notes: logs.clock_lines(),
+        read_branches: logs.read_branches(),
+    }
+}
+
+fn owned(counts: Vec<(&str, usize)>) -> Vec<(String, usize)> {
+    counts.into_iter().map(|(text, count)| (text.to_owned(), count)).collect()
+}

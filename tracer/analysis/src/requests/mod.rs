@@ -1,0 +1,7 @@
+//! The result for one request: its class, and what explains it.
+//!
+//! Detectors fill these values and outputs read them. They hold the accounted waits of a request, so
+//! they cannot be in `results/`, which uses no stage.
+
+pub(crate) mod explanation;
+pub(crate) mod request;
