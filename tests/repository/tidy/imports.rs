@@ -86,6 +86,7 @@ fn directories_have_no_import_cycle() {
         "tracer/record",
         "viz",
         "viz/graph",
+        "viz/source",
     ];
     for source in
         crates.map(|name| format!("{name}/src/")).iter().map(String::as_str).chain(["src/"])

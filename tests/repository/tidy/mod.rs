@@ -302,7 +302,7 @@ fn the_graph_crate_does_not_depend_on_the_analysis() {
     let manifest = fs::read_to_string(root().join("viz/graph/Cargo.toml")).unwrap();
     let names = dependencies(&manifest).into_iter().map(|dependency| dependency.name);
     let ours: Vec<&str> = names.filter(|name| name.starts_with("raftlens")).collect();
-    assert_eq!(ours, ["raftlens-model", "raftlens-formats"]);
+    assert_eq!(ours, ["raftlens-model", "raftlens-source", "raftlens-formats"]);
 }
 
 // --- One place for each heavy library. ---

@@ -291,8 +291,8 @@ fn damaged_source_never_panics() {
     let mut texts = Vec::new();
     for name in [
         "graph/flow_graph.rs",
-        "input/from_source/walk/calls.rs",
-        "input/from_source/collect.rs",
+        "../../source/src/walk/calls.rs",
+        "../../source/src/collect.rs",
         "graph/text.rs",
     ] {
         texts.push(fs::read_to_string(own.join(name)).unwrap());

@@ -132,19 +132,6 @@ pub(super) fn find_functions(source: &SourceGraph, root: &str) -> Vec<usize> {
     if whole.is_empty() { with(&is_suffix) } else { whole }
 }
 
-impl Function {
-    /// Returns the name without its type: `step`.
-    pub(super) fn short_name(&self) -> &str {
-        self.name.rsplit("::").next().unwrap_or(&self.name)
-    }
-
-    /// Returns the name with the type arguments of its impl: `RawNode<Leader>::step`.
-    pub(super) fn typed_name(&self) -> String {
-        let arguments = self.owner.last().and_then(|owner| Some(&owner[owner.find('<')?..]));
-        self.name.replacen("::", &format!("{}::", arguments.unwrap_or("")), 1)
-    }
-}
-
 /// As [`find_functions`], but an error with similar names if there is none.
 pub(crate) fn require_functions(
     source: &SourceGraph,

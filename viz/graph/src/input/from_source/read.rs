@@ -1,201 +1,31 @@
-//! Builds a [`SourceGraph`] from files in three passes over the syntax, on a thread whose stack is
-//! large enough for the deepest accepted file.
+//! Builds a [`SourceGraph`] from what `raftlens-source` reads.
 
-use std::collections::HashMap;
 use std::path::PathBuf;
 
 use raftlens_model::sorting::Order as _;
+use raftlens_source::outline::Outlines;
 
-use super::collect::collect;
-use super::declare::declare;
-use super::files::Files;
-use super::outline::{Outlines, StepKind};
-use super::signatures::add_data_types;
-use super::tables::{Owner, Tables};
-use super::ty::Ty;
-use super::walk::{self, Collected};
 use super::{Features, SourceError, SourceGraph};
-
-/// Stack size of the analysis thread. Only the pages in use are committed.
-const STACK_BYTES: usize = 1 << 30;
 
 pub(super) fn read(
     paths: &[PathBuf],
     features: &Features,
 ) -> Result<(SourceGraph, Outlines), SourceError> {
-    let (paths, features) = (paths.to_vec(), features.clone());
-    let first = paths.first().cloned().unwrap_or_default();
-    let thread = std::thread::Builder::new().name("source".to_owned()).stack_size(STACK_BYTES);
-    let handle = thread.spawn(move || analyze(&paths, &features));
-    match handle.map(std::thread::JoinHandle::join) {
-        Ok(Ok(result)) => result,
-        Ok(Err(_)) => {
-            let error = std::io::Error::other("the source reader panicked; please report this bug");
-            Err(SourceError::Io { path: first, error })
-        }
-        Err(error) => Err(SourceError::Io { path: first, error }),
-    }
-}
+    let source = raftlens_source::read(paths, features)?;
 
-fn analyze(paths: &[PathBuf], features: &Features) -> Result<(SourceGraph, Outlines), SourceError> {
-    let mut files = Files::read(paths, features)?;
-    let mut skipped = std::mem::take(&mut files.skipped);
-    let mut tables = collect(&files, &mut skipped);
-    declare(&mut tables);
-    assign_display_names(&mut tables);
-    tables.alternatives = super::alternatives::find(&tables);
-    let mut collected = Collected::default();
-    collected.outlines.conditions.clone_from(&tables.conditions);
-    for index in 0..tables.functions.len() {
-        walk::function(&tables, index, &mut collected);
-    }
-    collected.outlines.aliases = super::aliases::collect(&tables);
-    add_data_types(&tables, &mut collected.outlines);
-    let (graph, mut outlines) = graph(tables, collected, skipped, files.lines);
-    outlines.texts = files.files.into_iter().map(|file| (file.path, file.text)).collect();
-    Ok((graph, outlines))
-}
-
-/// Gives each function the name and the clusters that it is shown with.
-fn assign_display_names(tables: &mut Tables<'_>) {
-    let mut types: HashMap<String, Vec<usize>> = HashMap::new();
-    for owner in &tables.types {
-        let modules = types.entry(owner.name.to_string()).or_default();
-        modules.push(owner.module);
-    }
-    let mut modules: HashMap<String, usize> = HashMap::new();
-    for module in &tables.modules {
-        *modules.entry(last_segment(&module.path).to_owned()).or_default() += 1;
-    }
-    // The shortest suffix of a module's path that is unique.
-    let short = |path: &str| -> String {
-        let name = last_segment(path);
-        match modules.get(name) {
-            Some(1) | None => name.to_owned(),
-            Some(_) => path.split_once("::").map_or(path, |(_, inner)| inner).to_owned(),
-        }
-    };
-    for index in 0..tables.functions.len() {
-        let def = &tables.functions[index];
-        let own = def.signature.ident.to_string();
-        let own = own.strip_prefix("r#").unwrap_or(&own).to_owned();
-        let module = &tables.modules[def.module];
-        let (owner_def, trait_id, home_module) = match def.owner {
-            Owner::Module => (None, None, def.module),
-            Owner::Trait(owner) => {
-                let owner = &tables.traits[owner];
-                (Some(owner.name.to_string()), Some(owner.name.to_string()), owner.module)
-            }
-            Owner::Impl(owner) => {
-                let owner = &tables.impls[owner];
-                let path = owner.syntax.trait_.as_ref().and_then(|(path, _)| path.segments.last());
-                let (name, home_module) = match &owner.self_ty {
-                    Ty::Local(index, _) => {
-                        let owner = &tables.types[*index];
-                        (owner.name.to_string(), owner.module)
-                    }
-                    other => (impl_type_name(&owner.syntax.self_ty, other), owner.module),
-                };
-                (Some(name), path.map(|segment| segment.ident.to_string()), home_module)
-            }
-        };
-        let arguments = match def.owner {
-            Owner::Impl(owner) => tables.type_arguments(&tables.impls[owner].self_ty),
-            Owner::Module | Owner::Trait(_) => String::new(),
-        };
-        let owner = match &owner_def {
-            Some(owner) if types.get(owner).is_some_and(|modules| modules.len() > 1) => {
-                vec![format!("{}::{owner}{arguments}", short(&tables.modules[home_module].path))]
-            }
-            Some(owner) => vec![format!("{owner}{arguments}")],
-            None => vec![short(&module.path)],
-        };
-        let path = module.path.clone();
-        let public = &mut tables.public_functions[index];
-        public.name = owner_def.map_or_else(|| own.clone(), |owner| format!("{owner}::{own}"));
-        (public.owner, public.module, public.of_trait) = (owner, path, trait_id);
-    }
-}
-
-/// Returns the name of an external type as written in an impl.
-fn impl_type_name(syntax: &syn::Type, ty: &Ty) -> String {
-    match (syntax, ty) {
-        (_, Ty::Foreign(name, _)) => name.to_string(),
-        (syn::Type::Path(path), _) => {
-            path.path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default()
-        }
-        (syn::Type::Reference(inner), ty) => impl_type_name(&inner.elem, ty),
-        (syn::Type::Group(inner), ty) => impl_type_name(&inner.elem, ty),
-        (syn::Type::TraitObject(object), _) => {
-            let name = |bound: &syn::TypeParamBound| match bound {
-                syn::TypeParamBound::Trait(bound) => {
-                    Some(bound.path.segments.last()?.ident.to_string())
-                }
-                _ => None,
-            };
-            object.bounds.iter().find_map(name).unwrap_or_default()
-        }
-        (_, Ty::Tuple(_)) => "(,)".to_owned(),
-        (_, Ty::Function(_)) => "fn".to_owned(),
-        _ => "_".to_owned(),
-    }
-}
-
-fn last_segment(path: &str) -> &str {
-    path.rsplit("::").next().unwrap_or(path)
-}
-
-/// Builds the public graph: functions by file and line, and calls deduplicated per line.
-fn graph(
-    mut tables: Tables<'_>,
-    mut collected: Collected,
-    skipped: Vec<super::SkippedSource>,
-    lines: usize,
-) -> (SourceGraph, Outlines) {
-    let public = std::mem::take(&mut tables.public_functions);
-    let mut order: Vec<usize> = (0..public.len()).collect();
-    order.order_by(|a, b| {
-        let key = |index: usize| (&public[index].file, public[index].line);
-        key(*a).cmp(&key(*b))
-    });
-    let mut new_index = vec![0; public.len()];
-    order.iter().enumerate().for_each(|(at, index)| new_index[*index] = at);
-    for call in &mut collected.calls {
-        (call.from, call.to) = (new_index[call.from], new_index[call.to]);
-        call.declared = call.declared.map(|declared| new_index[declared]);
-    }
-    collected.mentions.iter_mut().for_each(|mention| mention.from = new_index[mention.from]);
-    collected.external.iter_mut().for_each(|external| external.from = new_index[external.from]);
-    collected
-        .unresolved
-        .iter_mut()
-        .for_each(|unresolved| unresolved.from = new_index[unresolved.from]);
-    let mut outlines = collected.outlines;
-    outlines.functions =
-        order.iter().map(|index| std::mem::take(&mut outlines.functions[*index])).collect();
-    for outline in &mut outlines.functions {
-        for step in &mut outline.steps {
-            if let StepKind::Call { to, declared, .. } = &mut step.kind {
-                (*to, *declared) = (new_index[*to], declared.map(|declared| new_index[declared]));
-            }
-        }
-        for block in &mut outline.blocks {
-            block.passed_to = block.passed_to.map(|to| new_index[to]);
-        }
-    }
-    let mut public: Vec<Option<super::Function>> = public.into_iter().map(Some).collect();
     let mut graph = SourceGraph {
-        functions: order.iter().filter_map(|index| public[*index].take()).collect(),
-        names: tables.names,
-        calls: collected.calls,
-        mentions: collected.mentions,
-        external: collected.external,
-        unresolved: collected.unresolved,
-        left_out: skipped,
-        lines,
+        functions: source.functions,
+        names: source.names,
+        calls: source.calls,
+        mentions: source.mentions,
+        external: source.external,
+        unresolved: source.unresolved,
+        left_out: source.skipped,
+        lines: source.lines,
     };
     graph.sort_and_dedup();
-    (graph, outlines)
+
+    Ok((graph, source.outlines))
 }
 
 impl SourceGraph {

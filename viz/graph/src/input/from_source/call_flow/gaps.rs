@@ -6,13 +6,13 @@
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::sorting::Order as _;
+use raftlens_source::naming;
+use raftlens_source::outline::{BlockKind, NameId, Step, StepKind};
+use raftlens_source::std_names::is_std;
 
 use super::names::Pattern;
 use super::program::{Node, Program};
 use super::search::{dijkstra, successors};
-use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
-use crate::input::from_source::std_names::is_std;
 
 /// Path cost of an unresolved call; more than any chain of resolved ones, so that paths with a single
 /// gap come first.

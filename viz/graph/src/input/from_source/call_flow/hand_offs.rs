@@ -7,9 +7,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use raftlens_source::naming;
+use raftlens_source::outline::{BlockKind, NameId, Outline, StepKind};
+
 use super::SourceModel;
-use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, NameId, Outline, StepKind};
 
 /// A block of a function.
 pub(super) type Site = (usize, usize);

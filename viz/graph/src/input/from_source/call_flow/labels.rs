@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
+use raftlens_source::cfg::ConditionId;
+
 use super::program::{Node, Program};
-use crate::input::from_source::cfg::ConditionId;
 
 /// Returns the labels for `node`, from the shortest to the most specific. `caller` is the function that
 /// it is drawn below, and `line` the line that it links to. `edge_cfg` is the condition on its edge.

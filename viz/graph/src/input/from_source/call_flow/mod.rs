@@ -29,7 +29,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
-use super::outline::{Outlines, Step, StepContext, StepKind};
+use raftlens_source::outline::{Outlines, Step, StepContext, StepKind};
+
 use super::{
     CallKind, CorrectionCounts, Features, ScipIndex, SourceError, SourceGraph, aliases, read,
 };

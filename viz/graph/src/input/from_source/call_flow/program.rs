@@ -5,15 +5,17 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
+use raftlens_source::cfg::ConditionId;
+use raftlens_source::naming;
+use raftlens_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
+
 use super::comments::SourceText;
 use super::hand_offs::{HandOffs, Site};
 use super::names::{Pattern, last_segment};
 use super::options::CALLS;
 use super::relevance::{Noise, Rating, Relevance};
 use super::{CallFlowOptions, SourceModel};
-use crate::input::from_source::cfg::ConditionId;
-use crate::input::from_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
-use crate::input::from_source::{UnresolvedReason, naming};
+use crate::input::from_source::UnresolvedReason;
 
 /// The name under which [`CallFlowOptions::expand`] restores wrappers.
 pub(super) const WRAPPERS: &str = "wrappers";

@@ -6,13 +6,14 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_source::naming;
+use raftlens_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
+use raftlens_source::std_names::is_std;
+use raftlens_source::std_types::is_builder_setter;
+
 use super::SourceModel;
 use super::hand_offs::Site;
 use super::work::{self, Work};
-use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
-use crate::input::from_source::std_names::is_std;
-use crate::input::from_source::std_types::is_builder_setter;
 
 /// Factor for each branch around a call.
 const BRANCH: f64 = 0.93;

@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 
 use raftlens_model::sorting::Order as _;
+use raftlens_source::cfg::ConditionId;
+use raftlens_source::outline::StepKind;
 
 use super::comments::first_sentence;
 use super::hand_offs::Site;
 use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, select};
-use crate::input::from_source::cfg::ConditionId;
-use crate::input::from_source::outline::StepKind;
 
 /// Depth at which the indentation stops growing, so that the text of a long chain stays linear in size.
 const MAX_INDENT: usize = 60;

@@ -8,11 +8,12 @@
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 
+use raftlens_source::naming;
+use raftlens_source::outline::{BlockKind, Boundary, Step, StepKind};
+
 use super::SourceModel;
 use super::hand_offs::Site;
 use super::relevance::Relevance;
-use crate::input::from_source::naming;
-use crate::input::from_source::outline::{BlockKind, Boundary, Step, StepKind};
 
 /// Strengths of effects.
 const IO: f64 = 1.0;

@@ -171,12 +171,12 @@ impl Recipe {
 
     /// Returns the selected features.
     pub fn selected_features(&self) -> Features {
-        Features {
-            names: self.features.clone(),
-            all: self.all_features,
-            no_default: self.no_default_features,
-            target_os: self.target_os,
-        }
+        let mut features = Features::default();
+        features.names.clone_from(&self.features);
+        features.all = self.all_features;
+        features.no_default = self.no_default_features;
+        features.target_os = self.target_os;
+        features
     }
 
     /// Returns the options of its call flow.

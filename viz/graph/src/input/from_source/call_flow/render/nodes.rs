@@ -2,6 +2,8 @@
 
 use std::collections::HashSet;
 
+use raftlens_source::outline::{NameId, Step, StepKind};
+
 use super::{Child, Renderer};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
@@ -9,7 +11,6 @@ use crate::graph::text::{Line, wrap};
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{first_sentence, repeats_name};
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
-use crate::input::from_source::outline::{NameId, Step, StepKind};
 
 /// Maximum width of a note, in points of the widest font: about 65 characters.
 const NOTE_WIDTH: f64 = 380.0;

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use raftlens_model::sorting::Order as _;
+use raftlens_source::outline::{BlockKind, StepKind};
 
 use super::{Child, Frame, Renderer};
 use crate::input::from_source::call_flow::hand_offs::Site;
 use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
-use crate::input::from_source::outline::{BlockKind, StepKind};
 
 /// Maximum nesting of the frames of one function; deeper conditions go on the edge.
 const MAX_FRAMES: usize = 4;

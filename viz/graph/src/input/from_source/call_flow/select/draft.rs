@@ -9,11 +9,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
 
+use raftlens_source::naming;
+
 use super::Selection;
 use crate::input::from_source::call_flow::CallFlowOptions;
 use crate::input::from_source::call_flow::program::{Edge, Node, Program, Relation};
 use crate::input::from_source::call_flow::relevance::Noise;
-use crate::input::from_source::naming;
 
 /// Exponent of the damping: 0 would favour depth without limit, 1 would be PageRank's even split.
 const DAMPING: f64 = 0.3;

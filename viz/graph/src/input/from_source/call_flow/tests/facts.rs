@@ -81,12 +81,10 @@ fn features_select_one_build_and_a_module_is_read_once() {
         wet! { mod gears; fn pump() {} } #[cfg(not(feature = "water"))] mod gears;"#;
     let gears = r#"fn turn() { #[cfg(feature = "wind")] sail(); #[cfg(feature = "water")] crate::pump(); } fn sail() {}"#;
     let read = |list: &[&str], no_default| {
-        let names = list.iter().map(|name| (*name).to_owned()).collect();
-        package(
-            manifest,
-            &[("lib.rs", root), ("gears.rs", gears)],
-            &Features { names, no_default, ..Features::default() },
-        )
+        let mut features = Features::default();
+        features.names = list.iter().map(|name| (*name).to_owned()).collect();
+        features.no_default = no_default;
+        package(manifest, &[("lib.rs", root), ("gears.rs", gears)], &features)
     };
     let drawn = |list, no_default| {
         edges(&read(list, no_default).unwrap().call_flow(&options("turn", "")).unwrap().graph)
@@ -180,7 +178,8 @@ fn a_target_os_selects_its_variants_and_removes_their_labels() {
         ("win.rs", "pub fn wait() { iocp() } fn iocp() {}"),
     ];
     let drawn = |target| {
-        let features = Features { target_os: Some(target), ..Features::default() };
+        let mut features = Features::default();
+        features.target_os = Some(target);
         edges(&package("", &files, &features).unwrap().call_flow(&options("a", "")).unwrap().graph)
     };
 

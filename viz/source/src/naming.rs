@@ -4,7 +4,7 @@
 //! prometheus, log). They hold no name that is specific to one code base.
 
 /// Splits a `snake_case` or `CamelCase` name into lowercase words.
-pub(super) fn words(name: &str) -> Vec<String> {
+pub fn words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let mut previous = '_';
     for character in name.chars() {
@@ -26,7 +26,7 @@ fn has_word(name: &str, list: &[&str]) -> bool {
 }
 
 /// Whether a function of this name passes a message to another task.
-pub(super) fn is_send(function: &str) -> bool {
+pub fn is_send(function: &str) -> bool {
     const VERBS: [&str; 11] = [
         "send",
         "schedule",
@@ -44,27 +44,27 @@ pub(super) fn is_send(function: &str) -> bool {
 }
 
 /// Whether a trait method of this name is the entry point of an actor or a worker.
-pub(super) fn is_handler(function: &str) -> bool {
+pub fn is_handler(function: &str) -> bool {
     matches!(function, "handle" | "run" | "receive" | "handle_message" | "on_message")
 }
 
 /// Whether a type of this name is one end of a channel.
-pub(super) fn is_channel(type_name: &str) -> bool {
+pub fn is_channel(type_name: &str) -> bool {
     type_name.contains("Sender") || type_name.contains("Receiver")
 }
 
 /// Whether a type of this name is an error.
-pub(super) fn is_error_type(name: &str) -> bool {
+pub fn is_error_type(name: &str) -> bool {
     name.contains("Err") && has_word(name, &["error", "err"])
 }
 
 /// Whether a function of this name builds, converts or attaches an error.
-pub(super) fn is_error_function(name: &str) -> bool {
+pub fn is_error_function(name: &str) -> bool {
     matches!(name.rsplit('_').next(), Some("error" | "err")) || name.starts_with("err_")
 }
 
 /// Whether a variable, type, module or function of this name belongs to metrics.
-pub(super) fn is_metric(name: &str) -> bool {
+pub fn is_metric(name: &str) -> bool {
     const NOUNS: [&str; 7] =
         ["metric", "metrics", "histogram", "gauge", "counter", "stats", "statistics"];
     name.split(['_', ':']).any(|word| NOUNS.iter().any(|noun| word.eq_ignore_ascii_case(noun)))
@@ -72,12 +72,12 @@ pub(super) fn is_metric(name: &str) -> bool {
 }
 
 /// Whether a type or module of this name is a test double.
-pub(super) fn is_test_double(name: &str) -> bool {
+pub fn is_test_double(name: &str) -> bool {
     has_word(name, &["test", "tests", "testing", "mock", "fake", "dummy", "stub", "noop"])
 }
 
 /// Whether a macro of this name logs, formats, asserts or builds an error.
-pub(super) fn is_diagnostic_macro(name: &str) -> bool {
+pub fn is_diagnostic_macro(name: &str) -> bool {
     const WORDS: [&str; 26] = [
         "trace",
         "debug",
@@ -111,12 +111,12 @@ pub(super) fn is_diagnostic_macro(name: &str) -> bool {
 }
 
 /// Whether a foreign type or module of this name belongs to logging or tracing.
-pub(super) fn is_logger(owner: &str) -> bool {
+pub fn is_logger(owner: &str) -> bool {
     matches!(owner, "Span" | "Logger" | "tracing" | "log" | "slog")
 }
 
 /// Whether a trait of this name only converts, copies, compares or formats.
-pub(super) fn is_conversion_trait(name: &str) -> bool {
+pub fn is_conversion_trait(name: &str) -> bool {
     const TRAITS: [&str; 19] = [
         "From",
         "Into",
@@ -142,7 +142,7 @@ pub(super) fn is_conversion_trait(name: &str) -> bool {
 }
 
 /// Whether a foreign function of this name reads or sets a field, converts, or builds a plain value.
-pub(super) fn is_accessor(name: &str, has_arguments: bool) -> bool {
+pub fn is_accessor(name: &str, has_arguments: bool) -> bool {
     match name.split('_').next().unwrap_or(name) {
         "set" | "mut" | "has" | "is" | "as" | "to" | "into" | "with" | "from" | "clear" => true,
         "get" | "take" => !has_arguments,
@@ -152,7 +152,7 @@ pub(super) fn is_accessor(name: &str, has_arguments: bool) -> bool {
 
 /// Whether a type or module of this name is a value type or a utility of the standard library, or a
 /// drop-in replacement for one. I/O, threads and channels are not: calls to them do work.
-pub(super) fn is_plain_std(owner: &str) -> bool {
+pub fn is_plain_std(owner: &str) -> bool {
     const NAMES: [&str; 32] = [
         "String",
         "str",
@@ -196,7 +196,7 @@ pub(super) fn is_plain_std(owner: &str) -> bool {
 }
 
 /// Whether a method that the standard library also has does I/O or passes a message.
-pub(super) fn is_io(method: &str) -> bool {
+pub fn is_io(method: &str) -> bool {
     let verb = method.strip_prefix("try_").unwrap_or(method).split('_').next();
     matches!(verb, Some("send" | "recv" | "read" | "write" | "flush" | "seek" | "open" | "wait"))
         // These serialise: `write_to_vec`.
@@ -205,7 +205,7 @@ pub(super) fn is_io(method: &str) -> bool {
 
 /// Whether a foreign function works on files, sockets or a storage service, by the name of its type,
 /// trait or module.
-pub(super) fn is_storage(owner: Option<&str>, function: &str) -> bool {
+pub fn is_storage(owner: Option<&str>, function: &str) -> bool {
     const NOUNS: [&str; 9] =
         ["fs", "file", "socket", "tcp", "udp", "store", "storage", "client", "connection"];
     let is_noun = |word: &String| NOUNS.contains(&word.as_str());
@@ -215,12 +215,12 @@ pub(super) fn is_storage(owner: Option<&str>, function: &str) -> bool {
 }
 
 /// Whether a method of this name adds to a collection.
-pub(super) fn is_insertion(method: &str) -> bool {
+pub fn is_insertion(method: &str) -> bool {
     method.split('_').any(|word| matches!(word, "push" | "insert" | "extend" | "append" | "put"))
 }
 
 /// Whether a foreign method takes a lock.
-pub(super) fn is_lock(owner: Option<&str>, method: &str) -> bool {
+pub fn is_lock(owner: Option<&str>, method: &str) -> bool {
     match method.strip_prefix("try_").unwrap_or(method) {
         "lock" | "lock_owned" | "blocking_lock" => true,
         "read" | "write" | "upgradable_read" => owner.is_some_and(|owner| owner.ends_with("Lock")),
@@ -229,12 +229,12 @@ pub(super) fn is_lock(owner: Option<&str>, method: &str) -> bool {
 }
 
 /// Whether a foreign function of this name blocks, or wakes a thread or a task.
-pub(super) fn is_scheduling(function: &str) -> bool {
+pub fn is_scheduling(function: &str) -> bool {
     matches!(function, "sleep" | "park" | "unpark" | "poll" | "wake" | "notify_one" | "notify_all")
 }
 
 /// Whether a method of this name adds to a collection or takes from it.
-pub(super) fn is_mutation(method: &str) -> bool {
+pub fn is_mutation(method: &str) -> bool {
     is_insertion(method)
         || matches!(
             method.split('_').next(),
@@ -243,7 +243,7 @@ pub(super) fn is_mutation(method: &str) -> bool {
 }
 
 /// Whether a function of this name encodes, decodes or hashes, as `serialize` and `put_u32` do.
-pub(super) fn is_encoding(function: &str) -> bool {
+pub fn is_encoding(function: &str) -> bool {
     const WORDS: [&str; 9] = [
         "encode",
         "decode",

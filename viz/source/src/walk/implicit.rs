@@ -1,9 +1,9 @@
 //! Calls that the syntax implies: `poll` of an awaited future, and `next` of a `for` loop.
 
 use super::{CallInfo, Walker};
-use crate::input::from_source::lookup::MethodResolution;
-use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{CallKind, std_types};
+use crate::lookup::MethodResolution;
+use crate::ty::Ty;
+use crate::{CallKind, std_types};
 
 impl Walker<'_, '_> {
     /// Records a call of `method`, if the source implements `of_trait` for `ty`, and returns the

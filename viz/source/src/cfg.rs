@@ -8,15 +8,15 @@ use syn::{Attribute, Expr, Item, Meta, Token};
 use super::features::EnabledFeatures;
 
 /// Index of a [`Condition`].
-pub(super) type ConditionId = usize;
+pub type ConditionId = usize;
 
 /// The predicate of a `#[cfg(..)]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Condition {
+pub struct Condition {
     /// As written: `not(feature = "tls")`.
-    pub(super) text: String,
+    pub text: String,
     /// Whether it holds with the default features on [`DEFAULT_TARGET`].
-    pub(super) is_default: bool,
+    pub is_default: bool,
 }
 
 /// The options of the default build: a release build for 64-bit Linux. It is not the host's, so that
@@ -68,7 +68,7 @@ impl Condition {
     }
 
     /// Whether one of the two conditions is the negation of the other.
-    pub(super) fn contradicts(&self, other: &Condition) -> bool {
+    pub fn contradicts(&self, other: &Condition) -> bool {
         let negates =
             |a: &str, b: &str| a.strip_prefix("not(").and_then(|a| a.strip_suffix(')')) == Some(b);
         negates(&self.text, &other.text) || negates(&other.text, &self.text)

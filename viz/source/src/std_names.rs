@@ -280,7 +280,7 @@ const NAMES: &[&str] = &[
 ];
 
 /// Whether a method of this name is one of std's.
-pub(super) fn is_std(name: &str) -> bool {
+pub fn is_std(name: &str) -> bool {
     NAMES.binary_search(&name).is_ok()
 }
 

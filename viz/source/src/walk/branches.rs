@@ -5,9 +5,9 @@ use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
 
 use super::pattern::merge_types;
 use super::{Walker, line};
-use crate::input::from_source::NameKind;
-use crate::input::from_source::outline::{Block, BlockKind, Exit, NameId, TextRange};
-use crate::input::from_source::ty::Ty;
+use crate::NameKind;
+use crate::outline::{Block, BlockKind, Exit, NameId, TextRange};
+use crate::ty::Ty;
 
 impl Walker<'_, '_> {
     /// Walks an `if`; `is_else_if` says that it continues another one.

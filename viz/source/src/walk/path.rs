@@ -5,11 +5,11 @@ use std::rc::Rc;
 use syn::ExprPath;
 
 use super::{Walker, path_span};
-use crate::input::from_source::CallKind;
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::lookup::MethodResolution;
-use crate::input::from_source::tables::{Def, Namespace};
-use crate::input::from_source::ty::{Signature, Substitutions, Ty};
+use crate::CallKind;
+use crate::collect::ident_text;
+use crate::lookup::MethodResolution;
+use crate::tables::{Def, Namespace};
+use crate::ty::{Signature, Substitutions, Ty};
 
 /// The referent of a path.
 pub(super) enum PathTarget {

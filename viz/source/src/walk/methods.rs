@@ -5,12 +5,12 @@ use syn::{Expr, ExprMethodCall, GenericArgument};
 use super::calls::with_written_types;
 use super::pattern::merge_types;
 use super::{CallInfo, Walker, line};
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::lookup::MethodResolution;
-use crate::input::from_source::std_names::is_std;
-use crate::input::from_source::tables::Owner;
-use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{CallKind, UnresolvedReason, std_types};
+use crate::collect::ident_text;
+use crate::lookup::MethodResolution;
+use crate::std_names::is_std;
+use crate::tables::Owner;
+use crate::ty::Ty;
+use crate::{CallKind, UnresolvedReason, std_types};
 
 /// Whether a call looks like `KEY.with(|value| ..)`.
 fn is_thread_local_access(call: &ExprMethodCall) -> bool {

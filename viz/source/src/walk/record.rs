@@ -5,13 +5,11 @@ use std::rc::Rc;
 use syn::{Expr, ExprMethodCall, Member};
 
 use super::Walker;
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::naming;
-use crate::input::from_source::outline::{
-    Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind,
-};
-use crate::input::from_source::tables::Namespace;
-use crate::input::from_source::ty::{TraitRef, Ty};
+use crate::collect::ident_text;
+use crate::naming;
+use crate::outline::{Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind};
+use crate::tables::Namespace;
+use crate::ty::{TraitRef, Ty};
 
 /// Longest chain of fields and calls that is searched for the origin of a receiver.
 const RECEIVER_HOPS: usize = 8;

@@ -6,8 +6,8 @@ use syn::{Expr, Pat, Token};
 
 use super::Walker;
 use super::pattern::merge_types;
-use crate::input::from_source::outline::{Block, BlockKind, TextRange};
-use crate::input::from_source::ty::Ty;
+use crate::outline::{Block, BlockKind, TextRange};
+use crate::ty::Ty;
 
 struct Arm {
     /// The text before `=>`.

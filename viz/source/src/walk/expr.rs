@@ -6,12 +6,12 @@ use syn::{Block, Expr, Member, Stmt, UnOp};
 
 use super::pattern::{merge_types, unknown_part};
 use super::{MAX_DEPTH, Walker, line, path_line};
-use crate::input::from_source::CallKind;
-use crate::input::from_source::cfg;
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::outline::BlockKind;
-use crate::input::from_source::std_types;
-use crate::input::from_source::ty::{Signature, Substitutions, Ty, unify};
+use crate::CallKind;
+use crate::cfg;
+use crate::collect::ident_text;
+use crate::outline::BlockKind;
+use crate::std_types;
+use crate::ty::{Signature, Substitutions, Ty, unify};
 
 impl Walker<'_, '_> {
     /// Walks a block in its own scope; its type is that of its last expression.

@@ -219,7 +219,7 @@ pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
 }
 
 /// Whether a method of one of std's builders sets an option and returns the builder.
-pub(super) fn is_builder_setter(owner: &str, method: &str) -> bool {
+pub fn is_builder_setter(owner: &str, method: &str) -> bool {
     let setters: &[&str] = match owner {
         "OpenOptions" => &[
             "read",

@@ -9,10 +9,10 @@ use syn::punctuated::Punctuated;
 use syn::{Expr, Macro, Pat, Token};
 
 use super::{CallInfo, Walker, path_line};
-use crate::input::from_source::lower::segments;
-use crate::input::from_source::tables::{Def, Namespace};
-use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{CallKind, UnresolvedReason, naming};
+use crate::lower::segments;
+use crate::tables::{Def, Namespace};
+use crate::ty::Ty;
+use crate::{CallKind, UnresolvedReason, naming};
 
 impl Walker<'_, '_> {
     pub(super) fn macro_call(&mut self, call: &Macro) -> Ty {

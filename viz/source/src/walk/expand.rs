@@ -7,8 +7,8 @@ use proc_macro2::Span;
 use syn::parse::Parser as _;
 
 use super::Walker;
-use crate::input::from_source::macro_rules::Invocation;
-use crate::input::from_source::ty::Ty;
+use crate::macro_rules::Invocation;
+use crate::ty::Ty;
 
 /// Maximum nesting of invocations.
 const MAX_NESTING: usize = 16;

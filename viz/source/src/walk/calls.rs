@@ -6,13 +6,13 @@ use super::path::PathTarget;
 use super::pattern::merge_types;
 use super::record::CallRole;
 use super::{CallInfo, Walker, path_span};
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::lookup::MethodResolution;
-use crate::input::from_source::outline::StepKind;
-use crate::input::from_source::std_types;
-use crate::input::from_source::tables::{Owner, ReceiverKey};
-use crate::input::from_source::ty::{Substitutions, Ty, unify};
-use crate::input::from_source::{CallKind, UnresolvedReason};
+use crate::collect::ident_text;
+use crate::lookup::MethodResolution;
+use crate::outline::StepKind;
+use crate::std_types;
+use crate::tables::{Owner, ReceiverKey};
+use crate::ty::{Substitutions, Ty, unify};
+use crate::{CallKind, UnresolvedReason};
 
 type Args = syn::punctuated::Punctuated<Expr, syn::Token![,]>;
 
@@ -154,7 +154,7 @@ impl Walker<'_, '_> {
             }
             PathTarget::Unresolved => {
                 self.arguments(&call.args, &[]);
-                let names = crate::input::from_source::lower::segments(&path.path);
+                let names = crate::lower::segments(&path.path);
                 self.record_unresolved(names.join("::"), at.line, UnresolvedReason::Path);
                 let mut names = names.into_iter().rev();
                 let (name, owner) = (names.next().unwrap_or_default(), names.next());
@@ -489,7 +489,7 @@ impl Walker<'_, '_> {
             // `F: Fn() -> T`: the closure's return type binds `T`.
             if let (Ty::Param(param), Ty::Function(constructed)) = (expected, actual) {
                 for bound in self.tables.params[*param].bounds.iter() {
-                    if let crate::input::from_source::ty::TraitRef::Call(signature) = bound {
+                    if let crate::ty::TraitRef::Call(signature) = bound {
                         unify(&signature.output, &constructed.output, &mut known);
                     }
                 }

@@ -1,9 +1,9 @@
 //! Lazy arguments: the closures, tasks and functions that run only once their receiving call has begun.
 
 use super::Walker;
-use crate::input::from_source::CallKind;
-use crate::input::from_source::outline::{Block, BlockKind, Outline, StepKind};
-use crate::input::from_source::ty::Ty;
+use crate::CallKind;
+use crate::outline::{Block, BlockKind, Outline, StepKind};
+use crate::ty::Ty;
 
 /// The methods of `Option`, `Result`, map entries and once cells that call their first argument only if
 /// there is no value.

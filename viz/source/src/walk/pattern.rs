@@ -3,10 +3,10 @@
 use syn::{Member, Pat};
 
 use super::{Walker, line, path_line};
-use crate::input::from_source::collect::ident_text;
-use crate::input::from_source::std_types;
-use crate::input::from_source::tables::{Def, Fields, Namespace};
-use crate::input::from_source::ty::{Substitutions, Ty};
+use crate::collect::ident_text;
+use crate::std_types;
+use crate::tables::{Def, Fields, Namespace};
+use crate::ty::{Substitutions, Ty};
 
 impl Walker<'_, '_> {
     /// Binds the names in `pat`, matched against a value of type `ty`.

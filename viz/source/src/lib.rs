@@ -1,0 +1,49 @@
+//! Reads Rust source, and resolves its calls with types inferred from syntax. Nothing is compiled.
+//!
+//! This crate is part of `raftlens-viz`, whose module `from_source` is the interface and describes the
+//! accuracy. It knows nothing of charts, so it compiles in parallel with their layout. Items hidden
+//! from these docs serve `raftlens-graph`, and may change in any release.
+
+#[doc(hidden)]
+pub mod aliases;
+mod alternatives;
+#[doc(hidden)]
+pub mod cfg;
+mod collect;
+mod declare;
+#[doc(hidden)]
+pub mod execution_order;
+mod features;
+mod files;
+mod item_macros;
+mod items;
+mod lookup;
+mod lower;
+mod macro_rules;
+mod manifest;
+mod matching;
+#[doc(hidden)]
+pub mod naming;
+#[doc(hidden)]
+pub mod outline;
+mod parse;
+mod read;
+mod resolve;
+mod signatures;
+#[doc(hidden)]
+pub mod std_names;
+#[doc(hidden)]
+pub mod std_types;
+mod tables;
+mod target_os;
+mod ty;
+mod walk;
+
+pub use features::Features;
+pub use items::{
+    Call, CallKind, External, Function, Mention, Name, NameKind, SkippedSource, SourceError,
+    Unresolved, UnresolvedReason,
+};
+#[doc(hidden)]
+pub use read::{Source, read};
+pub use target_os::TargetOs;
