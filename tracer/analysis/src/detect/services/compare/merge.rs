@@ -198,8 +198,25 @@ impl Candidate {
         self.pattern.is_some_and(|(pattern, _)| pattern == Pattern::ConcurrencyLimit)
     }
 
+    fn is_lost_parallelism(&self) -> bool {
+        matches!(self.basis, Basis::LostParallelism(_))
+    }
+
+    fn is_n_plus_one(&self) -> bool {
+        self.pattern.is_some_and(|(pattern, _)| pattern == Pattern::RepeatedCalls)
+    }
+
     /// Adds the facets of a candidate about the same time.
-    fn absorb(&mut self, cx: &Context<'_>, other: Candidate) {
+    fn absorb(&mut self, cx: &Context<'_>, mut other: Candidate) {
+        // Calls that used to overlap are no N+1, although they now look like one: their number is
+        // unchanged, and a batch API would not undo the change.
+        if self.is_n_plus_one() && other.is_lost_parallelism() {
+            std::mem::swap(self, &mut other);
+        }
+        if self.is_lost_parallelism() && other.is_n_plus_one() {
+            other.pattern = None;
+        }
+
         if self.split.is_none() && other.split.is_some() && other.confidence >= Confidence::Likely {
             (self.split, self.more_values) = (other.split, other.more_values);
             if self.rates.is_some() && other.rates.is_some() {
