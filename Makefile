@@ -25,8 +25,18 @@ TEST = $(TEST_ENV) $(CARGO) test $(TESTED)
 TEST_SCRIPT = $(TEST_ENV) CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
-# Name filters of the long searches, which `test-full` runs and `test` skips.
-SEARCHES := mutants:: in_five_hundred_runs
+# Name filters of the seed sweeps and large inputs, which `test-full` runs and `test` skips. Each takes
+# about 10 s or more, and a quicker test covers the same code.
+LONG_TESTS := mutants:: in_five_hundred_runs \
+	random_search_finds_nothing_in_strict_consistency \
+	production::confidence_and_estimates_are_calibrated \
+	production::more_evidence_keeps_a_right_answer \
+	reader_view::simulated_traces_are_complete_under_every_fault \
+	services::injected_causes_are_the_first_finding \
+	invariants::matrix::mixtures \
+	fuzz_seeds::compressed fuzz_seeds::jaeger fuzz_source::any_source_is_read_or_rejected \
+	hard_graphs::a_hundred_thousand_nodes \
+	critical_path::a_million_nested_or_sibling_spans_are_walked
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
@@ -38,9 +48,9 @@ demo: setup
 	@echo "To explain the slow reads: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
 	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. Full build: cargo install --locked --path ."
 
-## Run the tests of the workspace, except the long searches.
+## Run the tests of the workspace, except the seed sweeps and large inputs.
 test: setup
-	$(TEST) -- $(addprefix --skip ,$(SEARCHES))
+	$(TEST) -- $(addprefix --skip ,$(LONG_TESTS))
 
 ## Compare our DOT reader and writer with Graphviz. Installs it with apt-get where possible, and
 ## otherwise prints SKIPPED.
@@ -52,9 +62,9 @@ test-graphviz: setup
 test-mdbook: setup
 	@$(TEST_SCRIPT) .ci/mdbook
 
-## Run `test`, the long searches, and the tests of the packages outside the workspace.
+## Run `test`, the long tests, and the tests of the packages outside the workspace.
 test-full: test loom test-graphviz test-mdbook test-hosts test-go test-openraft test-prost
-	$(TEST) --tests -- --include-ignored $(SEARCHES)
+	$(TEST) --tests -- --include-ignored $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
 mutants: setup
