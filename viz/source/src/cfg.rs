@@ -15,7 +15,7 @@ pub type ConditionId = usize;
 pub struct Condition {
     /// As written: `not(feature = "tls")`.
     pub text: String,
-    /// Whether it holds with the default features on [`DEFAULT_TARGET`].
+    /// Whether it holds with the default features on 64-bit Linux.
     pub is_default: bool,
 }
 
