@@ -26,7 +26,7 @@ TEST_SCRIPT = $(TEST_ENV) CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 # Name filters of the seed sweeps and large inputs, which `test-full` runs and `test` skips. Each takes
-# about 10 s or more, and a quicker test covers the same code.
+# about 10 s or more.
 LONG_TESTS := mutants:: in_five_hundred_runs \
 	random_search_finds_nothing_in_strict_consistency \
 	production::confidence_and_estimates_are_calibrated \
