@@ -25,18 +25,31 @@ TEST = $(TEST_ENV) $(CARGO) test $(TESTED)
 TEST_SCRIPT = $(TEST_ENV) CARGO_TEST="$(CARGO) test $(TESTED)" sh
 # The CLI as the tests run it; `test-cli` builds it.
 RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
-# Name filters of the seed sweeps and large inputs, which `test-full` runs and `test` skips. Each takes
-# about 10 s or more.
-LONG_TESTS := mutants:: in_five_hundred_runs \
-	random_search_finds_nothing_in_strict_consistency \
-	production::confidence_and_estimates_are_calibrated \
-	production::more_evidence_keeps_a_right_answer \
-	reader_view::simulated_traces_are_complete_under_every_fault \
-	services::injected_causes_are_the_first_finding \
-	invariants::matrix::mixtures \
-	fuzz_seeds::compressed fuzz_seeds::jaeger fuzz_source::any_source_is_read_or_rejected \
-	hard_graphs::a_hundred_thousand_nodes \
-	critical_path::a_million_nested_or_sibling_spans_are_walked
+# Name filters of the sweeps, of which `test` runs the first cases and `test-full` all.
+SWEEPS := all_outputs_agree_on_raft_reads the_rules_hold_for_ the_headline_names_the_mechanism \
+	each_kind_of_violation_has_its_picture twelve_questions:: seeds::fixed_ \
+	fixtures_convert_as_released released_subcommands_and_flags_are_accepted \
+	a_truncated_file_yields_its_complete_spans every_pair_of_formats_round_trips
+# Name filters of the tests that only `test-full` runs. Each takes about 5 s or more.
+# Searches and accuracy rates, which need all their seeds:
+LONG_TESTS := mutants:: in_five_hundred_runs random_search_finds_nothing_in_strict_consistency \
+	a_lease_longer_than_an_election_is_found clocks_beyond_the_allowed_drift_are_found \
+	learners_and_more_voters_are_as_safe every_mode_and_every_fault_takes_part \
+	production::confidence_and_estimates_are_calibrated production::more_evidence_keeps_a_right_answer \
+	reader_view::simulated_traces_are_complete_under_every_fault each_cause_can_be_injected_by_name \
+	services::injected_causes_are_the_first_finding injected_services::injected_causes_are_found \
+	incidents::limits_cache_misses invariants::matrix::mixtures \
+	same_spans_for_generated_records fuzz_seeds::compressed fuzz_seeds::jaeger \
+	fuzz_source::any_source_is_read_or_rejected
+# Large inputs:
+LONG_TESTS += a_hundred_thousand_nodes a_million_ oversized_graphs_are_rejected expansion_is_bounded \
+	huge_images_are_scaled_down_or_rejected subgraphs_are_drawn_up_to_the_parser_depth_limit \
+	service_spans_in_several_chunks memory_does_not_grow_with_the_stream \
+	a_live_page_is_bounded_and_evicts_slow_requests_last
+# Further runs of real clusters, and waits for timeouts:
+LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_another a_cluster_is_recorded_over_grpc \
+	traces_are_drawn_when_the_collector_is_unreachable a_tempo_without_metrics \
+	tests::blocked_ tests::slow_apply tests::slow_disk tests::slow_leader_disk tests::stall
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
@@ -48,9 +61,9 @@ demo: setup
 	@echo "To explain the slow reads: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
 	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. Full build: cargo install --locked --path ."
 
-## Run the tests of the workspace, except the seed sweeps and large inputs.
+## Run the tests of the workspace, with the first cases of each sweep and without the long tests.
 test: setup
-	$(TEST) -- $(addprefix --skip ,$(LONG_TESTS))
+	export RAFTLENS_QUICK=1; $(TEST) -- $(addprefix --skip ,$(LONG_TESTS))
 
 ## Compare our DOT reader and writer with Graphviz. Installs it with apt-get where possible, and
 ## otherwise prints SKIPPED.
@@ -64,7 +77,7 @@ test-mdbook: setup
 
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
 test-full: test loom test-graphviz test-mdbook test-hosts test-go test-openraft test-prost
-	$(TEST) --tests -- --include-ignored $(LONG_TESTS)
+	$(TEST) --tests -- --include-ignored $(SWEEPS) $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
 mutants: setup

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::details::parse_moment;
+use raftlens_tracer::analysis::inputs::parse_moment;
 use raftlens_tracer::analysis::{Analysis, Filter, Moment, Options};
 use raftlens_tracer::parse_duration;
 

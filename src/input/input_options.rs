@@ -9,8 +9,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use raftlens_tracer::Threads;
-use raftlens_tracer::analysis::details::SpanMapping;
-use raftlens_tracer::analysis::{Options, Retain};
+use raftlens_tracer::analysis::{Options, Retain, SpanMapping};
 use raftlens_tracer::format::{InputFormat, Mapping};
 
 use crate::args::byte_size::ByteSize;

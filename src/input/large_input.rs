@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
-use raftlens_tracer::analysis::details::{InputNote, Observer, TraceIds, TraceQuery, Wanted};
+use raftlens_tracer::analysis::inputs::{InputNote, Observer, TraceIds, TraceQuery, Wanted};
 use raftlens_tracer::analysis::{Analysis, Input, Options};
 use raftlens_tracer::model::TraceId;
 

@@ -19,9 +19,7 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::details::{
-    Directory, InputNote, Observer, Reader, describe_warning,
-};
+use raftlens_tracer::analysis::inputs::{Directory, InputNote, Observer, Reader, describe_warning};
 use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
 use raftlens_tracer::document::terminal;
 use raftlens_tracer::format::{

@@ -6,7 +6,7 @@ use std::io::{self, BufReader, Cursor, Read, Seek as _, Write as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::details::Reader;
+use raftlens_tracer::analysis::inputs::Reader;
 use raftlens_tracer::format::{self, InputFormat, ReadOptions};
 
 use crate::output::input_names::source_name;

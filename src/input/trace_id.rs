@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::details::{Replayed, TraceQuery};
+use raftlens_tracer::analysis::inputs::{Replayed, TraceQuery};
 use raftlens_tracer::analysis::{Analysis, Input};
 use raftlens_tracer::logs::details::AUDIT_ID;
 use raftlens_tracer::model::{TraceId, TraceSet};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use raftlens_tracer::analysis::details::{MAX_NAMED, list_names};
+use raftlens_tracer::analysis::inputs::{MAX_NAMED, list_names};
 use raftlens_tracer::live;
 
 use crate::output::redaction;

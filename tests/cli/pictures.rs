@@ -6,6 +6,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use raftlens_test_support::sweep;
 use raftlens_test_support::synthetic_services;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
 use raftlens_tracer::incident::{Incident, MarkKind};
@@ -182,13 +183,14 @@ fn check(traces: TraceSet) -> bool {
 
 #[test]
 fn the_rules_hold_for_simulated_clusters() {
-    let checked = seeds("1..16").filter(|seed| check(Run::new(*seed, "random", "random").traces));
+    let checked =
+        sweep(2, seeds("1..16")).filter(|seed| check(Run::new(*seed, "random", "random").traces));
     assert!(checked.count() > 0);
 }
 
 #[test]
 fn the_rules_hold_for_generated_services_with_long_names() {
-    let checked = seeds("1..22").filter(|seed| {
+    let checked = sweep(3, seeds("1..22")).filter(|seed| {
         let mut traces = synthetic_services::make(*seed).traces;
         for attribute in traces
             .resources

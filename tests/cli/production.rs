@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
+use raftlens_test_support::sweep;
 use raftlens_tracer::analysis::{
     Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Population, Report,
 };
@@ -255,13 +256,14 @@ fn more_evidence_keeps_a_right_answer_and_less_is_never_confidently_wrong() {
 
 #[test]
 fn the_headline_names_the_mechanism() {
-    for (fault, cause, conditions, words) in [
+    let rows = [
         ("packet-loss", "quorum_network", "constant", "packet loss store"),
         ("large-entries", "quorum_network", "none", "large messages"),
         ("hot-group", "poller_busy", "none", "busy with region 1"),
         ("overload", "poller_busy", "none", "load rose from"),
         ("voter-disks", "disk_sync", "five-voters", "fsync on stores 2, 3 and 4"),
-    ] {
+    ];
+    for (fault, cause, conditions, words) in sweep(1, rows) {
         let report = Run::with_fault(fault, cause, conditions).report();
         assert!(report.findings[0].headline.contains(words), "{}", report.findings[0].headline);
     }

@@ -129,9 +129,9 @@ fn slow_and_explain_on_raft_reads() {
         .find(|path| path.extension().is_some_and(|extension| extension == "jsonl"));
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
     let report = raftlens(directory, "slow reads.jsonl");
-    // The budget of the writes follows the findings.
-    let lines = report.lines().take_while(|line| !line.contains(" writes, "));
-    assert!(lines.count() <= 25, "{report}");
+    // The findings end within 25 lines, and the budget of the writes adds at most six.
+    let findings = report.lines().take_while(|line| !line.contains(" writes, ")).count();
+    assert!(findings <= 25 && report.lines().count() <= findings + 6, "{report}");
     assert_golden("reads.txt", &report);
     assert_golden("read.txt", &example(directory, &report));
 }

@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use raftlens_test_support::sweep;
+
 fn raftlens(directory: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.args(line.split_whitespace()).current_dir(directory);
@@ -93,7 +95,7 @@ fn each_kind_of_violation_has_its_picture() {
         ("M10", "split,merge", "nothing protects this lease"),
         ("P4", "drop,partition", "no answer came"),
     ];
-    for (rule, faults, says) in rows {
+    for (rule, faults, says) in sweep(1, rows) {
         let line = format!(
             "sim --seeds 1..400 --first --time 2s --faults {faults} --disable-rule {rule} --json -o {rule}"
         );

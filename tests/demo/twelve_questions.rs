@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftlens_test_support::sweep;
 use serde_json::Value;
 
 fn raftlens(arguments: &[&str], folder: &Path) -> Value {
@@ -58,8 +59,8 @@ impl Planted {
     fn answers(&self, cause: &str, question: &str) -> Vec<String> {
         let traces = self.traces.to_str().unwrap();
         let mut answers = Vec::new();
-        for id in self.slow_reads(cause).iter().take(30) {
-            let told = raftlens(&["explain", traces, id], self.folder.path());
+        for id in sweep(6, self.slow_reads(cause)).take(30) {
+            let told = raftlens(&["explain", traces, &id], self.folder.path());
             for answer in told["reads"][0]["answers"].as_array().unwrap() {
                 if answer["what"] == question {
                     answers.push(answer["answer"].as_str().unwrap().to_owned());

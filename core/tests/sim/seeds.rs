@@ -33,6 +33,14 @@ const FRESH_OPERATORS: u64 = 3000;
 /// The time limit for shrinking a failing script.
 const SHRINK_MAX: Duration = Duration::from_secs(45);
 
+/// Returns the first tenth of the seeds under `make test`, and otherwise all.
+fn sweep(seeds: Range<u64>) -> Range<u64> {
+    match std::env::var_os("RAFTLENS_QUICK") {
+        Some(_) => seeds.start..seeds.start + (seeds.end - seeds.start) / 10,
+        None => seeds,
+    }
+}
+
 fn from_env(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
 }
@@ -133,12 +141,12 @@ fn search_with_operators(seeds: Range<u64>) {
 
 #[test]
 fn fixed_seeds_have_no_violation() {
-    search_with_faults(FIXED_SEEDS, false);
+    search_with_faults(sweep(FIXED_SEEDS), false);
 }
 
 #[test]
 fn fixed_operator_runs_converge() {
-    search_with_operators(FIXED_OPERATORS);
+    search_with_operators(sweep(FIXED_OPERATORS));
 }
 
 #[test]

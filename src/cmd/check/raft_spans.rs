@@ -4,8 +4,8 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::details::defects::{self, Defect};
-use raftlens_tracer::analysis::details::{Capability, Coverage};
+use raftlens_tracer::analysis::inputs::defects::{self, Defect};
+use raftlens_tracer::analysis::inputs::{Capability, Coverage};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::{Document, DocumentOptions, Table, figures};

@@ -1,6 +1,6 @@
 //! Counts what `convert` writes, what the format loses of it, and what a viewer will not show.
 
-use raftlens_tracer::analysis::details::TraceIds;
+use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, Format, Loss, Losses};
 use raftlens_tracer::model::TraceSet;

@@ -10,7 +10,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
-use raftlens_tracer::analysis::details::{Origin, Replayed, Wanted, is_store_span};
+use raftlens_tracer::analysis::inputs::{Origin, Replayed, Wanted};
+use raftlens_tracer::analysis::spans::is_store_span;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::format::{self, ChunkWriter, Format, Loss, Warning, WriteFileError};

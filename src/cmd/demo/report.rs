@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftlens_tracer::analysis::details::Sketch;
+use raftlens_tracer::analysis::figures::Sketch;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{count, duration};
 use raftlens_tracer::document::{self, Document, DocumentOptions};

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
-use raftlens_tracer::analysis::details::{ComparedPart, Comparison, PartChange, is_read};
+use raftlens_tracer::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{self, duration};

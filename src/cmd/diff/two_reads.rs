@@ -2,8 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_tracer::analysis::details::WaitState;
-use raftlens_tracer::analysis::{Analysis, Population, Request};
+use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::{Document, Table};
 use raftlens_tracer::reader_view::wait_label;

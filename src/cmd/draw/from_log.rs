@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::ReadBranch;
+use raftlens_tracer::analysis::figures::ReadBranch;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::as_functions;
 use raftlens_tracer::model::{TraceId, TraceSet};

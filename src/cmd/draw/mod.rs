@@ -13,7 +13,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
-use raftlens_tracer::analysis::details::Wanted;
+use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{self, Analysis, Retain};
 use raftlens_tracer::document::figures;
 use raftlens_tracer::logs::{join, tell_nodes_apart};

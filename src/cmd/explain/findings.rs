@@ -1,7 +1,7 @@
 //! The findings on one request: those of `raftlens slow` that it is part of, and its own patterns.
 
-use raftlens_tracer::analysis::details::{Lead, ReasonKind, RequestReasons, TimeReason};
-use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::analysis::spans::{Lead, RequestReasons, TimeReason};
+use raftlens_tracer::analysis::{Analysis, Finding, ReasonKind};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;
 use raftlens_tracer::document::figures::{count, percent};

@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use others::Choice;
-use raftlens_tracer::analysis::details::{MainRequest, critical_path, is_store_span};
+use raftlens_tracer::analysis::spans::{MainRequest, critical_path, is_store_span};
 use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Document;

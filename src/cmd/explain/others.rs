@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use anyhow::{Result, bail};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::TraceSummary;
+use raftlens_tracer::analysis::inputs::TraceSummary;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{duration, short_id};

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_tracer::analysis::details::{Attribution, ThreadActivity, WaitState, critical_path};
-use raftlens_tracer::analysis::{Analysis, Population, Request};
+use raftlens_tracer::analysis::spans::{Attribution, ThreadActivity, critical_path};
+use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{count, dated_time_range, short_id, time_range};

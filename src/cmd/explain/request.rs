@@ -1,7 +1,7 @@
 //! Explains requests of any service: a summary line, the findings and the span tree.
 
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::{CriticalPath, Step, StepKind, last_end_ns, request_path};
+use raftlens_tracer::analysis::spans::{CriticalPath, Step, StepKind, last_end_ns, request_path};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::figures::{count, duration, short_id, time_range};

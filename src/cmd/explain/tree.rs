@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use raftlens_tracer::analysis::details::last_end_ns;
+use raftlens_tracer::analysis::spans::last_end_ns;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::document::Align::{Left, Right};
 use raftlens_tracer::document::Table;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::SLOWEST_PER_GROUP;
+use raftlens_tracer::analysis::inputs::SLOWEST_PER_GROUP;
 use raftlens_tracer::document::figures;
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};

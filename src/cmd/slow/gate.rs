@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use raftlens_tracer::analysis::details::WorseThan;
+use raftlens_tracer::analysis::figures::WorseThan;
 use raftlens_tracer::analysis::{Analysis, Report};
 use raftlens_tracer::document::figures::duration;
 

@@ -1,6 +1,6 @@
 //! JSON output of `raftlens slow`.
 
-use raftlens_tracer::analysis::details::{
+use raftlens_tracer::analysis::figures::{
     Breakdown, ClockPair, Difference, Operation, Outcome, Sketch, SlowGroup, SlowRequest,
     StateTotal,
 };

@@ -1,6 +1,6 @@
 //! The JSON report on store logs and metrics.
 
-use raftlens_tracer::analysis::details::{
+use raftlens_tracer::analysis::figures::{
     Breakdown, Diagnosis, DigestTotals, LogFinding, LogReport, Occurrence, SlowGroup, WarningGroup,
 };
 use serde_json::{Value, json};

@@ -17,8 +17,11 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use raftlens_tracer::analysis::details::{self, Predicate, ReasonKind, Test, Wanted, WhatIf};
-use raftlens_tracer::analysis::{Analysis, Basis, Finding, Options, Retain};
+use raftlens_tracer::analysis::figures::{self, WhatIf};
+use raftlens_tracer::analysis::inputs::Wanted;
+use raftlens_tracer::analysis::{
+    Analysis, Basis, Finding, Options, Predicate, ReasonKind, Retain, Test,
+};
 use raftlens_tracer::document::{Document, terminal};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::text::{Text, caveats};
@@ -165,10 +168,10 @@ impl SlowArgs {
         options.what_if.clone_from(&self.what_if);
         options.keeps_stacks = self.format() == FormatArg::Folded;
         options.group_by = match self.group_by {
-            GroupBy::Cause | GroupBy::Digest => details::GroupBy::Cause,
-            GroupBy::Region => details::GroupBy::Region,
-            GroupBy::Store => details::GroupBy::Store,
-            GroupBy::Mode => details::GroupBy::Mode,
+            GroupBy::Cause | GroupBy::Digest => figures::GroupBy::Cause,
+            GroupBy::Region => figures::GroupBy::Region,
+            GroupBy::Store => figures::GroupBy::Store,
+            GroupBy::Mode => figures::GroupBy::Mode,
         };
         self.analysis.apply(options, &self.fail_if_slower_than)
     }

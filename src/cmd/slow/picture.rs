@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::details::TraceIds;
+use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceSet;

@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::details::SpanMapping;
+use raftlens_tracer::analysis::SpanMapping;
 use raftlens_tracer::format;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::receiver::{Listen, Receiver, Settings};

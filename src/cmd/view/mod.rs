@@ -16,7 +16,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_tracer::analysis::details::Wanted;
+use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::receiver::Listen;

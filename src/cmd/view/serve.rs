@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, RwLock};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::details::SpanMapping;
+use raftlens_tracer::analysis::SpanMapping;
 use raftlens_tracer::receiver::Listen;
 use raftlens_viz::page::Page;
 use tokio::net::TcpListener;

@@ -7,6 +7,8 @@ use std::ffi::OsStr;
 use std::process::Command;
 use std::{env, fs};
 
+use raftlens_test_support::sweep;
+
 /// One line per subcommand. `--flag` takes no value, `--flag=` takes any, and `--flag=a|b` takes at
 /// least the listed ones.
 const PINS: &str = "tests/repository/released_names/command_line.txt";
@@ -94,7 +96,7 @@ fn released_subcommands_and_flags_are_accepted() {
     }
 
     let mut errors = Vec::new();
-    for (subcommand, flags) in &pins {
+    for (subcommand, flags) in sweep(3, &pins) {
         errors.extend(parse(subcommand, &[]).err());
         errors.extend(flags.iter().filter_map(|flag| check(subcommand, flag).err()));
     }

@@ -12,6 +12,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftlens_test_support::sweep;
+
 const GOLDEN: &str = "tests/repository/released_names/convert.txt";
 
 /// The arguments of each conversion: all spans as read, in each format. The default view of the viewer
@@ -117,7 +119,7 @@ fn fixtures_convert_as_released() {
     let (fixtures, golden) = (fixtures(), fs::read_to_string(GOLDEN).unwrap());
     assert!(golden.lines().count() > 100, "{GOLDEN} has lost its fixtures");
     let mut errors = Vec::new();
-    for line in golden.lines() {
+    for line in sweep(10, golden.lines()) {
         let columns: Vec<&str> = line.split(' ').collect();
         let [name, input, expected @ ..] = columns.as_slice() else { panic!("{GOLDEN}: {line}") };
         let Some(path) = fixtures.get(&(name.to_string(), input.to_string())) else {

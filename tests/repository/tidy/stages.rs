@@ -22,7 +22,8 @@ const RENDERERS: [&str; 5] = [
 ];
 
 /// The files through which outputs name the types of the analysis, and the module that has detectors.
-const EXPORTS: [&str; 2] = ["analysis/breakdown.rs", "analysis/details.rs"];
+const EXPORTS: [&str; 4] =
+    ["analysis/breakdown.rs", "analysis/figures.rs", "analysis/inputs.rs", "analysis/spans.rs"];
 const BACKEND: &str = "analysis/backend.rs";
 
 /// The code that may use `analysis::backend`: it runs the analysis on a sample, and renders nothing.
@@ -142,7 +143,7 @@ fn each_kind_of_violation_is_noticed() {
             "use crate::account::raft::attribution::{Share, attribute};",
         ),
         ("tracer/analysis/src/analysis/x.rs", "fn f() { crate::explain::judge(read, context); }"),
-        ("tracer/analysis/src/analysis/details.rs", "pub use crate::detect::totals::Totals;"),
+        ("tracer/analysis/src/analysis/figures.rs", "pub use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/breakdown.rs", "use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/mod.rs", "pub(crate) use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/show/x.rs", "use crate::analysis::backend::Totals;"),

@@ -9,3 +9,12 @@ pub mod runner;
 pub mod synthetic_reads;
 pub mod synthetic_services;
 pub mod workload;
+
+/// Returns the cases of a sweep: all of them, or the first `quick` under `make test`.
+///
+/// `make test` sets `RAFTLENS_QUICK`. List each test that calls this in `SWEEPS` in the Makefile, so
+/// that `make test-full` runs it again in full.
+pub fn sweep<T>(quick: usize, cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    let is_quick = std::env::var_os("RAFTLENS_QUICK").is_some();
+    cases.into_iter().take(if is_quick { quick } else { usize::MAX })
+}

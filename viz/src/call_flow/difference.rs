@@ -2,7 +2,7 @@
 
 use raftlens_graph::FlowGraph;
 use raftlens_graph::internal::{Distribution, PlotKind, Scope};
-use raftlens_tracer::analysis::details::is_read;
+use raftlens_tracer::analysis::spans::is_read;
 use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;

@@ -3,8 +3,7 @@
 use std::collections::HashSet;
 
 use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
-use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::details::{Part, Predicate, Test};
+use raftlens_tracer::analysis::{Finding, Part, Predicate, Test};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
 use raftlens_tracer::view::SpanView as _;

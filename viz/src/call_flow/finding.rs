@@ -4,8 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use raftlens_graph::internal::{Distribution, Mark, ReportSummary, Scope, units};
 use raftlens_graph::{FlowGraph, NodeId};
-use raftlens_tracer::analysis::details::{Component, Part, Pattern};
-use raftlens_tracer::analysis::{Finding, Place};
+use raftlens_tracer::analysis::{Component, Finding, Part, Pattern, Place};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, SpanKind};
 use raftlens_tracer::operation_names::is_name_of;

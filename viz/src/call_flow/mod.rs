@@ -23,7 +23,7 @@ use raftlens_graph::{
     CollapseOptions, DEFAULT_MAX_NODES, ExpandError, FlowGraph, FromTraceError, Options,
     RootOperation, fitted_font_size,
 };
-use raftlens_tracer::analysis::details::{Attribution, is_read, is_write};
+use raftlens_tracer::analysis::spans::{Attribution, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
@@ -253,7 +253,7 @@ fn draws_reads(
     let is_request = |read: &&Attribution| {
         let caller = assembly.parent(read.root).map(|parent| &spans[parent]);
         options.spans.root.is_some()
-            || caller.is_none_or(raftlens_tracer::analysis::details::is_store_span)
+            || caller.is_none_or(raftlens_tracer::analysis::spans::is_store_span)
     };
     let is_about_reads = finding.map_or_else(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use raftlens_graph::internal::{Scope, pluralize};
 use raftlens_graph::{Options, RootOperation, root_operations};
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::details::TraceIds;
+use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{TraceId, TraceSet};
 

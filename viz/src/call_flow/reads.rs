@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use raftlens_graph::FlowGraph;
 use raftlens_graph::internal::{Distribution, PlotKind, Sample, is_legible};
-use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::details::{Attribution, TraceIds, WaitState, is_read};
+use raftlens_tracer::analysis::inputs::TraceIds;
+use raftlens_tracer::analysis::spans::{Attribution, is_read};
+use raftlens_tracer::analysis::{Finding, WaitState};
 use raftlens_tracer::assemble::Assembly;
 
 use super::blocking_work::BlockingWork;

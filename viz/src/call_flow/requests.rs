@@ -7,7 +7,7 @@ use raftlens_graph::internal::{
 };
 use raftlens_graph::{DEFAULT_MAX_NODES, FlowGraph, FromTraceError, NodeId, Options};
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::analysis::details::{StepKind, is_read, is_store_span, request_path};
+use raftlens_tracer::analysis::spans::{StepKind, is_read, is_store_span, request_path};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;

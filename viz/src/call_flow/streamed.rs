@@ -4,7 +4,8 @@ use std::ops::ControlFlow;
 
 use raftlens_graph::internal::{RootOperationSum, Scope};
 use raftlens_graph::{FromTraceError, Options, RootOperation};
-use raftlens_tracer::analysis::details::{Attribution, Replayed, TraceIds, is_read, is_write};
+use raftlens_tracer::analysis::inputs::{Replayed, TraceIds};
+use raftlens_tracer::analysis::spans::{Attribution, is_read, is_write};
 use raftlens_tracer::analysis::{Analysis, Finding, Input, Population, Request};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::logs::tell_nodes_apart;

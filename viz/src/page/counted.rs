@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::TraceSummary;
+use raftlens_tracer::analysis::inputs::TraceSummary;
 
 use super::Page;
 use super::content::Content;

@@ -1,8 +1,8 @@
 //! The page's top-level findings: those of the report, with the requests that each finding affects.
 
 use foldhash::HashMap;
-use raftlens_tracer::analysis::details::{Breakdown, Pattern, Reason, RequestLimit};
-use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::analysis::figures::{Breakdown, Reason, RequestLimit};
+use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::incident::summary;
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;

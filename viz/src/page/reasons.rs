@@ -1,6 +1,6 @@
 //! The text of the cause in the row of a slow or failed request.
 
-use raftlens_tracer::analysis::details::{Lead, TimeReason, first_failure};
+use raftlens_tracer::analysis::spans::{Lead, TimeReason, first_failure};
 use raftlens_tracer::analysis::{Cause, Class, Place, Request};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{Span, Status};

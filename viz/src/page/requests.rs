@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
-use raftlens_tracer::analysis::details::request_path;
+use raftlens_tracer::analysis::spans::request_path;
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::conventions::OWNER;

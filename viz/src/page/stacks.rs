@@ -1,7 +1,7 @@
 //! Critical paths as call stacks, for the flame graph. A Raft read has its wait states instead.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::analysis::details::{Attribution, CriticalPath};
+use raftlens_tracer::analysis::spans::{Attribution, CriticalPath};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::reader_view::wait_label;
 

@@ -5,8 +5,7 @@
 //! for waits. It is therefore shown in the reader's view, with one bar per wait, and the recorded
 //! spans are available alongside.
 
-use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::analysis::details::WaitState;
+use raftlens_tracer::analysis::{Analysis, WaitState};
 use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::model::{Link, Value};

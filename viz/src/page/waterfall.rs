@@ -2,7 +2,8 @@
 //! incoming links.
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
-use raftlens_tracer::analysis::details::{WaitState, awaited_path};
+use raftlens_tracer::analysis::WaitState;
+use raftlens_tracer::analysis::spans::awaited_path;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{ArcStr, Span, SpanEvent, SpanKind, Status, TraceSet};
 use raftlens_tracer::reader_view::wait_label;

@@ -6,6 +6,9 @@ use raftlens_model::TraceSet;
 use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 
+pub use crate::detect::services::census::{
+    Census, CountedFinding, MatchCounts, SLOW_MIN, SLOW_RATIO_MIN, is_mostly_slow,
+};
 pub use crate::detect::services::keys;
 pub use crate::detect::services::reason::Reasons;
 pub use crate::detect::services::select::counted::{

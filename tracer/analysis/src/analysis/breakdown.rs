@@ -15,7 +15,7 @@ use crate::prepare::window::open_traces::Overflow;
 use crate::results::budget::Population;
 use crate::results::cause::Cause;
 use crate::results::evidence::NodeName;
-use crate::results::logs::{Diagnosis, Occurrence, ReadBranch};
+use crate::results::logs::{Diagnosis, LogReport, Occurrence, ReadBranch};
 use crate::results::reason::Reason;
 use crate::results::tables::{Difference, NewError, Operation, RequestLimit, StateTotal};
 
@@ -32,6 +32,8 @@ pub struct Breakdown {
     pub requests: RequestBreakdown,
     /// What logs and metrics say about nodes.
     pub nodes: NodeBreakdown,
+    /// The tables of logs and metrics, if the input has any.
+    pub logs: Option<LogReport>,
 }
 
 impl Breakdown {

@@ -11,16 +11,20 @@
 #[doc(hidden)]
 pub mod backend;
 pub(crate) mod breakdown;
-#[doc(hidden)]
-pub mod details;
 mod excerpt;
+#[doc(hidden)]
+pub mod figures;
 mod index;
+#[doc(hidden)]
+pub mod inputs;
 mod intake;
 pub(crate) mod one_trace;
 pub(crate) mod options;
 pub(crate) mod pipeline;
 mod replay;
 mod rounds;
+#[doc(hidden)]
+pub mod spans;
 mod summarize;
 mod warnings;
 
@@ -42,20 +46,26 @@ use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
 
+pub use raftlens_model::WaitState;
+
 pub use crate::prepare::filter::Filter;
 pub use crate::prepare::inputs::{Input, InputError};
+pub use crate::prepare::mapping::SpanMapping;
 pub use crate::prepare::period::Moment;
 pub use crate::requests::explanation::Explanation;
 pub(crate) use crate::requests::explanation::Subject;
 pub use crate::requests::request::{Class, Request};
-pub use crate::results::budget::{Budget, Population};
+pub use crate::results::budget::{Budget, BudgetRow, Population};
 pub use crate::results::cause::Cause;
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;
-pub use crate::results::finding::{Basis, Finding};
+pub use crate::results::finding::{
+    Basis, Component, Finding, Novelty, Part, Pattern, Predicate, ReasonKind, ShareOf, Test,
+};
 pub use crate::results::gap::{Gap, GapKind};
 pub use crate::results::place::Place;
 pub use crate::results::report::Report;
+pub use crate::stats::significance::Counts;
 pub use one_trace::Segment;
 pub use options::{Options, Retain};
 
@@ -80,7 +90,6 @@ pub struct Analysis {
     breakdown: Breakdown,
     /// The state of the detectors, for use as a baseline, and the retained spans. No output sees it.
     totals: Totals,
-    logs: Option<LogReport>,
     pub(crate) history: History,
     options: Options,
     input_notes: Vec<InputNote>,
@@ -154,10 +163,9 @@ impl Analysis {
         Analysis {
             report,
             requests,
-            breakdown: summarize::summarize(&mut totals, options.is_baseline),
+            breakdown: Breakdown { logs, ..summarize::summarize(&mut totals, options.is_baseline) },
             history: mem::take(&mut totals.reads.history),
             totals,
-            logs,
             options: options.clone(),
             input_notes: Vec::new(),
             reader_warnings: Vec::new(),
@@ -219,9 +227,9 @@ impl Analysis {
         self.totals.paths = Default::default();
         (self.totals.reads, self.totals.writes) = Default::default();
 
-        // Pictures of single requests still need the clocks.
-        let input = mem::take(&mut self.breakdown.input);
-        self.breakdown = Breakdown { input, ..Breakdown::default() };
+        // Pictures of single requests still need the clocks and the logs.
+        let Breakdown { input, logs, .. } = mem::take(&mut self.breakdown);
+        self.breakdown = Breakdown { input, logs, ..Breakdown::default() };
     }
 
     /// Returns the figures behind the report, for `--verbose` and `--json`.
@@ -246,7 +254,7 @@ impl Analysis {
     /// Returns the details of logs and metrics, if the input has any.
     #[doc(hidden)]
     pub fn logs(&self) -> Option<&LogReport> {
-        self.logs.as_ref()
+        self.breakdown.logs.as_ref()
     }
 
     /// Returns the number of counted requests that were judged by the logs.

@@ -206,6 +206,9 @@ impl Analysis {
     }
 
     /// Returns the findings and the own reasons of the request with this root span.
+    ///
+    /// The own reasons are computed on demand, because the spans of a large input are only loaded for
+    /// the requests that are shown. They depend on nothing but those spans.
     #[doc(hidden)]
     pub fn reasons(&self, assembly: &Assembly<'_>, root: usize) -> RequestReasons<'_> {
         let request = assembly.traces().spans.get(root).and_then(|span| self.request(span));

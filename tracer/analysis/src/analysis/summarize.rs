@@ -28,6 +28,7 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
         requests: requests(&totals.paths, is_baseline),
         // The totals of reads and of writes see the same events.
         nodes: nodes(totals.reads.logs()),
+        logs: None,
     }
 }
 

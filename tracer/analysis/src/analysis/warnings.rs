@@ -46,7 +46,7 @@ impl Analysis {
     pub fn refused_options(&self) -> Vec<String> {
         let Analysis { options, report, totals, .. } = self;
         let has_store = totals.reads.request_count() + totals.writes.request_count() > 0;
-        let has_metrics = self.logs.as_ref().is_some_and(|logs| logs.dumps > 0);
+        let has_metrics = self.logs().is_some_and(|logs| logs.dumps > 0);
         let has_node_findings = report
             .findings
             .iter()

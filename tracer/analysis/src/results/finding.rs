@@ -20,11 +20,26 @@ use crate::tuning::TUNING;
 type Label = &'static str;
 
 /// One cause of slow or failed requests, Raft reads or writes, or one problem in logs and metrics.
+///
+/// Most programs need one field for each question. The others add detail, and are in the same order.
+///
+/// | question | start with | detail |
+/// |---|---|---|
+/// | what | [`headline`](Self::headline) | `kind`, `label`, `cause`, `wait_state`, `pattern` |
+/// | where | [`at_fault`](Self::at_fault) | `component`, `parts`, `predicate`, `also`, `callers` |
+/// | when | [`windows_ns`](Self::windows_ns) | `period_ns`, `window` |
+/// | how much | [`excess_ns`](Self::excess_ns) | `share`, `affected`, `counts`, `error_rates`, `estimate` |
+/// | how sure | [`confidence`](Self::confidence) | `basis`, `novelty`, `is_inconclusive` |
+/// | evidence | [`evidence`](Self::evidence) | `cited`, `table`, `examples`, `culprits`, `requests` |
+/// | advice | [`help`](Self::help) | |
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(default = "Finding::empty")]
 #[non_exhaustive]
 pub struct Finding {
-    /// The category, as in [`Reason::kind`](crate::explain::Reason::kind).
+    // What.
+    /// The finding in one line, without the label.
+    pub headline: String,
+    /// The category.
     pub kind: ReasonKind,
     /// A short term for reports, such as `regression`, `N+1` or `errors`.
     #[serde(deserialize_with = "label")]
@@ -35,50 +50,32 @@ pub struct Finding {
     /// The wait state in which the affected reads or writes lost the most time.
     #[serde(with = "by_name")]
     pub wait_state: Option<WaitState>,
-    /// The places at fault, the most suspect first; empty if the input does not show any.
-    pub at_fault: Vec<Place>,
-    /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
-    pub place: Option<String>,
-    /// The episodes of its requests or events, in nanoseconds since the Unix epoch.
-    pub windows_ns: Vec<Range<u64>>,
-    /// The time from one episode to the next in nanoseconds, if they recur regularly.
-    pub period_ns: Option<u64>,
-    /// What a fix would gain, if the input has enough unselected requests to tell.
-    pub estimate: Option<Estimate>,
-    /// The root operations of the application's requests that a cause in a Raft store slows.
-    pub callers: Vec<String>,
-    /// The lines of logs and metrics that support it. Exports do not store them.
-    #[serde(skip_deserializing)]
-    pub cited: Vec<Evidence>,
-    /// The kind of evidence that it rests on.
-    pub basis: Basis,
-    /// All wait states and places in which they lost much time.
-    #[serde(skip)]
-    pub(crate) waits: Vec<(WaitState, String)>,
-    /// The main verdict on each place at fault, in one line.
-    #[serde(skip)]
-    pub(crate) verdicts: Vec<(Place, String)>,
-    /// The finding in one line, without the label.
-    pub headline: String,
-    /// The strength of the evidence.
-    pub confidence: Confidence,
-    /// Whether the baseline has it too; `None` without a baseline, or if that is inconclusive.
-    pub novelty: Option<Novelty>,
-    /// Whether the baseline lacks it, but it is too rare or too small to be called new.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_inconclusive: bool,
-    /// Where most of the time goes, or where the failures start.
-    pub component: Component,
-    /// The service at fault, if one component does not say it all: a transit time has two ends.
-    pub suspects: Vec<String>,
     /// The way in which the time is lost.
     pub pattern: Option<Pattern>,
+
+    // Where.
+    /// The places at fault, the most suspect first; empty if the input does not show any.
+    pub at_fault: Vec<Place>,
+    /// Where most of the time goes, or where the failures start.
+    pub component: Component,
+    /// The components that regressed, the one with the most excess time first.
+    pub parts: Vec<ChangedPart>,
     /// The attribute that sets the affected requests or calls apart.
     pub predicate: Option<Predicate>,
     /// Other attributes that select the same requests or calls.
     pub also: Vec<Predicate>,
+    /// The root operations of the application's requests that a cause in a Raft store slows.
+    pub callers: Vec<String>,
+
+    // When.
+    /// The episodes of its requests or events, in nanoseconds since the Unix epoch.
+    pub windows_ns: Vec<Range<u64>>,
+    /// The time from one episode to the next in nanoseconds, if they recur regularly.
+    pub period_ns: Option<u64>,
     /// When it started and ended, if that is within the input.
     pub window: Option<Window>,
+
+    // How much.
     /// Critical-path time above the baseline, summed over all requests, in nanoseconds.
     pub excess_ns: u64,
     /// The fraction that it accounts for, of the total that `share_of` names.
@@ -91,14 +88,28 @@ pub struct Finding {
     pub counts: Counts,
     /// The fractions of calls that fail or end early, in the reference and in the affected group.
     pub error_rates: Option<[f64; 2]>,
-    /// Durations with and without it.
-    pub table: Option<FindingTable>,
-    /// The components that regressed, the one with the most excess time first.
-    pub parts: Vec<ChangedPart>,
+    /// What a fix would gain, if the input has enough unselected requests to tell.
+    pub estimate: Option<Estimate>,
+
+    // How sure.
+    /// The strength of the evidence.
+    pub confidence: Confidence,
+    /// The kind of evidence that it rests on.
+    pub basis: Basis,
+    /// Whether the baseline has it too; `None` without a baseline, or if that is inconclusive.
+    pub novelty: Option<Novelty>,
+    /// Whether the baseline lacks it, but it is too rare or too small to be called new.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_inconclusive: bool,
+
+    // Evidence.
     /// Supporting facts, one line each.
     pub evidence: Vec<String>,
-    /// The next checks, including those that distinguish alternative causes.
-    pub help: Vec<String>,
+    /// The lines of logs and metrics that support it. Exports do not store them.
+    #[serde(skip_deserializing)]
+    pub cited: Vec<Evidence>,
+    /// Durations with and without it.
+    pub table: Option<FindingTable>,
     /// Traces that show it, the clearest first.
     #[serde(with = "hexadecimal")]
     pub examples: Vec<TraceId>,
@@ -109,10 +120,33 @@ pub struct Finding {
     /// Complete only with [`Retain::Requests`](crate::analysis::Retain::Requests).
     #[serde(skip)]
     pub requests: Vec<TraceId>,
+
+    // Advice.
+    /// The next checks, including those that distinguish alternative causes.
+    pub help: Vec<String>,
+
+    // For the ranking and the pictures.
+    /// All wait states and places in which they lost much time.
+    #[serde(skip)]
+    pub(crate) waits: Vec<(WaitState, String)>,
+    /// The main verdict on each place at fault, in one line.
+    #[serde(skip)]
+    pub(crate) verdicts: Vec<(Place, String)>,
+
+    // Released fields that repeat another.
+    /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
+    #[doc(hidden)]
+    #[deprecated = "use `at_fault`"]
+    pub place: Option<String>,
+    /// The service at fault, if one component does not say it all: a transit time has two ends.
+    #[doc(hidden)]
+    #[deprecated = "use `at_fault`"]
+    pub suspects: Vec<String>,
 }
 
 impl Finding {
     /// Returns a finding without content, whose fields the caller sets.
+    #[allow(deprecated, reason = "fills a released field")]
     pub(crate) fn empty() -> Finding {
         Finding {
             kind: ReasonKind::SlowOperation,
@@ -535,6 +569,7 @@ impl Pattern {
 
 impl Finding {
     /// Returns the subject in a few words: the predicate, the service or the operation.
+    #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     pub fn subject(&self) -> String {
         match (self.kind, &self.predicate) {
             (ReasonKind::Attribute | ReasonKind::Failures, Some(predicate)) => {

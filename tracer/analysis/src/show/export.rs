@@ -8,7 +8,7 @@ use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value, find};
 
 use crate::account::raft::attribution::{is_read, is_write};
-use crate::analysis::details::TraceIds;
+use crate::analysis::inputs::TraceIds;
 use crate::analysis::{Analysis, Class, Finding, Request};
 use crate::prepare::stored::{self, StoredReport};
 use crate::results::budget::Population;

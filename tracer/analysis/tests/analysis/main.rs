@@ -1,6 +1,7 @@
 //! Trace assembly, clock correction, critical paths, causes, and traces prepared for viewers.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+mod analyzed;
 mod assembling;
 mod causes_in_services;
 mod clocks;

@@ -5,16 +5,11 @@
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-use raftlens_analysis::explain::{Explained, Explainer, ReasonKind, Settings};
-use raftlens_model::TraceSet;
+use raftlens_analysis::analysis::Finding;
+use raftlens_analysis::explain::{Explainer, ReasonKind, Settings};
 use raftlens_test_support::synthetic_services::{Cause, make, make_with};
 
-fn explain(traces: TraceSet) -> Explained {
-    let mut explainer =
-        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
-    explainer.add(traces);
-    explainer.finish()
-}
+use crate::analyzed::analyzed;
 
 #[test]
 fn injected_causes_are_the_first_finding() {
@@ -23,8 +18,8 @@ fn injected_causes_are_the_first_finding() {
     let (mut right, mut clean_right, mut all, mut clean) = (0, 0, 0, 0);
     for seed in first.parse::<u64>().unwrap()..=last.parse().unwrap() {
         let made = make(seed);
-        let explained = explain(made.traces);
-        let reasons = &explained.paths.reasons().reasons;
+        let analysis = analyzed(made.traces);
+        let reasons: Vec<_> = analysis.report().findings.iter().map(Finding::to_reason).collect();
         let found = reasons.first().map(|reason| match reason.kind {
             ReasonKind::Attribute => match reason.what.split_once(">=") {
                 Some((key, _)) => format!("{key}>="),
@@ -55,13 +50,13 @@ fn injected_causes_are_the_first_finding() {
 fn counts_can_be_checked() {
     let made = make_with(7, Cause::Attribute);
     let (key, value) = made.causes[0].split_once('=').unwrap();
-    let explained = explain(made.traces.clone());
-    let found = explained.paths.reasons();
-    let reason = &found.reasons[0];
-    assert_eq!(reason.what, made.causes[0]);
+    let analysis = analyzed(made.traces.clone());
+    let finding = &analysis.report().findings[0];
+    assert_eq!(finding.subject(), made.causes[0]);
     // Recount the roots with the attribute, above and below their operation's threshold. A finding
     // may cover only some operations.
-    let limit = |name: &str| found.limits.iter().find(|limit| limit.operation.ends_with(name));
+    let limits = &analysis.breakdown().requests.search.thresholds;
+    let limit = |name: &str| limits.iter().find(|limit| limit.operation.ends_with(name));
     let (mut slow_with, mut slow, mut others_with, mut others) = (0, 0, 0, 0);
     for span in made.traces.spans.iter().filter(|span| span.parent_span_id.is_none()) {
         let has = u64::from(span.text(key) == Some(value));
@@ -73,7 +68,8 @@ fn counts_can_be_checked() {
         }
     }
     let counted = [slow_with, slow, others_with, others];
-    assert_eq!([reason.slow_with, reason.slow, reason.others_with, reason.others], counted);
+    let found = finding.counts;
+    assert_eq!([found.slow_with, found.slow, found.others_with, found.others], counted);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use raftlens_formats::format::{Detail, Fate, Format, losses, read, write};
 use raftlens_model::parents::Parents;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_test_support::edge_case_traces::Maker;
+use raftlens_test_support::sweep;
 
 /// The writable formats.
 const WRITTEN: [Format; 5] = [
@@ -74,7 +75,7 @@ fn assert_same(found: &TraceSet, expected: &TraceSet, what: &str) {
 
 #[test]
 fn every_pair_of_formats_round_trips() {
-    for seed in 0..80 {
+    for seed in sweep(8, 0..80) {
         let set = Maker::new(seed).set();
         for first in WRITTEN {
             let once = through(&set, first);

@@ -3,6 +3,7 @@
 use raftlens_formats::format::{Format, FormatError, OtlpLines, detect, read, read_partial, write};
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
 use raftlens_test_support::random_traces::{Maker, content};
+use raftlens_test_support::sweep;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -52,7 +53,7 @@ fn a_nan_survives() {
 
 #[test]
 fn a_truncated_file_yields_its_complete_spans() {
-    for seed in 0..3 {
+    for seed in sweep(1, 0..3) {
         let mut set = Maker(SmallRng::seed_from_u64(seed)).set();
         set.spans.truncate(5);
         let whole = content(&set);

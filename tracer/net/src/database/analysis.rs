@@ -8,13 +8,14 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use raftlens_analysis::analysis::backend::{Reasons, Totals, detect};
-use raftlens_analysis::analysis::details::adjusted_count;
-use raftlens_analysis::analysis::{Options, Retain};
+use raftlens_analysis::analysis::backend::{
+    Census, CountedFinding, MatchCounts, Reasons, Totals, detect,
+};
+use raftlens_analysis::analysis::inputs::adjusted_count;
+use raftlens_analysis::analysis::{Finding, Options, Retain};
 use raftlens_analysis::explain::Settings;
 use raftlens_model::{Span, TraceId, TraceSet};
 
-use super::findings::{MatchCounts, apply_counts};
 use super::predicates::{LabelledPredicate, Sample};
 use super::thresholds::{SlowThreshold, position, slow};
 use super::{Asked, PreliminaryResult};
@@ -107,31 +108,51 @@ pub(super) fn analyse<C: Counter>(
     }
     preview(sample.paths.reasons());
     let fetched = unweighted(sample.paths.reasons());
-    let findings = std::mem::take(&mut sample.paths.reasons_mut().findings);
-    let budget = std::mem::take(&mut sample.paths.reasons_mut().budget);
-    explained.paths.adopt_requests(sample.paths);
+
+    let census = take_census(counter, traces, &sample.paths.reasons().findings)?;
+    explained.paths.add_census(sample.paths, census);
+    Ok(Asked { fetched, ..Asked::from_fetched(explained) })
+}
+
+/// Has the backend count the `findings` of the sampled `traces`, and suspicious attribute values.
+fn take_census<C: Counter>(
+    counter: &C,
+    traces: &TraceSet,
+    findings: &[Finding],
+) -> Result<Census, C::Error> {
+    let thresholds = counter.thresholds();
     let slow_ids = slow_traces(traces, thresholds);
     let sample = Sample { traces, slow: &slow_ids };
-    let mut predicates: Vec<_> =
+    let predicates: Vec<Option<LabelledPredicate>> =
         findings.iter().take(COUNTED_MAX).map(|finding| sample.predicate(finding)).collect();
-    predicates.resize(findings.len(), None);
-    let values = if all_slow > 0 { counter.contrast()? } else { Vec::new() };
+    let values = if slow(thresholds) > 0 { counter.contrast()? } else { Vec::new() };
+
+    // One query counts all predicates, and answers in their order.
     let all: Vec<&LabelledPredicate> = predicates.iter().flatten().chain(&values).collect();
     let counts = if all.is_empty() { Vec::new() } else { counter.count(&all)? };
-    let report = explained.paths.reasons_mut();
-    (report.requests, report.slow, report.failed) = (requests, all_slow, counter.failed()?);
-    (report.period_ns, report.sampled) = (Some(counter.period_ns()), None);
-    report.budget = budget;
-    report.limits = thresholds.iter().map(SlowThreshold::to_limit).collect();
-    report.set_findings(apply_counts(
+    let mut counts = counts.into_iter();
+    let findings = predicates
+        .into_iter()
+        .map(|predicate| {
+            Some(CountedFinding { criterion: predicate?.criterion, matches: counts.next()? })
+        })
+        .collect();
+    let values = values
+        .into_iter()
+        .zip(counts)
+        .filter_map(|(value, matches)| Some((value.attribute?, matches)))
+        .collect();
+
+    Ok(Census {
+        requests: counter.requests(),
+        slow: slow(thresholds),
+        failed: counter.failed()?,
+        period_ns: counter.period_ns(),
+        limits: thresholds.iter().map(SlowThreshold::to_limit).collect(),
+        slow_requests: slow_ids.into_iter().collect(),
         findings,
-        &predicates,
-        &values,
-        &counts,
-        &counter.period_ns(),
-    ));
-    report.slow_requests = slow_ids.into_iter().collect();
-    Ok(Asked { fetched, ..Asked::from_fetched(explained) })
+        values,
+    })
 }
 
 /// Analyses traces like a file.

@@ -32,7 +32,6 @@
 
 mod analysis;
 mod clickhouse;
-mod findings;
 mod onset;
 mod predicates;
 mod tempo;
@@ -40,7 +39,7 @@ mod thresholds;
 
 use clickhouse::run;
 use raftlens_analysis::analysis::backend::Totals;
-use raftlens_analysis::analysis::details::Reason;
+use raftlens_analysis::analysis::figures::Reason;
 use raftlens_analysis::explain::Settings;
 
 use crate::live::clickhouse::connection::Connection;

@@ -5,9 +5,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use raftlens_analysis::analysis::Finding;
 use raftlens_analysis::analysis::backend::keys::{is_of_time, is_symptom};
-use raftlens_analysis::analysis::details::{self, Component, ReasonKind, Test};
+use raftlens_analysis::analysis::{self, Component, Finding, ReasonKind, Test};
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
@@ -60,7 +59,7 @@ pub(super) enum Predicate {
 pub(super) struct LabelledPredicate {
     pub(super) predicate: Predicate,
     /// The attribute test that it stands for, if any.
-    pub(super) attribute: Option<details::Predicate>,
+    pub(super) attribute: Option<analysis::Predicate>,
     /// Describes a predicate that only approximates its finding.
     pub(super) criterion: Option<String>,
     /// Whether it identifies where requests are slow, as opposed to which requests are.
@@ -73,7 +72,7 @@ impl LabelledPredicate {
     pub(super) fn from_value(key: Key, value: Value) -> Option<LabelledPredicate> {
         let text = as_text(&value).filter(|text| !text.is_empty())?;
         let is_cause = !is_symptom(&key.name) && !is_of_time(&key.name);
-        let attribute = Some(details::Predicate::new(&key.name, Test::Equals(text)));
+        let attribute = Some(analysis::Predicate::new(&key.name, Test::Equals(text)));
         let predicate = Predicate::OnRoot(Condition::Is(key, value));
         is_cause.then_some(LabelledPredicate {
             predicate,
@@ -128,7 +127,7 @@ impl Sample<'_> {
         resource.and_then(Resource::service_name).unwrap_or("")
     }
 
-    fn attribute_predicate(&self, predicate: &details::Predicate) -> Option<Predicate> {
+    fn attribute_predicate(&self, predicate: &analysis::Predicate) -> Option<Predicate> {
         let (key, test) = (predicate.key.as_str(), &predicate.test);
         let matches =
             |attribute: &&Attribute| *attribute.key == *key && passes(test, &attribute.value);

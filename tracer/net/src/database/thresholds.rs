@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_analysis::analysis::backend::{CountedOperation, STEP_LIMITS, limits_of_counted};
-use raftlens_analysis::analysis::details::RequestLimit;
+use raftlens_analysis::analysis::figures::RequestLimit;
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 

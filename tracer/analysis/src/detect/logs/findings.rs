@@ -15,6 +15,7 @@ pub(crate) fn findings(report: &LogReport) -> Vec<Finding> {
 }
 
 /// Converts one cause, among all that explain `total_ns` nanoseconds of `slow` requests.
+#[allow(deprecated, reason = "fills a released field")]
 fn finding(found: &LogFinding, total_ns: f64, slow: u64) -> Finding {
     let diagnosis = &found.diagnosis;
     let mut finding =

@@ -13,6 +13,7 @@
 
 pub(crate) mod analyzer;
 pub(crate) mod budget;
+pub(crate) mod census;
 pub(crate) mod compare;
 pub(crate) mod detect;
 pub(crate) mod diff;

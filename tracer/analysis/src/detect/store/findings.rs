@@ -102,6 +102,7 @@ struct Affected<'a> {
     totals: &'a CauseTotals,
 }
 
+#[allow(deprecated, reason = "fills a released field")]
 fn finding(key: CauseKey, mut parts: Vec<Affected<'_>>, all_excess_ns: f64) -> Option<Finding> {
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
@@ -284,6 +285,7 @@ fn novelty(cause: CauseKey, parts: &[Affected<'_>]) -> Option<Novelty> {
 
 /// Reports a significant rise over the baseline that no new cause accounts for, as when all reads
 /// take half as long again. It names the wait state with the most excess time.
+#[allow(deprecated, reason = "fills a released field")]
 fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
     // A log has only the slow requests, so its latencies cannot be compared.
     if totals.logged > 0 {

@@ -54,6 +54,7 @@ impl Placement {
 }
 
 /// Returns the finding if 95% of the normal reads went to followers that are far from one leader.
+#[allow(deprecated, reason = "fills a released field")]
 pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let ((leader, busiest), main) =
         totals.placement.0.iter().max_by_key(|(_, remote)| remote.reads)?;

@@ -3,7 +3,7 @@
 
 use raftlens_model::{Span, TraceSet};
 
-use super::{is_drawn, names, read};
+use super::{is_drawn, read};
 use crate::analysis::Analysis;
 use crate::analysis::one_trace::MAIN_REQUEST_DIVISOR;
 use crate::prepare::stored;
@@ -34,13 +34,9 @@ fn title(root: &Span, analysis: &Analysis) -> Option<String> {
     let requests = analysis.requests_in(root.trace_id).iter();
     let in_store = requests.filter(|request| request.waits().is_some());
     let worst = in_store.max_by_key(|request| (request.class, request.duration_ns))?;
-    let fault = read::fault(worst);
-
-    // The client span of the simulator has no name worth keeping.
-    if root.attribute("sim.op").is_some() {
-        return Some(names::root_name(&worst.waits()?.facts, fault.as_deref()));
+    if worst.duration_ns < root.duration_ns() / MAIN_REQUEST_DIVISOR {
+        return None;
     }
 
-    let fault = fault.filter(|_| worst.duration_ns >= root.duration_ns() / MAIN_REQUEST_DIVISOR)?;
-    Some(format!("{}: {fault}", root.name))
+    Some(format!("{}: {}", root.name, read::fault(worst)?))
 }

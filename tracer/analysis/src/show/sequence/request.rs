@@ -21,8 +21,8 @@ use super::model::{ActivationKind, Emphasis, Label, Loop, MessageKind, Sequence}
 use super::wording::{capitalized, counted, timed, trace};
 use crate::account::critical_path::{request_path, whole_path};
 use crate::analysis::Finding;
-use crate::analysis::details::TimeReason;
 use crate::analysis::one_trace::{Lead, RequestReasons};
+use crate::analysis::spans::TimeReason;
 use crate::prepare::clocks::{Clocks, node_name};
 use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::stats::periods::{length, overlap};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raftlens_model::sketch::Sketch;
 
 use crate::analysis::Analysis;
-use crate::analysis::details::{
+use crate::analysis::figures::{
     DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
 };
 use crate::analysis::options::Options;

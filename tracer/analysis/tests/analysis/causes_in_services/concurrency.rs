@@ -1,6 +1,6 @@
 //! Concurrency limits, and what only looks like one.
 
-use raftlens_analysis::explain::{Finding, Pattern, ShareOf};
+use raftlens_analysis::analysis::{Finding, Pattern, ShareOf};
 use raftlens_model::SpanKind;
 
 use super::{DATABASE, Run};
@@ -34,15 +34,15 @@ fn fan_outs(workers: usize, apart_us: u64) -> Run {
 }
 
 fn limits(run: Run) -> Vec<Finding> {
-    let mut findings = run.reasons().findings;
+    let mut findings = run.findings();
     findings.retain(|finding| finding.pattern == Some(Pattern::ConcurrencyLimit));
     findings
 }
 
 #[test]
 fn a_worker_pool_is_found_and_is_no_n_plus_1() {
-    let found = fan_outs(2, 150_000).reasons();
-    let [first] = &found.findings[..] else { panic!("{:?}", found.reasons) };
+    let found = fan_outs(2, 150_000).findings();
+    let [first] = &found[..] else { panic!("{:?}", found) };
     assert!(first.headline.starts_with("calls of till GET /leg run 2 at a time"), "{first:?}");
     assert!(first.evidence.iter().any(|line| line.starts_with("held ")), "{first:?}");
     assert!(first.help[0].contains("pool"), "{first:?}");
@@ -52,11 +52,9 @@ fn a_worker_pool_is_found_and_is_no_n_plus_1() {
 #[test]
 fn a_smaller_pool_is_a_regression_although_no_call_is_slower() {
     for (workers, label) in [(3, "concurrency limit"), (1, "lost parallelism")] {
-        let mut explained = fan_outs(workers, 900_000).explain_all();
-        explained.compare_with(&fan_outs(100, 900_000).explain_all());
-        let found = explained.paths.reasons();
-        assert!(found.findings[0].is_current(), "{:?}", found.reasons);
-        assert_eq!(found.findings[0].label, label, "{:?}", found.reasons);
+        let found = fan_outs(workers, 900_000).findings_against(fan_outs(100, 900_000));
+        assert!(found[0].is_current(), "{:?}", found);
+        assert_eq!(found[0].label, label, "{:?}", found);
     }
 }
 
@@ -77,11 +75,9 @@ fn two_calls_that_no_longer_overlap_are_lost_parallelism() {
                 run.span(trace, (0, name, SpanKind::Client, Some(root), times), &[]);
             }
         }
-        run.explain_all()
+        run
     };
-    let mut explained = run(false);
-    explained.compare_with(&run(true));
-    assert_eq!(explained.paths.reasons().findings[0].label, "lost parallelism");
+    assert_eq!(run(false).findings_against(run(true))[0].label, "lost parallelism");
 }
 
 /// Six clients that each send their next request soon after a response.

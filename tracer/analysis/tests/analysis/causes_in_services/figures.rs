@@ -1,9 +1,10 @@
 //! The unit that a finding names, and the figures that it gives.
 
-use raftlens_analysis::explain::{Novelty, ReasonKind};
+use raftlens_analysis::analysis::{Novelty, ReasonKind};
 use raftlens_model::{SpanKind, Status};
 
 use super::Run;
+use crate::analyzed::compared;
 
 /// Requests with a lookup by id. Those for which `misses` holds also sum up the same table.
 fn with_misses(misses: impl Fn(u64) -> bool) -> Run {
@@ -31,8 +32,8 @@ fn with_misses(misses: impl Fn(u64) -> bool) -> Run {
 
 #[test]
 fn a_statement_that_only_slow_requests_run_is_the_finding() {
-    let found = with_misses(|number| number % 4 == 0).reasons();
-    let [first] = &found.findings[..] else { panic!("{:?}", found.reasons) };
+    let found = with_misses(|number| number % 4 == 0).findings();
+    let [first] = &found[..] else { panic!("{:?}", found) };
     assert_eq!((first.kind, first.affected), (ReasonKind::OtherCalls, 75));
     let statement = "SELECT SUM(pears) FROM crates WHERE shelf = ?";
     assert_eq!(first.component.statement.as_deref(), Some(statement));
@@ -42,40 +43,26 @@ fn a_statement_that_only_slow_requests_run_is_the_finding() {
 
 #[test]
 fn a_cache_that_starts_to_hit_is_no_early_return() {
-    let mut explained = with_misses(|number| number % 50 == 0).explain_all();
-    explained.compare_with(&with_misses(|number| number % 3 > 0).explain_all());
-    assert!(
-        explained.paths.reasons().reasons.is_empty(),
-        "{:?}",
-        explained.paths.reasons().reasons
-    );
+    let found = with_misses(|number| number % 50 == 0)
+        .findings_against(with_misses(|number| number % 3 > 0));
+    assert!(!found.iter().any(|finding| finding.is_current()), "{found:?}");
 }
 
 #[test]
 fn an_incident_that_the_baseline_has_too_is_not_new() {
     let run = || Run::run_with_queries(|number| if number >= 200 { 90_000 } else { 500 });
-    let mut explained = run().explain_all();
-    explained.compare_with(&run().explain_all());
-    let findings = &explained.paths.reasons().findings;
-    assert!(!findings.is_empty());
-    assert!(
-        findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)),
-        "{findings:?}"
-    );
+    let found = run().findings_against(run());
+    assert!(!found.is_empty());
+    assert!(found.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)), "{found:?}");
 }
 
 #[test]
 fn a_finding_absent_from_the_baseline_is_never_preexisting() {
     let run =
         |us: u64| Run::run_with_queries(move |number| if number % 57 == 9 { us } else { 500 });
-    let mut explained = run(40_000).explain_all();
-    explained.compare_with(&run(500).explain_all());
-    let findings = &explained.paths.reasons().findings;
-    assert!(!findings.is_empty());
-    assert!(
-        findings.iter().all(|finding| finding.novelty != Some(Novelty::Preexisting)),
-        "{findings:?}"
-    );
+    let found = run(40_000).findings_against(run(500));
+    assert!(!found.is_empty());
+    assert!(found.iter().all(|finding| finding.novelty != Some(Novelty::Preexisting)), "{found:?}");
 }
 
 #[test]
@@ -85,11 +72,12 @@ fn one_error_that_the_baseline_lacks_is_listed() {
         for (span, message) in run.spans.iter_mut().step_by(40).zip(messages) {
             span.status = Status::Error((*message).into());
         }
-        run.explain_all()
+        run.traces()
     };
-    let mut explained = run(&["sold out", "disk full"]);
-    explained.compare_with(&run(&["sold out"]));
-    let [error] = &explained.paths.reasons().new_errors[..] else { panic!("one new error") };
+    let analysis = compared(run(&["sold out", "disk full"]), run(&["sold out"]));
+    let [error] = &analysis.breakdown().requests.search.new_errors[..] else {
+        panic!("one new error")
+    };
     assert_eq!((&*error.message, error.requests), ("disk full", 1));
 }
 
@@ -102,9 +90,9 @@ fn handled_errors_are_not_counted_as_failed_requests() {
             spans[0].status = Status::Error("".into());
         }
     }
-    let found = run.reasons();
-    let errors = found.findings.iter().find(|finding| finding.is_counted()).unwrap();
-    assert_eq!((found.failed, errors.counts.slow), (20, 20));
+    let report = run.report();
+    let errors = report.findings.iter().find(|finding| finding.is_counted()).unwrap();
+    assert_eq!((report.budgets[0].failed, errors.counts.slow), (20, 20));
 }
 
 #[test]
@@ -112,7 +100,7 @@ fn a_component_with_most_of_the_excess_time_is_a_finding_without_any_pattern() {
     // The query's times are spread evenly over a log scale, so they have no second mode.
     let spread =
         |number: u64| (100.0 * f64::powf(1.075, (number * 37 % 100) as f64).max(2.0)) as u64;
-    let found = Run::run_with_queries(spread).reasons();
-    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
-    assert!(found.findings.iter().map(|finding| finding.share).sum::<f64>() <= 1.0);
+    let found = Run::run_with_queries(spread).findings();
+    assert_eq!(found[0].component.to_string(), "store SELECT crates");
+    assert!(found.iter().map(|finding| finding.share).sum::<f64>() <= 1.0);
 }

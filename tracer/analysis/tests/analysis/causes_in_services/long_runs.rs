@@ -3,6 +3,7 @@
 use raftlens_model::{Attribute, SpanKind};
 
 use super::{Run, first_sentence, text};
+use raftlens_analysis::analysis::Report;
 
 impl Run {
     fn mark(&mut self, span: u64, key: &str, value: &str) {
@@ -25,11 +26,11 @@ fn one_huge_customer_does_not_hide_a_widespread_cause() {
         run.mark(root, "customer", if is_huge { "wholesale" } else { "retail" });
         run.mark(root, "release", if is_new { "new" } else { "old" });
     }
-    let found = run.reasons();
-    assert_eq!(found.reasons[0].what, "release=new");
-    assert!(found.slow > 5_000, "{}", found.slow);
+    let Report { findings: found, budgets, .. } = run.report();
+    assert_eq!(found[0].subject(), "release=new");
+    assert!(budgets[0].slow > 5_000, "{}", budgets[0].slow);
     assert!(
-        found.reasons.iter().any(|reason| reason.what == "customer=wholesale"),
+        found.iter().any(|finding| finding.subject() == "customer=wholesale"),
         "it is reported too"
     );
 }
@@ -41,11 +42,11 @@ fn a_cause_in_one_place_is_counted_among_all_requests() {
         let query = run.about(if number % 20 == 17 { 9_000 } else { 500 });
         run.request(number, number * 50_000, (query, 100));
     }
-    let found = run.reasons();
-    let first = &found.reasons[0];
-    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
-    assert_eq!(first.slow + first.others, 60_000);
-    assert!((2_700..3_300).contains(&found.findings[0].affected), "{}", first.sentence);
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!(found[0].component.to_string(), "store SELECT crates");
+    assert_eq!(first.counts.slow + first.counts.others, 60_000);
+    assert!((2_700..3_300).contains(&found[0].affected), "{}", first.headline);
 }
 
 #[test]
@@ -58,8 +59,8 @@ fn large_sizes_are_named_although_they_come_after_all_others() {
         let root = run.request(number, number * 500_000, (query, 100));
         run.mark(root, "cart.bytes", &bytes.to_string());
     }
-    let found = run.reasons();
-    assert!(found.reasons[0].what.starts_with("cart.bytes>="), "{}", first_sentence(&found));
+    let found = run.findings();
+    assert!(found[0].subject().starts_with("cart.bytes>="), "{}", first_sentence(&found));
 }
 
 #[test]
@@ -72,7 +73,7 @@ fn stalls_that_begin_late_are_found() {
         let of = (0, "GET /", SpanKind::Server, None, (from_us, to_us));
         run.span(u128::from(number) + 1, of, &[]);
     }
-    let found = run.reasons();
+    let found = run.findings();
     let reported = first_sentence(&found);
     assert!(reported.starts_with("stall: till paused 300 times"), "{reported}");
 }
@@ -92,7 +93,7 @@ fn a_lock_that_is_first_held_late_is_found() {
             run.statement(number + 400_000, ("POST /reserve", "UPDATE shelves"), times);
         }
     }
-    let found = run.reasons();
+    let found = run.findings();
     let reported = first_sentence(&found);
     assert!(reported.contains("a lock held by store POST /restock"), "{reported}");
 }

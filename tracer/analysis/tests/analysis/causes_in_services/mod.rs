@@ -6,13 +6,16 @@ mod figures;
 mod long_runs;
 mod selection;
 
-use raftlens_analysis::explain::{Explainer, Pattern, ReasonKind, Reasons, Settings, time_reasons};
+use raftlens_analysis::analysis::{Finding, Pattern, ReasonKind, Report};
+use raftlens_analysis::explain::time_reasons;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
+
+use crate::analyzed::{analyzed, compared, first_sentence};
 
 const SERVICES: [&str; 2] = ["till", "store"];
 const BEGIN_NS: u64 = 1_780_000_000_000_000_000;
@@ -87,16 +90,23 @@ impl Run {
         root
     }
 
-    fn reasons(self) -> Reasons {
+    fn traces(self) -> TraceSet {
         let resource = |service: &&str| Resource {
             attributes: vec![Attribute { key: "service.name".into(), value: text(service) }],
         };
-        let resources: Vec<_> = SERVICES.iter().map(resource).collect();
-        let mut explainer = Explainer::new(Settings::default());
-        for batch in self.spans.chunks(512) {
-            explainer.add(TraceSet { resources: resources.clone(), spans: batch.to_vec() });
-        }
-        explainer.finish().paths.reasons().clone()
+        TraceSet { resources: SERVICES.iter().map(resource).collect(), spans: self.spans }
+    }
+
+    fn report(self) -> Report {
+        analyzed(self.traces()).report().clone()
+    }
+
+    fn findings(self) -> Vec<Finding> {
+        self.report().findings
+    }
+
+    fn findings_against(self, baseline: Run) -> Vec<Finding> {
+        compared(self.traces(), baseline.traces()).report().findings.clone()
     }
 }
 
@@ -112,10 +122,10 @@ fn a_cause_in_one_place_stands_out_there() {
         let query = run.about(query);
         run.request(number, number * 50_000, (query, 100));
     }
-    let found = run.reasons();
-    let first = &found.reasons[0];
-    assert_eq!((first.kind, &*first.what), (ReasonKind::Attribute, "url.path=/shelves/17"));
-    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!((first.kind, &*first.subject()), (ReasonKind::Attribute, "url.path=/shelves/17"));
+    assert_eq!(found[0].component.to_string(), "store SELECT crates");
 }
 
 #[test]
@@ -126,10 +136,10 @@ fn ports_and_thread_ids_are_proxies_for_time_and_no_cause() {
         let query = run.about(query);
         run.request(number, number * 50_000, (query, 100));
     }
-    let found = run.reasons();
-    assert!(!found.reasons.is_empty());
-    for reason in &found.reasons {
-        assert!(!reason.sentence.contains("port") && !reason.sentence.contains("thread"));
+    let found = run.findings();
+    assert!(!found.is_empty());
+    for finding in &found {
+        assert!(!finding.headline.contains("port") && !finding.headline.contains("thread"));
     }
 }
 
@@ -163,12 +173,12 @@ fn a_stalled_process_is_named_with_its_running_span() {
             (span.start_ns, span.end_ns) = (delayed(span.start_ns), delayed(span.end_ns));
         }
     }
-    let found = run.reasons();
+    let found = run.findings();
     let still =
-        found.reasons.iter().find(|reason| reason.kind == ReasonKind::Pattern(Pattern::Standstill));
+        found.iter().find(|finding| finding.kind == ReasonKind::Pattern(Pattern::Standstill));
     let still = still.unwrap();
-    assert_eq!(&*still.what, "till");
-    assert!(still.sentence.contains("while till GET /report ran"), "{}", still.sentence);
+    assert_eq!(still.subject(), "till");
+    assert!(still.headline.contains("while till GET /report ran"), "{}", still.headline);
 }
 
 #[test]
@@ -187,10 +197,13 @@ fn failed_requests_are_explained_by_the_instance_that_they_called() {
             run.spans[root as usize].attributes[0].value = text(&url);
         }
     }
-    let found = run.reasons();
-    let first = &found.reasons[0];
-    assert_eq!((first.kind, &*first.what), (ReasonKind::Failures, "host=10.0.0.9:80"));
-    assert_eq!((first.slow_with, first.slow, first.others_with, first.others), (43, 43, 0, 257));
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!((first.kind, &*first.subject()), (ReasonKind::Failures, "host=10.0.0.9:80"));
+    assert_eq!(
+        (first.counts.slow_with, first.counts.slow, first.counts.others_with, first.counts.others),
+        (43, 43, 0, 257)
+    );
 }
 
 #[test]
@@ -212,10 +225,10 @@ fn retries_count_with_their_backoff() {
             }
         }
     }
-    let found = run.reasons();
-    let first = &found.reasons[0];
-    assert_eq!(first.kind, ReasonKind::Pattern(Pattern::Retries), "{}", first.sentence);
-    assert_eq!(&*first.what, "till POST bank.example/pay");
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!(first.kind, ReasonKind::Pattern(Pattern::Retries), "{}", first.headline);
+    assert_eq!(&*first.subject(), "till POST bank.example/pay");
 }
 
 #[test]
@@ -232,7 +245,7 @@ fn a_few_delayed_acknowledgements_are_no_reason() {
         }
     }
     let reported: Vec<String> =
-        run.reasons().reasons.into_iter().map(|reason| reason.sentence).collect();
+        run.findings().into_iter().map(|finding| finding.headline).collect();
     assert!(reported.is_empty(), "{reported:?}");
 }
 
@@ -274,10 +287,6 @@ impl Run {
     }
 }
 
-fn first_sentence(reasons: &Reasons) -> &str {
-    reasons.reasons.first().map_or("nothing", |reason| &*reason.sentence)
-}
-
 #[test]
 fn a_stalled_database_is_named() {
     let mut run = Run::new();
@@ -293,8 +302,8 @@ fn a_stalled_database_is_named() {
         let to_us = answered_us + 1_000;
         run.statement(number, of[number as usize % 2], [from_us, asked_us, answered_us, to_us]);
     }
-    let reasons = run.reasons();
-    let reported = first_sentence(&reasons);
+    let found = run.findings();
+    let reported = first_sentence(&found);
     assert!(
         reported.starts_with("stall: postgresql at 10.0.0.7:5432 sent no responses 4 times"),
         "{reported}"
@@ -320,8 +329,8 @@ fn a_lock_holder_is_found_from_its_waiters() {
         let times = [from_us, asked_us, answered_us, answered_us + 1_000];
         run.statement(number, ("POST /reserve", "UPDATE shelves"), times);
     }
-    let reasons = run.reasons();
-    let first = &reasons.findings[0];
+    let found = run.findings();
+    let first = &found[0];
     assert_eq!(
         (first.pattern, &*first.subject()),
         (Some(Pattern::HeldLock), "store UPDATE shelves")
@@ -338,8 +347,8 @@ fn a_constant_wait_is_a_timeout() {
         let lost_us = if number % 19 == 7 { 5_000_000 + run.about(3_000) } else { 0 };
         run.request(number, number * 50_000, (500, 100 + lost_us));
     }
-    let reasons = run.reasons();
-    let first = &reasons.findings[0];
+    let found = run.findings();
+    let first = &found[0];
     assert_eq!((&*first.subject(), first.affected), ("till GET /shelves/*", 32));
     assert!(first.evidence.iter().any(|line| line.contains("always 5.00 s")), "{first:?}");
     assert!(first.help[0].contains("DNS resolver"), "{first:?}");
@@ -355,10 +364,10 @@ fn failures_are_counted_among_all_requests_and_not_in_a_sample() {
             run.spans[root as usize - 1].status = Status::Error("".into());
         }
     }
-    let reasons = run.reasons().reasons;
-    let failures = reasons.iter().find(|reason| reason.kind == ReasonKind::Failures);
+    let found = run.findings();
+    let failures = found.iter().find(|finding| finding.kind == ReasonKind::Failures);
     assert_eq!(
-        failures.map(|reason| (reason.slow, reason.slow + reason.others)),
+        failures.map(|finding| (finding.counts.slow, finding.counts.slow + finding.counts.others)),
         Some((100, 6_000))
     );
 }
@@ -375,8 +384,8 @@ fn failures_quote_their_error_message() {
             run.spans[root as usize - 1].status = Status::Error("".into());
         }
     }
-    let reasons = run.reasons();
-    let first = &reasons.findings[0];
+    let found = run.findings();
+    let first = &found[0];
     assert_eq!((&*first.component.to_string(), first.affected), ("store GET /shelves", 60));
     assert!(first.headline.ends_with(": KeyError: 'vat_id' of order *"), "{}", first.headline);
 }
@@ -400,8 +409,8 @@ fn a_call_with_most_of_the_excess_time_is_reported_despite_high_variance() {
             run.span(trace, of, &[]);
         }
     }
-    let reasons = run.reasons();
-    let reported = first_sentence(&reasons);
+    let found = run.findings();
+    let reported = first_sentence(&found);
     assert!(reported.contains("store GET /weather"), "{reported}");
 }
 
@@ -416,9 +425,9 @@ fn where_a_sampler_kept_the_slow_requests_they_are_still_the_slow_ones() {
             run.request(number, number * 50_000, (query, 100));
         }
     }
-    let found = run.reasons();
-    let first = &found.reasons[0];
-    assert_eq!((first.kind, &*first.what), (ReasonKind::Attribute, "host=10.0.0.1:80"));
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!((first.kind, &*first.subject()), (ReasonKind::Attribute, "host=10.0.0.1:80"));
 }
 
 /// Without span kinds, the service identifies a remote call. A rare edge has the same transit time
@@ -440,10 +449,10 @@ fn high_transit_time_on_a_rare_edge_is_reported() {
         let there = (at_us + 1_000 + transit_us, at_us + 1_000 + transit_us + work_us);
         run.span(trace, (asked, name, kind, Some(call), there), &[]);
     }
-    let reasons = run.reasons();
-    let first = &reasons.reasons[0];
-    assert_eq!(first.kind, ReasonKind::Pattern(Pattern::OnTheWay), "{}", first.sentence);
-    let component = &reasons.findings[0].component;
+    let found = run.findings();
+    let first = &found[0];
+    assert_eq!(first.kind, ReasonKind::Pattern(Pattern::OnTheWay), "{}", first.headline);
+    let component = &found[0].component;
     assert_eq!(
         (&*component.to_string(), component.callee.as_deref()),
         ("till quote", Some("store"))
@@ -458,8 +467,7 @@ fn a_change_after_a_gap_starts_at_its_first_request() {
         let query = run.about(query);
         run.request(number, number * 50_000 + pause_us, (query, 100));
     }
-    let since_ns =
-        run.reasons().reasons.iter().find_map(|reason| reason.changed.as_ref()?.since_ns);
+    let since_ns = run.findings().iter().find_map(|finding| Some(finding.window?.since_ns));
     assert!(since_ns.unwrap().abs_diff(BEGIN_NS + 40_000 * MS) < 1_000 * MS, "{since_ns:?}");
 }
 

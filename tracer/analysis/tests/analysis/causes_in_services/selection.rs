@@ -1,23 +1,14 @@
 //! Findings that depend on how requests are selected, weighted and stratified.
 
-use raftlens_analysis::explain::{
-    Confidence, Explained, Explainer, Filter, Novelty, Part, Pattern, ReasonKind, Settings,
+use raftlens_analysis::analysis::{
+    Confidence, Filter, Novelty, Options, Part, Pattern, ReasonKind, Report,
 };
-use raftlens_model::{Attribute, Resource, SpanKind, TraceSet};
+use raftlens_model::SpanKind;
 
-use super::{BEGIN_NS, MS, Run, SERVICES, text};
+use super::{BEGIN_NS, MS, Run};
+use crate::analyzed::{analyzed, analyzed_with};
 
 impl Run {
-    fn explain(self, settings: Settings, filter: Filter) -> Explained {
-        let resource = |service: &str| Resource {
-            attributes: vec![Attribute { key: "service.name".into(), value: text(service) }],
-        };
-        let mut explainer = Explainer::new(settings);
-        explainer.restrict(filter);
-        explainer.add(TraceSet { resources: SERVICES.map(resource).into(), spans: self.spans });
-        explainer.finish()
-    }
-
     /// 400 requests, two per second, whose query takes `query_us(number)` microseconds or so.
     pub(super) fn run_with_queries(query_us: impl Fn(u64) -> u64) -> Run {
         let mut run = Run::new();
@@ -26,10 +17,6 @@ impl Run {
             run.request(number, number * 500_000, (query, 100));
         }
         run
-    }
-
-    pub(super) fn explain_all(self) -> Explained {
-        self.explain(Settings::default(), Filter::default())
     }
 }
 
@@ -40,9 +27,10 @@ fn slow_shelf(number: u64) -> u64 {
 #[test]
 fn a_threshold_selects_requests_and_keeps_the_finding() {
     for (threshold_ns, expected) in [(30 * MS, Some("url.path=/shelves/17")), (9_000 * MS, None)] {
-        let settings = Settings { threshold_ns: Some(threshold_ns), ..Settings::default() };
-        let explained = Run::run_with_queries(slow_shelf).explain(settings, Filter::default());
-        let first = explained.paths.reasons().findings.first();
+        let mut options = Options::default();
+        options.threshold_ns = Some(threshold_ns);
+        let analysis = analyzed_with(Run::run_with_queries(slow_shelf).traces(), options);
+        let first = analysis.report().first_finding();
         assert_eq!(first.map(|finding| finding.subject()).as_deref(), expected);
     }
 }
@@ -57,28 +45,25 @@ fn filters_select_requests_by_any_of_their_spans() {
         (path("/shelves/17").service("store"), 20),
         (path("/shelves/17").attribute("thread.id", "11").unwrap(), 1),
     ] {
-        let explained =
-            Run::run_with_queries(slow_shelf).explain(Settings::default(), filter.clone());
-        assert_eq!(explained.paths.reasons().requests, requests, "{filter:?}");
+        let mut options = Options::default();
+        options.filter = filter.clone();
+        let analysis = analyzed_with(Run::run_with_queries(slow_shelf).traces(), options);
+        let counted = analysis.report().budgets.first().map_or(0, |budget| budget.requests);
+        assert_eq!(counted, requests, "{filter:?}");
     }
     assert!((0..16).try_fold(Filter::default(), |all, _| all.attribute("a", "b")).is_err());
 }
 
 #[test]
 fn a_baseline_marks_findings_as_new_or_already_present() {
-    for (baseline, novelty, reasons) in [
+    for (baseline, novelty, current) in [
         (Run::run_with_queries(|_| 500), Novelty::New, 1),
         (Run::run_with_queries(slow_shelf), Novelty::Preexisting, 0),
     ] {
-        let mut explained = Run::run_with_queries(slow_shelf).explain_all();
-        explained.compare_with(&baseline.explain_all());
-        let found = explained.paths.reasons();
-        let predicate = found.findings[0].predicate.as_ref().unwrap().to_string();
-        assert_eq!(
-            (&*predicate, found.findings[0].novelty),
-            ("url.path=/shelves/17", Some(novelty))
-        );
-        assert_eq!(found.reasons.len(), reasons);
+        let found = Run::run_with_queries(slow_shelf).findings_against(baseline);
+        let predicate = found[0].predicate.as_ref().unwrap().to_string();
+        assert_eq!((&*predicate, found[0].novelty), ("url.path=/shelves/17", Some(novelty)));
+        assert_eq!(found.iter().filter(|finding| finding.is_current()).count(), current);
     }
 }
 
@@ -87,18 +72,18 @@ fn sampled_traces_count_by_their_probability() {
     let mut run = Run::run_with_queries(|number| if number % 4 > 0 { 90_000 } else { 500 });
     let fast = run.spans.iter_mut().filter(|span| span.trace_id.0 % 4 == 1);
     fast.for_each(|span| span.trace_state = "ot=th:f".into());
-    let explained = run.explain_all();
-    let found = explained.paths.reasons();
-    assert_eq!((found.requests, found.sampled), (1_900, Some(400)));
-    assert!((290..=310).contains(&found.slow), "{}", found.slow);
-    assert!(explained.paths.durations().quantile_ns(0.5).unwrap() < 20 * MS);
+    let analysis = analyzed(run.traces());
+    let budget = &analysis.report().budgets[0];
+    let sampled = analysis.breakdown().requests.search.sampled_traces;
+    assert_eq!((budget.requests, sampled), (1_900, Some(400)));
+    assert!((290..=310).contains(&budget.slow), "{}", budget.slow);
+    assert!(budget.p50_ns.unwrap() < 20 * MS);
 }
 
 #[test]
 fn a_short_incident_has_its_start_end_and_size() {
     let incident = |number| if (160..230).contains(&number) { 200_000 } else { 500 };
-    let explained = Run::run_with_queries(incident).explain_all();
-    let first = &explained.paths.reasons().findings[0];
+    let first = &Run::run_with_queries(incident).findings()[0];
     let window = first.window.unwrap();
     assert_eq!((first.kind, first.confidence), (ReasonKind::Changed, Confidence::Confirmed));
     assert_eq!(
@@ -117,7 +102,7 @@ fn a_stall_is_found_from_the_callers_that_wait_to_be_accepted() {
         let stopped_us = 700_000_u64.saturating_sub((at_us + 4_000_000) % 9_000_000);
         run.request(number, at_us, (500, 100 + stopped_us));
     }
-    let first = &run.reasons().findings[0];
+    let first = &run.findings()[0];
     assert_eq!(
         (first.pattern, &*first.subject()),
         (Some(Pattern::Standstill), "store"),
@@ -137,7 +122,7 @@ fn nested_spans_of_one_name_are_no_second_mode() {
             parent = Some(run.span(trace, (0, "load", kind, parent, times), &[]));
         }
     }
-    assert_eq!(run.reasons().findings.len(), 0);
+    assert_eq!(run.findings().len(), 0);
 }
 
 #[test]
@@ -154,7 +139,7 @@ fn a_straggler_is_named_by_the_attribute_that_only_it_has() {
             run.span(trace, call, &[("shard", &format!("shard-{shard}"))]);
         }
     }
-    let first = &run.reasons().findings[0];
+    let first = &run.findings()[0];
     assert_eq!((&*first.subject(), first.pattern), ("shard=shard-5", Some(Pattern::OneSlowOfMany)));
 }
 
@@ -174,9 +159,9 @@ fn a_late_consumer_makes_its_request_slow() {
             &[],
         );
     }
-    let found = run.reasons();
-    let component = &found.findings[0].component;
-    assert_eq!((found.slow, component.part, &*component.operation), (20, Part::Queue, "bill"));
+    let Report { findings: found, budgets, .. } = run.report();
+    let component = &found[0].component;
+    assert_eq!((budgets[0].slow, component.part, &*component.operation), (20, Part::Queue, "bill"));
 }
 
 #[test]
@@ -195,6 +180,6 @@ fn the_calls_of_a_huge_request_are_counted_in_full() {
             );
         }
     }
-    let first = &run.reasons().findings[0];
+    let first = &run.findings()[0];
     assert!(first.headline.starts_with("till fetch is called 101000 times"), "{}", first.headline);
 }

@@ -12,16 +12,11 @@ mod storage;
 use std::collections::BTreeMap;
 
 use generator::{Fault, System, host_name, service_name};
-use raftlens_analysis::explain::{
-    Confidence, Explained, Explainer, Finding, Novelty, Part, Pattern, ReasonKind, Settings, Test,
+use raftlens_analysis::analysis::{
+    Analysis, Confidence, Finding, Novelty, Part, Pattern, ReasonKind, Test,
 };
-use raftlens_model::TraceSet;
 
-fn explain(traces: TraceSet) -> Explained {
-    let mut explainer = Explainer::new(Settings::default());
-    explainer.add(traces);
-    explainer.finish()
-}
+use crate::analyzed::{analyzed, compared};
 
 /// Whether a fault shows in the traces: at least 12 requests have a failed call, or they take 30%
 /// longer than they would have.
@@ -38,6 +33,7 @@ fn shows(system: &System, faulty_ms: &[f64]) -> bool {
 }
 
 /// Whether a finding names the injected fault.
+#[allow(deprecated, reason = "the measured figures are those of `suspects`")]
 fn is_right(system: &System, finding: &Finding) -> bool {
     let service = service_name(system.service);
     let host = Test::Equals(host_name(system.service, system.replica));
@@ -67,8 +63,8 @@ fn is_right(system: &System, finding: &Finding) -> bool {
 }
 
 /// Returns the findings that claim an incident. A loop of calls is a true N+1 in any recording.
-fn alarms(explained: &Explained) -> impl Iterator<Item = &Finding> {
-    let findings = explained.paths.reasons().findings.iter();
+fn alarms(analysis: &Analysis) -> impl Iterator<Item = &Finding> {
+    let findings = analysis.report().findings.iter();
     findings.filter(|finding| {
         finding.is_current()
             && (finding.novelty == Some(Novelty::New)
@@ -89,11 +85,11 @@ fn measure(system: fn(u64) -> System) -> impl Fn(&str) -> f64 {
     for seed in first.parse().unwrap()..end.parse().unwrap() {
         let system = system(seed);
         let recording = system.record(1, true);
-        let mut explained = explain(recording.traces);
-        if system.window.is_none() {
-            explained.compare_with(&explain(system.record(0, false).traces));
-        }
-        let first = alarms(&explained).next();
+        let analysis = match system.window {
+            Some(_) => analyzed(recording.traces),
+            None => compared(recording.traces, system.record(0, false).traces),
+        };
+        let first = alarms(&analysis).next();
         let is_first_right = first.is_some_and(|finding| is_right(&system, finding));
         if let Some(finding) = first {
             count(format!("first findings that are {}", finding.confidence), is_first_right);

@@ -5,12 +5,15 @@ mod writes;
 
 use std::ops::Range;
 
+use raftlens_analysis::analysis::Options;
 use raftlens_analysis::explain::{
     Cause, Coverage, Explainer, Pattern, Reasons, Settings, SpanMapping,
 };
 use raftlens_formats::format;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
+
+use crate::analyzed::{analyzed, analyzed_with};
 
 const MS: u64 = 1_000_000;
 /// The start of the slow read, in milliseconds.
@@ -131,9 +134,10 @@ fn a_slow_link_and_apply_lag_are_named() {
 }
 
 fn findings(cluster: &Cluster, threshold_ns: Option<u64>) -> Vec<String> {
-    let mut explainer = Explainer::new(Settings { threshold_ns, ..Settings::default() });
-    explainer.add(cluster.traces());
-    explainer.finish().reads.findings().iter().map(|(name, _)| (*name).to_owned()).collect()
+    let mut options = Options::default();
+    options.threshold_ns = threshold_ns;
+    let analysis = analyzed_with(cluster.traces(), options);
+    analysis.report().findings.iter().map(|finding| finding.label.to_owned()).collect()
 }
 
 #[test]
@@ -266,10 +270,8 @@ fn a_finding_reports_whether_self_time_was_busy_or_idle() {
             service.set(slow_key, Value::Int((ms * MS) as i64 - 5_000));
             service.set(other_key, Value::Int(5_000));
         }
-        let mut explainer = Explainer::new(Settings::default());
-        explainer.add(service.traces());
-        let explained = explainer.finish();
-        let evidence = &explained.paths.reasons().findings[0].evidence;
+        let analysis = analyzed(service.traces());
+        let evidence = &analysis.report().findings[0].evidence;
         assert!(evidence.iter().any(|line| line.starts_with(slow_key)), "{evidence:?}");
     }
 }

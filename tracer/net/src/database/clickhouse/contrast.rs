@@ -4,7 +4,6 @@
 use serde::Deserialize;
 
 use super::conditions::is_slow;
-use crate::database::findings::{SLOW_MIN, is_mostly_slow};
 use crate::database::predicates::{Key, LabelledPredicate};
 use crate::database::thresholds::{SlowThreshold, slow};
 use crate::live::clickhouse::ClickHouseError;
@@ -12,6 +11,7 @@ use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
 use crate::live::clickhouse::statement::{SqlQuery, rows};
 use crate::live::clickhouse::survey::Survey;
+use raftlens_analysis::analysis::backend::{SLOW_MIN, is_mostly_slow};
 use raftlens_model::Value;
 
 /// Maximum number of requests compared, drawn from `PARTS` time windows.

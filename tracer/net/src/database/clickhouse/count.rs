@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::analysis::details::Counts;
+use raftlens_analysis::analysis::Counts;
+use raftlens_analysis::analysis::backend::MatchCounts;
 use serde::Deserialize;
 
 use super::conditions::{is_slow, meets};
-use crate::database::findings::MatchCounts;
 use crate::database::onset::onset;
 use crate::database::predicates::{LabelledPredicate, Predicate};
 use crate::database::thresholds::{SlowThreshold, recount};

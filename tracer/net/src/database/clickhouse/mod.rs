@@ -7,11 +7,11 @@ mod count;
 use std::collections::HashSet;
 use std::ops::Range;
 
+use raftlens_analysis::analysis::backend::MatchCounts;
 use raftlens_analysis::explain::Settings;
 use raftlens_model::{TraceId, TraceSet};
 
 use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
-use super::findings::MatchCounts;
 use super::predicates::LabelledPredicate;
 use super::thresholds::{SlowThreshold, slow, thresholds};
 use super::{Asked, Cell, PreliminaryResult};

@@ -1,9 +1,9 @@
 //! Finds attribute values correlated with slow requests, using Tempo's `compare()`.
 
 use super::trace_ql::key;
-use crate::database::findings::{SLOW_MIN, SLOW_RATIO_MIN};
 use crate::database::predicates::{Key, LabelledPredicate};
 use crate::live::tempo::metrics::Series;
+use raftlens_analysis::analysis::backend::{SLOW_MIN, SLOW_RATIO_MIN};
 use raftlens_model::Value;
 use raftlens_model::sorting::Order as _;
 

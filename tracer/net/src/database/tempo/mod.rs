@@ -8,14 +8,14 @@ mod trace_ql;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use raftlens_analysis::analysis::details::Counts;
+use raftlens_analysis::analysis::Counts;
+use raftlens_analysis::analysis::backend::MatchCounts;
 use raftlens_analysis::explain::Settings;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, TraceSet};
 use trace_ql::{FAILED, Requests, SERVICE, encoded_len, is_slow, only};
 
 use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
-use super::findings::MatchCounts;
 use super::onset::onset;
 use super::predicates::{LabelledPredicate, Predicate};
 use super::thresholds::{SlowThreshold, recount, slow, thresholds};

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
-use raftlens_analysis::analysis::details::is_read;
+use raftlens_analysis::analysis::spans::is_read;
 use raftlens_formats::format::{Interner, enclosed};
 use raftlens_model::redact::Redaction;
 use raftlens_model::{SpanKind, TraceSet};

@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::analysis::details::{Reason, RequestReasons, first_failure};
+use raftlens_analysis::analysis::figures::Reason;
+use raftlens_analysis::analysis::spans::{RequestReasons, first_failure};
 use raftlens_analysis::analysis::{
     Analysis, Class, Explanation, Finding, Place, Population, Request,
 };

@@ -27,12 +27,6 @@ pub(crate) fn timestamp(epoch_ns: u64) -> String {
     format!("toDateTime64('{}', 9, 'UTC')", written.trim_end_matches('Z'))
 }
 
-/// Formats a timestamp for display, to the second.
-pub(crate) fn written(epoch_ns: u64) -> String {
-    let written = rfc3339(epoch_ns).replace('T', " ");
-    format!("{} UTC", written.split('.').next().unwrap_or(&written))
-}
-
 /// Condition that a span starts in the time range.
 pub(crate) fn starts_in(period_ns: &Range<u64>) -> String {
     let [from, until] = [period_ns.start, period_ns.end].map(timestamp);

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::analysis::details::is_store_span;
+use raftlens_analysis::analysis::spans::is_store_span;
 use raftlens_model::TraceSet;
 use raftlens_model::sorting::Order as _;
 

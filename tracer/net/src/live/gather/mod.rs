@@ -19,7 +19,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::time::SystemTime;
 
-use raftlens_analysis::analysis::details::{Origin, is_read, is_write};
+use raftlens_analysis::analysis::inputs::Origin;
+use raftlens_analysis::analysis::spans::{is_read, is_write};
 use raftlens_analysis::analysis::{Moment, Options};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, TraceId, TraceSet};

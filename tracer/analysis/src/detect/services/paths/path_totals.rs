@@ -20,6 +20,7 @@ use crate::account::critical_path::CriticalPath;
 use crate::account::stacks::Stacks;
 use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extracted};
+use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::extract::row::late_start_ns;
 use crate::detect::services::paths::on_paths::OnPaths;
@@ -183,9 +184,8 @@ impl PathTotals {
         self.thresholds.counted_ns = limits_ns.collect();
     }
 
-    /// Returns the report, for a backend to update with its counts.
-    #[doc(hidden)]
-    pub fn reasons_mut(&mut self) -> &mut Reasons {
+    /// Returns the report, for a later stage to complete.
+    pub(crate) fn reasons_mut(&mut self) -> &mut Reasons {
         self.reasons();
         self.reasons.get_mut().expect("the report has just been computed")
     }
@@ -439,9 +439,15 @@ impl PathTotals {
         }
     }
 
-    /// Takes over the requests of a backend's larger sample of the same traffic.
+    /// Takes the findings and requests from a backend's larger `sample` of the same traffic, and the
+    /// counts from its `census` of all requests.
     #[doc(hidden)]
-    pub fn adopt_requests(&mut self, sample: PathTotals) {
+    pub fn add_census(&mut self, mut sample: PathTotals, census: Census) {
+        let Reasons { findings, budget, .. } = mem::take(sample.reasons_mut());
+        let reasons = self.reasons_mut();
+        reasons.budget = budget;
+        census.apply(findings, reasons);
+
         // Operations are numbered per input, and so these requests have no median.
         self.requests = sample
             .requests

@@ -92,6 +92,7 @@ fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
     }
 }
 
+#[allow(deprecated, reason = "fills a released field")]
 fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests: bool) -> Finding {
     let data = cx.data;
     let mut affected = affected_rows(cx, candidate);
@@ -279,6 +280,7 @@ fn windows_ns(cx: &Context<'_>, affected: &[(u32, f64)]) -> Vec<Range<u64>> {
 }
 
 /// Returns the process that stalled, the service that regressed, or else where the time went.
+#[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
 fn place_at_fault(finding: &Finding, details: &Details) -> Option<Place> {
     if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
         return Some(match &stall.system {

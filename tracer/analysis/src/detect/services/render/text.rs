@@ -140,6 +140,7 @@ struct Text<'a> {
 }
 
 impl Text<'_> {
+    #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     fn headline(&self, finding: &Finding) -> (&'static str, String) {
         let Text { cx, candidate, details } = self;
         let subject = cx.data.label(details.key.operation);
@@ -272,6 +273,7 @@ impl Text<'_> {
         }
     }
 
+    #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     fn errors(&self, finding: &Finding, rates: [f64; 2]) -> String {
         let subject = self.cx.data.label(self.details.key.operation);
         let [before, after] = rates.map(percent);
@@ -375,6 +377,7 @@ impl Text<'_> {
     }
 
     /// Returns the blamed service's version before and after, if it changed.
+    #[allow(deprecated, reason = "`at_fault` and the text are derived from `suspects`")]
     fn versions(&self, finding: &Finding) -> Option<[String; 2]> {
         let data = self.cx.data;
         let [service] = &finding.suspects[..] else { return None };

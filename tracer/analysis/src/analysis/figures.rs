@@ -1,0 +1,18 @@
+//! Names the types of the figures behind a report, for the outputs in other crates. They may change in
+//! any release.
+
+pub use raftlens_model::sketch::Sketch;
+
+pub use super::breakdown::{
+    Breakdown, CauseSearch, InputBreakdown, NodeBreakdown, RecordCounts, RequestBreakdown,
+    SlowGroup, SlowRequest, StoreBreakdown, StoreThreshold,
+};
+pub use crate::account::what_if::{Outcome, WhatIf};
+pub use crate::prepare::clocks::{ClockPair, Clocks};
+pub use crate::results::logs::{
+    Diagnosis, DigestTotals, Example, LogFinding, LogReport, Occurrence, ReadBranch, RecordKind,
+    WarningGroup,
+};
+pub use crate::results::reason::Reason;
+pub use crate::results::tables::{Difference, GroupBy, Operation, RequestLimit, StateTotal};
+pub use crate::stats::regression_gate::WorseThan;

@@ -1,0 +1,16 @@
+//! Opens, checks and reads again the inputs of an analysis, for the CLI and the backends. These items
+//! may change in any release.
+
+pub use super::index::TraceSummary;
+pub use super::replay::Replayed;
+pub use crate::account::capabilities::{Capability, Coverage};
+pub use crate::prepare::defects::{self, Defect};
+pub use crate::prepare::inputs::directory::Directory;
+pub use crate::prepare::inputs::origin::Origin;
+pub use crate::prepare::inputs::{
+    InputNote, MAX_NAMED, Observer, Reader, describe_warning, list_names,
+};
+pub use crate::prepare::period::parse_moment;
+pub use crate::prepare::trace_query::TraceQuery;
+pub use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
+pub use crate::prepare::window::trace_state::adjusted_count;
