@@ -39,6 +39,7 @@ LONG_TESTS := mutants:: in_five_hundred_runs random_search_finds_nothing_in_stri
 	reader_view::simulated_traces_are_complete_under_every_fault each_cause_can_be_injected_by_name \
 	services::injected_causes_are_the_first_finding injected_services::injected_causes_are_found \
 	incidents::limits_cache_misses invariants::matrix::mixtures \
+	twelve_questions::three_ twelve_questions::seven_ twelve_questions::eight_ \
 	same_spans_for_generated_records fuzz_seeds::compressed fuzz_seeds::jaeger \
 	fuzz_source::any_source_is_read_or_rejected
 # Large inputs:
