@@ -20,6 +20,10 @@ use crate::output::{self, note};
 
 const SETUP: &str = "mdBook runs this command; add [preprocessor.raftlens] with command = \"raftlens mdbook\" to book.toml";
 
+/// The classes that mdBook gives the `html` element for its built-in themes.
+const LIGHT_THEMES: &str = ".light,.rust";
+const DARK_THEMES: &str = ".coal,.navy,.ayu";
+
 /// Arguments of `raftlens mdbook`.
 #[derive(Debug, Args)]
 pub(crate) struct MdbookArgs {
@@ -134,6 +138,23 @@ impl Book<'_> {
     }
 }
 
+/// Returns a line of a chart's style sheet. One that sets its colours is also repeated for the themes of
+/// mdBook, whose switch overrides the browser's preference.
+fn with_themes(line: &str) -> String {
+    let dark = line
+        .strip_prefix("@media (prefers-color-scheme:dark){")
+        .and_then(|rest| rest.strip_suffix('}'));
+    let (rule, themes) = match dark {
+        Some(rule) => (rule, DARK_THEMES),
+        None => (line, LIGHT_THEMES),
+    };
+
+    match rule.starts_with(".raftlens-chart{--") {
+        true => format!("{line}html:is({themes}) {rule}"),
+        false => line.to_owned(),
+    }
+}
+
 /// Returns an SVG as one line of HTML. Unlike those of an image, its links can be followed.
 fn inline(svg: &str, number: usize) -> String {
     let mut html = String::new();
@@ -149,7 +170,7 @@ fn inline(svg: &str, number: usize) -> String {
             html += "&#10;";
         }
         // A later preprocessor must not take a note for a directive such as `{{#include}}`.
-        html += &if is_style { line.to_owned() } else { line.replace('{', "&#123;") };
+        html += &if is_style { with_themes(line) } else { line.replace('{', "&#123;") };
     }
 
     // IDs must be unique on the page that has all chapters. Texts have their quotes escaped.

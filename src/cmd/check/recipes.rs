@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::cmd::source_charts::Loader;
 use crate::cmd::source_charts::page::Page;
-use crate::cmd::source_charts::published::{Chart, Files, read_snapshot};
+use crate::cmd::source_charts::published::{Chart, Files, dead_links, read_snapshot};
 use crate::output::error_chain;
 
 /// The result for one recipe.
@@ -60,9 +60,8 @@ impl Outcome {
         fixed: Option<&mut Files>,
     ) -> Result<Page> {
         let block = &page.blocks[index];
-        let model = loader
-            .model(&page.recipe(block)?)
-            .with_context(|| page.place_of_key(block, "source"))?;
+        let recipe = page.recipe(block)?;
+        let model = loader.model(&recipe).with_context(|| page.place_of_key(block, "source"))?;
         let old = self
             .picture
             .as_deref()
@@ -70,7 +69,8 @@ impl Outcome {
             .transpose()
             .with_context(|| self.place.clone())?
             .flatten();
-        let (changes, renames) = old.as_ref().map(|old| old.changes(&model)).unwrap_or_default();
+        let (changes, renames) =
+            old.as_ref().map(|old| old.changes(&model, &recipe.options())).unwrap_or_default();
         self.changes = changes;
 
         let page = page.with_recipe(block, &recipe::renamed(&block.text, &renames));
@@ -78,12 +78,20 @@ impl Outcome {
         if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {
             let reason = match old {
                 None => Some("does not exist"),
-                Some(old) if old.looks_like(&chart.snapshot) => None,
+                Some(old) if chart.looks_like(&old) => None,
                 Some(_) => Some("has other nodes, notes or labels than the recipe now gives"),
             };
             self.changes.extend(reason.map(|reason| Change {
                 kind: ChangeKind::Outdated,
                 text: format!("{} {reason}", picture.display()),
+            }));
+        }
+
+        // A picture may be older than the snapshots that record files, or its crate may have moved.
+        if let Some(picture) = self.picture.as_ref().filter(|_| self.changes.is_empty()) {
+            self.changes.extend(dead_links(picture).into_iter().map(|file| Change {
+                kind: ChangeKind::Moved,
+                text: format!("{} links to {file}, which no longer exists", picture.display()),
             }));
         }
 

@@ -64,7 +64,7 @@ pub(crate) struct DrawArgs {
     /// Maximum number of calls between the root and a node.
     #[arg(long, value_name = "CALLS", help_heading = help::IN_BOTH)]
     depth: Option<usize>,
-    /// Maximum number of nodes. The default is 40 for a trace, 25 for a source with --root or --to, otherwise 150. The rest is
+    /// Maximum number of nodes. The default is 40 for a trace, 32 for a source with --root or --to, otherwise 150. The rest is
     /// collapsed and counted. A DOT file is collapsed like a trace if it has over 400 nodes.
     #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
     max_nodes: Option<usize>,

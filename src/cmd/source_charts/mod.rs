@@ -12,6 +12,7 @@ use std::rc::Rc;
 
 use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
+use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::recipe::Recipe;
 use raftlens_viz::from_source::{CallFlowOptions, Features, SourceModel};
 use raftlens_viz::{FlowGraph, Options};
@@ -29,7 +30,7 @@ type SourceKey = (Vec<PathBuf>, Option<PathBuf>, Features);
 pub(crate) struct Loader<'a> {
     input_options: &'a InputOptions,
     models: HashMap<SourceKey, Rc<SourceModel>>,
-    traces: HashMap<String, Rc<FlowGraph>>,
+    traces: HashMap<String, Rc<TraceSet>>,
     /// The sources that were read since the last report.
     unreported: Vec<Rc<SourceModel>>,
     verbose: bool,
@@ -65,25 +66,22 @@ impl<'a> Loader<'a> {
         }
     }
 
-    fn trace(&mut self, name: &str) -> Result<Rc<FlowGraph>> {
+    fn trace(&mut self, name: &str) -> Result<Rc<TraceSet>> {
         if let Some(known) = self.traces.get(name) {
             return Ok(Rc::clone(known));
         }
 
-        let traces = input::read(name, self.input_options)?;
-        let run = Rc::new(
-            FlowGraph::from_trace(&traces, &Options::default())
-                .with_context(|| source_name(name))?,
-        );
-        self.traces.insert(name.to_owned(), Rc::clone(&run));
-        Ok(run)
+        let traces = Rc::new(input::read(name, self.input_options)?);
+        self.traces.insert(name.to_owned(), Rc::clone(&traces));
+        Ok(traces)
     }
 
     /// Returns the recipe with the root that its trace implies, if it names none.
     fn with_root(&mut self, recipe: &Recipe) -> Result<Recipe> {
         let mut recipe = recipe.clone();
         if let (Some(trace), None, None) = (&recipe.trace, &recipe.root, &recipe.to) {
-            let run = self.trace(trace)?;
+            let run = FlowGraph::from_trace(&*self.trace(trace)?, &Options::default())
+                .with_context(|| source_name(trace))?;
             recipe.root = Some(self.model(&recipe)?.measured_root(&run).context(
                 "--trace: no span is named after a function of the source; name the function to start at with --root",
             )?);
@@ -111,9 +109,12 @@ impl<'a> Loader<'a> {
 
     /// Adds the times of the recipe's trace to its chart.
     pub(crate) fn add_times(&mut self, recipe: &Recipe, graph: &mut FlowGraph) -> Result<()> {
-        if let Some(trace) = &recipe.trace
-            && graph.add_measurements(&*self.trace(trace)?) == 0
-        {
+        let Some(trace) = &recipe.trace else { return Ok(()) };
+
+        let traces = self.trace(trace)?;
+        let measured =
+            self.model(recipe)?.add_times(graph, &traces).with_context(|| source_name(trace))?;
+        if measured == 0 {
             note!(
                 "--trace: no span is named after a function in this chart, so it shows no latencies"
             );

@@ -1,9 +1,12 @@
 //! Draws the recipes of a page as pictures to publish. Every error has its file and line.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow, bail};
+use percent_encoding::percent_decode_str;
+use raftlens_viz::from_source::CallFlowError;
 use raftlens_viz::from_source::recipe::{self, Block, Recipe, Snapshot};
 use raftlens_viz::{FlowGraph, Heat};
 
@@ -47,14 +50,7 @@ impl<'a> Chart<'a> {
         let mut graph = if recipe.is_call_flow() {
             let chart =
                 model.call_flow_with_snapshot(&loader.options(&recipe).with_context(at("trace"))?);
-            chart
-                .map_err(|error| {
-                    anyhow!(
-                        "{}: {error}",
-                        page.place(block, recipe::line_of_error(&block.text, &error))
-                    )
-                })?
-                .graph
+            chart.map_err(|error| with_places(page, block, &error))?.graph
         } else {
             loader.overview(&recipe).with_context(at(if recipe.by.is_some() {
                 "by"
@@ -62,6 +58,10 @@ impl<'a> Chart<'a> {
                 "root"
             }))?
         };
+
+        for warning in graph.warnings() {
+            note!("{}: {warning}", page.place_of_key(block, "notes"));
+        }
 
         let snapshot = Snapshot::of(&mut graph);
         Ok(Chart {
@@ -73,6 +73,13 @@ impl<'a> Chart<'a> {
             heat: heat.map_or(Heat::None, Heat::from),
             picture,
         })
+    }
+
+    /// Whether the picture with the snapshot `old` can stand for this chart.
+    pub(crate) fn looks_like(&self, old: &Snapshot) -> bool {
+        let mut options = self.recipe.options();
+        options.title.clone_from(&self.graph.title);
+        old.looks_like(&self.snapshot, &self.graph, &options)
     }
 
     /// Returns the picture, with its times, for a file in `directory`. `source_url` is the template for a
@@ -106,6 +113,27 @@ impl<'a> Chart<'a> {
         }
         Ok(bytes)
     }
+}
+
+/// Returns an error with one line for each wrong name of a recipe, each with its place.
+fn with_places(page: &Page, block: &Block, error: &CallFlowError) -> anyhow::Error {
+    let line =
+        |part| format!("{}: {part}", page.place(block, recipe::line_of_error(&block.text, part)));
+    anyhow!("{}", error.parts().iter().map(line).collect::<Vec<_>>().join("\n"))
+}
+
+/// Returns the local source files that a picture links to and that do not exist.
+pub(crate) fn dead_links(picture: &Path) -> BTreeSet<String> {
+    let svg = fs::read_to_string(picture).unwrap_or_default();
+    let links = svg.split("href=\"").skip(1).filter_map(|rest| rest.split(['"', '#']).next());
+
+    // A link with a scheme or an absolute path is not for this checkout to judge.
+    let local =
+        links.filter(|link| link.ends_with(".rs") && !link.contains(':') && !link.starts_with('/'));
+    local
+        .map(|link| percent_decode_str(link).decode_utf8_lossy().replace("&amp;", "&"))
+        .filter(|file| !paths::directory(picture).join(file).exists())
+        .collect()
 }
 
 /// Returns what `{file}` stands for in a link from `directory`.

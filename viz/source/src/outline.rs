@@ -51,6 +51,8 @@ pub struct Outline {
     pub blocks: Vec<Block>,
     /// In evaluation order.
     pub steps: Vec<Step>,
+    /// Each `return`, `break` and `continue`, in source order.
+    pub jumps: Vec<Jump>,
     /// Fields and variants that hold a function and that the body reads or writes.
     pub slots: Vec<NameId>,
     /// Item types of the channels that the body receives from.
@@ -115,8 +117,12 @@ pub struct Block {
     pub is_error_path: bool,
     /// Whether it is an arm that only takes a value out of `Ok`. It ranks like the code after `?`.
     pub is_success_path: bool,
-    /// The jump that it ends with, if it is a guard.
-    pub exit: Option<Exit>,
+    /// For a branch of an `if` or a `match`: the first branch. At most one of them runs.
+    pub choice: Option<usize>,
+    /// For an `else` or `else if`: the branch before it.
+    pub previous: Option<usize>,
+    /// For an arm of a `match`: the value that is matched.
+    pub subject: Option<TextRange>,
     /// For a lazy fallback: the method that receives it, such as `unwrap_or_else`.
     pub fallback_of: Option<&'static str>,
     /// For a closure: the fields and variants that it is stored in.
@@ -127,7 +133,21 @@ pub struct Block {
     pub receiving_step: Option<usize>,
 }
 
-/// The jump by which a guard skips the code after it.
+/// A `return`, `break` or `continue`.
+#[derive(Clone, Debug)]
+pub struct Jump {
+    pub exit: Exit,
+    /// The loop label that it names, without the quote.
+    pub label: Option<String>,
+    /// The innermost block around it.
+    pub block: usize,
+    /// The block whose remaining steps it skips: a loop, a closure, or 0 for the function.
+    pub target: usize,
+    /// The index of the first step after it.
+    pub next_step: usize,
+}
+
+/// The keyword of a [`Jump`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
     Return,
@@ -145,6 +165,8 @@ pub enum BlockKind {
     If(TextRange),
     /// If the condition of this `else if` holds.
     ElseIf(TextRange),
+    /// If this condition does not hold: the block is the condition of the `else if` that follows.
+    ElseIfTest(TextRange),
     /// If this condition does not hold.
     Else(TextRange),
     /// If this pattern matches.
@@ -159,6 +181,10 @@ pub enum BlockKind {
     Callback,
     /// In another task or thread.
     Spawn,
+    /// Concurrently, until one arm of a `select!` is ready.
+    Select,
+    /// Concurrently, until all futures of a `join!` are ready.
+    Join,
 }
 
 /// A call, or the construction of a value.
@@ -168,6 +194,8 @@ pub struct Step {
     pub block: usize,
     pub line: u32,
     pub context: StepContext,
+    /// The field or variable that a method is called on.
+    pub receiver: Option<String>,
 }
 
 /// The context of a step within its function.
@@ -189,6 +217,26 @@ pub struct StepContext {
     pub condition: Option<ConditionId>,
     /// It names a function without calling it.
     pub is_reference: bool,
+    /// The number of its statement within the function.
+    pub statement: u32,
+    /// The operator, `&&` or `||`, whose right operand it is in.
+    pub short_circuit: Option<&'static str>,
+    /// For a call through a trait: the step of the first implementation that the same call may run.
+    pub dispatch: Option<usize>,
+    /// The type that is `Self` in the callee.
+    pub self_type: SelfType,
+}
+
+/// What a call site says about the type that is `Self` in the callee.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SelfType {
+    /// Nothing.
+    #[default]
+    Unknown,
+    /// It is `Self` of the caller, which is a provided method of a trait.
+    Inherited,
+    /// It is this type of the source.
+    Known(NameId),
 }
 
 /// The kind of a step.

@@ -302,6 +302,8 @@ fn option_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
             ty => ty,
         },
         "ok_or" => Ty::foreign("Result", [inner(), args.first()?.clone()]),
+        // The `Context` trait of anyhow, eyre and snafu.
+        "context" | "with_context" => Ty::foreign("Result", [inner(), Ty::opaque()]),
         "ok_or_else" => Ty::foreign("Result", [inner(), closure_output(args, 0)]),
         "iter" | "iter_mut" | "into_iter" => Ty::iterator(inner()),
         "flatten" => inner(),
@@ -329,6 +331,7 @@ fn result_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
         "unwrap" | "expect" | "unwrap_or" | "unwrap_or_else" | "unwrap_or_default" => {
             inner_or_fallback(ok(), args)
         }
+        "context" | "with_context" => Ty::foreign("Result", [ok(), Ty::opaque()]),
         "ok" => Ty::option(ok()),
         "err" => Ty::option(err()),
         "unwrap_err" | "expect_err" => err(),

@@ -19,6 +19,9 @@ pub struct Annotations {
     pub(crate) call_tree: Option<CallTree>,
     /// What `check` later compares with the source; an SVG keeps it as metadata.
     pub(crate) snapshot: Option<String>,
+    /// In a call tree: the functions without a node that lie between each node and its parent, by identity.
+    #[cfg(feature = "source")]
+    pub(crate) via: HashMap<String, Vec<String>>,
     /// Node separation in points, overriding the layout's default.
     pub(crate) node_gap: Option<f64>,
     /// Additional entries of the legend.

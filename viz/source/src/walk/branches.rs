@@ -1,17 +1,18 @@
 //! `if`, `match` and loops: their types, and the blocks that they add to the outline.
 
 use proc_macro2::{LineColumn, Span};
-use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
+use syn::{Expr, ExprIf, ExprMatch, Pat};
 
+use super::jumps::ScopeKind;
 use super::pattern::merge_types;
 use super::{Walker, line};
 use crate::NameKind;
-use crate::outline::{Block, BlockKind, Exit, NameId, TextRange};
+use crate::outline::{Block, BlockKind, NameId, TextRange};
 use crate::ty::Ty;
 
 impl Walker<'_, '_> {
-    /// Walks an `if`; `is_else_if` says that it continues another one.
-    pub(super) fn if_expr(&mut self, expr: &ExprIf, is_else_if: bool) -> Ty {
+    /// Walks an `if`; `previous` is the branch that it is the `else if` of.
+    pub(super) fn if_expr(&mut self, expr: &ExprIf, previous: Option<usize>) -> Ty {
         let condition = TextRange::new(
             expr.if_token.span.end(),
             expr.then_branch.brace_token.span.open().start(),
@@ -20,35 +21,41 @@ impl Walker<'_, '_> {
             Expr::Let(binding) => Some(&*binding.pat),
             _ => None,
         };
+        let at = line(expr.if_token.span);
+
         self.scoped(|walker| {
             let mentions = walker.collected.mentions.len();
-            walker.condition(&expr.cond);
+            walker.if_condition(&expr.cond, previous, at);
+
+            let blocks = &walker.recorder.outline.blocks;
+            let choice = previous.map_or(Some(blocks.len()), |previous| blocks[previous].choice);
             let block = Block {
-                kind: if is_else_if {
-                    BlockKind::ElseIf(condition)
-                } else {
-                    BlockKind::If(condition)
+                kind: match previous {
+                    Some(_) => BlockKind::ElseIf(condition),
+                    None => BlockKind::If(condition),
                 },
-                line: line(expr.if_token.span),
+                line: at,
                 variants: pattern.map(|_| walker.variants_since(mentions)).unwrap_or_default(),
                 is_error_path: pattern.is_some_and(matches_error),
-                exit: block_exit(&expr.then_branch),
+                choice,
+                previous,
                 ..Block::default()
             };
-            let (_, then) = walker.in_block(block, |walker| walker.block(&expr.then_branch));
+            let (index, then) = walker.in_block(block, |walker| walker.block(&expr.then_branch));
+
             let otherwise = expr.else_branch.as_ref().map(|(token, branch)| match &**branch {
                 Expr::If(next) if walker.depth < super::MAX_DEPTH => {
                     walker.depth += 1;
-                    let ty = walker.if_expr(next, true);
+                    let ty = walker.if_expr(next, Some(index));
                     walker.depth -= 1;
                     ty
                 }
                 branch => {
-                    let kind = BlockKind::Else(condition);
                     let block = Block {
-                        kind,
+                        kind: BlockKind::Else(condition),
                         line: line(token.span),
-                        exit: exit(branch),
+                        choice,
+                        previous: Some(index),
                         ..Block::default()
                     };
                     walker.in_block(block, |walker| walker.expr(branch)).1
@@ -58,9 +65,27 @@ impl Walker<'_, '_> {
         })
     }
 
+    /// Walks the condition of an `if`. That of an `else if` runs only if the branch before it did not.
+    fn if_condition(&mut self, condition: &Expr, previous: Option<usize>, line: u32) {
+        let before = previous.map(|previous| &self.recorder.outline.blocks[previous]);
+        let Some(&Block { kind: BlockKind::If(text) | BlockKind::ElseIf(text), choice, .. }) =
+            before
+        else {
+            self.condition(condition);
+            return;
+        };
+
+        let kind = BlockKind::ElseIfTest(text);
+        let block = Block { kind, line, choice, previous, ..Block::default() };
+        self.in_block(block, |walker| walker.condition(condition));
+    }
+
     /// Walks a `match`.
     pub(super) fn match_expr(&mut self, expr: &ExprMatch) -> Ty {
         let value = self.condition(&expr.expr);
+        let subject =
+            TextRange::new(expr.match_token.span.end(), expr.brace_token.span.open().start());
+        let choice = Some(self.recorder.outline.blocks.len());
         let mut result = Ty::Unknown;
         // syn is built without `Spanned`, so a pattern's text is what lies between the arms.
         let mut previous_end = Some(expr.brace_token.span.open().end());
@@ -82,7 +107,8 @@ impl Walker<'_, '_> {
                 is_success_path: only_unwraps(&arm.pat),
                 line: arrow.line as u32,
                 is_error_path: matches_error(&arm.pat),
-                exit: exit(&arm.body),
+                choice,
+                subject: Some(subject),
                 ..Block::default()
             };
             let (_, ty) = self.in_block(block, |walker| {
@@ -102,6 +128,7 @@ impl Walker<'_, '_> {
     pub(super) fn loop_body(
         &mut self,
         keyword: Span,
+        label: Option<&syn::Label>,
         body: &syn::Block,
         advance: impl FnOnce(&mut Self),
     ) {
@@ -109,9 +136,11 @@ impl Walker<'_, '_> {
         let block =
             Block { kind: BlockKind::Loop(header), line: line(keyword), ..Block::default() };
         self.in_block(block, |walker| {
-            walker.scoped(|walker| {
-                advance(walker);
-                walker.block(body)
+            walker.in_jump_scope(ScopeKind::Loop, label, |walker| {
+                walker.scoped(|walker| {
+                    advance(walker);
+                    walker.block(body)
+                })
             })
         });
     }
@@ -121,7 +150,6 @@ impl Walker<'_, '_> {
         let block = Block {
             kind: BlockKind::Else(TextRange::new(local.let_token.span.start(), keyword.start())),
             line: line(keyword),
-            exit: exit(otherwise),
             ..Block::default()
         };
         self.in_block(block, |walker| walker.expr(otherwise));
@@ -177,22 +205,6 @@ fn only_unwraps(pattern: &Pat) -> bool {
     }
     matches!(pattern, Pat::TupleStruct(wrapper)
         if wrapper.path.is_ident("Ok") && wrapper.elems.iter().all(only_binds))
-}
-
-/// Returns the jump that a branch ends with.
-fn exit(branch: &Expr) -> Option<Exit> {
-    match branch {
-        Expr::Return(_) => Some(Exit::Return),
-        Expr::Break(_) => Some(Exit::Break),
-        Expr::Continue(_) => Some(Exit::Continue),
-        Expr::Block(body) if body.label.is_none() => block_exit(&body.block),
-        _ => None,
-    }
-}
-
-fn block_exit(block: &syn::Block) -> Option<Exit> {
-    let Stmt::Expr(last, _) = block.stmts.last()? else { return None };
-    exit(last)
 }
 
 /// Returns the type of a branching: that of the first branch whose type is known.

@@ -109,7 +109,7 @@ impl Walker<'_, '_> {
                                 false,
                             );
                         }
-                        _ => self.record_trait_call(declared, at),
+                        _ => self.record_trait_call(declared, at, false),
                     }
                     self.return_type(declared, receiver.cloned().as_ref(), &args)
                 }
@@ -221,12 +221,12 @@ impl Walker<'_, '_> {
                 let args = self.arguments(args, &inputs);
                 // The argument decides between `From<A>` and `From<B>`.
                 let index = self.select_overload(index, ty, name, &args);
-                self.record_call(index, at, None, false);
+                self.on_type(ty, |walker| walker.record_call(index, at, None, false));
                 self.return_type_with(index, Some(ty), &args, written)
             }
             MethodResolution::Trait(declared, _) => {
                 let args = self.arguments(args, &[]);
-                self.record_trait_call(declared, at);
+                self.on_type(ty, |walker| walker.record_trait_call(declared, at, false));
                 self.return_type(declared, Some(ty), &args)
             }
             MethodResolution::Unknown if matches!(ty, Ty::Local(..)) => {
@@ -355,7 +355,7 @@ impl Walker<'_, '_> {
                         index
                     }
                     MethodResolution::Trait(index, _) => {
-                        self.record_trait_call(index, at);
+                        self.record_trait_call(index, at, false);
                         index
                     }
                     MethodResolution::External(_) | MethodResolution::Unknown => {

@@ -9,7 +9,7 @@ use super::{MAX_DEPTH, Walker, line, path_line};
 use crate::CallKind;
 use crate::cfg;
 use crate::collect::ident_text;
-use crate::outline::BlockKind;
+use crate::outline::{BlockKind, Exit};
 use crate::std_types;
 use crate::ty::{Signature, Substitutions, Ty, unify};
 
@@ -27,6 +27,7 @@ impl Walker<'_, '_> {
             if self.is_excluded(attributes) {
                 continue;
             }
+            self.recorder.context.statement += 1;
             last = self.under_conditions(attributes, |walker| walker.statement(statement));
             if !matches!(statement, Stmt::Expr(_, None)) {
                 self.recorder.closures.truncate(pending);
@@ -89,7 +90,7 @@ impl Walker<'_, '_> {
                 self.field(&base, &expr.member)
             }
             Expr::Macro(expr) => self.macro_call(&expr.mac),
-            Expr::Block(expr) => self.block(&expr.block),
+            Expr::Block(expr) => self.block_expr(expr),
             Expr::Unsafe(expr) => self.block(&expr.block),
             Expr::Const(expr) => self.block(&expr.block),
             Expr::TryBlock(expr) => Ty::foreign("Result", [self.block(&expr.block)]),
@@ -127,7 +128,7 @@ impl Walker<'_, '_> {
                 }
             }
             Expr::Closure(expr) => self.closure(expr, &[]),
-            Expr::If(expr) => self.if_expr(expr, false),
+            Expr::If(expr) => self.if_expr(expr, None),
             Expr::Let(expr) => {
                 let value = self.expr(&expr.expr);
                 self.bind(&expr.pat, &value);
@@ -135,7 +136,7 @@ impl Walker<'_, '_> {
             }
             Expr::Match(expr) => self.match_expr(expr),
             Expr::While(expr) => {
-                self.loop_body(expr.while_token.span, &expr.body, |walker| {
+                self.loop_body(expr.while_token.span, expr.label.as_ref(), &expr.body, |walker| {
                     walker.condition(&expr.cond);
                 });
                 Ty::opaque()
@@ -144,14 +145,14 @@ impl Walker<'_, '_> {
                 let at = line(expr.for_token.span);
                 let iterable = self.expr(&expr.expr);
                 let iterator = self.iterated(&iterable, at);
-                self.loop_body(expr.for_token.span, &expr.body, |walker| {
+                self.loop_body(expr.for_token.span, expr.label.as_ref(), &expr.body, |walker| {
                     let item = walker.next_item(&iterator, at);
                     walker.bind(&expr.pat, &item);
                 });
                 Ty::opaque()
             }
             Expr::Loop(expr) => {
-                self.loop_body(expr.loop_token.span, &expr.body, |_| {});
+                self.loop_body(expr.loop_token.span, expr.label.as_ref(), &expr.body, |_| {});
                 Ty::Unknown
             }
             Expr::Assign(expr) => {
@@ -171,8 +172,15 @@ impl Walker<'_, '_> {
             }
             Expr::Binary(expr) => {
                 let left = self.expr(&expr.left);
-                self.expr(&expr.right);
                 use syn::BinOp::{And, Eq, Ge, Gt, Le, Lt, Ne, Or};
+                let outer = self.recorder.context.short_circuit;
+                self.recorder.context.short_circuit = match expr.op {
+                    And(_) => Some("&&"),
+                    Or(_) => Some("||"),
+                    _ => outer,
+                };
+                self.expr(&expr.right);
+                self.recorder.context.short_circuit = outer;
                 match expr.op {
                     And(_) | Eq(_) | Ge(_) | Gt(_) | Le(_) | Lt(_) | Ne(_) | Or(_) => {
                         Ty::foreign("bool", [])
@@ -232,12 +240,18 @@ impl Walker<'_, '_> {
                 if let Some(value) = &expr.expr {
                     self.expr(value);
                 }
+                self.jump(Exit::Return, None);
+                Ty::Unknown
+            }
+            Expr::Continue(expr) => {
+                self.jump(Exit::Continue, expr.label.as_ref());
                 Ty::Unknown
             }
             Expr::Break(expr) => {
                 if let Some(value) = &expr.expr {
                     self.expr(value);
                 }
+                self.jump(Exit::Break, expr.label.as_ref());
                 Ty::Unknown
             }
             Expr::Yield(expr) => {
@@ -247,7 +261,7 @@ impl Walker<'_, '_> {
                 Ty::Unknown
             }
             Expr::Lit(_) => Ty::foreign("literal", []),
-            Expr::Continue(_) | Expr::Infer(_) | Expr::Verbatim(_) => Ty::Unknown,
+            Expr::Infer(_) | Expr::Verbatim(_) => Ty::Unknown,
             _ => Ty::Unknown,
         }
     }

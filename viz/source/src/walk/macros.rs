@@ -10,6 +10,7 @@ use syn::{Expr, Macro, Pat, Token};
 
 use super::{CallInfo, Walker, path_line};
 use crate::lower::segments;
+use crate::outline::Exit;
 use crate::tables::{Def, Namespace};
 use crate::ty::Ty;
 use crate::{CallKind, UnresolvedReason, naming};
@@ -44,6 +45,11 @@ impl Walker<'_, '_> {
         };
         let ty = expanded.unwrap_or_else(|| self.macro_arguments(call, &names, at));
         self.recorder.context.is_logging = was_logging;
+
+        // In anyhow, eyre and failure, this macro is a `return`.
+        if name == "bail" {
+            self.jump(Exit::Return, None);
+        }
         ty
     }
 
@@ -103,25 +109,10 @@ impl Walker<'_, '_> {
     fn transparent_macro(&mut self, name: &str, call: &Macro, at: u32) -> Option<Ty> {
         let argument = || syn::parse2::<Expr>(call.tokens.clone()).ok();
         match name {
-            "select" | "select_biased" => self.select(&call.tokens),
+            "select" | "select_biased" => self.select(&call.tokens, at),
             "ready" => Some(self.expr(&argument()?).argument(0)),
             "pin" | "dbg" => Some(self.expr(&argument()?)),
-            "join" | "try_join" => {
-                let futures = Punctuated::<Expr, Token![,]>::parse_terminated
-                    .parse2(call.tokens.clone())
-                    .ok()?;
-                let outputs = futures.iter().map(|future| {
-                    let future = self.expr(future);
-                    let output = self.awaited(&future, at);
-                    if name == "join" { output } else { output.argument(0) }
-                });
-                let outputs = Ty::Tuple(outputs.collect());
-                Some(if name == "join" {
-                    outputs
-                } else {
-                    Ty::foreign("Result", [outputs, Ty::Unknown])
-                })
-            }
+            "join" | "try_join" => self.join(&call.tokens, name == "try_join", at),
             _ => None,
         }
     }

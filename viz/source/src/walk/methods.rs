@@ -63,14 +63,14 @@ impl Walker<'_, '_> {
                 let index = self.select_overload(index, &owner, &name, &all);
                 // An unknown wrapper holds a value with such a method.
                 let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
-                self.record_call(index, at, None, is_by_name);
+                self.on_type(&owner, |walker| walker.record_call(index, at, None, is_by_name));
                 self.return_type_with(index, Some(&owner), &all, &written)
             }
             MethodResolution::Trait(declared, owner) => {
                 let inputs = self.inputs_on(declared, &owner);
                 let mut all = vec![owner.clone()];
                 all.extend(self.arguments(&call.args, &inputs));
-                self.record_trait_call(declared, at);
+                self.on_type(&owner, |walker| walker.record_trait_call(declared, at, false));
                 self.return_type_with(declared, Some(&owner), &all, &written)
             }
             MethodResolution::External(_) => self.external_method(call, &receiver, &name, written),
@@ -190,9 +190,7 @@ impl Walker<'_, '_> {
         if let Some(Some(first)) = declared.first()
             && declared.iter().all(|other| *other == Some(*first))
         {
-            for to in tables.implementations(*first) {
-                self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(*first), true);
-            }
+            self.record_trait_call(*first, at, true);
             return self.return_type(*first, None, &args);
         }
         match candidates.as_slice() {

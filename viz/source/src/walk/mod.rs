@@ -5,6 +5,7 @@ mod calls;
 mod expand;
 mod expr;
 mod implicit;
+mod jumps;
 mod lazy_arguments;
 mod macros;
 mod methods;
@@ -21,7 +22,7 @@ use proc_macro2::{LineColumn, Span};
 use super::cfg::{self, Condition, ConditionId};
 use super::declare::enclosing_scope;
 use super::lower::Scope;
-use super::outline::{Outlines, StepContext, StepKind};
+use super::outline::{Outlines, SelfType, StepContext, StepKind};
 use super::signatures::signature;
 use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
@@ -251,10 +252,26 @@ impl<'t> Walker<'t, '_> {
     }
 
     /// Records a trait call to every possible implementation.
-    fn record_trait_call(&mut self, declared: usize, at: CallInfo) {
+    fn record_trait_call(&mut self, declared: usize, at: CallInfo, is_by_name: bool) {
+        let at = CallInfo { kind: CallKind::Trait, ..at };
+        self.recorder.context.dispatch = Some(self.recorder.outline.steps.len());
         for to in self.tables.implementations(declared) {
-            self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(declared), false);
+            self.record_call(to, at, Some(declared), is_by_name);
         }
+        self.recorder.context.dispatch = None;
+    }
+
+    /// Runs `record`, whose calls are methods of the type `owner`.
+    fn on_type(&mut self, owner: &Ty, record: impl FnOnce(&mut Self)) {
+        self.recorder.context.self_type = match owner {
+            Ty::Local(index, _) => {
+                self.tables.type_id(*index).map_or(SelfType::Unknown, SelfType::Known)
+            }
+            Ty::Param(_) if self.self_ty.as_ref() == Some(owner) => SelfType::Inherited,
+            _ => SelfType::Unknown,
+        };
+        record(self);
+        self.recorder.context.self_type = SelfType::Unknown;
     }
 
     fn record_mention(&mut self, ty: usize, name: &str, line: u32) {

@@ -141,7 +141,7 @@ impl Walker<'_, '_> {
                     self.function_value(index, &known)
                 }
                 MethodResolution::Trait(declared, _) => {
-                    self.record_trait_call(declared, at);
+                    self.record_trait_call(declared, at, false);
                     self.function_value(declared, &self.receiver_substitutions(declared, &ty))
                 }
                 MethodResolution::External(_) | MethodResolution::Unknown => {
@@ -154,7 +154,7 @@ impl Walker<'_, '_> {
             },
             PathTarget::TraitMember(owner, name) => match self.tables.trait_method(owner, &name) {
                 Some(declared) => {
-                    self.record_trait_call(declared, at);
+                    self.record_trait_call(declared, at, false);
                     self.function_value(declared, &Substitutions::new())
                 }
                 None => Ty::Unknown,

@@ -5,6 +5,7 @@ use std::rc::Rc;
 use syn::{Expr, ExprMethodCall, Member};
 
 use super::Walker;
+use super::jumps::{JumpScope, ScopeKind};
 use crate::collect::ident_text;
 use crate::naming;
 use crate::outline::{Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind};
@@ -34,6 +35,8 @@ pub(super) struct Recorder {
     pub(super) closures: Vec<usize>,
     /// Variables that hold a closure or an async block, with its block.
     pub(super) closure_variables: Vec<(Rc<str>, usize)>,
+    /// The enclosing loops, closures and labelled blocks, innermost last.
+    pub(super) jump_scopes: Vec<JumpScope>,
 }
 
 /// The properties of a call other than its callee.
@@ -92,7 +95,13 @@ impl Walker<'_, '_> {
             is_metric: site.is_metric || recorder.context.is_metric,
             ..recorder.context
         };
-        recorder.outline.steps.push(Step { kind, block: recorder.block, line, context });
+        recorder.outline.steps.push(Step {
+            kind,
+            block: recorder.block,
+            line,
+            context,
+            receiver: None,
+        });
     }
 
     /// Adds the step of the call whose arguments were just evaluated.
@@ -108,6 +117,11 @@ impl Walker<'_, '_> {
             outline.blocks[*block].receiving_step = Some(outline.steps.len());
         }
         self.step(kind, line, self.recorder.last_call.context);
+
+        let Recorder { outline, last_call, .. } = &mut self.recorder;
+        if let Some(step) = outline.steps.last_mut() {
+            step.receiver = last_call.receiver.clone().filter(|receiver| !receiver.is_empty());
+        }
     }
 
     /// Makes the next step that of a call without arguments.
@@ -184,6 +198,7 @@ impl Walker<'_, '_> {
         let kind = match block.kind {
             BlockKind::If(text)
             | BlockKind::ElseIf(text)
+            | BlockKind::ElseIfTest(text)
             | BlockKind::Else(text)
             | BlockKind::Arm(text)
             | BlockKind::Loop(text)
@@ -213,7 +228,9 @@ impl Walker<'_, '_> {
         let (pending, uses) = (self.recorder.closures.len(), self.recorder.parameter_uses);
         // A closure that a timer measures holds real work.
         let was_metric = std::mem::take(&mut self.recorder.context.is_metric);
-        let (block, result) = self.in_block(Block { kind, line, ..Block::default() }, inner);
+        let (block, result) = self.in_block(Block { kind, line, ..Block::default() }, |walker| {
+            walker.in_jump_scope(ScopeKind::Closure, None, inner)
+        });
         self.recorder.context.is_metric = was_metric;
         self.recorder.closures.truncate(pending);
         self.recorder.closures.push(block);

@@ -1,7 +1,8 @@
-//! Walks the `select!` macros of tokio, futures and crossbeam as a `match` over their operations.
+//! Walks the macros that wait for several operations at once: `select!` and `join!`.
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::parse::{ParseStream, Parser as _};
+use syn::punctuated::Punctuated;
 use syn::{Expr, Pat, Token};
 
 use super::Walker;
@@ -62,20 +63,49 @@ fn arms(input: ParseStream<'_>) -> syn::Result<Vec<Arm>> {
 
 impl Walker<'_, '_> {
     /// Walks the arms in `tokens`, and returns their type; `None` if they are not those of a `select!`.
-    pub(super) fn select(&mut self, tokens: &TokenStream) -> Option<Ty> {
+    pub(super) fn select(&mut self, tokens: &TokenStream, line: u32) -> Option<Ty> {
+        let arms = arms.parse2(tokens.clone()).ok()?;
+        let block = Block { kind: BlockKind::Select, line, ..Block::default() };
+        Some(self.in_block(block, |walker| walker.select_arms(arms)).1)
+    }
+
+    fn select_arms(&mut self, arms: Vec<Arm>) -> Ty {
+        let choice = Some(self.recorder.outline.blocks.len());
         let mut result = Ty::Unknown;
-        for Arm { head, operation, body } in arms.parse2(tokens.clone()).ok()? {
-            let block =
-                Block { kind: BlockKind::Arm(head), line: head.start.0, ..Block::default() };
+        for Arm { head, operation, body } in arms {
+            let line = head.start.0;
+            let block = Block { kind: BlockKind::Arm(head), line, choice, ..Block::default() };
             let (_, ty) = self.in_block(block, |walker| {
                 walker.scoped(|walker| {
-                    walker.operation(&operation, head.start.0);
+                    walker.operation(&operation, line);
                     walker.expr(&body)
                 })
             });
             result = merge_types(&result, &ty);
         }
-        Some(result)
+        result
+    }
+
+    /// Walks the futures of `join!`, or of `try_join!` if `is_fallible`, and returns the macro's type.
+    pub(super) fn join(
+        &mut self,
+        tokens: &TokenStream,
+        is_fallible: bool,
+        line: u32,
+    ) -> Option<Ty> {
+        let futures =
+            Punctuated::<Expr, Token![,]>::parse_terminated.parse2(tokens.clone()).ok()?;
+
+        let block = Block { kind: BlockKind::Join, line, ..Block::default() };
+        let (_, outputs) = self.in_block(block, |walker| {
+            let outputs = futures.iter().map(|future| {
+                let future = walker.expr(future);
+                let output = walker.awaited(&future, line);
+                if is_fallible { output.argument(0) } else { output }
+            });
+            Ty::Tuple(outputs.collect())
+        });
+        Some(if is_fallible { Ty::foreign("Result", [outputs, Ty::Unknown]) } else { outputs })
     }
 
     fn operation(&mut self, operation: &Operation, line: u32) {

@@ -15,10 +15,54 @@ pub(super) fn ends_with(path: &str, suffix: &str) -> bool {
     path.strip_suffix(suffix).is_some_and(|start| start.is_empty() || start.ends_with("::"))
 }
 
-/// Returns the functions that `name` means, by the path of their definition or else through the
-/// fewest aliases.
+/// Returns a name without what a call or a chart puts around it: `Self::`, `()` and ` +3`.
+pub(super) fn without_decoration(name: &str) -> &str {
+    let is_count = |(_, count): &(&str, &str)| count.parse::<usize>().is_ok();
+    let name = name.rsplit_once(" +").filter(is_count).map_or(name, |(name, _)| name);
+    name.trim_end_matches("()").trim_end_matches("(..)").trim_start_matches("Self::")
+}
+
+/// Returns the functions that `name` means. It may choose among functions of one name as Rust does, in
+/// `<Post as Letters>::send`, or as a chart's label does: `send (Letters)`, `send (line 7)`, `send cfg(unix)`.
 pub(super) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
-    let name = name.trim_end_matches("()").trim_start_matches("crate::");
+    let name = without_decoration(name);
+    let qualified = name.strip_prefix('<').and_then(|rest| {
+        let (owner, rest) = rest.split_once(" as ")?;
+        let (of_trait, method) = rest.rsplit_once(">::")?;
+        Some((format!("{owner}::{method}"), of_trait))
+    });
+    let labelled = || {
+        let (path, choice) = name.split_once(" cfg(").or(name.split_once(" ("))?;
+        Some((path.to_owned(), choice.strip_suffix(')')?))
+    };
+    let Some((path, choice)) = qualified.or_else(labelled) else {
+        return find_by_path(graph, outlines, name);
+    };
+
+    let trait_name = choice.split('<').next().and_then(|path| path.rsplit("::").next());
+    let mut found = find_by_path(graph, outlines, &path);
+    found.retain(|index| {
+        let (function, condition) =
+            (&graph.functions[*index], outlines.functions[*index].condition);
+        function.of_trait.as_deref() == trait_name
+            || choice == format!("line {}", function.line)
+            || condition.is_some_and(|id| outlines.conditions[id].text == choice)
+    });
+    found
+}
+
+/// Returns the names of the structs and variants that `name` means through an import or a type alias.
+pub(super) fn find_data(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<String> {
+    let real_name = |(target, rest): (&Target, &str)| match target {
+        Target::Type(id) => Some(format!("{}{rest}", graph.names[*id].name)),
+        Target::Path(_) => None,
+    };
+    matching(&outlines.aliases, name.trim_start_matches("crate::")).filter_map(real_name).collect()
+}
+
+/// Returns the functions with a path: that of their definition, or else one through the fewest aliases.
+fn find_by_path(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
+    let name = name.trim_start_matches("crate::");
     let mut found = BTreeSet::from_iter(flow::find_functions(graph, name));
     let mut seen = BTreeSet::new();
     let mut paths = BTreeSet::from([name.to_owned()]);

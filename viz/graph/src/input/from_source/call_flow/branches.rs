@@ -1,27 +1,48 @@
-//! The conditions under which a step runs.
+//! The conditions under which a step runs: the branches around it, and the jumps that skip it.
 
-use raftlens_source::outline::{BlockKind, Exit};
+use raftlens_source::outline::{BlockKind, Jump, Outline, TextRange};
 
-use super::comments::{else_title, without_self};
+use super::comments::{negation, without_self};
 use super::hand_offs::Site;
 use super::program::Program;
+use super::wording::jump_suffix;
 
 impl Program<'_> {
-    /// Returns the condition of a branch, or the header of a loop.
-    pub(super) fn condition(&self, (function, block): Site) -> String {
-        if let Some(method) = self.outline(function).blocks[block].fallback_of {
+    /// Returns the code in a range of a function's file, on one line.
+    pub(super) fn code_in(&self, function: usize, range: TextRange) -> String {
+        without_self(&self.text(&self.model.graph.functions[function].file).code(range))
+    }
+
+    /// Returns the code that a block depends on: a condition, a pattern or the header of a loop.
+    pub(super) fn code(&self, (function, block): Site) -> Option<String> {
+        match self.outline(function).blocks[block].kind {
+            BlockKind::If(range)
+            | BlockKind::ElseIf(range)
+            | BlockKind::ElseIfTest(range)
+            | BlockKind::Else(range)
+            | BlockKind::Arm(range)
+            | BlockKind::Loop(range) => Some(self.code_in(function, range)),
+            _ => None,
+        }
+    }
+
+    /// Returns the condition of a branch, or the header of a loop. Snapshots store this text.
+    pub(super) fn condition(&self, site: Site) -> String {
+        let block = &self.outline(site.0).blocks[site.1];
+        if let Some(method) = block.fallback_of {
             return format!("fallback of {method}");
         }
 
-        let text = self.text(&self.model.graph.functions[function].file);
-        let code = |range| without_self(&text.code(range));
-        match self.outline(function).blocks[block].kind {
-            BlockKind::If(range) => format!("if {}", code(range)),
-            BlockKind::ElseIf(range) => format!("else if {}", code(range)),
-            BlockKind::Else(range) => else_title(&code(range)),
-            BlockKind::Arm(range) => format!("{} =>", code(range)),
-            BlockKind::Loop(range) => code(range),
+        let code = self.code(site).unwrap_or_default();
+        match block.kind {
+            BlockKind::If(_) => format!("if {code}"),
+            BlockKind::ElseIf(_) => format!("else if {code}"),
+            BlockKind::Else(_) | BlockKind::ElseIfTest(_) => format!("else, {}", negation(&code)),
+            BlockKind::Arm(_) => format!("{code} =>"),
+            BlockKind::Loop(_) => code,
             BlockKind::Spawn => "spawned task".to_owned(),
+            BlockKind::Select => "select!: concurrent, the first ready arm wins".to_owned(),
+            BlockKind::Join => "join!: concurrent, in any order".to_owned(),
             BlockKind::Inline
             | BlockKind::Closure
             | BlockKind::FunctionArgument
@@ -31,32 +52,71 @@ impl Program<'_> {
 
     /// Returns the condition of a branch, followed by its jump if it is a guard.
     pub(super) fn branch_title(&self, site: Site) -> String {
-        let suffix = match self.outline(site.0).blocks[site.1].exit {
-            Some(Exit::Return) => " · returns",
-            Some(Exit::Break) => " · breaks",
-            Some(Exit::Continue) => " · continues",
-            None => "",
-        };
-        self.condition(site) + suffix
-    }
-
-    /// Returns the innermost guard between a body and one of its steps.
-    pub(super) fn guard(&self, body: Site, step: usize) -> Option<Site> {
-        let blocks = &self.outline(body.0).blocks;
-        self.branches(body, step).into_iter().rfind(|(_, block)| blocks[*block].exit.is_some())
+        let jump = final_jump(self.outline(site.0), site.1);
+        self.condition(site) + &jump.map(|jump| jump_suffix(jump, "")).unwrap_or_default()
     }
 
     /// Returns the branches and loops between a body and one of its steps, outermost first.
     pub(super) fn branches(&self, (function, body): Site, step: usize) -> Vec<Site> {
         let outline = self.outline(function);
-        let mut branches = Vec::new();
-        for block in outline.ancestors(outline.steps[step].block).take_while(|block| *block != body)
-        {
-            if outline.is_framed(block) {
-                branches.push((function, block));
-            }
-        }
-        branches.reverse();
-        branches
+        let blocks = blocks_around(outline, body, outline.steps[step].block).into_iter();
+        blocks.filter(|block| outline.is_framed(*block)).map(|block| (function, block)).collect()
     }
+}
+
+/// Returns the jump that ends a branch, if the branch is a guard.
+pub(super) fn final_jump(outline: &Outline, block: usize) -> Option<&Jump> {
+    if matches!(outline.blocks[block].kind, BlockKind::Loop(_) | BlockKind::Closure) {
+        return None;
+    }
+    outline.jumps.iter().find(|jump| jump.block == block)
+}
+
+/// Returns `block` and the blocks around it that lie inside `body`, outermost first.
+pub(super) fn blocks_around(outline: &Outline, body: usize, block: usize) -> Vec<usize> {
+    let mut blocks: Vec<usize> =
+        outline.ancestors(block).take_while(|block| *block != body).collect();
+    blocks.reverse();
+    blocks
+}
+
+/// A jump that may skip a step.
+pub(super) struct Guard<'a> {
+    /// Its index among the jumps of the function.
+    pub(super) index: usize,
+    pub(super) jump: &'a Jump,
+    /// The number of blocks that lie around both the jump and the step.
+    pub(super) depth: usize,
+    /// The blocks that lie around the jump alone, outermost first.
+    pub(super) blocks: Vec<usize>,
+}
+
+/// Returns the jumps in `body` that may skip a step, which lies in the blocks `path`.
+pub(super) fn guards<'a>(
+    outline: &'a Outline,
+    body: usize,
+    step: usize,
+    path: &[usize],
+) -> Vec<Guard<'a>> {
+    let mut guards = Vec::new();
+    let earlier = outline.jumps.iter().enumerate().take_while(|(_, jump)| jump.next_step <= step);
+    for (index, jump) in earlier {
+        // A branch in the body of a macro has no text, so its jump has no condition to show.
+        let is_left = jump.target == body || path.contains(&jump.target);
+        if !is_left || !outline.is_framed(jump.block) {
+            continue;
+        }
+
+        let around = blocks_around(outline, body, jump.block);
+        let depth = around.iter().zip(path).take_while(|(a, b)| a == b).count();
+        let Some(outermost) = around.get(depth) else { continue };
+
+        // A jump in one branch of an `if` or `match` does not skip the others.
+        let choice = outline.blocks[*outermost].choice;
+        let own_choice = path.get(depth).and_then(|block| outline.blocks[*block].choice);
+        if choice.is_none() || choice != own_choice {
+            guards.push(Guard { index, jump, depth, blocks: around[depth..].to_vec() });
+        }
+    }
+    guards
 }

@@ -160,13 +160,35 @@ pub(super) fn without_self(code: &str) -> String {
     short
 }
 
-/// Returns the title of the `else` branch of `condition`.
-pub(super) fn else_title(condition: &str) -> String {
+/// Returns the opposite of a condition.
+pub(super) fn negation(condition: &str) -> String {
     let is_one_term = !condition.contains(' ');
     match (condition.strip_prefix("let "), condition.strip_prefix('!')) {
-        (Some(binding), _) => format!("else, no match: {binding}"),
-        (None, Some(positive)) if is_one_term => format!("else, {positive}"),
-        _ if is_one_term => format!("else, !{condition}"),
-        _ => format!("else, !({condition})"),
+        (Some(binding), _) => format!("no match: {binding}"),
+        (None, Some(positive)) if is_one_term => positive.to_owned(),
+        _ if is_one_term => format!("!{condition}"),
+        _ => format!("!({condition})"),
     }
+}
+
+/// Splits code into identifiers and other characters. White space and commas, which a formatter
+/// changes, are dropped.
+pub(super) fn tokens(code: &str) -> impl Iterator<Item = &str> {
+    let is_separator = |character: char| !character.is_alphanumeric() && character != '_';
+    let pairs = code
+        .split_inclusive(is_separator)
+        .map(move |part| part.split_at(part.trim_end_matches(is_separator).len()));
+    pairs.flat_map(<[&str; 2]>::from).filter(|token| !matches!(token.trim(), "" | ","))
+}
+
+/// Whether `code` contains the whole tokens of a `piece` that an author has copied from the source.
+pub(super) fn contains_code(code: &str, piece: &str) -> bool {
+    let piece = without_self(piece);
+    let (code, piece): (Vec<&str>, Vec<&str>) = (tokens(code).collect(), tokens(&piece).collect());
+    !piece.is_empty() && code.windows(piece.len()).any(|window| window == piece)
+}
+
+/// Whether `piece` is all of `code`.
+pub(super) fn is_same_code(code: &str, piece: &str) -> bool {
+    tokens(code).eq(tokens(&without_self(piece)))
 }

@@ -1,5 +1,7 @@
 //! The reasons that a call-flow chart cannot be drawn.
 
+use std::collections::BTreeSet;
+
 use thiserror::Error;
 
 use crate::input::from_source::SourceError;
@@ -100,9 +102,50 @@ pub enum CallFlowError {
     /// Nodes to show were given for a chart of callers.
     #[error("`show` selects among the callees of a root; name one with `root`")]
     ShowWithoutRoot,
+    /// A callee is in the chart, but a pick such as `flush #3` fits none of its calls.
+    #[error(
+        "{name:?} picks no call; --outline lists the calls of each function with their numbers"
+    )]
+    NoSuchCall {
+        /// The name with its pick.
+        name: String,
+    },
+    /// A label is for a condition that no drawn function has.
+    #[error(
+        "no condition in the drawn functions contains {name:?}; copy a piece of it from the source"
+    )]
+    NoCondition {
+        /// The piece of the condition.
+        name: String,
+    },
+    /// The chart would have thousands of nodes.
+    #[error(
+        "the chart would have thousands of calls; show fewer steps, or hide fewer of the functions that are called repeatedly"
+    )]
+    TooManyCalls,
+    /// Several names are wrong.
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
+    Several(Vec<CallFlowError>),
 }
 
 impl CallFlowError {
+    /// Returns one error for all of `errors`, with the first for each name; none if there is none.
+    pub(super) fn from_all(mut errors: Vec<CallFlowError>) -> Option<CallFlowError> {
+        let mut names = BTreeSet::new();
+        errors.retain(|error| error.name().is_none_or(|name| names.insert(name.to_owned())));
+
+        if errors.len() > 1 { Some(CallFlowError::Several(errors)) } else { errors.pop() }
+    }
+
+    /// Returns the single errors that it consists of.
+    #[doc(hidden)]
+    pub fn parts(&self) -> &[CallFlowError] {
+        match self {
+            Self::Several(errors) => errors,
+            single => std::slice::from_ref(single),
+        }
+    }
+
     /// Returns the name in the options that is at fault.
     pub(crate) fn name(&self) -> Option<&str> {
         match self {
@@ -116,8 +159,14 @@ impl CallFlowError {
             | Self::NotCalled { name, .. }
             | Self::NotDrawn { name, .. }
             | Self::Ambiguous { name, .. }
+            | Self::NoSuchCall { name }
+            | Self::NoCondition { name }
             | Self::InTwoGroups { name } => Some(name),
-            Self::Source(_) | Self::NoStart | Self::ShowWithoutRoot => None,
+            Self::Source(_)
+            | Self::NoStart
+            | Self::ShowWithoutRoot
+            | Self::TooManyCalls
+            | Self::Several(_) => None,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Finds the unresolved calls that could connect a root with a target.
+//! Finds the unresolved calls that could connect a root with a target, and follows them by name.
 //!
 //! Each unresolved call is assumed to reach every function that it could name. If the target is out of
 //! reach even then, there is no path.
@@ -11,7 +11,8 @@ use raftlens_source::outline::{BlockKind, NameId, Step, StepKind};
 use raftlens_source::std_names::is_std;
 
 use super::names::Pattern;
-use super::program::{Node, Program};
+use super::program::{Edge, Node, Program, Relation};
+use super::relevance::Relevance;
 use super::search::{dijkstra, successors};
 
 /// Path cost of an unresolved call; more than any chain of resolved ones, so that paths with a single
@@ -19,6 +20,57 @@ use super::search::{dijkstra, successors};
 const GAP_COST: u32 = 1_000;
 /// Maximum number of gaps that are named.
 const MAX_GAPS: usize = 3;
+
+/// Path cost of each further function that has the name of a call. Set by hand: a rarer name is a better guess.
+const CANDIDATE_COST: u32 = 10;
+
+/// Returns an edge to each function that an unresolved call of `node` could name.
+pub(super) fn guesses(program: &Program<'_>, node: &Node) -> Vec<Edge> {
+    let Some((function, block)) = node.body() else { return Vec::new() };
+    let (outline, functions) = (program.outline(function), &program.model.graph.functions);
+
+    let mut edges = Vec::new();
+    for index in outline.blocks[block].steps.clone() {
+        let step = &outline.steps[index];
+        let StepKind::Boundary(call) = &step.kind else { continue };
+        if Relevance::context_noise(step).is_some() {
+            continue;
+        }
+
+        // The source may also implement the trait of another crate that is called here.
+        let may_run = |callee: &&usize| {
+            let candidate = &functions[**callee];
+            let is_method = candidate.name.contains("::");
+            let is_implementation = call.owner.is_some() && candidate.of_trait == call.owner;
+            let fits = is_implementation || call.is_unresolved && (is_method || !call.is_method);
+            fits && candidate.has_body && !program.relevance.is_test_double(**callee)
+        };
+        for callee in program.relevance.named(&call.name).iter().filter(may_run) {
+            let edge = Edge::new(Node::Function(*callee), Relation::Inferred, (1.0, None));
+            edges.push(Edge { step: Some(index), condition: step.context.condition, ..edge });
+        }
+    }
+    edges
+}
+
+/// Returns the nodes that `node` leads to by resolved calls or by guesses, with the cost of each. A name
+/// that std has too, such as `get`, is followed only to a function for which `is_goal` holds.
+pub(super) fn with_guesses(
+    program: &Program<'_>,
+    node: &Node,
+    is_goal: &dyn Fn(&Node) -> bool,
+) -> Vec<(Node, u32)> {
+    let mut next = successors(program, node);
+    for edge in guesses(program, node) {
+        let Some(callee) = edge.to.function() else { continue };
+        let name = program.model.graph.functions[callee].short_name();
+        if !is_std(name) || is_goal(&edge.to) {
+            let others = program.relevance.named(name).len() as u32 - 1;
+            next.push((edge.to, GAP_COST + CANDIDATE_COST * others));
+        }
+    }
+    next
+}
 
 /// The code that unresolved calls may reach.
 struct Candidates<'a, 'm> {

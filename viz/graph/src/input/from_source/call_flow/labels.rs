@@ -17,7 +17,7 @@ pub(super) fn candidates(
     edge_cfg: Option<ConditionId>,
 ) -> Vec<String> {
     let (functions, mut labels) = (&program.model.graph.functions, Vec::new());
-    if let Node::Function(index) | Node::Handler((index, _)) = node {
+    if let Node::Function(index) = node {
         let function = &functions[*index];
         // The type is named where it changes.
         if caller.is_some_and(|caller| functions[caller].owner == function.owner) {

@@ -45,13 +45,23 @@ impl FlowGraph {
             if let Some([node_id]) =
                 by_name.get(function_name(&measured.identity)).map(Vec::as_slice)
             {
-                let node = self.node_mut(*node_id);
-                node.calls += measured.calls;
-                node.latency.merge(&measured.latency);
-                self.add_failures(*node_id, run.failures(id));
-                self.timings.merge_node(*node_id, &run.timings, id);
+                self.add_measurement(*node_id, run, id);
             }
         }
+        self.finish_measurements()
+    }
+
+    /// Adds the counts and times of the node `from` of `run` to the node `to`.
+    pub(super) fn add_measurement(&mut self, to: NodeId, run: &FlowGraph, from: NodeId) {
+        let node = self.node_mut(to);
+        node.calls += run.node(from).calls;
+        node.latency.merge(&run.node(from).latency);
+        self.add_failures(to, run.failures(from));
+        self.timings.merge_node(to, &run.timings, from);
+    }
+
+    /// Names the source of the times in the legend, and returns the number of nodes that have any.
+    pub(super) fn finish_measurements(&mut self) -> usize {
         let measured = self.nodes().filter(|(_, node)| node.calls > 0).count();
         if measured > 0 {
             self.annotations.legend.push("times: from the trace".to_owned());
@@ -61,7 +71,7 @@ impl FlowGraph {
 }
 
 /// Strips the module path: `Type::method` of a method, `function` of a free function.
-fn function_name(identity: &str) -> &str {
+pub(super) fn function_name(identity: &str) -> &str {
     let Some((path, short)) = identity.rsplit_once("::") else { return identity };
     let owner = path.rsplit("::").next().unwrap_or(path);
     if owner.starts_with(char::is_uppercase) {
@@ -69,4 +79,9 @@ fn function_name(identity: &str) -> &str {
     } else {
         short
     }
+}
+
+/// Returns the name of the function or type that a node of a call tree stands for.
+pub(super) fn base_name(identity: &str) -> &str {
+    identity.split(" #").next().unwrap_or(identity)
 }

@@ -1,7 +1,7 @@
 //! Call-flow charts: a selection of the calls of a source, with notes, branches, data and hand-offs.
 //!
 //! ```text
-//! SourceModel --program--> nodes and weighted edges --select--> at most N nodes --render--> FlowGraph
+//! SourceModel --program--> weighted edges --select--> functions --unfold--> call sites --render--> FlowGraph
 //!                 |-- relevance: what is noise, and how much the rest matters
 //!                 |-- work: the I/O, locks, awaits and code below a function
 //!                 `-- hand_offs: who receives a message, who invokes a stored callback
@@ -9,20 +9,26 @@
 
 mod branches;
 mod comments;
+mod dispatch;
 mod error;
 mod gaps;
 mod hand_offs;
 mod labels;
 mod measured;
 mod names;
+mod omitted;
 mod options;
+mod path_times;
 mod program;
 mod relevance;
 mod render;
 mod search;
 mod select;
+pub(super) mod site_names;
 pub(super) mod snapshot;
 mod text_outline;
+mod unfold;
+mod wording;
 mod work;
 
 use std::collections::BTreeSet;
@@ -37,10 +43,12 @@ use super::{
 use crate::graph::flow_graph::FlowGraph;
 use crate::input::from_trace::similar_names;
 pub use error::CallFlowError;
-pub(super) use options::{CALLS, StatedEdge};
+pub(super) use options::StatedEdge;
 pub use options::{CallFlowOptions, Notes};
 use program::Program;
 use relevance::Noise;
+use select::Selection;
+use unfold::SiteTree;
 
 /// A [`SourceGraph`] together with the branches, closures and comments that a chart needs.
 ///
@@ -215,6 +223,7 @@ impl SourceModel {
                     is_logging: call.kind == CallKind::Macro,
                     ..StepContext::default()
                 },
+                receiver: None,
             });
             outline.blocks[0].steps.end += 1;
         }
@@ -242,8 +251,8 @@ impl SourceModel {
     /// When a name in `options` matches nothing, or no path leads from the root to the target.
     pub fn call_flow(&self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
         let program = Program::new(self, options);
-        let selection = select::select(&program, options)?;
-        let graph = render::render(&program, &selection, options)?;
+        let (selection, tree) = call_sites(&program, options)?;
+        let graph = render::render(&program, &selection, &tree, options);
         Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
 
@@ -299,6 +308,38 @@ impl SourceModel {
             .map(|function| format!("{}::{}", function.module, function.typed_name()))
             .collect()
     }
+}
+
+/// Selects the functions of a chart, and unfolds them into its call sites. The error has every wrong name.
+fn call_sites(
+    program: &Program<'_>,
+    options: &CallFlowOptions,
+) -> Result<(Selection, SiteTree), CallFlowError> {
+    let mut errors = Vec::new();
+    let mut selection = select::select(program, options, options.max_nodes, &mut errors)?;
+
+    // The selection cannot foresee all repeats, so shrink it until they fit. Named steps have no limit.
+    let mut limit = options.max_nodes;
+    while options.show.is_empty() && limit > 1 {
+        let excess =
+            unfold::count_calls(program, &selection, options)?.saturating_sub(options.max_nodes);
+        if excess == 0 {
+            break;
+        }
+        limit = limit.saturating_sub(excess.div_ceil(2)).max(1);
+        selection = select::select(program, options, limit, &mut Vec::new())?;
+    }
+
+    let tree = unfold::unfold(program, &selection, options, &mut errors)?;
+    if let Some(error) = CallFlowError::from_all(errors) {
+        return Err(error);
+    }
+
+    if options.is_draft() {
+        selection.collapsed = omitted::count_collapsed(program, &tree);
+    }
+    selection.collapsed.hidden = tree.hidden.len();
+    Ok((selection, tree))
 }
 
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! Matches the names that people type with the nodes of a program.
 
+use raftlens_source::outline::StepKind;
+
 use super::SourceModel;
-use super::program::{External, Node, Program};
-use crate::input::from_source::aliases::ends_with;
+use super::program::{Edge, External, Node, Program};
+use crate::input::from_source::aliases::{self, ends_with};
 use crate::input::from_trace::similar_names;
 
 /// System calls, and the functions of std that make them under another name on Linux.
@@ -22,31 +24,93 @@ pub(super) struct Pattern<'a> {
     pub(super) text: &'a str,
     /// The functions of the source that it names.
     pub(super) functions: Vec<usize>,
+    /// The trait methods that it names.
+    declarations: Vec<usize>,
+    /// The names of the structs and variants that it names through an import or a type alias.
+    aliased_data: Vec<String>,
+    /// For `field.method`: the field or variable, and the foreign types that it has anywhere.
+    pub(super) receiver: Option<&'a str>,
+    receiver_types: Vec<Option<String>>,
 }
 
 /// Returns a name without its path or receiver.
 pub(super) fn last_segment(name: &str) -> &str {
-    name.rsplit([':', '.']).next().unwrap_or(name).trim_end_matches("()")
+    let name = aliases::without_decoration(name);
+    name.rsplit([':', '.']).next().unwrap_or(name)
 }
 
 impl<'a> Pattern<'a> {
     pub(super) fn new(model: &SourceModel, text: &'a str) -> Pattern<'a> {
-        Pattern { text, functions: model.with_implementations(model.find_functions(text)) }
+        let name = aliases::without_decoration(text);
+        let declarations = model.find_functions(text);
+        let mut pattern = Pattern {
+            text,
+            functions: model.with_implementations(declarations.clone()),
+            declarations,
+            aliased_data: aliases::find_data(&model.graph, &model.outlines, name),
+            receiver: None,
+            receiver_types: Vec::new(),
+        };
+
+        if let Some((fields, method)) = name.rsplit_once('.').filter(|_| !text.ends_with(" ?")) {
+            pattern.add_calls_on(model, fields.rsplit('.').next().unwrap_or(fields), method);
+        }
+        pattern
+    }
+
+    /// Makes it name whatever the source calls as `receiver.method`.
+    fn add_calls_on(&mut self, model: &SourceModel, receiver: &'a str, method: &str) {
+        let steps = model.outlines.functions.iter().flat_map(|outline| &outline.steps);
+        for step in steps.filter(|step| step.receiver.as_deref() == Some(receiver)) {
+            match &step.kind {
+                StepKind::Call { to, declared, .. }
+                    if model.graph.functions[*to].short_name() == method =>
+                {
+                    self.functions.push(*to);
+                    self.declarations.extend(declared);
+                }
+                StepKind::Boundary(call) if call.name == method => {
+                    self.receiver_types.push(call.owner.clone());
+                }
+                _ => continue,
+            }
+            self.receiver = Some(receiver);
+        }
+    }
+
+    /// Whether it names the callee of an edge of `tail`, and the receiver of that call if it has one.
+    pub(super) fn matches_call(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+        let step = tail
+            .body()
+            .zip(edge.step)
+            .map(|((function, _), step)| &program.outline(function).steps[step]);
+        let is_on_receiver =
+            |receiver| step.is_none_or(|step| step.receiver.as_deref() == Some(receiver));
+        self.matches(program, &edge.to) && self.receiver.is_none_or(is_on_receiver)
     }
 
     pub(super) fn matches(&self, program: &Program<'_>, node: &Node) -> bool {
-        let (graph, text) = (&program.model.graph, self.text.trim_end_matches("()"));
+        let (graph, text) = (&program.model.graph, aliases::without_decoration(self.text));
         match node {
-            Node::Function(index) | Node::Handler((index, _)) => {
+            Node::Function(index) | Node::Provided(index, _) | Node::Handler((index, _)) => {
                 self.functions.contains(index) || ends_with(&graph.functions[*index].name, text)
+            }
+            Node::Method(index) => {
+                self.declarations.contains(index) || ends_with(&graph.functions[*index].name, text)
             }
             Node::Callback((index, _)) => {
                 let owner = text.strip_suffix("::{closure}").or(text.strip_prefix("closure in "));
                 owner.is_some_and(|owner| ends_with(&graph.functions[*index].name, owner))
             }
-            Node::Data(id) | Node::Returned(_, id) => ends_with(&graph.names[*id].name, text),
+            Node::Data(id) | Node::Returned(_, id) => {
+                let name = &graph.names[*id].name;
+                ends_with(name, text) || self.aliased_data.contains(name)
+            }
             Node::Gap(_, callee) => {
-                callee == self.text.trim_end_matches(" ?") || last_segment(callee) == text
+                let is_on_receiver = self.receiver.is_some() && text.ends_with(callee.as_str());
+                callee == self.text.trim_end_matches(" ?")
+                    || last_segment(callee) == text
+                    || is_on_receiver
             }
             Node::Boundary(external) => {
                 let name = program.name(node);
@@ -54,7 +118,11 @@ impl<'a> Pattern<'a> {
                 let is_longer = external.receiver.is_none()
                     && self.functions.is_empty()
                     && ends_with(text, &name);
+                let is_on_receiver = self.receiver_types.contains(&external.owner)
+                    && external.name == last_segment(text)
+                    && external.receiver.as_deref().is_none_or(|own| Some(own) == self.receiver);
                 ends_with(&name, text)
+                    || is_on_receiver
                     || is_longer
                     || program.label(node) == text
                     || SYSTEM_CALLS
@@ -74,7 +142,8 @@ impl<'a> Pattern<'a> {
 
     /// Whether it names the node, its type or one of its modules.
     pub(super) fn covers(&self, program: &Program<'_>, node: &Node) -> bool {
-        let function = node.body().map(|(function, _)| &program.model.graph.functions[function]);
+        let index = node.function().or(node.body().map(|(function, _)| function));
+        let function = index.map(|index| &program.model.graph.functions[index]);
         let plain = function.map(|function| format!("{}::{}", function.module, function.name));
         let mut paths = plain.into_iter().chain([program.name(node)]);
         self.matches(program, node)

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::program::WRAPPERS;
 use super::relevance::Noise;
+use super::site_names;
 
-/// Default node limit: the largest hand-drawn charts of TiKV's read path have about as many.
-const MAX_NODES: usize = 25;
-/// Separates a caller from its callee in an entry of `show`.
-pub(crate) const CALLS: &str = " > ";
+/// Default node limit. The largest hand-drawn charts of TiKV's read path have about 25 functions, and a
+/// draft needs about a quarter more nodes for their repeated calls.
+const MAX_NODES: usize = 32;
 /// Default width, in pixels: the text column of mdBook.
 const WIDTH: u32 = 750;
 
@@ -22,7 +22,7 @@ pub struct CallFlowOptions {
     pub root: Option<String>,
     /// The function that the chart leads to; it is highlighted. Without `root`, its callers are drawn.
     pub to: Option<String>,
-    /// Maximum number of nodes; 25 by default.
+    /// Maximum number of nodes; 32 by default.
     pub max_nodes: usize,
     /// Maximum number of edges from `root`, or to `to`. Ignored if both are set.
     pub max_depth: Option<usize>,
@@ -34,7 +34,8 @@ pub struct CallFlowOptions {
     /// `conversions`, `logging`, `metrics`, `errors`, `test-doubles` or `wrappers`.
     pub expand: Vec<String>,
     /// If not empty, the chart has these calls, structs and variants, the paths to them, and nothing else.
-    /// `caller > callee` draws the callee only below that caller.
+    /// `caller > callee`, `callee #2`, `callee after other`, `callee before other` and
+    /// `callee under condition` pick among the calls of a callee, here and in `hide`.
     pub show: Vec<String>,
     /// Maximum width of the picture, in pixels; 750 by default.
     pub width: u32,
@@ -43,6 +44,8 @@ pub struct CallFlowOptions {
     /// The nodes that each titled frame holds.
     pub(crate) groups: BTreeMap<String, Vec<String>>,
     pub(crate) edges: Vec<StatedEdge>,
+    /// Short labels, by a piece of the condition that they replace.
+    pub(crate) conditions: BTreeMap<String, String>,
 }
 
 impl Default for CallFlowOptions {
@@ -61,6 +64,7 @@ impl Default for CallFlowOptions {
             authored_notes: BTreeMap::new(),
             groups: BTreeMap::new(),
             edges: Vec::new(),
+            conditions: BTreeMap::new(),
         }
     }
 }
@@ -105,7 +109,18 @@ impl CallFlowOptions {
     /// Iterates over the names of the nodes that are drawn whatever their rank.
     pub(super) fn required_names(&self) -> impl Iterator<Item = &str> {
         let ends = self.edges.iter().flat_map(|edge| [&edge.from, &edge.to]);
-        let shown = self.show.iter().flat_map(|entry| entry.split(CALLS)).map(str::trim);
-        shown.chain(self.to.iter().chain(ends).map(String::as_str)).chain(self.expanded_names())
+        let entries = self.show.iter().chain(ends);
+        let written =
+            entries.flat_map(|entry| site_names::parse(entry)).map(|written| written.name);
+        written.chain(self.to.as_deref()).chain(self.expanded_names())
+    }
+
+    /// Iterates over the names that picks refer to, as `swap` in `flush after swap`.
+    pub(super) fn anchor_names(&self) -> impl Iterator<Item = &str> {
+        let ends = self.edges.iter().flat_map(|edge| [&edge.from, &edge.to]);
+        let entries = self.show.iter().chain(&self.hide).chain(ends);
+        let entries =
+            entries.chain(self.authored_notes.keys()).chain(self.groups.values().flatten());
+        entries.flat_map(|entry| site_names::parse(entry)).filter_map(|written| written.anchor())
     }
 }

@@ -7,13 +7,13 @@ use std::rc::Rc;
 
 use raftlens_source::cfg::ConditionId;
 use raftlens_source::naming;
-use raftlens_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
+use raftlens_source::outline::{BlockKind, NameId, Outline, SelfType, Step, StepKind};
 
 use super::comments::SourceText;
 use super::hand_offs::{HandOffs, Site};
 use super::names::{Pattern, last_segment};
-use super::options::CALLS;
 use super::relevance::{Noise, Rating, Relevance};
+use super::site_names::SiteName;
 use super::{CallFlowOptions, SourceModel};
 use crate::input::from_source::UnresolvedReason;
 
@@ -32,6 +32,10 @@ const OTHER_BUILD: f64 = 0.5;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Node {
     Function(usize),
+    /// A provided method of a trait, called on this type. It is drawn as its function.
+    Provided(usize, NameId),
+    /// A trait method that stands for all its implementations. It is drawn as its declaration.
+    Method(usize),
     /// The `match` arm that receives a message. It is drawn as its function.
     Handler(Site),
     /// A closure that is stored and runs later.
@@ -60,18 +64,31 @@ pub(super) struct External {
 impl Node {
     /// Returns the node that represents this one in the chart.
     pub(super) fn displayed_as(&self) -> Node {
+        self.function().map_or_else(|| self.clone(), Node::Function)
+    }
+
+    /// Returns the function that it is drawn as.
+    pub(super) fn function(&self) -> Option<usize> {
         match self {
-            Node::Handler((function, _)) => Node::Function(*function),
-            other => other.clone(),
+            Node::Function(function)
+            | Node::Provided(function, _)
+            | Node::Method(function)
+            | Node::Handler((function, _)) => Some(*function),
+            _ => None,
         }
+    }
+
+    /// Whether it is called, and not built or stored.
+    pub(super) fn is_call(&self) -> bool {
+        self.function().is_some() || matches!(self, Node::Boundary(_))
     }
 
     /// Returns the block whose steps are this node's edges.
     pub(super) fn body(&self) -> Option<Site> {
         match self {
-            Node::Function(function) => Some((*function, 0)),
+            Node::Function(function) | Node::Provided(function, _) => Some((*function, 0)),
             Node::Handler(site) | Node::Callback(site) => Some(*site),
-            Node::Data(_) | Node::Returned(..) | Node::Boundary(..) | Node::Gap(..) => None,
+            _ => None,
         }
     }
 }
@@ -84,6 +101,8 @@ pub(super) enum Relation {
     Dispatch,
     /// To the only function of that name; the receiver's type is unknown.
     ByName,
+    /// To one of the functions that an unresolved call could name, on a path that an author asks for.
+    Inferred,
     /// Builds or returns a value.
     Build,
     /// A call in a spawned task.
@@ -130,13 +149,16 @@ pub(super) struct Program<'a> {
     roots: Vec<usize>,
     /// The names of the plumbing that has edges; `None` for all.
     pub(super) restored: Option<Vec<&'a str>>,
-    /// Callers and callees that `show` pairs. Such a callee has no edge from any other caller.
-    pairs: Vec<[Pattern<'a>; 2]>,
+    /// The names in `show` that pick among the calls of a callee. Its other calls have no edge.
+    picks: Vec<SiteName<'a>>,
+    is_draft: bool,
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
     /// The functions that are drawn even if they are wrappers; `None` for all.
     kept_wrappers: Option<Vec<usize>>,
     texts: RefCell<HashMap<&'a str, Rc<SourceText<'a>>>>,
+    ranks: RefCell<HashMap<usize, Rc<[usize]>>>,
+    all_edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
     direct_edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
     edges: RefCell<HashMap<Node, Rc<[Edge]>>>,
 }
@@ -145,20 +167,13 @@ impl<'a> Program<'a> {
     pub(super) fn new(model: &'a SourceModel, options: &'a CallFlowOptions) -> Program<'a> {
         let collapses_wrappers =
             options.is_draft() && !options.expand.iter().any(|name| name == WRAPPERS);
-        let mut pairs = Vec::new();
-        for entry in &options.show {
-            let names = entry.split(CALLS).map(str::trim);
-            pairs.extend(
-                names
-                    .clone()
-                    .zip(names.skip(1))
-                    .map(|(caller, callee)| [caller, callee].map(|name| Pattern::new(model, name))),
-            );
-        }
+        let names = options.show.iter().flat_map(|entry| SiteName::chain(model, entry));
+        let restored = options.required_names().chain(options.anchor_names());
 
         Program {
             model,
-            pairs,
+            picks: names.filter(SiteName::is_specific).collect(),
+            is_draft: options.is_draft(),
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
             roots: options
@@ -166,12 +181,14 @@ impl<'a> Program<'a> {
                 .iter()
                 .flat_map(|root| Pattern::new(model, root).functions)
                 .collect(),
-            restored: Some(options.required_names().map(last_segment).collect()),
+            restored: Some(restored.map(last_segment).collect()),
             shown: options.expand.iter().filter_map(|name| Noise::from_name(name)).collect(),
             kept_wrappers: collapses_wrappers.then(|| {
                 options.required_names().flat_map(|name| model.find_functions(name)).collect()
             }),
             texts: RefCell::default(),
+            ranks: RefCell::default(),
+            all_edges: RefCell::default(),
             direct_edges: RefCell::default(),
             edges: RefCell::default(),
         }
@@ -179,6 +196,17 @@ impl<'a> Program<'a> {
 
     pub(super) fn outline(&self, function: usize) -> &'a Outline {
         &self.model.outlines.functions[function]
+    }
+
+    /// Returns the position of each step of a function in the order of execution.
+    pub(super) fn ranks(&self, function: usize) -> Rc<[usize]> {
+        let compute = || self.outline(function).execution_ranks().into();
+        Rc::clone(self.ranks.borrow_mut().entry(function).or_insert_with(compute))
+    }
+
+    /// Returns the first step of the call that a step belongs to; a call through a trait has several.
+    pub(super) fn call_of(&self, function: usize, step: usize) -> usize {
+        self.outline(function).steps[step].context.dispatch.unwrap_or(step)
     }
 
     /// Returns the lines of a source file.
@@ -193,9 +221,10 @@ impl<'a> Program<'a> {
     pub(super) fn name(&self, node: &Node) -> String {
         let graph = &self.model.graph;
         match node {
-            Node::Function(function) | Node::Handler((function, _)) => {
-                graph.functions[*function].typed_name()
-            }
+            Node::Function(function)
+            | Node::Provided(function, _)
+            | Node::Method(function)
+            | Node::Handler((function, _)) => graph.functions[*function].typed_name(),
             Node::Callback((function, _)) => {
                 format!("{}::{{closure}}", graph.functions[*function].name)
             }
@@ -240,7 +269,7 @@ impl<'a> Program<'a> {
 
     /// Whether a later function has the same name and position. A macro declares such copies, as for
     /// tuples of each length, and the last one stands for all.
-    fn is_copy(&self, function: usize) -> bool {
+    pub(super) fn is_copy(&self, function: usize) -> bool {
         let (this, later) =
             (&self.model.graph.functions[function], &self.model.graph.functions[function + 1..]);
         let mut on_line =
@@ -295,25 +324,44 @@ impl<'a> Program<'a> {
         .then_some(*callee)
     }
 
+    /// Returns the edges that leave `node`, except for the calls that the picks in `show` leave out.
     pub(super) fn direct_edges(&self, node: &Node) -> Rc<[Edge]> {
+        if self.picks.is_empty() {
+            return self.all_edges(node);
+        }
         if let Some(known) = self.direct_edges.borrow().get(node) {
             return Rc::clone(known);
         }
+
+        let is_picked = |edge: &&Edge| {
+            let mut picks =
+                self.picks.iter().filter(|pick| pick.callee.matches(self, &edge.to)).peekable();
+            picks.peek().is_none() || picks.any(|pick| pick.matches(self, node, edge))
+        };
+        let edges: Rc<[Edge]> = self.all_edges(node).iter().filter(is_picked).cloned().collect();
+        self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
+        edges
+    }
+
+    /// Returns an edge for each step of `node`.
+    pub(super) fn all_edges(&self, node: &Node) -> Rc<[Edge]> {
+        if let Some(known) = self.all_edges.borrow().get(node) {
+            return Rc::clone(known);
+        }
+
         let mut edges = match (node, node.body()) {
-            (_, Some(site)) => self.body_edges(site),
+            (Node::Provided(_, self_type), Some(site)) => self.body_edges(site, Some(*self_type)),
+            (_, Some(site)) => self.body_edges(site, None),
             (Node::Data(id), None) => self.receiver_edges(*id),
+            (Node::Method(declared), None) => self.implementation_edges(*declared),
             (_, None) => Vec::new(),
         };
-        edges.retain(|edge| {
-            let mut pairs =
-                self.pairs.iter().filter(|[_, callee]| callee.matches(self, &edge.to)).peekable();
-            pairs.peek().is_none() || pairs.any(|[caller, _]| caller.matches(self, node))
-        });
         for edge in &mut edges {
             edge.noise = edge.noise.filter(|noise| !self.shown.contains(noise));
         }
+
         let edges: Rc<[Edge]> = edges.into();
-        self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
+        self.all_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
     }
 
@@ -326,7 +374,7 @@ impl<'a> Program<'a> {
 
         !invokes_parameter
             || self.roots.contains(&function)
-            || self.pairs.iter().any(|[_, callee]| callee.matches(self, &edge.to))
+            || self.picks.iter().any(|pick| pick.callee.matches(self, &edge.to))
     }
 
     /// Whether the default build lacks a call or its callee.
@@ -348,9 +396,15 @@ impl<'a> Program<'a> {
         sites.iter().map(edge).collect()
     }
 
-    fn body_edges(&self, (function, body): Site) -> Vec<Edge> {
+    /// Returns the edges of a body. `self_type` is the type that a provided method is called on.
+    fn body_edges(&self, (function, body): Site, self_type: Option<NameId>) -> Vec<Edge> {
         let outline = self.outline(function);
-        let mut edges = Vec::new();
+        let is_built = |edge: &Edge, message: &Node| {
+            let is_sent = |step: usize| matches!(outline.steps[step].kind, StepKind::Send(_));
+            edge.to == *message && !edge.step.is_some_and(is_sent)
+        };
+
+        let mut edges: Vec<Edge> = Vec::new();
         for index in outline.blocks[body].steps.clone() {
             let step = &outline.steps[index];
             let blocks: Vec<usize> =
@@ -361,7 +415,13 @@ impl<'a> Program<'a> {
             let is_spawned =
                 blocks.iter().any(|block| outline.blocks[*block].kind == BlockKind::Spawn);
             let context_weight = Relevance::context_weight(outline, step, &blocks);
-            for mut edge in self.step_edges(function, step) {
+            let callee_type = match step.context.self_type {
+                SelfType::Known(id) => Some(id),
+                SelfType::Inherited => self_type,
+                SelfType::Unknown => None,
+            };
+            let step_edges = self.step_edges(function, step).into_iter();
+            for mut edge in step_edges.filter_map(|edge| self.on_type(step, edge, callee_type)) {
                 edge.step = Some(index);
                 edge.weight *= context_weight;
                 edge.condition = step.context.condition;
@@ -372,10 +432,18 @@ impl<'a> Program<'a> {
                 if is_spawned && edge.kind == Relation::Call {
                     edge.kind = Relation::Spawn;
                 }
+
+                // A message is drawn where it is sent, and not again where it was built.
+                if matches!(step.kind, StepKind::Send(_))
+                    && let Some(built) = edges.iter().rposition(|own| is_built(own, &edge.to))
+                {
+                    edges.remove(built);
+                }
                 edges.push(edge);
             }
         }
-        edges
+
+        if self.is_draft { self.join_implementations(function, edges) } else { edges }
     }
 
     pub(super) fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {

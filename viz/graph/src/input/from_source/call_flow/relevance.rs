@@ -4,7 +4,7 @@
 //! magnitude is meant. They encode that a reader follows the request (calls that are passed the
 //! caller's parameters), prefers the success path, and skips small or ubiquitous helpers.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use raftlens_source::naming;
 use raftlens_source::outline::{BlockKind, Boundary, NameId, Outline, Step};
@@ -84,7 +84,7 @@ pub(super) struct Relevance<'a> {
     /// Number of distinct callers of each function.
     callers: Vec<usize>,
     /// Implementations of each trait method that is called dynamically.
-    implementations: HashMap<usize, HashSet<usize>>,
+    implementations: HashMap<usize, BTreeSet<usize>>,
     /// Types without fields whose trait methods all do nothing.
     null_objects: HashSet<NameId>,
     /// The functions of each name, without their type.
@@ -95,7 +95,7 @@ pub(super) struct Relevance<'a> {
 impl<'a> Relevance<'a> {
     pub(super) fn new(model: &'a SourceModel) -> Relevance<'a> {
         let mut callers = vec![0; model.graph.functions.len()];
-        let mut implementations: HashMap<usize, HashSet<usize>> = HashMap::new();
+        let mut implementations: HashMap<usize, BTreeSet<usize>> = HashMap::new();
         let mut pairs = HashSet::new();
         for call in &model.graph.calls {
             callers[call.to] += usize::from(pairs.insert((call.from, call.to)));
@@ -137,6 +137,11 @@ impl<'a> Relevance<'a> {
     pub(super) fn implementations(&self, declared: usize) -> usize {
         let all = self.implementations.get(&declared).into_iter().flatten();
         all.filter(|function| !self.is_test_double(**function)).count().max(1)
+    }
+
+    /// Returns the implementations of a trait method, in source order.
+    pub(super) fn all_implementations(&self, declared: usize) -> Vec<usize> {
+        self.implementations.get(&declared).into_iter().flatten().copied().collect()
     }
 
     /// Rates a call of `to` by `from`, which is one of `alternatives` that may run.
@@ -276,6 +281,9 @@ impl<'a> Relevance<'a> {
                     | BlockKind::Closure
                     | BlockKind::FunctionArgument
                     | BlockKind::Spawn
+                    | BlockKind::Select
+                    | BlockKind::Join
+                    | BlockKind::ElseIfTest(_)
                     | BlockKind::Loop(_)
             )
         };

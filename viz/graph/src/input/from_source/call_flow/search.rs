@@ -29,12 +29,12 @@ pub(super) fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)>
 
 /// Returns the reversed edges of `nodes`.
 pub(super) fn predecessors<'n>(
-    program: &Program<'_>,
     nodes: impl Iterator<Item = &'n Node>,
+    successors: impl Fn(&Node) -> Vec<(Node, u32)>,
 ) -> HashMap<Node, Vec<(Node, u32)>> {
     let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
     for node in nodes {
-        for (next, cost) in successors(program, node) {
+        for (next, cost) in successors(node) {
             before.entry(next).or_default().push((node.clone(), cost));
         }
     }

@@ -10,15 +10,24 @@ use super::comments::first_sentence;
 use super::hand_offs::Site;
 use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
-use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, select};
+use super::{CallFlowError, CallFlowOptions, Notes, SourceModel, call_sites, site_names};
 
 /// Depth at which the indentation stops growing, so that the text of a long chain stays linear in size.
 const MAX_INDENT: usize = 60;
 
 /// A line of the outline.
 enum Row {
-    Step { node: Node, relation: Relation, cfg: Option<ConditionId>, calls_from_root: usize },
+    Step(StepRow),
     Text(String),
+}
+
+struct StepRow {
+    node: Node,
+    relation: Relation,
+    cfg: Option<ConditionId>,
+    /// Its position among the calls of its callee in this function, if there are several.
+    ordinal: Option<usize>,
+    calls_from_root: usize,
 }
 
 impl SourceModel {
@@ -30,8 +39,8 @@ impl SourceModel {
     /// As for [`SourceModel::call_flow`].
     pub fn outline(&self, options: &CallFlowOptions) -> Result<String, CallFlowError> {
         let program = Program::new(self, options);
-        let selection = select::select(&program, options)?;
-        let passed = selection.passed_functions(&program);
+        let (selection, tree) = call_sites(&program, options)?;
+        let (drawn, passed) = (tree.displayed(), tree.passed_functions());
 
         // Unlike the chart, the outline has every external call.
         let mut program = Program::new(self, options);
@@ -42,40 +51,32 @@ impl SourceModel {
             .iter()
             .rev()
             .filter(|(_, parent)| parent.is_none() || options.root.is_none());
-        let mut stack: Vec<(usize, Row)> = roots
-            .map(|(node, _)| {
-                (
-                    0,
-                    Row::Step {
-                        node: node.clone(),
-                        relation: Relation::Call,
-                        cfg: None,
-                        calls_from_root: 0,
-                    },
-                )
-            })
-            .collect();
+        let root_row = |(node, _): &(Node, _)| {
+            let (node, relation) = (node.clone(), Relation::Call);
+            (0, Row::Step(StepRow { node, relation, cfg: None, ordinal: None, calls_from_root: 0 }))
+        };
+        let mut stack: Vec<(usize, Row)> = roots.map(root_row).collect();
         let mut opened = HashSet::new();
         let mut text = String::new();
         while let Some((level, row)) = stack.pop() {
             let indent = "  ".repeat(level.min(MAX_INDENT));
-            let (node, relation, cfg, depth) = match row {
+            let StepRow { node, relation, cfg, ordinal, calls_from_root: depth } = match row {
                 Row::Text(line) => {
                     text += &format!("  {indent}{line}\n");
                     continue;
                 }
-                Row::Step { node, relation, cfg, calls_from_root } => {
-                    (node, relation, cfg, calls_from_root)
-                }
+                Row::Step(step) => step,
             };
 
-            let is_drawn = selection.selected.contains(&node);
+            let is_drawn = drawn.contains(&node.displayed_as());
             let is_passed = matches!(node, Node::Function(function) if passed.contains(&function));
             let is_open = options.max_depth.map_or(is_drawn || is_passed, |limit| depth < limit);
             let below = rows(&program, &node, depth + 1);
-            let mut line = program.label(&node) + kind(&node, relation);
+            let mut line = program.label(&node);
+            line.extend(ordinal.map(|ordinal| format!(" #{ordinal}")));
+            line += kind(&node, relation);
             line.extend(cfg.map(|id| format!(" [{}]", program.condition_label(id))));
-            match below.iter().filter(|(_, row)| matches!(row, Row::Step { .. })).count() {
+            match below.iter().filter(|(_, row)| matches!(row, Row::Step(_))).count() {
                 _ if is_open && opened.insert(node.clone()) => stack
                     .extend(below.into_iter().rev().map(|(inner, row)| (level + 1 + inner, row))),
                 0 => {}
@@ -93,18 +94,17 @@ impl SourceModel {
 
 /// Returns the steps of `node` under their conditions, each with its level, and then its minor calls.
 fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usize, Row)> {
-    let mut edges: Vec<Edge> = program.direct_edges(node).to_vec();
+    let mut edges: Vec<Edge> = program.all_edges(node).to_vec();
+    edges.retain(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)));
     if let Some((function, _)) = node.body() {
-        let ranks = program.outline(function).execution_ranks();
+        let ranks = program.ranks(function);
         edges.order_by_key(|edge| edge.step.map(|step| ranks[step]));
     }
 
     let (mut rows, mut minor) = (Vec::new(), Vec::new());
     let mut open: Vec<Site> = Vec::new();
-    let mut listed = HashSet::new();
-    for edge in
-        edges.into_iter().filter(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)))
-    {
+    let ordinals = site_names::ordinals(program, node, &edges);
+    for (edge, ordinal) in edges.into_iter().zip(ordinals) {
         // An external constant or variant is recorded like a function that is passed by name.
         if matches!(&edge.to, Node::Boundary(external) if external.name.starts_with(char::is_uppercase))
         {
@@ -121,17 +121,13 @@ fn rows(program: &Program<'_>, node: &Node, calls_from_root: usize) -> Vec<(usiz
             .zip(edge.step)
             .map(|(body, step)| program.branches(body, step))
             .unwrap_or_default();
-        if !listed.insert((edge.to.clone(), edge.condition, branches.clone())) {
-            continue;
-        }
 
         for (level, site) in branches.iter().enumerate().filter(|(_, site)| !open.contains(site)) {
             rows.push((level, Row::Text(format!("[{}]", program.branch_title(*site)))));
         }
-        rows.push((
-            branches.len(),
-            Row::Step { node: edge.to, relation: edge.kind, cfg: edge.condition, calls_from_root },
-        ));
+        let Edge { to: node, kind: relation, condition: cfg, .. } = edge;
+        let step = StepRow { node, relation, cfg, ordinal, calls_from_root };
+        rows.push((branches.len(), Row::Step(step)));
         open = branches;
     }
     if !minor.is_empty() {

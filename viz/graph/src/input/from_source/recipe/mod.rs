@@ -49,6 +49,8 @@ pub struct Recipe {
     groups: BTreeMap<String, Vec<String>>,
     #[serde(skip_serializing)]
     edges: Vec<StatedEdge>,
+    #[serde(skip_serializing)]
+    conditions: BTreeMap<String, String>,
     /// The value of `--notes`.
     pub comments: Option<String>,
     pub title: Option<String>,
@@ -141,6 +143,16 @@ impl Recipe {
                 format!("may have labels of at most {MAX_LABEL_CHARS} characters"),
             ));
         }
+        if self
+            .conditions
+            .values()
+            .any(|label| !(1..=MAX_LABEL_CHARS).contains(&label.trim().chars().count()))
+        {
+            return Some((
+                "conditions",
+                format!("must have labels of 1 to {MAX_LABEL_CHARS} characters"),
+            ));
+        }
         if self.by.is_some() && self.has_start() {
             return Some(("by", "cannot be combined with `root`, `to` or `trace`".to_owned()));
         }
@@ -152,6 +164,7 @@ impl Recipe {
             ("notes", self.notes.is_empty()),
             ("groups", self.groups.is_empty()),
             ("edges", self.edges.is_empty()),
+            ("conditions", self.conditions.is_empty()),
             ("comments", self.comments.is_none()),
             ("width", self.width.is_none()),
         ];
@@ -197,6 +210,7 @@ impl Recipe {
                 _ => Notes::Short,
             },
             authored_notes: notes,
+            conditions: self.conditions.clone(),
             root,
             to,
             show,

@@ -9,7 +9,7 @@ use toml::de::{DeTable, DeValue};
 use super::Rename;
 use crate::input::from_source::CallFlowError;
 use crate::input::from_source::aliases::ends_with;
-use crate::input::from_source::call_flow::CALLS;
+use crate::input::from_source::call_flow::site_names;
 
 /// A name of a node, and its bytes in the recipe with any quotes.
 type Mention = (String, Range<usize>);
@@ -31,7 +31,10 @@ pub fn line_of_key(text: &str, key: &str) -> usize {
 
 /// Returns the line of the name that `error` is about, from 0.
 pub fn line_of_error(text: &str, error: &CallFlowError) -> usize {
-    let mut mentions = mentions(text);
+    // An error names either a whole entry, or one name in it.
+    let mut mentions = [entries(text), mentions(text)].concat();
+    mentions.order_by_key(|(_, range)| range.start);
+
     // These errors come from notes, groups and edges, which usually follow `show`.
     if matches!(
         error,
@@ -75,13 +78,29 @@ fn new_name(typed: &str, Rename { old, new, is_short_name_shared, .. }: &Rename)
     Some(format!("{modules}{new}"))
 }
 
-/// Returns the names in the order of the text.
+/// Returns the names of functions in the order of the text.
 fn mentions(text: &str) -> Vec<Mention> {
+    let conditions = condition_keys(text);
+    let entries = entries(text).into_iter().filter(|entry| !conditions.contains(entry));
+    entries.flat_map(|entry| split_entry(text, entry)).collect()
+}
+
+fn condition_keys(text: &str) -> Vec<Mention> {
+    let Ok(table) = DeTable::parse(text) else { return Vec::new() };
+    let Some(DeValue::Table(labels)) = table.get_ref().get("conditions").map(Spanned::get_ref)
+    else {
+        return Vec::new();
+    };
+    labels.keys().map(|code| (code.get_ref().to_string(), code.span())).collect()
+}
+
+/// Returns the strings that refer to the source, in the order of the text.
+fn entries(text: &str) -> Vec<Mention> {
     let Ok(table) = DeTable::parse(text) else { return Vec::new() };
     let mut found = Vec::new();
     for (key, value) in table.get_ref() {
         match (&**key.get_ref(), value.get_ref()) {
-            ("notes", DeValue::Table(notes)) => {
+            ("notes" | "conditions", DeValue::Table(notes)) => {
                 found.extend(notes.keys().map(|name| (name.get_ref().to_string(), name.span())))
             }
             ("groups", DeValue::Table(groups)) => {
@@ -94,16 +113,21 @@ fn mentions(text: &str) -> Vec<Mention> {
         }
     }
     found.order_by_key(|(_, range)| range.start);
-    found.into_iter().flat_map(|mention| split_pair(text, mention)).collect()
+    found
 }
 
-/// Splits `caller > callee` into its names.
-fn split_pair(text: &str, (entry, range): Mention) -> Vec<Mention> {
+/// Splits an entry such as `commit > flush after swap` into its names.
+fn split_entry(text: &str, (entry, range): Mention) -> Vec<Mention> {
+    let written = site_names::parse(&entry);
+    let names = written.iter().flat_map(|written| [Some(written.name), written.anchor()]).flatten();
+
     let mut start = range.start;
     let mut parts = Vec::new();
-    for (name, written) in entry.split(CALLS).zip(text[range].split(CALLS)) {
-        parts.push((name.trim().to_owned(), start..start + written.len()));
-        start += written.len() + CALLS.len();
+    for name in names {
+        // A name with an escape sequence is not found, and stays as it is.
+        let Some(offset) = text[start..range.end].find(name) else { break };
+        parts.push((name.to_owned(), start + offset..start + offset + name.len()));
+        start += offset + name.len();
     }
     parts
 }

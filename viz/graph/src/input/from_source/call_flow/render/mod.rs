@@ -1,24 +1,20 @@
-//! Turns a selection into a [`FlowGraph`]: callees in the order of execution, in frames for their
-//! branches, with notes from the comments and from the author.
+//! Turns a tree of call sites into a [`FlowGraph`], with its frames, labels and legend.
 
-mod authored;
 mod edges;
 mod nodes;
-mod placement;
 
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
 use super::comments::{Comment, SourceText};
-use super::hand_offs::Site;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Node, Program};
 use super::select::Selection;
-use super::{CallFlowError, CallFlowOptions, Collapsed, labels};
+use super::unfold::{Call, Frame, SiteTree};
+use super::{CallFlowOptions, Collapsed, labels, omitted};
 use crate::graph::annotations::{CallTree, Mark};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::{CLUSTER_SIZE, TREE_TEXT_SIZE};
 use crate::graph::text::wrap;
-use authored::Authored;
 
 /// Most and least width of a condition, in points of the widest font.
 const MAX_TEXT_WIDTH: f64 = 560.0;
@@ -28,61 +24,15 @@ const RESERVED_WIDTH: f64 = 80.0;
 /// Width of the label of an edge beside the tree, in points, and most lines of any label.
 const SIDE_LABEL_WIDTH: f64 = 150.0;
 const LABEL_LINES: usize = 8;
+/// Maximum nesting of the frames between a node and its parent; deeper conditions go on the edge.
+const MAX_FRAMES: usize = 16;
 
-/// A frame around consecutive siblings.
-#[derive(Clone, PartialEq)]
-enum Frame {
-    Branch(Site),
-    /// An author's group: its title, and a number that is unique in the chart.
-    Group(String, usize),
-}
-
-/// A node with its call site.
-struct Child {
-    node: Node,
-    /// The branches around all of its calls, outermost first.
-    branches: Vec<Site>,
-    /// The frames that are drawn around it, outermost first.
-    frames: Vec<Frame>,
-    /// The function that makes these calls; for a closure's calls, not the node's parent.
-    caller: Option<usize>,
-    /// The first of these calls; none for a root.
-    edge: Option<Edge>,
-    /// Its position among its siblings: that of each of its branches, and then its own.
-    position: Vec<usize>,
-    /// Labels of the edge besides those of its kind.
-    labels: Vec<String>,
-    /// The comment above that call.
-    comment: Option<Comment>,
-    /// The calls in the closures that it is passed and runs.
-    closure_calls: Vec<Child>,
-}
-
-impl Child {
-    fn new(node: Node) -> Child {
-        Child {
-            node,
-            branches: Vec::new(),
-            frames: Vec::new(),
-            caller: None,
-            edge: None,
-            position: vec![usize::MAX],
-            labels: Vec::new(),
-            comment: None,
-            closure_calls: Vec::new(),
-        }
-    }
-
-    fn step(&self) -> Option<usize> {
-        self.edge.as_ref()?.step
-    }
-}
-
-/// Where a node is drawn.
+/// Where a call is drawn.
 struct Place {
-    parent: Option<(Node, NodeId)>,
     /// The width that is left if every level above it is indented, in points.
     width: f64,
+    /// The comment above the call.
+    comment: Option<Comment>,
 }
 
 impl Place {
@@ -91,118 +41,60 @@ impl Place {
     }
 }
 
-/// Returns siblings with their places below a parent that has `width` points, last first.
-fn with_places(
-    siblings: Vec<Child>,
-    parent: Option<(Node, NodeId)>,
-    width: f64,
-) -> Vec<(Child, Place)> {
-    // Of a chain of only children, the layout indents just the first.
-    let is_chain = matches!(&siblings[..], [only] if only.frames.is_empty());
-    let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
-    let with_place = |child: Child| {
-        let frames = 2.0 * CallTree::FRAME_PADDING * child.frames.len() as f64;
-        (child, Place { parent: parent.clone(), width: width - indent - frames })
-    };
-    siblings.into_iter().rev().map(with_place).collect()
-}
-
 struct Renderer<'a, 'm> {
     program: &'a Program<'m>,
     selection: &'a Selection,
+    tree: &'a SiteTree,
     options: &'a CallFlowOptions,
-    authored: Authored<'a>,
-    tree: CallTree,
+    layout: CallTree,
     graph: FlowGraph,
-    /// The edges of all selected nodes, by source node.
-    edges: HashMap<Node, Vec<Edge>>,
-    /// The first place of each node, and its later places, each with the first.
-    node_ids: HashMap<Node, NodeId>,
-    repeats: Vec<(NodeId, NodeId)>,
-    identities: HashSet<String>,
-    /// The candidate labels of each node of the graph, and the suffix of its label.
-    labels: Vec<(Vec<String>, String)>,
-    /// Tails and heads of the calls in closures that are drawn below the function that runs them.
-    moved: HashSet<(Node, Node)>,
+    /// The node of each call that has been added.
+    node_ids: HashMap<usize, NodeId>,
+    /// The number of nodes with each name.
+    identities: HashMap<String, usize>,
+    /// The functions and lines of the comments that a node has taken.
+    used_comments: HashSet<(usize, usize)>,
+    /// The position in `labels` of each callee that has been added.
+    callees: HashMap<Node, usize>,
+    /// The candidate labels of each callee.
+    labels: Vec<Vec<String>>,
+    /// For each node: its callee's position in `labels`, and the suffix of its label.
+    titles: Vec<(NodeId, usize, String)>,
 }
 
-/// Draws `selection`. It fails if a note, a group or an edge of the author names no single node.
+/// Draws the calls of `tree`.
 pub(super) fn render(
     program: &Program<'_>,
     selection: &Selection,
+    tree: &SiteTree,
     options: &CallFlowOptions,
-) -> Result<FlowGraph, CallFlowError> {
-    let mut renderer = Renderer::new(program, selection, options)?;
-    let order = renderer.add_tree();
-    order.iter().for_each(|node| renderer.add_other_edges(node));
+) -> FlowGraph {
+    let mut renderer = Renderer {
+        program,
+        selection,
+        tree,
+        options,
+        layout: CallTree { width: options.width, is_inverted: options.root.is_none() },
+        graph: FlowGraph::new(options.title.clone()),
+        node_ids: HashMap::new(),
+        identities: HashMap::new(),
+        used_comments: HashSet::new(),
+        callees: HashMap::new(),
+        labels: Vec::new(),
+        titles: Vec::new(),
+    };
+    renderer.add_tree();
+    renderer.add_side_edges();
+    renderer.choose_titles();
+    renderer.add_legend();
 
-    let Renderer { mut graph, labels, node_ids, repeats, tree, .. } = renderer;
-    let (candidates, suffixes): (Vec<_>, Vec<_>) = labels.into_iter().unzip();
-    for ((node, label), suffix) in order.iter().zip(labels::choose(&candidates)).zip(suffixes) {
-        graph.node_mut(node_ids[node]).title = label + &suffix;
-    }
-
-    for (repeat, first) in repeats {
-        // A label is longer where it has to name a type or a module.
-        if graph.node(first).title.len() > graph.node(repeat).title.len() {
-            graph.node_mut(repeat).title = graph.node(first).title.clone();
-        }
-    }
-
-    let legend = &mut graph.annotations.legend;
-    if order.iter().any(|node| matches!(node, Node::Gap(..))) {
-        legend.push("?: unresolved call (see --precise)".to_owned());
-    }
-    if !options.edges.is_empty() {
-        legend.push("stated: by the author, not found in the source".to_owned());
-    }
-    if options.show.is_empty() && selection.collapsed != Collapsed::default() {
-        let lines = wrap(
-            &format!("not drawn: {}", selection.collapsed),
-            TREE_TEXT_SIZE,
-            tree.inner_width(),
-            LABEL_LINES,
-        );
-        legend.extend(lines.into_iter().map(|line| line.text));
-    }
-    graph.annotations.call_tree = Some(tree);
-    Ok(graph)
+    let Renderer { mut graph, layout, .. } = renderer;
+    graph.annotations.call_tree = Some(layout);
+    graph.annotations.warnings.clone_from(&tree.warnings);
+    graph
 }
 
-impl<'a, 'm> Renderer<'a, 'm> {
-    fn new(
-        program: &'a Program<'m>,
-        selection: &'a Selection,
-        options: &'a CallFlowOptions,
-    ) -> Result<Renderer<'a, 'm>, CallFlowError> {
-        let authored = Authored::new(program, selection, options)?;
-        let mut edges: HashMap<Node, Vec<Edge>> = HashMap::new();
-        for (node, _) in &selection.nodes {
-            edges
-                .entry(node.displayed_as())
-                .or_default()
-                .extend(program.edges(node).iter().cloned());
-        }
-        for (tail, edge) in selection.bridges.iter().cloned().chain(authored.edges()) {
-            edges.entry(tail.displayed_as()).or_default().push(edge);
-        }
-
-        Ok(Renderer {
-            program,
-            selection,
-            options,
-            authored,
-            tree: CallTree { width: options.width, is_inverted: options.root.is_none() },
-            graph: FlowGraph::new(options.title.clone()),
-            edges,
-            node_ids: HashMap::new(),
-            identities: HashSet::new(),
-            labels: Vec::new(),
-            repeats: Vec::new(),
-            moved: HashSet::new(),
-        })
-    }
-
+impl<'m> Renderer<'_, 'm> {
     fn text(&self, file: &'m str) -> Rc<SourceText<'m>> {
         self.program.text(file)
     }
@@ -211,126 +103,137 @@ impl<'a, 'm> Renderer<'a, 'm> {
         &self.program.model.graph.functions[function].file
     }
 
-    /// Adds the nodes with their tree edges, depth first, and returns them in that order.
-    fn add_tree(&mut self) -> Vec<Node> {
-        let mut children: HashMap<Option<Node>, Vec<Node>> = HashMap::new();
-        let mut placed = HashSet::new();
-        for (node, parent) in
-            self.selection.nodes.iter().filter(|(node, _)| placed.insert(node.displayed_as()))
-        {
-            children
-                .entry(parent.as_ref().map(Node::displayed_as))
-                .or_default()
-                .push(node.displayed_as());
+    /// Adds the nodes with their tree edges, depth first.
+    fn add_tree(&mut self) {
+        let tree = self.tree;
+        let mut stack = self.places(&tree.roots, self.layout.inner_width() - RESERVED_WIDTH);
+        while let Some((index, place)) = stack.pop() {
+            self.add_node(index, &place);
+            stack.extend(self.places(&tree.calls[index].children, place.width));
         }
-
-        let mut order = Vec::new();
-        let roots = self.children(None, children.remove(&None).unwrap_or_default(), Vec::new());
-        let mut stack = with_places(roots, None, self.tree.inner_width() - RESERVED_WIDTH);
-        while let Some((child, place)) = stack.pop() {
-            let id = self.add_node(&child, &place);
-            if self.node_ids[&child.node] == id {
-                order.push(child.node.clone());
-            }
-
-            let own = children.remove(&Some(child.node.clone()));
-            let own = own.map(|own| self.with_repeats(&child.node, own)).unwrap_or_default();
-            let below = self.children(Some(&child.node), own, child.closure_calls);
-            stack.extend(with_places(below, Some((child.node, id)), place.width));
-        }
-        order
     }
 
-    /// Adds the callees of `parent` that were selected below other functions to its `children`.
-    fn with_repeats(&self, parent: &Node, mut children: Vec<Node>) -> Vec<Node> {
-        for edge in &self.edges[parent] {
-            if self.is_repeated(edge) && self.is_drawn(edge) && !children.contains(&edge.to) {
-                children.push(edge.to.clone());
-            }
+    /// Returns siblings with their places below a parent that has `width` points, last first.
+    fn places(&mut self, siblings: &[usize], width: f64) -> Vec<(usize, Place)> {
+        // Of a chain of only children, the layout indents just the first.
+        let calls = &self.tree.calls;
+        let is_chain = matches!(siblings, [only] if calls[*only].frames.is_empty());
+        let indent = if is_chain { CallTree::INDENT / 2.0 } else { CallTree::INDENT };
+
+        let mut places = Vec::new();
+        for (index, comment) in siblings.iter().zip(self.call_comments(siblings)).rev() {
+            let frames = calls[*index].frames.len().min(MAX_FRAMES);
+            let width = width - indent - 2.0 * CallTree::FRAME_PADDING * frames as f64;
+            places.push((*index, Place { width, comment }));
         }
-        children
+        places
     }
 
-    /// Returns the cluster path of nested frames below `parent`, and records their titles.
-    fn cluster_path(&mut self, frames: &[Frame], place: &Place) -> Vec<String> {
-        let (parent, width) =
-            (place.parent.as_ref().map_or(0, |(_, id)| id.index()), place.text_width());
+    /// Returns the cluster path of nested frames, and records their titles.
+    fn cluster_path(&mut self, frames: &[Frame], width: f64) -> Vec<String> {
         let mut path = Vec::new();
-        for frame in frames {
+        for Frame { id, title, is_group } in frames {
             // The numbers keep equal titles apart.
-            let title = match frame {
-                Frame::Group(title, number) => {
-                    path.push(format!("{title} (group {number})"));
-                    self.graph.annotations.groups.push(path.clone());
-                    title.clone()
-                }
-                Frame::Branch(site) => {
-                    let block = &self.program.outline(site.0).blocks[site.1];
-                    let condition = self.program.condition(*site);
-                    path.push(format!(
-                        "{condition} (line {}, block {parent}.{})",
-                        block.line, site.1
-                    ));
-                    self.program.branch_title(*site)
-                }
-            };
-            let lines = wrap(&title, CLUSTER_SIZE, width, usize::MAX);
-            let lines: Vec<String> = lines.into_iter().map(|line| line.text).collect();
-            self.graph.annotations.cluster_titles.insert(path.clone(), lines.join("\n"));
+            let kind = if *is_group { "group" } else { "frame" };
+            path.push(format!("{} ({kind} {id})", title.replace('\n', "; ")));
+
+            // A frame keeps the lines of its first node, which has the most room.
+            let annotations = &mut self.graph.annotations;
+            if annotations.cluster_titles.contains_key(&path) {
+                continue;
+            }
+            let lines = title.lines().flat_map(|line| wrap(line, CLUSTER_SIZE, width, usize::MAX));
+            let lines: Vec<String> = lines.map(|line| line.text).collect();
+            annotations.cluster_titles.insert(path.clone(), lines.join("\n"));
+            annotations.groups.extend(is_group.then(|| path.clone()));
         }
         path
     }
 
-    /// Adds a node, and the edge from its parent.
-    fn add_node(&mut self, child: &Child, place: &Place) -> NodeId {
-        let (width, first) = (place.text_width(), self.node_ids.get(&child.node).copied());
-        let step = child
-            .caller
-            .zip(child.step())
-            .map(|(caller, step)| &self.program.outline(caller).steps[step]);
-        let mut flow_node = self.describe(&child.node, child.caller, step, width);
-        let beside = place
-            .parent
-            .as_ref()
-            .and_then(|(parent, _)| parent.body())
-            .map(|(function, _)| function);
-        let (name, line) = (std::mem::take(&mut flow_node.title), flow_node.line.unwrap_or(0));
-        let edge_cfg = child.edge.as_ref().and_then(|edge| edge.condition);
-        let candidates =
-            labels::candidates(self.program, &child.node, beside, name, line, edge_cfg);
-        flow_node.title.clone_from(&candidates[0]);
+    /// Adds the node of a call, and the edge from its parent.
+    fn add_node(&mut self, index: usize, place: &Place) {
+        let call = &self.tree.calls[index];
+        let (node, width) = (call.node.displayed_as(), place.text_width());
+        let is_first = !self.callees.contains_key(&node);
 
-        flow_node.identity = self.unique_identity(&child.node);
-        flow_node.owner = self.cluster_path(&child.frames, place);
-        let has_side_label = self.edges[&child.node].iter().any(|edge| {
-            matches!(edge.kind, Relation::Stated | Relation::Invoke) && self.is_drawn(edge)
-        });
+        let mut flow_node = self.describe(call, width);
+        let candidates = self.candidate_labels(call, &flow_node.title, flow_node.line.unwrap_or(0));
+        flow_node.title.clone_from(&candidates[0]);
+        flow_node.identity = self.unique_identity(&node);
+        flow_node.owner =
+            self.cluster_path(&call.frames[..call.frames.len().min(MAX_FRAMES)], width);
+
+        let has_side_label = self.tree.side_edges.iter().any(|edge| edge.from == index);
         let note_width =
             if has_side_label { MIN_TEXT_WIDTH.max(width - SIDE_LABEL_WIDTH) } else { width };
-        flow_node.note = match first {
-            Some(first) if child.edge.as_ref().is_none_or(|edge| edge.via.is_empty()) => self
-                .graph
-                .edges()
-                .any(|(_, from, ..)| from == first)
-                .then(|| "see above".to_owned()),
-            _ => self.note(child, &flow_node, step, note_width),
-        };
-        let mark = match &child.node {
+        flow_node.note = self.note(index, &flow_node, place.comment.as_ref(), is_first, note_width);
+
+        let mark = match &node {
             Node::Boundary(_) => Some(Mark::External),
-            node @ Node::Function(_) if self.selection.targets.contains(node) => Some(Mark::Target),
+            Node::Function(_) if self.selection.targets.contains(&node) => Some(Mark::Target),
             _ => None,
         };
-        self.graph.annotations.marks.extend(mark.map(|mark| (flow_node.identity.clone(), mark)));
+        let annotations = &mut self.graph.annotations;
+        annotations.marks.extend(mark.map(|mark| (flow_node.identity.clone(), mark)));
+        let functions = &self.program.model.graph.functions;
+        let via = call.via().iter().map(|function| functions[*function].name.clone());
+        annotations.via.insert(flow_node.identity.clone(), via.collect());
 
         let id = self.graph.add_node(flow_node);
-        if let Some(first) = first {
-            self.repeats.push((id, first));
-        } else {
-            let suffix = self.omitted_suffix(&child.node);
-            self.labels.push((candidates, suffix));
-            self.node_ids.insert(child.node.clone(), id);
+        let position = *self.callees.entry(node).or_insert(self.labels.len());
+        if is_first {
+            self.labels.push(candidates);
         }
-        self.add_tree_edge(child, id, place);
-        id
+        let suffix = self.omitted_suffix(call);
+        self.titles.push((id, position, suffix));
+        self.node_ids.insert(index, id);
+        self.add_tree_edge(call, id, place);
+    }
+
+    fn candidate_labels(&self, call: &Call, name: &str, line: u32) -> Vec<String> {
+        let parent = call.parent.and_then(|parent| self.tree.calls[parent].node.body());
+        let edge_cfg = call.edge.as_ref().and_then(|edge| edge.condition);
+        let (node, parent) = (call.node.displayed_as(), parent.map(|(function, _)| function));
+        labels::candidates(self.program, &node, parent, name.to_owned(), line, edge_cfg)
+    }
+
+    /// Gives different callees different labels.
+    fn choose_titles(&mut self) {
+        let chosen = labels::choose(&self.labels);
+        for (id, position, suffix) in &self.titles {
+            // A label is longer where it has to name a type or a module.
+            let title = &mut self.graph.node_mut(*id).title;
+            if chosen[*position].len() > title.len() {
+                title.clone_from(&chosen[*position]);
+            }
+            title.push_str(suffix);
+        }
+    }
+
+    fn add_legend(&mut self) {
+        let mut entries = Vec::new();
+        if self.titles.iter().any(|(.., suffix)| !suffix.is_empty()) {
+            entries.push("+n: more callees".to_owned());
+        }
+        if self.callees.keys().any(|node| matches!(node, Node::Gap(..))) {
+            entries.push("?: unresolved call (see --precise)".to_owned());
+        }
+        if !self.options.edges.is_empty() {
+            entries.push("stated: by the author, not found in the source".to_owned());
+        }
+        if self.options.show.is_empty() && self.selection.collapsed != Collapsed::default() {
+            entries.push(format!("not drawn: {}", self.selection.collapsed));
+        }
+        entries.extend(omitted::other_callers(
+            self.program,
+            self.selection,
+            self.tree,
+            self.options,
+        ));
+
+        let width = self.layout.inner_width();
+        let lines =
+            entries.iter().flat_map(|entry| wrap(entry, TREE_TEXT_SIZE, width, LABEL_LINES));
+        self.graph.annotations.legend.extend(lines.map(|line| line.text));
     }
 }

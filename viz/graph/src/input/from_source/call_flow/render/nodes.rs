@@ -1,16 +1,19 @@
 //! The contents of a node: its name, location, fields and note.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
+use raftlens_model::sorting::Order as _;
 use raftlens_source::outline::{NameId, Step, StepKind};
 
-use super::{Child, Renderer};
+use super::Renderer;
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
 use crate::graph::text::{Line, wrap};
 use crate::input::from_source::call_flow::Notes;
-use crate::input::from_source::call_flow::comments::{first_sentence, repeats_name};
-use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
+use crate::input::from_source::call_flow::comments::{Comment, first_sentence, repeats_name};
+use crate::input::from_source::call_flow::measured::base_name;
+use crate::input::from_source::call_flow::program::{Node, Relation};
+use crate::input::from_source::call_flow::unfold::Call;
 
 /// Maximum width of a note, in points of the widest font: about 65 characters.
 const NOTE_WIDTH: f64 = 380.0;
@@ -21,14 +24,13 @@ const FULL_LINES: usize = 10;
 const SHORT_FIELDS: usize = 6;
 
 impl Renderer<'_, '_> {
-    /// Returns the chart node for `node`, with its full name as title, and without identity, clusters and note.
-    pub(super) fn describe(
-        &mut self,
-        node: &Node,
-        caller: Option<usize>,
-        step: Option<&Step>,
-        width: f64,
-    ) -> FlowNode {
+    fn step(&self, call: &Call) -> Option<&Step> {
+        call.step().map(|(function, step)| &self.program.outline(function).steps[step])
+    }
+
+    /// Returns the node of a call, with its full name as title, and without identity, clusters and note.
+    pub(super) fn describe(&self, call: &Call, width: f64) -> FlowNode {
+        let node = &call.node;
         let graph = &self.program.model.graph;
         let name = self.program.name(node);
         let at = |file: &str, line| FlowNode {
@@ -37,13 +39,14 @@ impl Renderer<'_, '_> {
             ..FlowNode::default()
         };
         let at_call = || {
-            caller
-                .zip(step)
-                .map(|(caller, step)| at(&graph.functions[caller].file, step.line))
-                .unwrap_or_default()
+            let place = call.step().zip(self.step(call));
+            place.map(|((caller, _), step)| at(self.file(caller), step.line)).unwrap_or_default()
         };
         match node {
-            Node::Function(function) | Node::Handler((function, _)) => {
+            Node::Function(function)
+            | Node::Provided(function, _)
+            | Node::Method(function)
+            | Node::Handler((function, _)) => {
                 let declared = &graph.functions[*function];
                 FlowNode { title: name, ..at(&declared.file, declared.line) }
             }
@@ -64,32 +67,29 @@ impl Renderer<'_, '_> {
         }
     }
 
-    /// Returns ` +N` if a call tree omits N callees of `node` that are not noise.
-    pub(super) fn omitted_suffix(&mut self, node: &Node) -> String {
-        let is_omitted = |edge: &&Edge| {
-            edge.noise.is_none()
-                && edge.kind != Relation::Invoke
-                && !self.is_drawn(edge)
-                && !self.selection.nodes.iter().any(|(child, parent)| {
-                    *child == edge.to
-                        && parent.as_ref().is_some_and(|parent| parent.displayed_as() == *node)
-                })
-        };
-        let omitted: HashSet<&Node> =
-            self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
-        if omitted.is_empty() || !self.options.is_draft() {
+    /// Returns ` +N` if a draft omits N callees of a call that are not noise.
+    pub(super) fn omitted_suffix(&self, call: &Call) -> String {
+        if !self.options.is_draft() || !call.is_open || matches!(call.node, Node::Method(_)) {
             return String::new();
         }
-        let legend = &mut self.graph.annotations.legend;
-        if legend.is_empty() {
-            legend.push("+n: more callees".to_owned());
-        }
-        format!(" +{}", omitted.len())
+
+        let edges = self.program.edges(&call.node);
+        let omitted: BTreeSet<&Node> = edges
+            .iter()
+            .filter(|edge| edge.noise.is_none() && edge.kind != Relation::Invoke)
+            .filter(|edge| {
+                let is_linked =
+                    self.selection.links.contains(&(call.node.clone(), edge.to.clone()));
+                !is_linked || self.tree.hidden.contains(&edge.to)
+            })
+            .map(|edge| &edge.to)
+            .collect();
+        if omitted.is_empty() { String::new() } else { format!(" +{}", omitted.len()) }
     }
 
     /// Returns the field declarations of a message, or with full notes of any struct or variant. A variant that only wraps a struct
     /// shows the fields of that struct, unless the struct has its own node.
-    fn fields(&mut self, id: NameId, width: f64) -> Vec<String> {
+    fn fields(&self, id: NameId, width: f64) -> Vec<String> {
         let model = self.program.model;
         let data = &model.outlines.data;
         if self.options.notes != Notes::Full
@@ -128,78 +128,122 @@ impl Renderer<'_, '_> {
             Node::Function(function) => self.program.model.graph.functions[*function].name.clone(),
             other => self.program.name(other),
         };
-        let numbered = (2..).map(|number| format!("{name} #{number}"));
-        let mut candidates = std::iter::once(name.clone()).chain(numbered);
-        candidates.find(|candidate| self.identities.insert(candidate.clone())).unwrap_or_default()
+        let count = self.identities.entry(name.clone()).or_default();
+        *count += 1;
+        if *count == 1 { name } else { format!("{name} #{count}") }
     }
 
+    /// Returns the comment above each of `siblings`. A comment belongs to the outermost call of its
+    /// statement, which is evaluated last. That above a branch goes to its first node, unless the
+    /// condition has a node.
+    pub(super) fn call_comments(&mut self, siblings: &[usize]) -> Vec<Option<Comment>> {
+        let program = self.program;
+        let mut steps: Vec<((usize, usize), usize)> = (siblings.iter().enumerate())
+            .filter_map(|(position, index)| Some((self.tree.calls[*index].step()?, position)))
+            .collect();
+        steps.order();
+
+        let mut comments: Vec<Option<Comment>> = siblings.iter().map(|_| None).collect();
+        for ((function, step), position) in steps.iter().rev() {
+            comments[*position] =
+                self.take_comment(*function, program.outline(*function).steps[*step].line);
+        }
+        for ((function, step), position) in steps {
+            let branch = program.branches((function, 0), step).pop();
+            if let (None, Some((_, block))) = (&comments[position], branch) {
+                comments[position] =
+                    self.take_comment(function, program.outline(function).blocks[block].line);
+            }
+        }
+        comments
+    }
+
+    fn take_comment(&mut self, function: usize, line: u32) -> Option<Comment> {
+        let comment = self.text(self.file(function)).statement_comment(line)?;
+        self.used_comments.insert((function, comment.line)).then_some(comment)
+    }
+
+    /// Returns the note of a call. Only the first call of a callee has its doc comment.
     pub(super) fn note(
         &self,
-        child: &Child,
+        index: usize,
         flow_node: &FlowNode,
-        step: Option<&Step>,
+        at_call: Option<&Comment>,
+        is_first: bool,
         width: f64,
     ) -> Option<String> {
-        let (graph, node, at_call) =
-            (&self.program.model.graph, &child.node, child.comment.as_ref());
-        let via = child.edge.as_ref().map_or(&[][..], |edge| &edge.via);
-        let declared = match step.map(|step| &step.kind) {
+        let (functions, call) = (&self.program.model.graph.functions, &self.tree.calls[index]);
+        let wrapped = |text: &str, lines| {
+            let lines = wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines);
+            lines.into_iter().map(|line| line.text)
+        };
+
+        // A question above a call is the author's doubt, not a description.
+        let doc = if is_first { self.doc_comment(call) } else { None };
+        let at_call = at_call.filter(|comment| !comment.text.ends_with('?'));
+        let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
+        let mut comments =
+            comments.filter(|text| !repeats_name(text, base_name(&flow_node.identity)));
+
+        let mut lines: Vec<String> = match (&call.note, self.options.notes) {
+            (Some(note), _) => note.lines().flat_map(|text| wrapped(text, usize::MAX)).collect(),
+            (None, Notes::Off) => Vec::new(),
+            (None, Notes::Short) => comments
+                .next()
+                .iter()
+                .flat_map(|text| wrapped(first_sentence(text), SHORT_LINES))
+                .collect(),
+            (None, Notes::Full) => comments.flat_map(|text| wrapped(text, FULL_LINES)).collect(),
+        };
+
+        if !call.via().is_empty() {
+            let names: Vec<String> =
+                call.via().iter().map(|function| functions[*function].typed_name()).collect();
+            lines.extend(wrapped(&format!("via {}", names.join(", ")), SHORT_LINES));
+        }
+        match call.node {
+            Node::Method(declared) if call.children.is_empty() => {
+                let edges = self.program.edges(&Node::Method(declared));
+                let count = edges.iter().filter(|edge| edge.noise.is_none()).count();
+                lines.push(format!("{count} implementations"));
+            }
+            Node::Function(function) if !functions[function].has_body => {
+                lines.push("(no implementation in this source)".to_owned());
+            }
+            _ => {}
+        }
+        lines.extend(self.reference(call).map(str::to_owned));
+
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
+    fn doc_comment(&self, call: &Call) -> Option<Comment> {
+        let graph = &self.program.model.graph;
+        if let Node::Data(id) = call.node {
+            return self.text(&graph.names[id].file).item_comment(graph.names[id].line);
+        }
+
+        // An implementation without a comment is described by its trait.
+        let declared = match self.step(call).map(|step| &step.kind) {
             Some(StepKind::Call { declared, .. }) => *declared,
             _ => None,
         };
-        let doc = match node {
-            // An implementation without a comment is described by its trait.
-            Node::Function(function) => std::iter::once(*function)
-                .chain(declared)
-                .chain(via.iter().copied())
-                .find_map(|function| {
-                    self.text(self.file(function)).item_comment(graph.functions[function].line)
-                }),
-            Node::Data(id) => self.text(&graph.names[*id].file).item_comment(flow_node.line?),
-            _ => None,
-        };
-        // A question above a call is the author's doubt, not a description.
-        let at_call = at_call.filter(|comment| !comment.text.ends_with('?'));
-        let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
-        let mut comments = comments.filter(|text| !repeats_name(text, &flow_node.identity));
-        let wrapped = |text, lines| {
-            wrap(text, TREE_TEXT_SIZE, width.min(NOTE_WIDTH), lines)
-                .into_iter()
-                .map(|line| line.text)
-        };
-        let authored = self.authored.notes.get(node);
-        let mut lines: Vec<String> = match self.options.notes {
-            _ if authored.is_some() => authored
-                .into_iter()
-                .flat_map(|note| note.lines())
-                .flat_map(|text| wrapped(text, usize::MAX))
-                .collect(),
-            Notes::Off => Vec::new(),
+        let mut functions = std::iter::once(call.node.function()?)
+            .chain(declared)
+            .chain(call.via().iter().copied());
+        functions.find_map(|function| {
+            self.text(self.file(function)).item_comment(graph.functions[function].line)
+        })
+    }
 
-            Notes::Short => comments
-                .next()
-                .into_iter()
-                .flat_map(|text| wrapped(first_sentence(text), SHORT_LINES))
-                .collect(),
-            Notes::Full => comments.flat_map(|text| wrapped(text, FULL_LINES)).collect(),
-        };
-        if !via.is_empty() {
-            let names: Vec<String> =
-                via.iter().map(|function| graph.functions[*function].typed_name()).collect();
-            lines.extend(
-                wrap(
-                    &format!("via {}", names.join(", ")),
-                    TREE_TEXT_SIZE,
-                    width.min(NOTE_WIDTH),
-                    SHORT_LINES,
-                )
-                .into_iter()
-                .map(|line| line.text),
-            );
+    /// Says where the callees of a call are drawn, if that is below another call.
+    fn reference(&self, call: &Call) -> Option<&'static str> {
+        let body = *self.tree.bodies.get(&call.node).filter(|_| !call.is_open)?;
+        let mut callees =
+            self.tree.calls[body].children.iter().map(|child| &self.tree.calls[*child]);
+        if !callees.any(|callee| callee.relation() != Some(Relation::Stated)) {
+            return None;
         }
-        if matches!(node, Node::Function(function) if !graph.functions[*function].has_body) {
-            lines.push("(no implementation in this source)".to_owned());
-        }
-        (!lines.is_empty()).then(|| lines.join("\n"))
+        Some(if self.node_ids.contains_key(&body) { "see above" } else { "see below" })
     }
 }

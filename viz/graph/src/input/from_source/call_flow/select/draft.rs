@@ -4,7 +4,7 @@
 //! best path: a callee's score is its caller's score times the edge weight, damped by the caller's total
 //! outgoing weight. A thin wrapper thus passes on nearly all of its score, and a large dispatcher
 //! little. The callees of a small helper rank below those of the sibling that has most of the code.
-//! Nodes are taken best first, so the selection is a tree.
+//! Callees are taken best first, each with all its calls in that caller.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap, HashMap};
@@ -28,6 +28,12 @@ const PATH_SCORE: f64 = 0.5;
 /// Where a function may invoke more stored closures than this, their callees are not drawn.
 const MAX_FOLLOWED_CALLBACKS: usize = 2;
 
+/// Factor for a callee that is already drawn below another caller. It adds much less than a new one;
+/// chosen on the questions about fjall and tokio.
+const REPEAT: f64 = 0.3;
+/// A callee with more calls than this in one caller is a helper, and competes for each of their nodes.
+const MAX_STEP_CALLS: usize = 3;
+
 /// Candidates are taken by tier, from the last, and within a tier by score.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
@@ -47,6 +53,10 @@ struct Candidate {
     depth: usize,
     /// Whether all of its callees are details.
     holds_details: bool,
+    /// The number of nodes that its calls in `parent` need.
+    calls: usize,
+    /// Whether it has been ranked again as a repeated callee.
+    is_repeat: bool,
 }
 
 struct Draft<'a, 'm> {
@@ -58,16 +68,23 @@ struct Draft<'a, 'm> {
     queue: BinaryHeap<(Tier, u64, Reverse<usize>)>,
 }
 
-/// Adds the most important callees to `selection`, up to the node limit.
-pub(super) fn fill(program: &Program<'_>, selection: &mut Selection, options: &CallFlowOptions) {
+/// Adds the most important callees to `selection`, up to `max_calls` calls.
+pub(super) fn fill(
+    program: &Program<'_>,
+    selection: &mut Selection,
+    options: &CallFlowOptions,
+    max_calls: usize,
+) {
+    let expanded = options.expanded_names().filter_map(|name| selection.named.get(name));
     let mut draft = Draft {
         program,
         max_depth: options.max_depth.unwrap_or(usize::MAX),
-        expanded: options.expanded_names().flat_map(|name| selection.named[name].clone()).collect(),
+        expanded: expanded.flatten().cloned().collect(),
         candidates: Vec::new(),
         queue: BinaryHeap::new(),
     };
 
+    let mut calls = 0;
     let mut depths: HashMap<&Node, usize> = HashMap::new();
     for (node, parent) in &selection.nodes {
         let depth = parent.as_ref().map_or(0, |parent| depths[parent] + 1);
@@ -77,23 +94,54 @@ pub(super) fn fill(program: &Program<'_>, selection: &mut Selection, options: &C
             draft.expanded.insert(node.clone());
         }
         let score = if depth == 0 || draft.expanded.contains(node) { 1.0 } else { PATH_SCORE };
-        draft.offer_callees(&Candidate {
+        let candidate = Candidate {
             node: node.clone(),
             parent: parent.clone(),
             score,
             depth,
             holds_details: false,
-        });
+            calls: parent.as_ref().map_or(1, |parent| count_calls(program, parent, node)),
+            is_repeat: false,
+        };
+        calls += candidate.calls;
+        if !draft.stays_closed(&candidate) {
+            draft.offer_callees(&candidate);
+        }
     }
 
-    while selection.displayed.len() < options.max_nodes
-        && let Some((.., Reverse(best))) = draft.queue.pop()
+    while calls < max_calls
+        && let Some((tier, score, Reverse(index))) = draft.queue.pop()
     {
-        let best = draft.candidates[best].clone();
+        let best = draft.candidates[index].clone();
+        let is_linked =
+            |parent: &Node| selection.links.contains(&(parent.clone(), best.node.clone()));
+        if best.parent.as_ref().is_some_and(is_linked) || calls + best.calls > max_calls {
+            continue;
+        }
+
+        if selection.selected.contains(&best.node) && !best.is_repeat {
+            draft.candidates[index].is_repeat = true;
+            draft.queue.push((tier, (f64::from_bits(score) * REPEAT).to_bits(), Reverse(index)));
+            continue;
+        }
+
+        calls += best.calls;
         if selection.add(&best.node, best.parent.as_ref()) && !draft.stays_closed(&best) {
             draft.offer_callees(&best);
         }
     }
+}
+
+/// Returns the number of statements and branches of `caller` that call `callee`.
+fn count_calls(program: &Program<'_>, caller: &Node, callee: &Node) -> usize {
+    let Some((function, _)) = caller.body() else { return 1 };
+    let edges = program.edges(caller);
+    let calls =
+        edges.iter().filter(|edge| edge.to == *callee && edge.noise != Some(Noise::Logging));
+
+    let steps = calls.filter_map(|edge| Some(&program.outline(function).steps[edge.step?]));
+    let places: BTreeSet<_> = steps.map(|step| (step.block, step.context.statement)).collect();
+    places.len().max(1)
 }
 
 impl Draft<'_, '_> {
@@ -122,20 +170,25 @@ impl Draft<'_, '_> {
         let largest = callees.iter().map(|edge| self.size(&edge.to)).fold(1.0, f64::max);
 
         for edge in callees {
+            let calls = count_calls(self.program, &caller.node, &edge.to);
+            let is_helper = calls > MAX_STEP_CALLS;
             let tier = match caller.depth {
                 _ if is_expanded => Tier::Expanded,
-                0 if self.is_on_success_path(&caller.node, edge) => Tier::RootStep,
+                0 if !is_helper && self.is_on_success_path(&caller.node, edge) => Tier::RootStep,
                 _ if details.contains(&&edge.to) => Tier::Detail,
                 _ => Tier::Ranked,
             };
             let score = caller.score * edge.weight * share;
-            self.queue.push((tier, score.to_bits(), Reverse(self.candidates.len())));
+            let priority = if is_helper { score / (calls as f64).sqrt() } else { score };
+            self.queue.push((tier, priority.to_bits(), Reverse(self.candidates.len())));
             self.candidates.push(Candidate {
                 node: edge.to.clone(),
                 parent: Some(caller.node.clone()),
                 score: score * (self.size(&edge.to) / largest).powf(SIZE_EXPONENT),
                 depth: caller.depth + 1,
                 holds_details: tier == Tier::Detail || self.starts_encoding(&caller.node, &edge.to),
+                calls,
+                is_repeat: false,
             });
         }
     }
@@ -183,6 +236,12 @@ impl Draft<'_, '_> {
     /// Whether a node is drawn without its callees.
     fn stays_closed(&self, candidate: &Candidate) -> bool {
         let Some(parent) = &candidate.parent else { return false };
+        if self.expanded.contains(&candidate.node) {
+            return false;
+        }
+        if matches!(candidate.node, Node::Method(_)) {
+            return true;
+        }
 
         // What lies behind one of many possible callbacks is speculation.
         let edges = self.program.edges(parent);

@@ -1,20 +1,19 @@
 //! Selects the nodes of a chart: a ranked draft, the nodes that an author names, paths, or callers.
-//! Hiding comes last, so that it never adds a node.
+//! It knows nothing of `hide`, which therefore never adds a node.
 
 mod draft;
-mod hide;
 mod named;
 mod paths;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::names::Pattern;
-use super::program::{Edge, Node, Program, Relation};
+use super::program::{Edge, Node, Program};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Collapsed, gaps};
 
 /// The nodes of a chart.
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct Selection {
     /// Each node with the node that it is drawn below; a parent precedes its children.
     pub(super) nodes: Vec<(Node, Option<Node>)>,
@@ -22,8 +21,11 @@ pub(super) struct Selection {
     pub(super) targets: Vec<Node>,
     /// The nodes that each name of the options was found to mean.
     pub(super) named: BTreeMap<String, Vec<Node>>,
-    /// Edges that run through hidden nodes, each with its tail.
-    pub(super) bridges: Vec<(Node, Edge)>,
+    /// The callers and callees that were selected together. A draft draws no other calls.
+    pub(super) links: BTreeSet<(Node, Node)>,
+    /// The unresolved calls that were followed by name, each with its tail.
+    pub(super) inferred: Vec<(Node, Edge)>,
+    pub(super) is_draft: bool,
     pub(super) collapsed: Collapsed,
     /// The selected nodes, and the nodes that represent them.
     pub(super) selected: BTreeSet<Node>,
@@ -31,7 +33,10 @@ pub(super) struct Selection {
 }
 
 impl Selection {
+    /// Adds a node below a parent, and returns whether the node is new.
     fn add(&mut self, node: &Node, parent: Option<&Node>) -> bool {
+        self.links.extend(parent.map(|parent| (parent.clone(), node.clone())));
+
         let is_new = self.selected.insert(node.clone());
         if is_new {
             self.displayed.insert(node.displayed_as());
@@ -40,61 +45,113 @@ impl Selection {
         is_new
     }
 
-    /// Returns the wrappers and hidden functions that drawn edges run through.
-    pub(super) fn passed_functions(&self, program: &Program<'_>) -> BTreeSet<usize> {
-        let mut passed: BTreeSet<usize> =
-            self.bridges.iter().flat_map(|(_, edge)| edge.via.clone()).collect();
-        for node in &self.selected {
-            let edges = program.edges(node);
-            passed.extend(
-                edges
-                    .iter()
-                    .filter(|edge| self.selected.contains(&edge.to))
-                    .flat_map(|edge| &edge.via),
-            );
+    /// As [`Selection::add`], for a node that only an unresolved call of `parent` may lead to.
+    fn add_inferred(&mut self, program: &Program<'_>, node: &Node, parent: Option<&Node>) {
+        let is_new_link = |parent: &&Node| !self.links.contains(&((*parent).clone(), node.clone()));
+        if let Some(parent) = parent.filter(is_new_link) {
+            let guesses =
+                gaps::guesses(program, parent).into_iter().filter(|edge| edge.to == *node);
+            let is_resolved = program.edges(parent).iter().any(|edge| edge.to == *node);
+            self.inferred
+                .extend(guesses.filter(|_| !is_resolved).map(|edge| (parent.clone(), edge)));
         }
-        passed
+        self.add(node, parent);
     }
 
-    /// Returns the drawn nodes that `name` means. There are several only if they have one label.
-    pub(super) fn find(
-        &self,
-        program: &Program<'_>,
-        name: &str,
-    ) -> Result<Vec<Node>, CallFlowError> {
-        let pattern = Pattern::new(program.model, name);
-        let mut found: Vec<Node> =
-            self.displayed.iter().filter(|node| pattern.matches(program, node)).cloned().collect();
-        if let Some(named) = self.named.get(name) {
-            found.retain(|node| named.iter().any(|other| other.displayed_as() == *node));
+    /// Whether an author has asked for a node by name.
+    pub(super) fn is_named(&self, node: &Node) -> bool {
+        self.named.values().flatten().any(|named| named == node)
+    }
+
+    /// Returns the named nodes, and those on the way to them.
+    pub(super) fn required(&self) -> BTreeSet<Node> {
+        let mut required: BTreeSet<Node> = self.named.values().flatten().cloned().collect();
+        for (node, parent) in self.nodes.iter().rev() {
+            if required.contains(node) {
+                required.extend(parent.clone());
+            }
         }
-        if found.iter().any(|node| program.label(node) == name) {
-            found.retain(|node| program.label(node) == name);
+        required
+    }
+
+    /// Returns the edges of `tail` that are drawn. Of the calls of one callee these are all or none,
+    /// apart from those in log statements and metrics.
+    pub(super) fn calls(&self, program: &Program<'_>, tail: &Node) -> Vec<Edge> {
+        let all = program.edges(tail);
+        let is_incidental =
+            |edge: &Edge| matches!(edge.noise, Some(Noise::Logging | Noise::Metric));
+        let drawn: BTreeSet<&Node> = all
+            .iter()
+            .filter(|edge| self.draws(program, tail, edge))
+            .map(|edge| &edge.to)
+            .collect();
+        let with_steps: BTreeSet<&Node> =
+            all.iter().filter(|edge| !is_incidental(edge)).map(|edge| &edge.to).collect();
+
+        let is_kept = |edge: &&Edge| {
+            drawn.contains(&edge.to) && !(is_incidental(edge) && with_steps.contains(&edge.to))
+        };
+        let mut edges: Vec<Edge> = all.iter().filter(is_kept).cloned().collect();
+
+        // A guess takes the place of its unresolved call.
+        for (_, guess) in self.inferred.iter().filter(|(own, _)| own == tail) {
+            edges.retain(|edge| !matches!(edge.to, Node::Gap(..)) || edge.step != guess.step);
+            edges.push(guess.clone());
+        }
+        edges
+    }
+
+    fn draws(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+        if self.links.contains(&(tail.clone(), edge.to.clone())) {
+            return true;
+        }
+        if self.is_draft || !program.can_follow(tail, edge) {
+            return false;
+        }
+        if self.is_named(&edge.to) {
+            return !matches!(edge.noise, Some(Noise::Logging | Noise::TestDouble));
         }
 
-        // A node that is only on the way to a named one is less likely to be meant.
-        let is_named = |node: &Node| self.named.values().any(|named| named.contains(node));
-        if found.iter().any(is_named) {
-            found.retain(is_named);
+        // Two values of one struct have nothing else in common, unless it is a message. Neither have two
+        // calls into another crate.
+        let is_shared = match &edge.to {
+            Node::Function(_) | Node::Provided(..) => {
+                self.displayed.contains(&edge.to.displayed_as())
+            }
+            Node::Data(_) => {
+                self.selected.contains(&edge.to) && !program.edges(&edge.to).is_empty()
+            }
+            Node::Boundary(_) => false,
+            _ => self.selected.contains(&edge.to),
+        };
+        is_shared && edge.noise.is_none()
+    }
+
+    /// Removes the roots that lead to no other node, if some root does.
+    fn remove_idle_roots(&mut self, program: &Program<'_>) {
+        let roots = self.nodes.iter().filter(|(_, parent)| parent.is_none()).map(|(root, _)| root);
+        let (idle, active): (Vec<&Node>, Vec<&Node>) = roots.partition(|root| {
+            let is_linked = self.links.iter().any(|(tail, _)| tail == *root);
+            !is_linked && !self.is_named(root) && self.calls(program, root).is_empty()
+        });
+        if active.is_empty() {
+            return;
         }
 
-        let labels: BTreeSet<String> = found.iter().map(|node| program.label(node)).collect();
-        let name = name.to_owned();
-        match labels.len() {
-            0 => Err(CallFlowError::NotDrawn {
-                name,
-                near: pattern.similar(program, self.displayed.iter()),
-            }),
-            1 => Ok(found),
-            _ => Err(CallFlowError::Ambiguous { name, candidates: labels.into_iter().collect() }),
-        }
+        let idle: Vec<Node> = idle.into_iter().cloned().collect();
+        self.nodes.retain(|(node, _)| !idle.contains(node));
+        self.selected.retain(|node| !idle.contains(node));
+        self.displayed.retain(|node| !idle.contains(node));
     }
 }
 
-/// Selects the nodes that `options` ask for.
+/// Selects the nodes that `options` ask for; a draft gets up to `max_calls` calls. A wrong name is added
+/// to `errors`, unless nothing can be selected without it.
 pub(super) fn select(
     program: &Program<'_>,
     options: &CallFlowOptions,
+    max_calls: usize,
+    errors: &mut Vec<CallFlowError>,
 ) -> Result<Selection, CallFlowError> {
     let model = program.model;
     let roots = options.root.as_deref().map(|name| model.require_functions(name)).transpose()?;
@@ -111,19 +168,21 @@ pub(super) fn select(
         (None, Some(_)) if !options.show.is_empty() => return Err(CallFlowError::ShowWithoutRoot),
         (None, Some(target)) => paths::callers(program, target, options),
         (Some(roots), Some(target)) if options.edges.is_empty() => {
-            let mut selection = paths::paths(program, roots, target, options)
+            let mut selection = paths::paths(program, roots, target, max_calls)
                 .ok_or_else(|| no_path(program, roots, target, options))?;
-            named::add(program, &mut selection, options)?;
+            named::add(program, &mut selection, options, errors);
             selection
         }
         (Some(roots), _) => {
-            let mut selection = Selection::default();
+            let mut selection = Selection { is_draft: options.is_draft(), ..Selection::default() };
             for root in roots.iter().take(options.max_nodes.max(1)) {
                 selection.add(&Node::Function(*root), None);
             }
-            named::add(program, &mut selection, options)?;
+            named::add(program, &mut selection, options, errors);
             if options.is_draft() {
-                draft::fill(program, &mut selection, options);
+                draft::fill(program, &mut selection, options, max_calls);
+            } else {
+                selection.remove_idle_roots(program);
             }
             selection
         }
@@ -136,12 +195,6 @@ pub(super) fn select(
             .cloned()
             .collect();
     }
-
-    let hidden = hide::apply(program, &mut selection, options)?;
-    if options.is_draft() {
-        selection.collapsed = count_collapsed(program, &selection, &hidden);
-    }
-    selection.collapsed.hidden = hidden.len();
     Ok(selection)
 }
 
@@ -156,29 +209,4 @@ fn no_path(
         gaps if gaps.is_empty() => CallFlowError::NoPath { root, to },
         gaps => CallFlowError::UnresolvedPath { root, to, gaps },
     }
-}
-
-fn count_collapsed(
-    program: &Program<'_>,
-    selection: &Selection,
-    hidden: &BTreeSet<Node>,
-) -> Collapsed {
-    let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
-    for (node, _) in &selection.nodes {
-        for edge in program.edges(node).iter().filter(|edge| edge.kind != Relation::Invoke) {
-            if !selection.displayed.contains(&edge.to.displayed_as()) && !hidden.contains(&edge.to)
-            {
-                let reason = reasons.entry(edge.to.displayed_as()).or_insert(edge.noise);
-                *reason = reason.and(edge.noise);
-            }
-        }
-    }
-    let mut collapsed = Collapsed::default();
-    for (node, reason) in reasons {
-        match (node, reason) {
-            (Node::Gap(..), None) => collapsed.unresolved += 1,
-            _ => collapsed.add(reason),
-        }
-    }
-    collapsed
 }

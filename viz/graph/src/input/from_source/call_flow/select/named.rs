@@ -4,70 +4,70 @@
 //! named node that is nearest to the tree so far joins it next. A short name thus means the function
 //! that fits the rest of the chart, and the order of the names does not matter.
 
+use std::collections::BTreeMap;
+
 use super::Selection;
 use crate::input::from_source::call_flow::names::Pattern;
 use crate::input::from_source::call_flow::program::{Node, Program};
 use crate::input::from_source::call_flow::search::{
-    CALL_COST, dijkstra_until, path_to, successors,
+    CALL_COST, Reached, dijkstra_until, path_to, successors,
 };
-use crate::input::from_source::call_flow::{CALLS, CallFlowError, CallFlowOptions};
+use crate::input::from_source::call_flow::site_names::{self, SiteName};
+use crate::input::from_source::call_flow::{CallFlowError, CallFlowOptions, gaps};
 
 /// Extra cost of following a message, set by hand. It is inferred, and so must not cut short a chain of
 /// calls of the usual depth.
 const MESSAGE_PENALTY: u32 = 8 * CALL_COST;
 
-/// Adds the nodes of `show`, `expand` and `to`, and the ends of the stated edges.
+/// Adds the nodes of `show`, `expand` and `to`, and the ends of the stated edges. Each name that cannot
+/// be reached is added to `errors`.
 pub(super) fn add(
     program: &Program<'_>,
     selection: &mut Selection,
     options: &CallFlowOptions,
-) -> Result<(), CallFlowError> {
-    let pattern = |name| Pattern::new(program.model, name);
-    let stated: Vec<(Pattern<'_>, Node)> = options
-        .edges
-        .iter()
-        .filter_map(|edge| Some((pattern(&edge.from), pattern(&edge.to).definition(program)?)))
-        .collect();
-    let mut pending: Vec<Pattern<'_>> = options.required_names().map(pattern).collect();
+    errors: &mut Vec<CallFlowError>,
+) {
+    let callee = |entry| SiteName::new(program.model, entry).callee;
+    let tails: Vec<Pattern<'_>> = options.edges.iter().map(|edge| callee(&edge.from)).collect();
+    let heads = options.edges.iter().map(|edge| callee(&edge.to).definition(program));
+    let stated: Vec<(&str, Node)> =
+        tails.iter().zip(heads).filter_map(|(tail, head)| Some((tail.text, head?))).collect();
+    let mut pending: Vec<Pattern<'_>> =
+        options.required_names().map(|name| Pattern::new(program.model, name)).collect();
 
-    while let Some(first) = pending.first() {
-        // A stated edge leads on from the node that its tail was found to mean.
-        let next = |node: &Node| {
-            let leaving = stated.iter().filter(|(from, _)| {
-                selection.named.get(from.text).is_some_and(|named| named.contains(node))
-            });
-            let penalty = if matches!(node, Node::Data(_)) { MESSAGE_PENALTY } else { 0 };
-            successors(program, node)
-                .into_iter()
-                .map(|(to, cost)| (to, cost + penalty))
-                .chain(leaving.map(|(_, to)| (to.clone(), CALL_COST)))
-                .collect()
-        };
+    while !pending.is_empty() {
         let is_wanted = |node: &Node| pending.iter().any(|pattern| pattern.matches(program, node));
-        let tree: Vec<Node> = selection.nodes.iter().map(|(node, _)| node.clone()).collect();
-        let reached = dijkstra_until(&tree, &next, &is_wanted);
+        let mut reached = search(selection, &stated, &|node| successors(program, node), &is_wanted);
+
+        if !reached.keys().any(is_wanted) {
+            // The tail of a stated edge may be out of reach, as another thread is.
+            let mut waiting = tails.iter().filter(|tail| !selection.named.contains_key(tail.text));
+            if let Some(root) = waiting.find_map(|tail| tail.definition(program))
+                && selection.add(&root, None)
+            {
+                continue;
+            }
+
+            let next = |node: &Node| gaps::with_guesses(program, node, &is_wanted);
+            reached = search(selection, &stated, &next, &is_wanted);
+        }
 
         let found: Vec<&Node> = reached.keys().filter(|node| is_wanted(node)).collect();
         if found.is_empty() {
-            // The tail of a stated edge may be out of reach, as another thread is.
-            let mut tails = pending
-                .iter()
-                .filter(|pattern| options.edges.iter().any(|edge| edge.from == pattern.text));
-            let Some(root) = tails.find_map(|tail| tail.definition(program)) else {
-                return Err(unreached(
+            for pattern in &pending {
+                errors.push(unreached(
                     program,
-                    first,
-                    first.similar(program, reached.keys()),
+                    pattern,
+                    pattern.similar(program, reached.keys()),
                     options,
                 ));
-            };
-            selection.add(&root, None);
-            continue;
+            }
+            break;
         }
 
         for node in found {
             for step in path_to(&reached, node) {
-                selection.add(step, reached[step].previous.as_ref());
+                selection.add_inferred(program, step, reached[step].previous.as_ref());
             }
             for pattern in pending.iter().filter(|pattern| pattern.matches(program, node)) {
                 selection.named.entry(pattern.text.to_owned()).or_default().push(node.clone());
@@ -78,7 +78,7 @@ pub(super) fn add(
 
     // A draft ranks the callees of an expanded function first; other charts take them all.
     for name in options.expanded_names().filter(|_| !options.is_draft()) {
-        for node in selection.named[name].clone() {
+        for node in selection.named.get(name).cloned().unwrap_or_default() {
             for edge in program.edges(&node).iter().filter(|edge| edge.noise.is_none()) {
                 if program.can_follow(&node, edge) {
                     selection.add(&edge.to, Some(&node));
@@ -86,7 +86,28 @@ pub(super) fn add(
             }
         }
     }
-    Ok(())
+}
+
+/// Searches from the selection so far to the nearest wanted nodes, along `next` and the stated edges.
+fn search(
+    selection: &Selection,
+    stated: &[(&str, Node)],
+    next: &dyn Fn(&Node) -> Vec<(Node, u32)>,
+    is_wanted: &dyn Fn(&Node) -> bool,
+) -> BTreeMap<Node, Reached> {
+    let edges = |node: &Node| {
+        let penalty = if matches!(node, Node::Data(_)) { MESSAGE_PENALTY } else { 0 };
+        let own = next(node).into_iter().map(|(to, cost)| (to, cost + penalty));
+
+        // A stated edge leads on from the node that its tail was found to mean.
+        let leaving = stated.iter().filter(|(tail, _)| {
+            selection.named.get(*tail).is_some_and(|named| named.contains(node))
+        });
+        own.chain(leaving.map(|(_, head)| (head.clone(), CALL_COST))).collect()
+    };
+
+    let tree: Vec<Node> = selection.nodes.iter().map(|(node, _)| node.clone()).collect();
+    dijkstra_until(&tree, &edges, is_wanted)
 }
 
 fn unreached(
@@ -96,11 +117,23 @@ fn unreached(
     options: &CallFlowOptions,
 ) -> CallFlowError {
     let name = pattern.text.to_owned();
-    let is_paired =
-        |entry: &&String| entry.split(CALLS).skip(1).any(|callee| callee.trim() == name);
-    if let Some(entry) = options.show.iter().find(is_paired) {
-        return CallFlowError::NotCalled { name, entry: entry.clone(), near };
+    for entry in &options.show {
+        let names = site_names::parse(entry);
+        if names.iter().skip(1).any(|callee| callee.name == name) {
+            return CallFlowError::NotCalled { name, entry: entry.clone(), near };
+        }
+
+        let is_called =
+            |function: &usize| program.model.graph.calls.iter().any(|call| call.to == *function);
+        if names[0].name == name
+            && names.len() == 1
+            && *entry != name
+            && pattern.functions.iter().any(is_called)
+        {
+            return CallFlowError::NoSuchCall { name: entry.clone() };
+        }
     }
+
     match (options.expand.contains(&name), pattern.functions.is_empty()) {
         (true, true) => program.model.not_found(&name).into(),
         (true, false) => CallFlowError::NothingToExpand { name },

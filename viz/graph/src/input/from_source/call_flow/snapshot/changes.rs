@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::renames::normalized;
-use super::{CurrentStep, DrawnFunction, Rename, Snapshot, Step, current_steps};
+use super::sites::{self, Difference};
+use super::{
+    CurrentStep, DrawnFunction, Rename, Snapshot, Step, VERSION, current_steps, version_1,
+};
 use crate::input::from_source::call_flow::program::Program;
 use crate::input::from_source::call_flow::{CallFlowOptions, SourceModel};
 
@@ -25,6 +28,8 @@ pub enum ChangeKind {
     Gone,
     /// A drawn function has another name.
     Renamed,
+    /// A drawn function is in another file.
+    Moved,
     /// Drawn steps run in another order.
     Reordered,
     /// A drawn step runs under another condition.
@@ -42,6 +47,7 @@ impl ChangeKind {
             ChangeKind::New => "new",
             ChangeKind::Gone => "gone",
             ChangeKind::Renamed => "renamed",
+            ChangeKind::Moved => "moved",
             ChangeKind::Reordered => "reordered",
             ChangeKind::Condition => "condition",
             ChangeKind::Outdated => "outdated",
@@ -51,10 +57,15 @@ impl ChangeKind {
 }
 
 impl Snapshot {
-    /// Returns what has changed in `model` since the snapshot, and the renames among that.
-    pub fn changes(&self, model: &SourceModel) -> (Vec<Change>, Vec<Rename>) {
-        let options = CallFlowOptions::default();
-        let mut program = Program::new(model, &options);
+    /// Returns what has changed in `model` since the snapshot of a chart with `options`, and the renames
+    /// among that.
+    pub fn changes(
+        &self,
+        model: &SourceModel,
+        options: &CallFlowOptions,
+    ) -> (Vec<Change>, Vec<Rename>) {
+        let defaults = CallFlowOptions::default();
+        let mut program = Program::new(model, &defaults);
         program.restored = None;
         let renames = self.renames(&program);
 
@@ -66,34 +77,82 @@ impl Snapshot {
                 text: format!("{old} is now {new} ({}:{})", function.file, function.line),
             });
         }
-        for old in self.functions.iter().filter(|old| !old.steps.is_empty()) {
-            if let Some(index) = old.locate(&program, &renames) {
-                changes.extend(compare(&program, old, index, &renames));
+
+        let mut moves = BTreeSet::new();
+        for old in &self.functions {
+            let Some(index) = old.locate(&program, &renames) else { continue };
+            let function = &model.graph.functions[index];
+
+            let file = sites::stable_path(&function.file);
+            if !old.file.is_empty() && old.file != file && moves.insert((&old.file, file)) {
+                let text = format!(
+                    "{} has moved from {} ({}:{})",
+                    function.name, old.file, function.file, function.line
+                );
+                changes.push(Change { kind: ChangeKind::Moved, text });
+            }
+
+            for (kind, text, line) in self.compare(&program, old, index, &renames, options) {
+                let line = line.unwrap_or(function.line);
+                let text = format!("in {}, {text} ({}:{line})", function.name, function.file);
+                changes.push(Change { kind, text });
             }
         }
         (changes, renames)
     }
+
+    /// Compares one function: first its steps, and if those agree, each of their calls.
+    fn compare(
+        &self,
+        program: &Program<'_>,
+        old: &DrawnFunction,
+        function: usize,
+        renames: &[Rename],
+        options: &CallFlowOptions,
+    ) -> Vec<Difference> {
+        if old.steps.is_empty() {
+            return Vec::new();
+        }
+
+        let current = current_steps(program, function);
+        let is_drawn = |now: &&CurrentStep| {
+            old.steps.iter().any(|step| is_same_code(&step.name, &now.step.name, renames))
+        };
+        let drawn: Vec<&CurrentStep> = current.iter().filter(is_drawn).collect();
+        let mut differences = compare_steps(old, &current, renames);
+        if self.version < VERSION {
+            differences.extend(version_1::misstatements(program, old, function, &drawn, options));
+            return differences;
+        }
+
+        // Another number of calls also changes the conditions and the order of the steps.
+        let calls = sites::calls(program, function, drawn);
+        let counts = sites::compare_counts(&old.calls, &calls, renames);
+        if !counts.is_empty() {
+            differences.retain(|(kind, ..)| matches!(kind, ChangeKind::New | ChangeKind::Gone));
+            differences.extend(counts);
+        }
+
+        if differences.is_empty() {
+            sites::compare_calls(&old.calls, &calls, renames)
+        } else {
+            differences
+        }
+    }
 }
 
-fn compare(
-    program: &Program<'_>,
+/// Compares the steps of a function, each with the conditions of all its calls.
+fn compare_steps(
     old: &DrawnFunction,
-    index: usize,
+    current: &[CurrentStep],
     renames: &[Rename],
-) -> Vec<Change> {
-    let function = &program.model.graph.functions[index];
-    let mut changes = Vec::new();
-    let mut report = |kind, text: String, line: u32| {
-        changes.push(Change {
-            kind,
-            text: format!("in {}, {text} ({}:{line})", function.name, function.file),
-        })
-    };
-    let current = current_steps(program, index);
+) -> Vec<Difference> {
+    let mut differences = Vec::new();
+    let mut report = |kind, text: String, line: Option<u32>| differences.push((kind, text, line));
 
     // The steps in both, in their current order, each with its old position.
     let mut kept: Vec<(usize, &CurrentStep)> = Vec::new();
-    for now in &current {
+    for now in current {
         let name = &now.step.name;
         let is_same = |old: &String| is_same_code(old, name, renames);
         if let Some(position) = old.steps.iter().position(|step| is_same(&step.name)) {
@@ -103,13 +162,13 @@ fn compare(
                 .last()
                 .map(|(_, before)| format!(" after {}", before.step.name))
                 .unwrap_or_default();
-            report(ChangeKind::New, format!("{name} is a new step{after}"), now.line);
+            report(ChangeKind::New, format!("{name} is a new step{after}"), Some(now.line));
         }
     }
 
     for (position, before) in old.steps.iter().enumerate() {
         let Some((_, now)) = kept.iter().find(|(known, _)| *known == position) else {
-            report(ChangeKind::Gone, format!("{} is no longer a step", before.name), function.line);
+            report(ChangeKind::Gone, format!("{} is no longer a step", before.name), None);
             continue;
         };
         let conditions = |step: &Step, renames| {
@@ -121,7 +180,7 @@ fn compare(
             report(
                 ChangeKind::Condition,
                 format!("{} now runs {}; it ran {}", now.step.name, when(&now.step), when(before)),
-                now.line,
+                Some(now.line),
             );
         }
     }
@@ -131,10 +190,10 @@ fn compare(
         report(
             ChangeKind::Reordered,
             format!("{} now comes before {}", first.step.name, second.step.name),
-            first.line,
+            Some(first.line),
         );
     }
-    changes
+    differences
 }
 
 fn is_same_code(old: &str, new: &str, renames: &[Rename]) -> bool {
@@ -142,8 +201,5 @@ fn is_same_code(old: &str, new: &str, renames: &[Rename]) -> bool {
 }
 
 fn when(step: &Step) -> String {
-    let describe = |code: &String| {
-        if code.is_empty() { "unconditionally".to_owned() } else { format!("under `{code}`") }
-    };
-    step.conditions.iter().map(describe).collect::<Vec<_>>().join(" and ")
+    step.conditions.iter().map(|code| sites::when(code)).collect::<Vec<_>>().join(" and ")
 }

@@ -4,21 +4,29 @@
 
 mod changes;
 mod renames;
+mod sites;
+mod version_1;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::sorting::Order as _;
+use raftlens_source::outline::{BlockKind, StepKind};
 use serde::{Deserialize, Serialize};
 
+use super::hand_offs::Site;
 use super::program::{Node, Program, Relation};
 use super::relevance::{Noise, Relevance};
-use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, render, select};
+use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, call_sites, render};
 use crate::graph::flow_graph::{FlowGraph, NodeKind};
 pub use changes::{Change, ChangeKind};
 pub use renames::Rename;
+use sites::DrawnCall;
 
 /// The start of the element that the SVG writer puts a snapshot in.
 const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";
+
+/// The version of the format. The first had no number, and no call sites.
+const VERSION: u32 = 2;
 
 /// The facts behind one picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -26,6 +34,11 @@ pub struct Snapshot {
     /// Hash of the visible texts and edges.
     digest: String,
     functions: Vec<DrawnFunction>,
+    #[serde(default)]
+    version: u32,
+    /// For a picture of version 1: its text, without white space.
+    #[serde(skip)]
+    text: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -40,6 +53,12 @@ struct DrawnFunction {
     steps: Vec<Step>,
     /// The names of its other steps, if any step is drawn.
     others: BTreeSet<String>,
+    /// The path of its file from the `src` directory; empty in version 1.
+    #[serde(default)]
+    file: String,
+    /// Each call of a drawn step, in the order of execution; empty in version 1.
+    #[serde(default)]
+    calls: Vec<DrawnCall>,
 }
 
 /// All calls of one callee in a function.
@@ -54,6 +73,8 @@ struct Step {
 struct CurrentStep {
     step: Step,
     nodes: Vec<Node>,
+    /// The indices of its calls among the steps of the function.
+    calls: Vec<usize>,
     noise: Option<Noise>,
     line: u32,
 }
@@ -66,12 +87,17 @@ impl SourceModel {
         options: &CallFlowOptions,
     ) -> Result<CallFlow, CallFlowError> {
         let program = Program::new(self, options);
-        let selection = select::select(&program, options)?;
-        let mut graph = render::render(&program, &selection, options)?;
+        let (selection, tree) = call_sites(&program, options)?;
+        let mut graph = render::render(&program, &selection, &tree, options);
 
-        // The functions in `via` notes are part of the picture too.
-        let mut drawn = selection.displayed.clone();
-        drawn.extend(selection.passed_functions(&program).into_iter().map(Node::Function));
+        // The functions in `via` notes are part of the picture too, and so are unresolved calls that
+        // were followed by name.
+        let mut drawn = tree.displayed();
+        drawn.extend(tree.passed_functions().into_iter().map(Node::Function));
+        for (tail, edge) in &selection.inferred {
+            let own = program.all_edges(tail);
+            drawn.extend(own.iter().filter(|own| own.step == edge.step).map(|own| own.to.clone()));
+        }
         let functions: BTreeSet<usize> =
             drawn.iter().filter_map(|node| Some(node.body()?.0)).collect();
         let functions = functions
@@ -79,18 +105,21 @@ impl SourceModel {
             .map(|function| drawn_function(&program, function, &drawn))
             .collect();
 
-        Snapshot { digest: digest(&graph), functions }.store(&mut graph);
+        Snapshot::new(&graph, functions).store(&mut graph);
         Ok(CallFlow { graph, collapsed: selection.collapsed })
     }
 }
 
 impl Snapshot {
+    fn new(graph: &FlowGraph, functions: Vec<DrawnFunction>) -> Snapshot {
+        Snapshot { digest: digest(graph), functions, version: VERSION, text: String::new() }
+    }
+
     /// Returns the snapshot of a graph. One that has none gets a snapshot without steps.
     pub fn of(graph: &mut FlowGraph) -> Snapshot {
         let known =
             graph.annotations.snapshot.as_deref().and_then(|json| serde_json::from_str(json).ok());
-        let snapshot =
-            known.unwrap_or_else(|| Snapshot { digest: digest(graph), functions: Vec::new() });
+        let snapshot = known.unwrap_or_else(|| Snapshot::new(graph, Vec::new()));
         snapshot.store(graph);
         snapshot
     }
@@ -101,20 +130,35 @@ impl Snapshot {
 
     /// Reads the snapshot of an SVG; none if it was not drawn from a recipe.
     pub fn from_svg(svg: &str) -> Option<Snapshot> {
-        let mut json = svg.split_once(ELEMENT)?.1.split_once('<')?.0.to_owned();
-        for (entity, character) in
-            [("&quot;", "\""), ("&#39;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")]
-        {
-            json = json.replace(entity, character);
-        }
+        let (json, picture) = svg.split_once(ELEMENT)?.1.split_once('<')?;
+
         // A damaged snapshot matches no chart, so its picture is drawn again.
-        Some(serde_json::from_str(&json).unwrap_or_default())
+        let mut snapshot: Snapshot = serde_json::from_str(&unescaped(json)).unwrap_or_default();
+        if snapshot.version < VERSION {
+            let before = svg.split(ELEMENT).next().unwrap_or_default();
+            snapshot.text = version_1::visible_text(&format!("{before}<{picture}"));
+        }
+        Some(snapshot)
     }
 
-    /// Whether both pictures show the same, apart from times and links.
-    pub fn looks_like(&self, other: &Snapshot) -> bool {
-        self.digest == other.digest
+    /// Whether its picture can stand for `chart`, which was drawn with `options` and has the snapshot
+    /// `current`. Times and links do not count.
+    pub fn looks_like(
+        &self,
+        current: &Snapshot,
+        chart: &FlowGraph,
+        options: &CallFlowOptions,
+    ) -> bool {
+        self.digest == current.digest
+            || self.version < VERSION && version_1::has_same_content(self, current, chart, options)
     }
+}
+
+fn unescaped(xml: &str) -> String {
+    let entities = [("&quot;", "\""), ("&#39;", "'"), ("&lt;", "<"), ("&gt;", ">"), ("&amp;", "&")];
+    entities
+        .iter()
+        .fold(xml.to_owned(), |text, (entity, character)| text.replace(entity, character))
 }
 
 fn drawn_function(program: &Program<'_>, index: usize, drawn: &BTreeSet<Node>) -> DrawnFunction {
@@ -136,6 +180,8 @@ fn drawn_function(program: &Program<'_>, index: usize, drawn: &BTreeSet<Node>) -
             .filter(|_| !steps.is_empty())
             .map(|other| other.step.name)
             .collect(),
+        file: sites::stable_path(&function.file),
+        calls: sites::calls(program, index, &steps).into_iter().map(|(call, _)| call).collect(),
         steps: steps.into_iter().map(|current| current.step).collect(),
     }
 }
@@ -143,7 +189,7 @@ fn drawn_function(program: &Program<'_>, index: usize, drawn: &BTreeSet<Node>) -
 /// Returns the steps of a function and of its closures, in the order of their first calls.
 fn current_steps(program: &Program<'_>, function: usize) -> Vec<CurrentStep> {
     let outline = program.outline(function);
-    let ranks = outline.execution_ranks();
+    let ranks = program.ranks(function);
     let mut order: Vec<usize> = (0..ranks.len())
         .filter(|index| Relevance::context_noise(&outline.steps[*index]).is_none())
         .collect();
@@ -168,21 +214,35 @@ fn current_steps(program: &Program<'_>, function: usize) -> Vec<CurrentStep> {
                 steps.push(CurrentStep {
                     step,
                     nodes: Vec::new(),
+                    calls: Vec::new(),
                     noise: edge.noise,
                     line: call.line,
                 });
             }
 
-            let branches: Vec<String> = program
-                .branches((function, 0), index)
-                .into_iter()
-                .map(|site| program.condition(site))
-                .collect();
-            steps[position].step.conditions.insert(branches.join(" / "));
-            steps[position].nodes.push(edge.to);
+            let mut branches = program.branches((function, 0), index);
+            branches.retain(|site| is_in_version_1(program, *site));
+            let conditions: Vec<String> =
+                branches.into_iter().map(|site| program.condition(site)).collect();
+
+            let step = &mut steps[position];
+            step.step.conditions.insert(conditions.join(" / "));
+            step.calls.push(index);
+            step.nodes.push(edge.to);
+            // A draft may draw the trait's method in place of its implementations.
+            if let StepKind::Call { declared: Some(declared), .. } = call.kind {
+                step.nodes.push(Node::Function(declared));
+            }
         }
     }
     steps
+}
+
+/// Whether version 1 knew this kind of block. [`Step::conditions`] has no others, so that it compares
+/// across versions.
+fn is_in_version_1(program: &Program<'_>, (function, block): Site) -> bool {
+    let kind = program.outline(function).blocks[block].kind;
+    !matches!(kind, BlockKind::ElseIfTest(_) | BlockKind::Select | BlockKind::Join)
 }
 
 fn digest(graph: &FlowGraph) -> String {

@@ -4,6 +4,7 @@
 //! know has the same signature and body, apart from the names that were already found to have changed.
 
 use super::{DrawnFunction, Snapshot, hash};
+use crate::input::from_source::call_flow::comments::tokens;
 use crate::input::from_source::call_flow::names::last_segment;
 use crate::input::from_source::call_flow::program::Program;
 
@@ -16,16 +17,6 @@ pub struct Rename {
     pub(crate) is_short_name_shared: bool,
     /// Its index in the source.
     pub(crate) function: usize,
-}
-
-/// Splits code into identifiers and other characters. White space and commas, which a formatter
-/// changes, are dropped.
-fn tokens(code: &str) -> impl Iterator<Item = &str> {
-    let is_separator = |character: char| !character.is_alphanumeric() && character != '_';
-    let pairs = code
-        .split_inclusive(is_separator)
-        .map(move |part| part.split_at(part.trim_end_matches(is_separator).len()));
-    pairs.flat_map(<[&str; 2]>::from).filter(|token| !matches!(token.trim(), "" | ","))
 }
 
 /// Returns code without its formatting, and with the names that it had before `renames`.

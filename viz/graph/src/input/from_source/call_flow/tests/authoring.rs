@@ -17,19 +17,26 @@ fn tangle() -> SourceModel {
     model(&(0..60).map(function).collect::<String>())
 }
 
+fn functions(graph: &FlowGraph) -> BTreeSet<&str> {
+    names(graph).into_iter().map(measured::base_name).collect()
+}
+
 #[test]
 fn hiding_a_node_never_adds_another() {
     let model = tangle();
     for options in [options("stage_1", ""), options("stage_1", "stage_43"), options("", "stage_1")]
     {
         let whole = model.call_flow(&options).unwrap().graph;
-        for hidden in &names(&whole)[1..] {
+        let whole = functions(&whole);
+
+        // Neither the root nor a function that calls itself can disappear.
+        for hidden in whole.iter().filter(|name| !["stage_1", "stage_59"].contains(name)) {
             let rest = model
                 .call_flow(&CallFlowOptions { hide: strings(&[hidden]), ..options.clone() })
                 .unwrap()
                 .graph;
             assert!(
-                names(&rest).iter().all(|name| name != hidden && names(&whole).contains(name)),
+                functions(&rest).iter().all(|name| name != hidden && whole.contains(name)),
                 "{hidden}"
             );
         }

@@ -47,8 +47,7 @@ fn a_guard_is_drawn_even_if_its_step_also_runs_after_it() {
         assert_eq!(titles(&graph), ["a", "b", "c", "b"]);
         assert_eq!(frames(&graph, "b"), ["loop", title]);
 
-        let draft = shown(&source, &[]);
-        assert_eq!(edges(&draft), ["a -> c", &format!("a -> b: also in [{title}]")]);
+        assert_eq!(titles(&shown(&source, &[])), titles(&graph));
     }
 }
 
@@ -68,15 +67,14 @@ fn ok_arms_and_lazy_fallbacks_are_framed() {
 }
 
 #[test]
-fn the_closures_of_a_shared_helper_stay_with_their_callers() {
+fn each_call_of_a_shared_helper_runs_its_own_closure() {
     let source =
         "fn a() { left(); right() } fn left() { retry(|| b()) } fn right() { retry(|| c()) }
         fn retry(f: impl Fn()) { loop { f() } }";
     for steps in [&[][..], &["retry", "b", "c"]] {
-        let edges = edges(&shown(source, steps));
-        assert!(edges.iter().any(|edge| edge == "left -> b: in a closure for retry"), "{edges:?}");
-        assert!(edges.iter().any(|edge| edge.starts_with("right -> c: in a closure")), "{edges:?}");
-        assert!(!edges.iter().any(|edge| edge.starts_with("retry")), "{edges:?}");
+        let graph = shown(source, steps);
+        assert_eq!(titles(&graph), ["a", "left", "retry", "b", "right", "retry", "c"]);
+        assert_eq!([frames(&graph, "b"), frames(&graph, "c")], [["loop"], ["loop"]]);
     }
 }
 

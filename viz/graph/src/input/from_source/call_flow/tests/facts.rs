@@ -3,7 +3,7 @@
 use super::*;
 use crate::input::from_source::TargetOs;
 
-fn package(
+pub(super) fn package(
     manifest: &str,
     files: &[(&str, &str)],
     features: &Features,

@@ -1,7 +1,9 @@
 //! Call-flow charts of small programs.
 
 mod authoring;
+mod call_sites;
 mod control_flow;
+mod executions;
 mod facts;
 
 use super::*;
@@ -169,11 +171,12 @@ fn branches_are_clusters_and_structs_are_records() {
 }
 
 #[test]
-fn a_callee_of_two_branches_is_in_neither_cluster() {
+fn a_callee_of_two_branches_is_in_both() {
     let source =
         "fn a(x: u8) { if x > 0 { if x > 1 { b(); c() } else { b() } } } fn b() {} fn c() {}";
     let graph = chart(source, "a", "");
-    assert_eq!(frames(&graph, "b"), ["if x > 0"]);
+    assert_eq!(frames(&graph, "b"), ["if x > 0", "if x > 1"]);
+    assert_eq!(frames(&graph, "b #2"), ["if x > 0", "else, !(x > 1)"]);
     assert_eq!(frames(&graph, "c"), ["if x > 0", "if x > 1"]);
 }
 
@@ -290,7 +293,8 @@ fn recursive_macros_and_functions_end() {
         macro_rules! pong { ($($x:tt)*) => { ping!($($x)*); ping!(); b() }; }
         fn a() { ping!(1); }
         fn b() { a() }";
-    assert_eq!(names(&chart(source, "a", "")), ["a", "b"]);
+    // Each callee has more calls than a draft has nodes.
+    assert_eq!(titles(&chart(source, "a", "")), ["a +2"]);
 }
 
 #[test]
@@ -342,11 +346,8 @@ fn shortened_conditions_keep_their_meaning() {
         comments::without_self("self.id == id && !self.is_open()"),
         "self.id == id && !is_open()"
     );
-    let titles = ["!open", "open", "!a || b", "let Some(x) = y"].map(comments::else_title);
-    assert_eq!(
-        titles,
-        ["else, open", "else, !open", "else, !(!a || b)", "else, no match: Some(x) = y"]
-    );
+    let titles = ["!open", "open", "!a || b", "let Some(x) = y"].map(comments::negation);
+    assert_eq!(titles, ["open", "!open", "!(!a || b)", "no match: Some(x) = y"]);
 }
 
 fn titles(graph: &FlowGraph) -> Vec<&str> {
@@ -431,28 +432,22 @@ fn a_tuple_reaches_its_arm_of_select() {
         fn close() {}";
     let graph = chart(source, "ask", "Ask::serve");
     assert_eq!(names(&graph), ["ask", "Ask", "counter", "Ask::serve"]);
-    assert_eq!(frames(&chart(source, "counter", ""), "close"), ["else =>"]);
+    assert_eq!(frames(&chart(source, "counter", ""), "close")[1..], ["else =>"]);
 }
 
 #[test]
-fn no_path_is_claimed_only_without_a_gap_that_could_lead_there() {
+fn a_path_follows_an_unresolved_call_by_name_and_says_so() {
     let model = model(
         "struct A; struct B;
          impl A { fn go(&self) { behind() } } impl B { fn go(&self) {} }
          fn start() { let found = outside::find(A); found.go() }
          fn behind() {} fn apart() {}",
     );
-    let Err(CallFlowError::UnresolvedPath { gaps, .. }) =
-        model.call_flow(&options("start", "behind"))
-    else {
-        panic!("`found.go` could lead there")
-    };
-    assert!(
-        gaps.len() == 1
-            && gaps[0].starts_with("`found.go` in start (")
-            && gaps[0].ends_with("lib.rs:3)"),
-        "{gaps:?}"
-    );
+    let shown = CallFlowOptions { show: vec!["behind".to_owned()], ..options("start", "") };
+    for options in [options("start", "behind"), shown] {
+        let graph = model.call_flow(&options).unwrap().graph;
+        assert_eq!(edges(&graph), ["start -> A::go: by name (inferred)", "A::go -> behind"]);
+    }
     assert!(matches!(
         model.call_flow(&options("start", "apart")),
         Err(CallFlowError::NoPath { .. })
@@ -475,10 +470,11 @@ fn a_closure_is_drawn_where_it_runs() {
 }
 
 #[test]
-fn a_shared_callee_has_its_condition_on_the_edge() {
+fn a_shared_callee_has_the_conditions_of_each_call() {
     let graph = chart("fn a(x: bool) { if x { c() } b() } fn b() { c() } fn c() {}", "a", "");
-    assert_eq!(edges(&graph), ["a -> c: if x", "a -> b", "b -> c"]);
-    assert!(frames(&graph, "c").is_empty());
+    assert_eq!(edges(&graph), ["a -> c", "a -> b", "b -> c"]);
+    assert_eq!(frames(&graph, "c"), ["if x"]);
+    assert!(frames(&graph, "c #2").is_empty());
 }
 
 #[test]

@@ -1,0 +1,94 @@
+//! Narrows and joins the edges of calls through a trait.
+
+use raftlens_source::outline::{NameId, SelfType, Step, StepKind};
+
+use super::program::{Edge, Node, Program, Relation};
+use super::relevance::Noise;
+
+/// Most implementations that a draft draws for one call. Two are a choice that a reader can follow;
+/// more become one node.
+const MAX_IMPLEMENTATIONS: usize = 2;
+
+impl Program<'_> {
+    /// Returns the edge of a call on a known type; none if it leads to the method of another type.
+    pub(super) fn on_type(
+        &self,
+        step: &Step,
+        mut edge: Edge,
+        self_type: Option<NameId>,
+    ) -> Option<Edge> {
+        let (Some(self_type), Node::Function(callee)) = (self_type, &edge.to) else {
+            return Some(edge);
+        };
+        let callee = *callee;
+
+        if let StepKind::Call { declared: Some(declared), .. } = step.kind {
+            // Without an impl of its own, the type has the provided method or a blanket impl.
+            let all = self.relevance.all_implementations(declared);
+            let count =
+                |wanted| all.iter().filter(|own| self.outline(**own).self_type == wanted).count();
+            let wanted = Some(self_type).filter(|own| count(Some(*own)) > 0);
+
+            if count(wanted) > 0 && self.outline(callee).self_type != wanted {
+                return None;
+            }
+            if count(wanted) == 1 && edge.kind == Relation::Dispatch {
+                edge.kind = Relation::Call;
+                edge.weight = self.without_alternatives(edge.weight, declared);
+            }
+        }
+
+        let mut steps = self.outline(callee).steps.iter();
+        if steps.any(|step| step.context.self_type == SelfType::Inherited) {
+            edge.to = Node::Provided(callee, self_type);
+        }
+        Some(edge)
+    }
+
+    /// Returns the weight that a call would have if its callee were the only implementation.
+    fn without_alternatives(&self, weight: f64, declared: usize) -> f64 {
+        (weight * (self.relevance.implementations(declared) as f64).sqrt()).min(1.0)
+    }
+
+    /// Replaces the edges of each call that has many implementations by one edge to the trait's method.
+    pub(super) fn join_implementations(&self, function: usize, edges: Vec<Edge>) -> Vec<Edge> {
+        let step = |edge: &Edge| edge.step.map(|step| &self.outline(function).steps[step]);
+        let dispatch = |edge: &Edge| step(edge)?.context.dispatch;
+
+        let mut joined = Vec::new();
+        for call in edges.chunk_by(|a, b| dispatch(a).is_some() && dispatch(a) == dispatch(b)) {
+            let callees = || {
+                let is_real = |edge: &&Edge| edge.noise != Some(Noise::TestDouble);
+                call.iter().filter(is_real).filter(|edge| edge.to.function().is_some())
+            };
+            let strongest =
+                callees().max_by_key(|edge| (edge.noise.is_none(), edge.weight.to_bits()));
+
+            match (strongest, step(&call[0]).map(|step| &step.kind)) {
+                (Some(edge), Some(StepKind::Call { declared: Some(declared), .. }))
+                    if callees().count() > MAX_IMPLEMENTATIONS =>
+                {
+                    joined.push(Edge {
+                        to: Node::Method(*declared),
+                        weight: self.without_alternatives(edge.weight, *declared),
+                        condition: None,
+                        ..edge.clone()
+                    });
+                }
+                _ => joined.extend_from_slice(call),
+            }
+        }
+        joined
+    }
+
+    /// Returns the edges from a trait's method to its implementations.
+    pub(super) fn implementation_edges(&self, declared: usize) -> Vec<Edge> {
+        let all = self.relevance.all_implementations(declared).into_iter();
+        let edge = |function: usize| {
+            let noise = self.relevance.is_test_double(function).then_some(Noise::TestDouble);
+            let weight = self.relevance.work_weight((function, 0));
+            Edge::new(Node::Function(function), Relation::Call, (weight, noise))
+        };
+        all.filter(|function| !self.is_copy(*function)).map(edge).collect()
+    }
+}

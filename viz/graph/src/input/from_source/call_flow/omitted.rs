@@ -1,0 +1,102 @@
+//! Accounts for what a chart does not draw.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::names::Pattern;
+use super::program::{Edge, Node, Program, Relation};
+use super::relevance::Noise;
+use super::select::Selection;
+use super::site_names::SiteName;
+use super::unfold::SiteTree;
+use super::{CallFlowOptions, Collapsed};
+
+/// Depth to which an undrawn callee is searched for a shown step. Set by hand: further down, nearly
+/// every function of a large program leads to a lock or a write.
+const SEARCH_DEPTH: usize = 3;
+/// Most functions that one line of the legend names.
+const MAX_NAMED: usize = 3;
+
+/// Counts the callees of the drawn functions that have no node, by reason.
+pub(super) fn count_collapsed(program: &Program<'_>, tree: &SiteTree) -> Collapsed {
+    let displayed = tree.displayed();
+    let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
+    for call in tree.calls.iter().filter(|call| !matches!(call.node, Node::Method(_))) {
+        for edge in program.edges(&call.node).iter().filter(|edge| edge.kind != Relation::Invoke) {
+            let callee = edge.to.displayed_as();
+            if !displayed.contains(&callee) && !tree.hidden.contains(&edge.to) {
+                let reason = reasons.entry(callee).or_insert(edge.noise);
+                *reason = reason.and(edge.noise);
+            }
+        }
+    }
+
+    let mut collapsed = Collapsed::default();
+    for (node, reason) in reasons {
+        match (node, reason) {
+            (Node::Gap(..), None) => collapsed.unresolved += 1,
+            _ => collapsed.add(reason),
+        }
+    }
+    collapsed
+}
+
+/// Returns a line for each shown step that also runs inside callees which the chart leaves out. A reader
+/// would otherwise take the drawn calls for all of them.
+pub(super) fn other_callers(
+    program: &Program<'_>,
+    selection: &Selection,
+    tree: &SiteTree,
+    options: &CallFlowOptions,
+) -> Vec<String> {
+    if options.show.is_empty() {
+        return Vec::new();
+    }
+
+    // An author who hides a function knows that it is missing.
+    let hidden: Vec<Pattern<'_>> =
+        options.hide.iter().map(|entry| SiteName::new(program.model, entry).callee).collect();
+    let displayed = tree.displayed();
+    let drawn = selection.selected.iter().filter(|node| node.body().is_some());
+    let mut undrawn: BTreeSet<Node> =
+        drawn.flat_map(|node| certain_callees(program, node)).collect();
+    undrawn.retain(|node| {
+        let is_hidden = hidden.iter().any(|pattern| pattern.covers(program, node));
+        !is_hidden && !selection.displayed.contains(&node.displayed_as())
+    });
+
+    let mut callers: BTreeMap<&Node, BTreeSet<String>> = BTreeMap::new();
+    for callee in &undrawn {
+        let below = nodes_below(program, callee);
+        for step in selection.named.values().flatten() {
+            if step.is_call() && below.contains(step) && displayed.contains(step) {
+                callers.entry(step).or_default().insert(program.label(callee));
+            }
+        }
+    }
+
+    let line = |(step, names): (&Node, BTreeSet<String>)| {
+        let mut list = Vec::from_iter(names);
+        if list.len() > MAX_NAMED {
+            let more = list.split_off(MAX_NAMED).len();
+            list.push(format!("and {more} more"));
+        }
+        format!("not drawn: {} also runs in {}", program.label(step), list.join(", "))
+    };
+    callers.into_iter().map(line).collect()
+}
+
+/// Returns what a function reaches within [`SEARCH_DEPTH`] resolved calls.
+fn nodes_below(program: &Program<'_>, node: &Node) -> BTreeSet<Node> {
+    let mut found = BTreeSet::new();
+    let mut level = vec![node.clone()];
+    for _ in 0..SEARCH_DEPTH {
+        level = level.iter().flat_map(|node| certain_callees(program, node)).collect();
+        level.retain(|node| found.insert(node.clone()));
+    }
+    found
+}
+
+fn certain_callees(program: &Program<'_>, node: &Node) -> Vec<Node> {
+    let is_certain = |edge: &&Edge| edge.kind == Relation::Call && edge.noise.is_none();
+    program.edges(node).iter().filter(is_certain).map(|edge| edge.to.clone()).collect()
+}

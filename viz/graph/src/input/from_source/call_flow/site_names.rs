@@ -1,0 +1,192 @@
+//! Parses and matches the names that pick call sites: `commit > flush after swap`.
+//!
+//! A pick refers to the calls around it, never to a line, so it survives formatting and unrelated edits.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::sorting::Order as _;
+
+use super::SourceModel;
+use super::comments::contains_code;
+use super::names::Pattern;
+use super::program::{Edge, Node, Program};
+use super::relevance::Relevance;
+
+/// Separates a caller from its callee.
+const CALLS: &str = " > ";
+/// Precedes a piece of a condition, which runs to the end of the entry and may contain anything.
+const UNDER: &str = " under ";
+
+/// One name of an entry, as it is written.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Written<'a> {
+    pub(crate) name: &'a str,
+    pick: Option<Pick<'a>>,
+}
+
+/// Chooses among the calls of one name in one function.
+#[derive(Clone, Copy, Debug)]
+enum Pick<'a> {
+    /// The call at this position, from 1.
+    Nth(usize),
+    /// The first call after each call of another name.
+    After(&'a str),
+    /// The last call before each call of another name.
+    Before(&'a str),
+    /// The calls in a branch or loop whose condition contains this code.
+    Under(&'a str),
+}
+
+/// Splits an entry into its names, from the outermost caller to the callee. There is at least one.
+pub(crate) fn parse(entry: &str) -> Vec<Written<'_>> {
+    let (path, condition) = match entry.split_once(UNDER) {
+        Some((path, condition)) => (path, Some(condition.trim())),
+        None => (entry, None),
+    };
+
+    let mut names: Vec<Written<'_>> = path.split(CALLS).map(Written::new).collect();
+    if let (Some(callee), Some(condition)) = (names.last_mut(), condition) {
+        callee.pick = Some(Pick::Under(condition));
+    }
+    names
+}
+
+impl<'a> Written<'a> {
+    fn new(text: &'a str) -> Written<'a> {
+        let text = text.trim();
+        let ordinal =
+            text.rsplit_once(" #").and_then(|(name, nth)| Some((name, nth.parse().ok()?)));
+
+        let (name, pick) = if let Some((name, other)) = text.split_once(" after ") {
+            (name, Some(Pick::After(other.trim())))
+        } else if let Some((name, other)) = text.split_once(" before ") {
+            (name, Some(Pick::Before(other.trim())))
+        } else if let Some((name, nth)) = ordinal {
+            (name, Some(Pick::Nth(nth)))
+        } else {
+            (text, None)
+        };
+        Written { name: name.trim(), pick }
+    }
+
+    /// Returns the other name that its pick refers to.
+    pub(crate) fn anchor(&self) -> Option<&'a str> {
+        match self.pick? {
+            Pick::After(other) | Pick::Before(other) => Some(other),
+            Pick::Nth(_) | Pick::Under(_) => None,
+        }
+    }
+}
+
+/// A name for the calls of a callee: all of them, those of one caller, or those that a pick chooses.
+pub(super) struct SiteName<'a> {
+    pub(super) entry: &'a str,
+    pub(super) callee: Pattern<'a>,
+    caller: Option<Pattern<'a>>,
+    pick: Option<Pick<'a>>,
+    anchor: Option<Pattern<'a>>,
+}
+
+impl<'a> SiteName<'a> {
+    /// Returns a name for each step of `a > b > c`, each with the one before it as its caller.
+    pub(super) fn chain(model: &SourceModel, entry: &'a str) -> Vec<SiteName<'a>> {
+        let mut chain = Vec::new();
+        let mut caller = None;
+        for written in parse(entry) {
+            chain.push(SiteName::from_written(model, entry, caller, written));
+            caller = Some(written.name);
+        }
+        chain
+    }
+
+    /// Returns the name of the last step of an entry.
+    pub(super) fn new(model: &SourceModel, entry: &'a str) -> SiteName<'a> {
+        let mut names = parse(entry);
+        let callee = names.pop().unwrap_or(Written { name: entry, pick: None });
+        SiteName::from_written(model, entry, names.pop().map(|caller| caller.name), callee)
+    }
+
+    fn from_written(
+        model: &SourceModel,
+        entry: &'a str,
+        caller: Option<&'a str>,
+        callee: Written<'a>,
+    ) -> SiteName<'a> {
+        SiteName {
+            entry,
+            callee: Pattern::new(model, callee.name),
+            caller: caller.map(|name| Pattern::new(model, name)),
+            pick: callee.pick,
+            anchor: callee.anchor().map(|name| Pattern::new(model, name)),
+        }
+    }
+
+    /// Whether it may leave out some calls of its callee.
+    pub(super) fn is_specific(&self) -> bool {
+        self.has_pick() || self.callee.receiver.is_some()
+    }
+
+    /// Whether it has a caller or a pick.
+    pub(super) fn has_pick(&self) -> bool {
+        self.caller.is_some() || self.pick.is_some()
+    }
+
+    /// Whether it names the call that `edge` of `tail` stands for.
+    pub(super) fn matches(&self, program: &Program<'_>, tail: &Node, edge: &Edge) -> bool {
+        let is_caller = |caller: &Pattern<'_>| caller.matches(program, tail);
+        if !self.callee.matches_call(program, tail, edge) || !self.caller.iter().all(is_caller) {
+            return false;
+        }
+
+        let Some(pick) = self.pick else { return true };
+        let Some(((function, _), step)) = tail.body().zip(edge.step) else { return false };
+        let rank = program.ranks(function)[program.call_of(function, step)];
+
+        // In a draft, an edge may lead through wrappers to a callee that the step does not name.
+        let mut own = call_ranks(program, tail, &self.callee);
+        own.insert(rank);
+        let anchors = || self.anchor.iter().flat_map(|anchor| call_ranks(program, tail, anchor));
+
+        match pick {
+            Pick::Nth(nth) => own.range(..=rank).count() == nth,
+            Pick::After(_) => anchors().any(|other| own.range(other + 1..).next() == Some(&rank)),
+            Pick::Before(_) => anchors().any(|other| own.range(..other).next_back() == Some(&rank)),
+            Pick::Under(code) => {
+                let branches = program.branches((function, 0), step);
+                branches.into_iter().any(|site| contains_code(&program.condition(site), code))
+            }
+        }
+    }
+}
+
+/// Returns the positions, in the order of execution, of the calls of `tail` that `pattern` names.
+fn call_ranks(program: &Program<'_>, tail: &Node, pattern: &Pattern<'_>) -> BTreeSet<usize> {
+    let Some((function, _)) = tail.body() else { return BTreeSet::new() };
+    let (ranks, edges) = (program.ranks(function), program.all_edges(tail));
+
+    // A call in a log statement is no step, and adding one must not shift a pick.
+    let named = edges.iter().filter(|edge| pattern.matches_call(program, tail, edge));
+    named
+        .filter_map(|edge| edge.step)
+        .filter(|step| Relevance::context_noise(&program.outline(function).steps[*step]).is_none())
+        .map(|step| ranks[program.call_of(function, step)])
+        .collect()
+}
+
+/// Returns the ordinal by which `#` picks each of `edges`; none for the only call of a callee.
+pub(super) fn ordinals(program: &Program<'_>, tail: &Node, edges: &[Edge]) -> Vec<Option<usize>> {
+    let Some((function, _)) = tail.body() else { return vec![None; edges.len()] };
+    let ranks = program.ranks(function);
+
+    let mut calls: Vec<(&Node, Option<usize>)> =
+        edges.iter().map(|edge| (&edge.to, edge.step.map(|step| ranks[step]))).collect();
+    calls.order();
+
+    let ordinal = |edge: &Edge| {
+        let first = calls.partition_point(|(node, _)| *node < &edge.to);
+        let end = calls.partition_point(|(node, _)| *node <= &edge.to);
+        let own = calls.binary_search(&(&edge.to, edge.step.map(|step| ranks[step]))).ok()?;
+        (end - first > 1).then_some(own - first + 1)
+    };
+    edges.iter().map(ordinal).collect()
+}

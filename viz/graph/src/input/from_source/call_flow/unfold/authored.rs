@@ -1,0 +1,162 @@
+//! Attaches an author's edges, notes and groups to the calls that they name.
+
+use std::collections::HashMap;
+
+use super::{Call, Frame, SideEdge, Unfolder};
+use crate::input::from_source::call_flow::program::{Edge, Node, Relation};
+use crate::input::from_source::call_flow::site_names::SiteName;
+use crate::input::from_source::call_flow::{CallFlowError, StatedEdge};
+
+impl<'a> Unfolder<'a, '_> {
+    /// Adds the stated edges, and what is drawn only because one of them leads to it.
+    pub(super) fn add_stated_edges(&mut self) -> Result<(), CallFlowError> {
+        // An edge may start below the head of another, so repeat until none can be added.
+        let mut pending: Vec<&StatedEdge> = self.options.edges.iter().collect();
+        loop {
+            let mut waiting = Vec::new();
+            for edge in &pending {
+                if !self.add_stated_edge(edge)? {
+                    waiting.push(*edge);
+                }
+            }
+            if waiting.len() == pending.len() {
+                break;
+            }
+            pending = waiting;
+        }
+
+        for edge in pending {
+            let error = self.find(&edge.from).and_then(|_| self.find(&edge.to)).err();
+            self.errors.extend(error);
+        }
+        Ok(())
+    }
+
+    /// Returns whether both ends of the edge were found.
+    fn add_stated_edge(&mut self, edge: &StatedEdge) -> Result<bool, CallFlowError> {
+        let Ok(mut tails) = self.find(&edge.from) else { return Ok(false) };
+        let label = match edge.label.as_str() {
+            "" => "stated".to_owned(),
+            label => format!("{label} (stated)"),
+        };
+
+        let head = if let Ok(heads) = self.find(&edge.to) {
+            // Of several calls, the edge leads to the one that has the body.
+            heads.iter().copied().find(|head| self.tree.calls[*head].is_open).unwrap_or(heads[0])
+        } else {
+            let Some(node) = self.stated_head(edge, &self.tree.calls[tails[0]].node) else {
+                return Ok(false);
+            };
+            let (parent, head) = (tails.remove(0), self.tree.calls.len());
+            let stated = Edge::new(node, Relation::Stated, (1.0, None));
+            let mut call = Call::new(&self.tree.calls[parent].node, stated);
+            call.parent = Some(parent);
+            call.labels.push(label.clone());
+            self.add_subtree(call)?;
+            head
+        };
+
+        let side_edge = |from| SideEdge { from, to: head, label: label.clone() };
+        self.tree.side_edges.extend(tails.into_iter().map(side_edge));
+        Ok(true)
+    }
+
+    /// Returns the head of an edge, if the selection has reached it through that edge.
+    fn stated_head(&self, edge: &StatedEdge, tail: &Node) -> Option<Node> {
+        let name = SiteName::new(self.program.model, &edge.to);
+        let heads = self.selection.named.get(name.callee.text)?;
+        let is_linked =
+            |head: &&Node| self.selection.links.contains(&(tail.clone(), (*head).clone()));
+        heads.iter().find(is_linked).cloned()
+    }
+
+    /// Puts each note on the calls that it names. Of several calls, those on an error path get it only
+    /// if there is no other, and then with a warning.
+    pub(super) fn add_notes(&mut self) {
+        // A note for one call replaces the note for all calls of its callee.
+        let mut notes: Vec<(&String, &String)> = self.options.authored_notes.iter().collect();
+        notes.sort_by_cached_key(|(entry, _)| SiteName::new(self.program.model, entry).has_pick());
+
+        for (entry, note) in notes {
+            let Some(mut calls) = self.find_or_report(entry) else { continue };
+
+            let is_detour =
+                |index: &usize| self.tree.ancestors(Some(*index)).any(|call| call.is_detour);
+            if !calls.iter().all(is_detour) {
+                calls.retain(|index| !is_detour(index));
+            } else if calls.len() > 1 && !note.is_empty() {
+                self.tree.warnings.push(format!(
+                    "the note for {entry:?} is on {} calls, each before an early return or after an error; pick one, as in \"{entry} #1\"",
+                    calls.len()
+                ));
+            }
+
+            for index in calls {
+                self.tree.calls[index].note = Some(note.clone());
+            }
+        }
+    }
+
+    /// Frames the calls of each group, with all calls below them.
+    pub(super) fn add_groups(&mut self) {
+        let mut groups: HashMap<usize, &'a str> = HashMap::new();
+        for (title, entries) in &self.options.groups {
+            for entry in entries {
+                let calls = self.find_or_report(entry).unwrap_or_default();
+                let mut others = calls.into_iter().filter_map(|index| groups.insert(index, title));
+                if others.any(|other| other != title) {
+                    self.errors.push(CallFlowError::InTwoGroups { name: entry.clone() });
+                }
+            }
+        }
+        if groups.is_empty() {
+            return;
+        }
+
+        let mut stack = vec![(self.tree.roots.clone(), None)];
+        while let Some((siblings, outer)) = stack.pop() {
+            // A group is not repeated inside itself.
+            let own =
+                |index: &usize| groups.get(index).copied().filter(|title| Some(*title) != outer);
+            self.frame_groups(&siblings, &own);
+
+            for index in siblings {
+                stack.push((self.tree.calls[index].children.clone(), own(&index).or(outer)));
+            }
+        }
+    }
+
+    /// Frames each run of siblings of one group. A group never splits a branch or a loop: it lies around
+    /// a frame whose calls all belong to it, and otherwise inside.
+    fn frame_groups(&mut self, siblings: &[usize], group: &dyn Fn(&usize) -> Option<&'a str>) {
+        let mut stack = vec![(siblings.to_vec(), 0)];
+        while let Some((members, depth)) = stack.pop() {
+            let frame =
+                |index: &usize| self.tree.calls[*index].frames.get(depth).map(|frame| frame.id);
+            let items: Vec<(&[usize], bool)> = members
+                .chunk_by(|a, b| frame(a).is_some() && frame(a) == frame(b))
+                .map(|item| (item, frame(&item[0]).is_some()))
+                .collect();
+            let common_group = |(item, _): &(&[usize], bool)| {
+                group(&item[0]).filter(|title| item.iter().all(|index| group(index) == Some(title)))
+            };
+
+            for run in items
+                .chunk_by(|a, b| common_group(a).is_some() && common_group(a) == common_group(b))
+            {
+                if let [(item, true)] = run {
+                    stack.push((item.to_vec(), depth + 1));
+                } else if let Some(title) = common_group(&run[0]) {
+                    let frame = Frame { is_group: true, ..self.frame_ids.frame(title.to_owned()) };
+                    for index in run.iter().flat_map(|(item, _)| *item) {
+                        self.tree.calls[*index].frames.insert(depth, frame.clone());
+                    }
+                }
+            }
+        }
+    }
+
+    fn find_or_report(&mut self, entry: &str) -> Option<Vec<usize>> {
+        self.find(entry).map_err(|error| self.errors.push(error)).ok()
+    }
+}

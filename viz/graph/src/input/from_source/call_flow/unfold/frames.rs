@@ -1,0 +1,161 @@
+//! Puts the drawn steps of one body into frames: their branches and loops, and the guards before them.
+//!
+//! A guard with a drawn step says in its own title that it returns. Any other guard becomes a frame
+//! around the steps that it skips.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+
+use raftlens_source::outline::{BlockKind, Exit, Jump, Outline};
+
+use crate::input::from_source::call_flow::branches::{blocks_around, final_jump, guards};
+use crate::input::from_source::call_flow::hand_offs::Site;
+use crate::input::from_source::call_flow::wording::{Wording, jump_suffix, possible_jump_suffix};
+
+/// Most guards that one frame of a draft spells out; more would dwarf its steps.
+const MAX_DRAFT_GUARDS: usize = 3;
+
+/// A frame around consecutive calls.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(in crate::input::from_source::call_flow) struct Frame {
+    /// Unique in the chart.
+    pub id: usize,
+    /// It may have several lines.
+    pub title: String,
+    /// Whether an author has added it.
+    pub is_group: bool,
+}
+
+/// Creates frames with unique IDs.
+#[derive(Default)]
+pub(super) struct FrameIds(Cell<usize>);
+
+impl FrameIds {
+    pub(super) fn frame(&self, title: String) -> Frame {
+        self.0.set(self.0.get() + 1);
+        Frame { id: self.0.get(), title, is_group: false }
+    }
+}
+
+/// A block around the latest step, with its own frame and those of the guards directly in it.
+struct Level {
+    block: usize,
+    frames: Vec<Frame>,
+}
+
+/// The settings for the frames of one body.
+pub(super) struct Framer<'a, 'm> {
+    pub(super) wording: &'a Wording<'a, 'm>,
+    pub(super) ids: &'a FrameIds,
+    pub(super) outline: &'a Outline,
+    pub(super) body: Site,
+    /// The name of the function, if it has no node. A reader then cannot see where its `return` leads.
+    pub(super) inlined_name: Option<&'a str>,
+    pub(super) is_draft: bool,
+}
+
+impl Framer<'_, '_> {
+    /// Returns the frames of each of `steps`, which are in the order of execution.
+    pub(super) fn frames(&self, steps: &[usize]) -> Vec<Vec<Frame>> {
+        let paths: Vec<Vec<usize>> = steps.iter().map(|step| self.path(*step)).collect();
+        let drawn: BTreeSet<usize> = paths.iter().flatten().copied().collect();
+
+        let mut levels = vec![Level { block: self.body.1, frames: Vec::new() }];
+        let mut shown_guards = BTreeSet::new();
+        let mut result = Vec::new();
+        for (step, path) in steps.iter().zip(&paths) {
+            let is_open = |(level, block): &(&Level, &usize)| level.block == **block;
+            let open = levels[1..].iter().zip(path).take_while(is_open).count();
+            levels.truncate(1 + open);
+            levels.extend(path[open..].iter().map(|block| self.level(*block, &drawn)));
+
+            let mut titles = vec![Vec::new(); levels.len()];
+            for guard in guards(self.outline, self.body.1, *step, path) {
+                // Where the reader sees what a jump leaves, one mention covers all later steps.
+                let from = self.left_scope(guard.jump);
+                let is_plain = from.is_empty();
+                let scope = (!is_plain).then_some(levels[guard.depth].block);
+                let has_own_frame = drawn.contains(&guard.jump.block)
+                    && final_jump(self.outline, guard.jump.block).is_some();
+
+                if !(is_plain && has_own_frame) && shown_guards.insert((guard.index, scope)) {
+                    let title = self.wording.guard(self.body.0, guard.jump, &guard.blocks, from);
+                    titles[guard.depth].push(title);
+                }
+            }
+            for (level, titles) in levels.iter_mut().zip(titles) {
+                level.frames.extend(self.guard_frame(titles));
+            }
+
+            result.push(levels.iter().flat_map(|level| level.frames.clone()).collect());
+        }
+        result
+    }
+
+    /// Returns the blocks under which a step runs, outermost first. A closure that is kept in a
+    /// variable runs under the conditions of the call that receives it.
+    fn path(&self, mut step: usize) -> Vec<usize> {
+        let outline = self.outline;
+        let mut inner: Vec<usize> = Vec::new();
+        loop {
+            let path = blocks_around(outline, self.body.1, outline.steps[step].block);
+            let moved = path.iter().enumerate().rev().find_map(|(depth, block)| {
+                let call = outline.blocks[*block].receiving_step.filter(|call| *call > step)?;
+                let home = outline.steps.get(call)?.block;
+                let is_in_body = outline.blocks[self.body.1].steps.contains(&call);
+                (is_in_body && home != self.body.1 && !path.contains(&home))
+                    .then_some((depth, call))
+            });
+
+            let Some((depth, call)) = moved else { return [path, inner].concat() };
+            inner = [&path[depth..], &inner].concat();
+            step = call;
+        }
+    }
+
+    fn level(&self, block: usize, drawn: &BTreeSet<usize>) -> Level {
+        if !self.outline.is_framed(block) {
+            return Level { block, frames: Vec::new() };
+        }
+
+        let mut title = self.wording.branch((self.body.0, block), drawn);
+        if let Some(jump) = final_jump(self.outline, block) {
+            let suffix = if self.is_certain(jump) { jump_suffix } else { possible_jump_suffix };
+            title += &suffix(jump, self.left_scope(jump));
+        }
+        Level { block, frames: vec![self.ids.frame(title)] }
+    }
+
+    /// Whether the branch that ends with `jump` has no other way out.
+    fn is_certain(&self, jump: &Jump) -> bool {
+        let is_inside =
+            |block: usize| self.outline.ancestors(block).any(|around| around == jump.block);
+        !self.outline.jumps.iter().any(|other| {
+            let leaves = is_inside(other.block) && !is_inside(other.target);
+            leaves && (other.exit, other.target) != (jump.exit, jump.target)
+        })
+    }
+
+    /// Names what a `return` leaves, if that is neither a node nor a frame; otherwise it is empty.
+    fn left_scope(&self, jump: &Jump) -> &str {
+        let target = &self.outline.blocks[jump.target];
+        match jump.exit {
+            Exit::Break | Exit::Continue => "",
+            Exit::Return if jump.target == 0 => self.inlined_name.unwrap_or(""),
+            Exit::Return if target.kind == BlockKind::Inline => "the async block",
+            Exit::Return => "the closure",
+        }
+    }
+
+    fn guard_frame(&self, mut titles: Vec<String>) -> Option<Frame> {
+        if titles.is_empty() {
+            return None;
+        }
+
+        if self.is_draft && titles.len() > MAX_DRAFT_GUARDS {
+            let omitted = titles.split_off(MAX_DRAFT_GUARDS - 1).len();
+            titles.push(format!("and {omitted} more guards"));
+        }
+        Some(self.ids.frame(titles.join("\n")))
+    }
+}
