@@ -35,9 +35,11 @@ pub(super) fn check(loader: &mut Loader<'_>, mut page: Page, fix: bool) -> Resul
         };
         match outcome.compare(loader, &page, index, fix.then_some(&mut files)) {
             Ok(renamed) => page = renamed,
-            Err(error) => outcome
-                .changes
-                .push(Change { kind: ChangeKind::Invalid, text: error_chain(&error) }),
+            Err(error) => {
+                let invalid =
+                    |line: &str| Change { kind: ChangeKind::Invalid, text: line.to_owned() };
+                outcome.changes.extend(error_chain(&error).lines().map(invalid));
+            }
         }
         outcomes.push(outcome);
     }

@@ -119,7 +119,7 @@ pub struct Block {
     pub is_success_path: bool,
     /// For a branch of an `if` or a `match`: the first branch. At most one of them runs.
     pub choice: Option<usize>,
-    /// For an `else` or `else if`: the branch before it.
+    /// For an `else`, an `else if` or an arm of a `match`: the branch before it.
     pub previous: Option<usize>,
     /// For an arm of a `match`: the value that is matched.
     pub subject: Option<TextRange>,
@@ -145,6 +145,8 @@ pub struct Jump {
     pub target: usize,
     /// The index of the first step after it.
     pub next_step: usize,
+    /// The innermost `cfg` condition that it depends on and its function does not.
+    pub condition: Option<ConditionId>,
 }
 
 /// The keyword of a [`Jump`].
@@ -169,6 +171,8 @@ pub enum BlockKind {
     ElseIfTest(TextRange),
     /// If this condition does not hold.
     Else(TextRange),
+    /// Before an arm is chosen: the block is the `if` guard of this pattern.
+    ArmTest(TextRange),
     /// If this pattern matches.
     Arm(TextRange),
     /// Repeatedly, in the loop with this header.

@@ -86,7 +86,7 @@ impl Walker<'_, '_> {
         let subject =
             TextRange::new(expr.match_token.span.end(), expr.brace_token.span.open().start());
         let choice = Some(self.recorder.outline.blocks.len());
-        let mut result = Ty::Unknown;
+        let (mut result, mut previous) = (Ty::Unknown, None);
         // syn is built without `Spanned`, so a pattern's text is what lies between the arms.
         let mut previous_end = Some(expr.brace_token.span.open().end());
         for arm in &expr.arms {
@@ -108,20 +108,33 @@ impl Walker<'_, '_> {
                 line: arrow.line as u32,
                 is_error_path: matches_error(&arm.pat),
                 choice,
+                previous,
                 subject: Some(subject),
                 ..Block::default()
             };
-            let (_, ty) = self.in_block(block, |walker| {
-                walker.under_conditions(&arm.attrs, |walker| {
-                    walker.scoped(|walker| {
-                        walker.bind_arm(&arm.pat, &value);
-                        walker.expr(&arm.body)
-                    })
-                })
+            let (index, ty) = self.under_conditions(&arm.attrs, |walker| {
+                walker.scoped(|walker| walker.arm(arm, block, &value))
             });
+            previous = Some(index);
             result = branch_type(result, Some(ty));
         }
         result
+    }
+
+    /// Walks an arm in its `block`, and returns the block's index and the arm's type.
+    fn arm(&mut self, arm: &syn::Arm, mut block: Block, value: &Ty) -> (usize, Ty) {
+        let (Pat::Guard(_), BlockKind::Arm(text)) = (&arm.pat, block.kind) else {
+            return self.in_block(block, |walker| {
+                walker.bind_arm(&arm.pat, value);
+                walker.expr(&arm.body)
+            });
+        };
+
+        // The calls in a guard also run if the arm is then not taken.
+        let test = Block { kind: BlockKind::ArmTest(text), ..block.clone() };
+        let (test, ()) = self.in_block(test, |walker| walker.bind_arm(&arm.pat, value));
+        block.variants = std::mem::take(&mut self.recorder.outline.blocks[test].variants);
+        self.in_block(block, |walker| walker.expr(&arm.body))
     }
 
     /// Walks the loop that starts with `keyword`. `advance` walks what runs before each iteration.

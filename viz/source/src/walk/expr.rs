@@ -179,7 +179,7 @@ impl Walker<'_, '_> {
                     Or(_) => Some("||"),
                     _ => outer,
                 };
-                self.expr(&expr.right);
+                self.without_own_jumps(|walker| drop(walker.expr(&expr.right)));
                 self.recorder.context.short_circuit = outer;
                 match expr.op {
                     And(_) | Eq(_) | Ge(_) | Gt(_) | Le(_) | Lt(_) | Ne(_) | Or(_) => {

@@ -46,6 +46,17 @@ impl Walker<'_, '_> {
         ty
     }
 
+    /// Runs `inner` for code that may not run, and has no block to say so. Its jumps are not recorded,
+    /// because they would seem to end the open block.
+    pub(super) fn without_own_jumps(&mut self, inner: impl FnOnce(&mut Self)) {
+        let first = self.recorder.outline.jumps.len();
+        inner(self);
+
+        let block = self.recorder.block;
+        let added = self.recorder.outline.jumps.split_off(first);
+        self.recorder.outline.jumps.extend(added.into_iter().filter(|jump| jump.block != block));
+    }
+
     /// Records a jump after the steps so far.
     pub(super) fn jump(&mut self, exit: Exit, label: Option<&syn::Lifetime>) {
         let label = label.map(|label| label.ident.to_string());
@@ -58,6 +69,7 @@ impl Walker<'_, '_> {
         let target = recorder.jump_scopes.iter().rfind(is_target).map_or(0, |scope| scope.block);
 
         let next_step = recorder.outline.steps.len();
-        recorder.outline.jumps.push(Jump { exit, label, block: recorder.block, target, next_step });
+        let (block, condition) = (recorder.block, recorder.context.condition);
+        recorder.outline.jumps.push(Jump { exit, label, block, target, next_step, condition });
     }
 }

@@ -93,7 +93,7 @@ impl Walker<'_, '_> {
                 });
                 return Ty::foreign("Vec", [item]);
             }
-            _ => self.walk_arguments(&call.tokens, name, at),
+            _ => self.without_own_jumps(|walker| walker.walk_arguments(&call.tokens, name, at)),
         }
         self.logging_depth -= logging;
         match name {

@@ -200,6 +200,7 @@ impl Walker<'_, '_> {
             | BlockKind::ElseIf(text)
             | BlockKind::ElseIfTest(text)
             | BlockKind::Else(text)
+            | BlockKind::ArmTest(text)
             | BlockKind::Arm(text)
             | BlockKind::Loop(text)
                 if text.start >= text.end =>

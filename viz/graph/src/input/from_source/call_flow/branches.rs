@@ -2,7 +2,7 @@
 
 use raftlens_source::outline::{BlockKind, Jump, Outline, TextRange};
 
-use super::comments::{negation, without_self};
+use super::comments::{negation, without_block_comments, without_self};
 use super::hand_offs::Site;
 use super::program::Program;
 use super::wording::jump_suffix;
@@ -10,7 +10,8 @@ use super::wording::jump_suffix;
 impl Program<'_> {
     /// Returns the code in a range of a function's file, on one line.
     pub(super) fn code_in(&self, function: usize, range: TextRange) -> String {
-        without_self(&self.text(&self.model.graph.functions[function].file).code(range))
+        let code = self.text(&self.model.graph.functions[function].file).code(range);
+        without_self(&without_block_comments(&code))
     }
 
     /// Returns the code that a block depends on: a condition, a pattern or the header of a loop.
@@ -20,6 +21,7 @@ impl Program<'_> {
             | BlockKind::ElseIf(range)
             | BlockKind::ElseIfTest(range)
             | BlockKind::Else(range)
+            | BlockKind::ArmTest(range)
             | BlockKind::Arm(range)
             | BlockKind::Loop(range) => Some(self.code_in(function, range)),
             _ => None,
@@ -38,7 +40,7 @@ impl Program<'_> {
             BlockKind::If(_) => format!("if {code}"),
             BlockKind::ElseIf(_) => format!("else if {code}"),
             BlockKind::Else(_) | BlockKind::ElseIfTest(_) => format!("else, {}", negation(&code)),
-            BlockKind::Arm(_) => format!("{code} =>"),
+            BlockKind::Arm(_) | BlockKind::ArmTest(_) => format!("{code} =>"),
             BlockKind::Loop(_) => code,
             BlockKind::Spawn => "spawned task".to_owned(),
             BlockKind::Select => "select!: concurrent, the first ready arm wins".to_owned(),
@@ -53,7 +55,7 @@ impl Program<'_> {
     /// Returns the condition of a branch, followed by its jump if it is a guard.
     pub(super) fn branch_title(&self, site: Site) -> String {
         let jump = final_jump(self.outline(site.0), site.1);
-        self.condition(site) + &jump.map(|jump| jump_suffix(jump, "")).unwrap_or_default()
+        self.condition(site) + &jump.map(|jump| jump_suffix(&[(jump, "")])).unwrap_or_default()
     }
 
     /// Returns the branches and loops between a body and one of its steps, outermost first.
@@ -64,9 +66,9 @@ impl Program<'_> {
     }
 }
 
-/// Returns the jump that ends a branch, if the branch is a guard.
+/// Returns the jump that ends a branch or the body of a loop.
 pub(super) fn final_jump(outline: &Outline, block: usize) -> Option<&Jump> {
-    if matches!(outline.blocks[block].kind, BlockKind::Loop(_) | BlockKind::Closure) {
+    if outline.blocks[block].kind == BlockKind::Closure {
         return None;
     }
     outline.jumps.iter().find(|jump| jump.block == block)
@@ -103,16 +105,15 @@ pub(super) fn guards<'a>(
     for (index, jump) in earlier {
         // A branch in the body of a macro has no text, so its jump has no condition to show.
         let is_left = jump.target == body || path.contains(&jump.target);
-        if !is_left || !outline.is_framed(jump.block) {
+        if !is_left || !(jump.block == body || outline.is_framed(jump.block)) {
             continue;
         }
 
         let around = blocks_around(outline, body, jump.block);
         let depth = around.iter().zip(path).take_while(|(a, b)| a == b).count();
-        let Some(outermost) = around.get(depth) else { continue };
 
         // A jump in one branch of an `if` or `match` does not skip the others.
-        let choice = outline.blocks[*outermost].choice;
+        let choice = around.get(depth).and_then(|block| outline.blocks[*block].choice);
         let own_choice = path.get(depth).and_then(|block| outline.blocks[*block].choice);
         if choice.is_none() || choice != own_choice {
             guards.push(Guard { index, jump, depth, blocks: around[depth..].to_vec() });

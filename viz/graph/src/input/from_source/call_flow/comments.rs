@@ -162,6 +162,10 @@ pub(super) fn without_self(code: &str) -> String {
 
 /// Returns the opposite of a condition.
 pub(super) fn negation(condition: &str) -> String {
+    if let Some(positive) = negated_group(condition) {
+        return positive.to_owned();
+    }
+
     let is_one_term = !condition.contains(' ');
     match (condition.strip_prefix("let "), condition.strip_prefix('!')) {
         (Some(binding), _) => format!("no match: {binding}"),
@@ -169,6 +173,17 @@ pub(super) fn negation(condition: &str) -> String {
         _ if is_one_term => format!("!{condition}"),
         _ => format!("!({condition})"),
     }
+}
+
+/// Returns `a || b` for `!(a || b)`; none if anything follows that group.
+pub(super) fn negated_group(condition: &str) -> Option<&str> {
+    let inner = condition.strip_prefix("!(")?.strip_suffix(')')?;
+    let mut depth = 0;
+    let stays_inside = |character: char| {
+        depth += i32::from(character == '(') - i32::from(character == ')');
+        depth >= 0
+    };
+    inner.chars().all(stays_inside).then_some(inner)
 }
 
 /// Splits code into identifiers and other characters. White space and commas, which a formatter
@@ -181,14 +196,14 @@ pub(super) fn tokens(code: &str) -> impl Iterator<Item = &str> {
     pairs.flat_map(<[&str; 2]>::from).filter(|token| !matches!(token.trim(), "" | ","))
 }
 
-/// Whether `code` contains the whole tokens of a `piece` that an author has copied from the source.
-pub(super) fn contains_code(code: &str, piece: &str) -> bool {
-    let piece = without_self(piece);
-    let (code, piece): (Vec<&str>, Vec<&str>) = (tokens(code).collect(), tokens(&piece).collect());
-    !piece.is_empty() && code.windows(piece.len()).any(|window| window == piece)
-}
-
-/// Whether `piece` is all of `code`.
-pub(super) fn is_same_code(code: &str, piece: &str) -> bool {
-    tokens(code).eq(tokens(&without_self(piece)))
+/// Returns code without its `/* */` comments.
+pub(super) fn without_block_comments(mut code: &str) -> String {
+    let mut kept = String::new();
+    while let Some((before, rest)) = code.split_once("/*")
+        && let Some((_, after)) = rest.split_once("*/")
+    {
+        kept.push_str(before);
+        code = if before.is_empty() || before.ends_with(' ') { after.trim_start() } else { after };
+    }
+    (kept + code).trim().to_owned()
 }

@@ -4,10 +4,25 @@ use raftlens_source::outline::{NameId, SelfType, Step, StepKind};
 
 use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
+use super::site_names::SiteName;
+use super::{CallFlowOptions, SourceModel};
 
-/// Most implementations that a draft draws for one call. Two are a choice that a reader can follow;
+/// Most implementations that a chart draws for one call. Two are a choice that a reader can follow;
 /// more become one node.
 const MAX_IMPLEMENTATIONS: usize = 2;
+
+/// Returns the functions that `show` names alone and `expand` does not. A trait's method among them is
+/// asked for as one step.
+pub(super) fn shown_methods(model: &SourceModel, options: &CallFlowOptions) -> Vec<usize> {
+    let expanded: Vec<usize> =
+        options.expanded_names().flat_map(|name| model.find_functions(name)).collect();
+    let shown = options.show.iter().map(|entry| SiteName::new(model, entry).callee.declarations);
+    shown
+        .filter(|found| found.len() == 1)
+        .flatten()
+        .filter(|function| !expanded.contains(function))
+        .collect()
+}
 
 impl Program<'_> {
     /// Returns the edge of a call on a known type; none if it leads to the method of another type.
@@ -66,7 +81,11 @@ impl Program<'_> {
 
             match (strongest, step(&call[0]).map(|step| &step.kind)) {
                 (Some(edge), Some(StepKind::Call { declared: Some(declared), .. }))
-                    if callees().count() > MAX_IMPLEMENTATIONS =>
+                    if callees().count() > MAX_IMPLEMENTATIONS
+                        && self
+                            .joined_methods
+                            .as_ref()
+                            .is_none_or(|all| all.contains(declared)) =>
                 {
                     joined.push(Edge {
                         to: Node::Method(*declared),

@@ -104,7 +104,7 @@ pub enum CallFlowError {
     ShowWithoutRoot,
     /// A callee is in the chart, but a pick such as `flush #3` fits none of its calls.
     #[error(
-        "{name:?} picks no call; --outline lists the calls of each function with their numbers"
+        "{name:?} picks no drawn call; it may be hidden, or --outline lists the calls of each function with their numbers"
     )]
     NoSuchCall {
         /// The name with its pick.

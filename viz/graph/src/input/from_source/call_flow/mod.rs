@@ -9,6 +9,7 @@
 
 mod branches;
 mod comments;
+mod condition_labels;
 mod dispatch;
 mod error;
 mod gaps;
@@ -19,6 +20,7 @@ mod names;
 mod omitted;
 mod options;
 mod path_times;
+mod patterns;
 mod program;
 mod relevance;
 mod render;

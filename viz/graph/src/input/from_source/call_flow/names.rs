@@ -25,7 +25,7 @@ pub(super) struct Pattern<'a> {
     /// The functions of the source that it names.
     pub(super) functions: Vec<usize>,
     /// The trait methods that it names.
-    declarations: Vec<usize>,
+    pub(super) declarations: Vec<usize>,
     /// The names of the structs and variants that it names through an import or a type alias.
     aliased_data: Vec<String>,
     /// For `field.method`: the field or variable, and the foreign types that it has anywhere.

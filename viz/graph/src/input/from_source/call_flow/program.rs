@@ -10,6 +10,7 @@ use raftlens_source::naming;
 use raftlens_source::outline::{BlockKind, NameId, Outline, SelfType, Step, StepKind};
 
 use super::comments::SourceText;
+use super::dispatch::shown_methods;
 use super::hand_offs::{HandOffs, Site};
 use super::names::{Pattern, last_segment};
 use super::relevance::{Noise, Rating, Relevance};
@@ -151,7 +152,8 @@ pub(super) struct Program<'a> {
     pub(super) restored: Option<Vec<&'a str>>,
     /// The names in `show` that pick among the calls of a callee. Its other calls have no edge.
     picks: Vec<SiteName<'a>>,
-    is_draft: bool,
+    /// The trait methods whose implementations are one node if they are many; `None` for all.
+    pub(super) joined_methods: Option<Vec<usize>>,
     /// Kinds of noise that are drawn like other calls.
     shown: Vec<Noise>,
     /// The functions that are drawn even if they are wrappers; `None` for all.
@@ -173,7 +175,7 @@ impl<'a> Program<'a> {
         Program {
             model,
             picks: names.filter(SiteName::is_specific).collect(),
-            is_draft: options.is_draft(),
+            joined_methods: (!options.is_draft()).then(|| shown_methods(model, options)),
             relevance: Relevance::new(model),
             hand_offs: HandOffs::new(model),
             roots: options
@@ -443,7 +445,7 @@ impl<'a> Program<'a> {
             }
         }
 
-        if self.is_draft { self.join_implementations(function, edges) } else { edges }
+        self.join_implementations(function, edges)
     }
 
     pub(super) fn step_edges(&self, function: usize, step: &Step) -> Vec<Edge> {

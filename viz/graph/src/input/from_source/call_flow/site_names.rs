@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use raftlens_model::sorting::Order as _;
 
 use super::SourceModel;
-use super::comments::contains_code;
+use super::condition_labels::find_piece;
 use super::names::Pattern;
 use super::program::{Edge, Node, Program};
 use super::relevance::Relevance;
@@ -152,8 +152,16 @@ impl<'a> SiteName<'a> {
             Pick::After(_) => anchors().any(|other| own.range(other + 1..).next() == Some(&rank)),
             Pick::Before(_) => anchors().any(|other| own.range(..other).next_back() == Some(&rank)),
             Pick::Under(code) => {
-                let branches = program.branches((function, 0), step);
-                branches.into_iter().any(|site| contains_code(&program.condition(site), code))
+                // The title of an `else` repeats the condition, which does not hold there.
+                let wants_else = code.starts_with("else") || code.starts_with('!');
+                let mut titles = program
+                    .branches((function, 0), step)
+                    .into_iter()
+                    .map(|site| program.condition(site));
+                titles.any(|title| {
+                    (wants_else || !title.starts_with("else,"))
+                        && find_piece(&title, code).is_some()
+                })
             }
         }
     }

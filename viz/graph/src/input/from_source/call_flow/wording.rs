@@ -4,18 +4,22 @@ use std::collections::{BTreeSet, HashMap};
 
 use raftlens_source::outline::{BlockKind, Exit, Jump};
 
-use super::comments::{contains_code, is_same_code, negation};
+use super::comments::{negated_group, negation};
 use super::hand_offs::Site;
+use super::patterns::{is_catch_all, may_overlap};
 use super::program::Program;
-use super::{CallFlowError, CallFlowOptions};
+use super::{CallFlowError, CallFlowOptions, condition_labels};
 
 /// Most characters of the condition of a guard: about two lines of a chart. `check` compares all of it.
 const MAX_GUARD_CHARS: usize = 120;
 
+/// Most earlier patterns that the title of an arm names; with more, `_` reads as "any other".
+const MAX_EXCLUDED_PATTERNS: usize = 2;
+
 pub(super) struct Wording<'a, 'm> {
     program: &'a Program<'m>,
-    /// The author's labels, by the code that they replace.
-    labels: HashMap<String, &'a str>,
+    /// The conditions that have an author's labels, by their code.
+    labels: HashMap<String, String>,
 }
 
 impl<'a, 'm> Wording<'a, 'm> {
@@ -31,35 +35,16 @@ impl<'a, 'm> Wording<'a, 'm> {
         options: &'a CallFlowOptions,
         errors: &mut Vec<CallFlowError>,
     ) -> Wording<'a, 'm> {
-        let mut labels = HashMap::new();
-        for (piece, label) in &options.conditions {
-            let sites = functions.iter().flat_map(|function| {
-                (1..program.outline(*function).blocks.len()).map(|block| (*function, block))
-            });
-            let mut found: BTreeSet<String> = sites.filter_map(|site| program.code(site)).collect();
-            found.retain(|code| contains_code(code, piece));
-            if found.iter().any(|code| is_same_code(code, piece)) {
-                found.retain(|code| is_same_code(code, piece));
-            }
-
-            let name = piece.clone();
-            match found.len() {
-                0 => errors.push(CallFlowError::NoCondition { name }),
-                1 => labels.extend(found.into_iter().map(|code| (code, label.as_str()))),
-                _ => errors
-                    .push(CallFlowError::Ambiguous { name, candidates: Vec::from_iter(found) }),
-            }
-        }
-        Wording { program, labels }
+        Wording { program, labels: condition_labels::relabel(program, functions, options, errors) }
     }
 
     /// Returns the code of a block's condition, or its label.
     fn code(&self, site: Site) -> String {
         let code = self.program.code(site).unwrap_or_default();
-        self.labels.get(&code).map_or(code, |label| (*label).to_owned())
+        self.labels.get(&code).cloned().unwrap_or(code)
     }
 
-    /// Returns the branches of an `if` before this one, in source order.
+    /// Returns the branches of an `if` or `match` before this one, in source order.
     fn earlier_branches(&self, (function, block): Site) -> Vec<usize> {
         let blocks = &self.program.outline(function).blocks;
         let mut earlier: Vec<usize> =
@@ -72,6 +57,11 @@ impl<'a, 'm> Wording<'a, 'm> {
     /// Returns the title of a block's frame. `drawn` are the blocks of its function that have a frame.
     pub(super) fn branch(&self, site: Site, drawn: &BTreeSet<usize>) -> String {
         let (function, block) = site;
+        match self.program.outline(function).blocks[block].kind {
+            BlockKind::Arm(_) => return self.arm(site, drawn),
+            BlockKind::ArmTest(_) => return format!("testing {}", self.code(site)),
+            _ => {}
+        }
         let earlier = self.earlier_branches(site);
 
         // An `else` would seem to belong to whichever `if` is drawn above it, so it names the
@@ -95,9 +85,39 @@ impl<'a, 'm> Wording<'a, 'm> {
                 let keyword = if follows_frame || earlier.is_empty() { "else," } else { "if" };
                 format!("{keyword} {}", conjunction(&terms))
             }
-            BlockKind::Arm(_) => format!("{} =>", self.code(site)),
             BlockKind::Loop(_) => self.code(site),
             _ => self.program.condition(site),
+        }
+    }
+
+    /// Returns the title of an arm. It names the undrawn arms that take some of its values, if they are few.
+    fn arm(&self, site: Site, drawn: &BTreeSet<usize>) -> String {
+        let excluded = self.excluded_patterns(site, drawn);
+        match excluded.len() {
+            1..=MAX_EXCLUDED_PATTERNS => {
+                format!("{}, but not {} =>", self.code(site), excluded.join(" | "))
+            }
+            _ => format!("{} =>", self.code(site)),
+        }
+    }
+
+    /// Returns the patterns of the earlier arms that may take a value from this one, without those `drawn`.
+    fn excluded_patterns(&self, site: Site, drawn: &BTreeSet<usize>) -> Vec<String> {
+        let own = self.program.code(site).unwrap_or_default();
+        let earlier = self.earlier_branches(site).into_iter().filter(|arm| !drawn.contains(arm));
+        earlier
+            .map(|arm| (site.0, arm))
+            .filter(|arm| may_overlap(&self.program.code(*arm).unwrap_or_default(), &own))
+            .map(|arm| self.code(arm))
+            .collect()
+    }
+
+    /// Returns all that decides whether a block runs, however long that is.
+    pub(super) fn full_condition(&self, site: Site) -> String {
+        let block = &self.program.outline(site.0).blocks[site.1];
+        match block.subject {
+            Some(_) => conjunction(&self.terms(site)),
+            None => self.branch(site, &BTreeSet::new()),
         }
     }
 
@@ -110,44 +130,51 @@ impl<'a, 'm> Wording<'a, 'm> {
         blocks: &[usize],
         from: &str,
     ) -> String {
-        let (mut terms, mut loops) = (Vec::new(), Vec::new());
-        for block in blocks {
-            let site = (function, *block);
-            match self.program.outline(function).blocks[*block].kind {
-                BlockKind::Loop(_) => loops.push(self.code(site)),
-                _ => terms.extend(self.terms(site)),
-            }
-        }
+        let all = &self.program.outline(function).blocks;
+        let is_in_loop = blocks.iter().any(|block| matches!(all[*block].kind, BlockKind::Loop(_)));
+        let mut terms = Vec::from_iter(jump.condition.map(|id| self.program.condition_label(id)));
+        terms.extend(blocks.iter().flat_map(|block| self.terms((function, *block))));
+        let action = format!("{}{}", keyword(jump), destination(jump, from));
 
         // A single negative term reads better as what must hold.
-        let action = format!("{}{}", keyword(jump), destination(jump, from));
-        if let ([only], []) = (&terms[..], &loops[..])
+        if let ([only], false) = (&terms[..], is_in_loop)
             && let Some(positive) = positive_form(only)
         {
-            return format!("only if {} (else {action})", shortened(&positive));
+            return format!("only if {} (else {action})", shortened(&as_statement(&positive)));
         }
 
-        let mut parts = Vec::from_iter((!terms.is_empty()).then(|| conjunction(&terms)));
-        parts.extend(loops.iter().rev().map(|header| format!("in {header}")));
-        format!("unless {} ({action})", shortened(&parts.join(", ")))
+        let terms: Vec<String> = terms.iter().map(|term| as_statement(term)).collect();
+        match (shortened(&conjunction(&terms)), is_in_loop) {
+            (condition, false) if condition.is_empty() => format!("unreachable (after {action})"),
+            (condition, true) if condition.is_empty() => {
+                format!("unless an earlier loop leaves ({action})")
+            }
+            (condition, true) => format!("unless {condition}, in a loop ({action})"),
+            (condition, false) => format!("unless {condition} ({action})"),
+        }
     }
 
     /// Returns what holds in a branch, as the terms of a conjunction.
     fn terms(&self, site: Site) -> Vec<String> {
         let (function, block) = site;
         let block = &self.program.outline(function).blocks[block];
+        if let Some(subject) = block.subject {
+            let (subject, pattern) = (self.program.code_in(function, subject), self.code(site));
+            let excluded = self.excluded_patterns(site, &BTreeSet::new()).join(" | ");
+            return vec![match (excluded.is_empty(), is_catch_all(&pattern)) {
+                (true, _) => format!("{subject} is {pattern}"),
+                (false, true) => format!("{subject} is not {excluded}"),
+                (false, false) => format!("{subject} is {pattern}, but not {excluded}"),
+            }];
+        }
+
         let earlier = self.earlier_branches(site).into_iter();
         let mut terms: Vec<String> =
             earlier.map(|branch| negation(&self.code((function, branch)))).collect();
-
-        match (block.kind, block.subject) {
-            (BlockKind::Else(_), _) if terms.is_empty() => terms.push(negation(&self.code(site))),
-            (BlockKind::Arm(_), Some(subject)) => {
-                let subject = self.program.code_in(function, subject);
-                terms.push(format!("{subject} is {}", self.code(site)));
-            }
-            (BlockKind::If(_) | BlockKind::ElseIf(_) | BlockKind::Arm(_), _) => {
-                terms.push(self.code(site));
+        match block.kind {
+            BlockKind::Else(_) if terms.is_empty() => terms.push(negation(&self.code(site))),
+            BlockKind::If(_) | BlockKind::ElseIf(_) | BlockKind::Arm(_) => {
+                terms.push(self.code(site))
             }
             _ => {}
         }
@@ -155,14 +182,17 @@ impl<'a, 'm> Wording<'a, 'm> {
     }
 }
 
-/// Returns what follows the title of a branch that ends with `jump`: ` · returns`.
-pub(super) fn jump_suffix(jump: &Jump, from: &str) -> String {
-    format!(" · {}s{}", keyword(jump), destination(jump, from))
-}
-
-/// As [`jump_suffix`], for a branch that may leave in another way before it: ` · may return`.
-pub(super) fn possible_jump_suffix(jump: &Jump, from: &str) -> String {
-    format!(" · may {}{}", keyword(jump), destination(jump, from))
+/// Returns what follows the title of a branch that ends with one of `jumps`: ` · continues or returns`.
+/// Each comes with the name of what a `return` leaves, if that has no node.
+pub(super) fn jump_suffix(jumps: &[(&Jump, &str)]) -> String {
+    let mut actions: Vec<String> = Vec::new();
+    for (jump, from) in jumps {
+        let action = format!("{}s{}", keyword(jump), destination(jump, from));
+        if !actions.contains(&action) {
+            actions.push(action);
+        }
+    }
+    format!(" · {}", actions.join(" or "))
 }
 
 fn keyword(jump: &Jump) -> &'static str {
@@ -186,7 +216,25 @@ fn positive_form(term: &str) -> Option<String> {
     if let Some(binding) = term.strip_prefix("no match: ") {
         return Some(format!("let {binding}"));
     }
-    term.strip_prefix('!').filter(|rest| !rest.contains(' ')).map(str::to_owned)
+    let one_term = || term.strip_prefix('!').filter(|rest| !rest.contains(' '));
+    negated_group(term).or_else(one_term).map(str::to_owned)
+}
+
+/// Rewrites `let Err(e) = check()` as `check() is Err(e)`, which can follow "unless".
+fn as_statement(term: &str) -> String {
+    let (verb, binding) = match term.strip_prefix("no match: ") {
+        Some(binding) => ("is not", Some(binding)),
+        None => ("is", term.strip_prefix("let ")),
+    };
+
+    // In a chain of conditions, the value would seem to include the later ones.
+    match binding
+        .filter(|binding| !binding.contains("&&"))
+        .and_then(|binding| binding.split_once(" = "))
+    {
+        Some((pattern, value)) => format!("{value} {verb} {pattern}"),
+        None => term.to_owned(),
+    }
 }
 
 fn conjunction(terms: &[String]) -> String {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::renames::normalized;
+use super::renames::{normalized, normalized_condition};
 use super::sites::{self, Difference};
 use super::{
     CurrentStep, DrawnFunction, Rename, Snapshot, Step, VERSION, current_steps, version_1,
@@ -125,19 +125,21 @@ impl Snapshot {
             return differences;
         }
 
-        // Another number of calls also changes the conditions and the order of the steps.
+        // The calls say more exactly how the order and the conditions have changed.
+        differences.retain(|(kind, ..)| matches!(kind, ChangeKind::New | ChangeKind::Gone));
+        let mut old_calls = old.calls.clone();
+        old_calls.retain(|call| {
+            drawn.iter().any(|now| is_same_code(&call.name, &now.step.name, renames))
+        });
         let calls = sites::calls(program, function, drawn);
-        let counts = sites::compare_counts(&old.calls, &calls, renames);
-        if !counts.is_empty() {
-            differences.retain(|(kind, ..)| matches!(kind, ChangeKind::New | ChangeKind::Gone));
-            differences.extend(counts);
-        }
 
-        if differences.is_empty() {
-            sites::compare_calls(&old.calls, &calls, renames)
-        } else {
-            differences
+        // With another number of calls, they cannot be paired.
+        let counts = sites::compare_counts(&old_calls, &calls, renames);
+        if counts.is_empty() {
+            differences.extend(sites::compare_calls(&old_calls, &calls, renames));
         }
+        differences.extend(counts);
+        differences
     }
 }
 
@@ -172,7 +174,10 @@ fn compare_steps(
             continue;
         };
         let conditions = |step: &Step, renames| {
-            step.conditions.iter().map(|code| normalized(code, renames)).collect::<BTreeSet<_>>()
+            step.conditions
+                .iter()
+                .map(|code| normalized_condition(code, renames))
+                .collect::<BTreeSet<_>>()
         };
         if before.conditions != now.step.conditions
             && conditions(before, &[]) != conditions(&now.step, renames)

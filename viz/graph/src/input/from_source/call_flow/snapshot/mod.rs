@@ -258,7 +258,15 @@ fn digest(graph: &FlowGraph) -> String {
             parts.extend_from_slice(fields);
         }
     }
-    parts.extend(graph.clusters().0.iter().map(|cluster| graph.cluster_title(cluster)));
+
+    // The frames of a call tree quote code, which a formatter may wrap and put in braces.
+    let is_formatting =
+        |character: char| width > 0 && (character.is_whitespace() || "{},".contains(character));
+    let clusters = graph.clusters().0;
+    parts.extend(
+        clusters.iter().map(|cluster| graph.cluster_title(cluster).replace(is_formatting, "")),
+    );
+
     parts.extend(graph.edges().map(|(_, from, to, edge)| {
         format!("{} {} {} {}", from.index(), to.index(), edge.count, edge.words.join(" "))
     }));

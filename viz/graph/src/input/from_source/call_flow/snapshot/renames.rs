@@ -4,7 +4,7 @@
 //! know has the same signature and body, apart from the names that were already found to have changed.
 
 use super::{DrawnFunction, Snapshot, hash};
-use crate::input::from_source::call_flow::comments::tokens;
+use crate::input::from_source::call_flow::comments::{tokens, without_block_comments};
 use crate::input::from_source::call_flow::names::last_segment;
 use crate::input::from_source::call_flow::program::Program;
 
@@ -25,6 +25,11 @@ pub(super) fn normalized(code: &str, renames: &[Rename]) -> String {
         || renames.iter().flat_map(|rename| rename.new.rsplit("::").zip(rename.old.rsplit("::")));
     let old_name = |token| segments().find(|(new, _)| *new == token).map_or(token, |(_, old)| old);
     tokens(code).map(old_name).collect::<Vec<_>>().join(" ")
+}
+
+/// As [`normalized`], and also without comments and the braces that a formatter adds to a closure.
+pub(super) fn normalized_condition(code: &str, renames: &[Rename]) -> String {
+    normalized(&without_block_comments(code).replace(['{', '}'], " "), renames)
 }
 
 /// Returns the hash of a function's signature and body; empty if its text is not known.

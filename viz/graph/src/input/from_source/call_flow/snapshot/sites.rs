@@ -7,16 +7,16 @@ use raftlens_model::sorting::Order as _;
 use raftlens_source::outline::Jump;
 use serde::{Deserialize, Serialize};
 
-use super::renames::normalized;
+use super::renames::{normalized, normalized_condition};
 use super::{ChangeKind, CurrentStep, Rename};
-use crate::input::from_source::call_flow::branches::{blocks_around, guards};
+use crate::input::from_source::call_flow::branches::{blocks_around, final_jump, guards};
 use crate::input::from_source::call_flow::program::Program;
 use crate::input::from_source::call_flow::wording::{Wording, jump_suffix};
 
 /// One call of a drawn step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct DrawnCall {
-    name: String,
+    pub(super) name: String,
     /// The branches and loops around it, and the operator that may skip it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     conditions: String,
@@ -53,11 +53,9 @@ pub(super) fn calls<'a>(
     let mut calls = Vec::new();
     for (index, name) in order {
         let step = &outline.steps[index];
-        let mut conditions: Vec<String> = program
-            .branches((function, 0), index)
-            .into_iter()
-            .map(|site| program.condition(site))
-            .collect();
+        let mut conditions =
+            Vec::from_iter(step.context.condition.map(|id| program.condition_label(id)));
+        conditions.extend(describe_blocks(program, function, step.block));
         conditions.extend(step.context.short_circuit.map(str::to_owned));
 
         let mut own = guards(outline, 0, index, &blocks_around(outline, 0, step.block));
@@ -73,14 +71,26 @@ pub(super) fn calls<'a>(
 
 /// Returns the whole condition of a jump, with its keyword: `if closed · returns`.
 fn describe(program: &Program<'_>, function: usize, jump: &Jump) -> String {
-    let outline = program.outline(function);
-    let mut blocks = blocks_around(outline, 0, jump.block);
-    blocks.retain(|block| outline.is_framed(*block));
+    let mut parts = Vec::from_iter(jump.condition.map(|id| program.condition_label(id)));
+    parts.extend(describe_blocks(program, function, jump.block));
+    if jump.block == 0 {
+        parts.push(format!("always{}", jump_suffix(&[(jump, "")])));
+    }
+    parts.join(" / ")
+}
 
-    let wording = Wording::plain(program);
-    let titles: Vec<String> =
-        blocks.iter().map(|block| wording.branch((function, *block), &BTreeSet::new())).collect();
-    titles.join(" / ") + &jump_suffix(jump, "")
+/// Returns the condition of `block` and of each branch around it, with the jump that it ends with.
+fn describe_blocks(program: &Program<'_>, function: usize, block: usize) -> Vec<String> {
+    let (outline, wording) = (program.outline(function), Wording::plain(program));
+    let describe = |block: usize| {
+        let suffix = final_jump(outline, block).map(|jump| jump_suffix(&[(jump, "")]));
+        wording.full_condition((function, block)) + &suffix.unwrap_or_default()
+    };
+    blocks_around(outline, 0, block)
+        .into_iter()
+        .filter(|block| outline.is_framed(*block))
+        .map(describe)
+        .collect()
 }
 
 /// Returns a difference for each step that is called more or less often than it was.
@@ -121,22 +131,23 @@ pub(super) fn compare_calls(
     new: &[(DrawnCall, u32)],
     renames: &[Rename],
 ) -> Vec<Difference> {
-    let is_same =
-        |old: &str, new: &str| old == new || normalized(old, &[]) == normalized(new, renames);
+    let is_same = |old: &str, new: &str| {
+        old == new || normalized_condition(old, &[]) == normalized_condition(new, renames)
+    };
 
     let mut differences = Vec::new();
     for (before, (now, line)) in old.iter().zip(new) {
         let (name, line) = (&now.name, Some(*line));
         if !is_same(&before.name, name) {
             // All later calls are shifted, and would only repeat this.
-            let text = format!("a call of {name} now comes before one of {}", before.name);
+            let text = format!("{name} now comes before {}", before.name);
             differences.push((ChangeKind::Reordered, text, line));
             break;
         }
 
         if !is_same(&before.conditions, &now.conditions) {
             let text = format!(
-                "a call of {name} now runs {}; it ran {}",
+                "{name} now runs {}; it ran {}",
                 when(&now.conditions),
                 when(&before.conditions)
             );

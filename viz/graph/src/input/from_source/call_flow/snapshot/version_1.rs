@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_source::outline::BlockKind;
+
 use super::sites::Difference;
 use super::{ChangeKind, CurrentStep, DrawnFunction, Snapshot, unescaped};
 use crate::graph::flow_graph::FlowGraph;
@@ -40,7 +42,10 @@ pub(super) fn misstatements(
     let outline = program.outline(function);
     let node_of = |call: &usize| {
         let mut blocks = outline.ancestors(outline.steps[*call].block);
-        blocks.find(|block| !options.show.is_empty() && final_jump(outline, *block).is_some())
+        let is_loop = |block: usize| matches!(outline.blocks[block].kind, BlockKind::Loop(_));
+        blocks.find(|block| {
+            !options.show.is_empty() && !is_loop(*block) && final_jump(outline, *block).is_some()
+        })
     };
 
     let mut differences = Vec::new();

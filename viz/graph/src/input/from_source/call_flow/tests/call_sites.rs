@@ -79,16 +79,29 @@ fn a_stated_edge_starts_at_the_picked_call() {
 #[test]
 fn guards_and_concurrent_arms_have_frames() {
     for (body, expected) in [
+        ("if a { if swap() { return } return } write()", "unless a (return) / write"),
+        ("match a { 0 => {} _ => return } write()", "unless a is not 0 (return) / write"),
+        (
+            "match a { Some(0) => {} Some(_) => write(), None => {} }",
+            "Some(_), but not Some(0) => / write",
+        ),
+        ("match a { Ok(None) => {} Ok(Some(_)) => write(), _ => {} }", "Ok(Some(_)) => / write"),
+        ("match a { Some(_) if write() => return, _ => {} }", "testing Some(_) if write() / write"),
+        ("#[cfg(windows)] if a { return } write()", "unless cfg(windows) && a (return) / write"),
+        (
+            "loop { if a { write(); if a { continue } return } }",
+            "loop / if a · continues or returns / write",
+        ),
+        ("loop { write(); break }", "loop · breaks / write"),
+        ("unwrap_or!(a, return); a || return; write()", "write"),
+        ("return; write()", "unreachable (after return) / write"),
         ("if a { return } write()", "unless a (return) / write"),
         ("if !a { bail!(\"no\") } write()", "only if a (else return) / write"),
-        (
-            "let Some(_) = a else { return }; write()",
-            "only if let Some(_) = a (else return) / write",
-        ),
+        ("let Some(_) = a else { return }; write()", "only if a is Some(_) (else return) / write"),
         ("match a { None => return, _ => {} } write()", "unless a is None (return) / write"),
         (
             "'all: loop { loop { if a { break 'all } } write() }",
-            "loop / unless a, in loop (break 'all) / write",
+            "loop / unless a, in a loop (break 'all) / write",
         ),
         ("a.map(|b| { if b { return } }); write()", "write"),
         ("if a { return } else { write() }", "if !a / write"),
@@ -105,10 +118,47 @@ fn guards_and_concurrent_arms_have_frames() {
 }
 
 #[test]
-fn a_long_condition_takes_its_label() {
-    let source = "fn commit(a: u8) { if a > 1 && self.is_durable(a) { flush() } else { swap() } }";
-    let graph = drawn(source, "conditions = { 'self.is_durable(' = 'durable' }").unwrap();
-    assert_eq!(steps(&graph), ["if durable / flush", "else, !durable / swap"]);
+fn a_label_replaces_only_the_operands_that_it_names() {
+    for (condition, piece, expected) in [
+        ("a > 1 && self.is_durable(a)", "self.is_durable(", "if a > 1 && it is safe"),
+        ("a > 1 && self.is_durable(a)", "a > 1 ... is_durable", "if it is safe"),
+        ("ready || a", "ready", "if it is safe || a"),
+        ("!ready", "ready", "if !(it is safe)"),
+        ("!busy", "!busy", "if it is safe"),
+    ] {
+        let source = format!("fn commit(a: u8) {{ if {condition} {{ flush() }} }}");
+        let graph =
+            drawn(&source, &format!("conditions = {{ '{piece}' = 'it is safe' }}")).unwrap();
+        assert_eq!(frames(&graph, "flush"), [expected]);
+    }
+}
+
+#[test]
+fn a_snapshot_notices_what_decides_a_call_and_ignores_formatting() {
+    let options = recipe("show = 'flush'");
+    let read = |body: &str| {
+        let source = format!("fn commit(a: u8, b: u8) {{ {body} }} {LEAVES}");
+        facts::package("", &[("lib.rs", &source)], &Features::default()).unwrap()
+    };
+    let chart = |body| read(body).call_flow_with_snapshot(&options).unwrap().graph;
+
+    for (old, new, is_change) in [
+        ("match a { 0 => flush(), _ => {} }", "match b { 0 => flush(), _ => {} }", true),
+        ("match a { 0 => {} _ => flush() }", "match a { 1 => {} _ => flush() }", true),
+        (
+            "match a { 0 => {} _ => return } flush()",
+            "match a { 1 => {} _ => return } flush()",
+            true,
+        ),
+        ("flush()", "return; flush()", true),
+        ("loop { flush(); }", "loop { flush(); break; }", true),
+        ("#[cfg(windows)] if a { return } flush()", "if a { return } flush()", true),
+        ("if a.any(|x| x) { flush() }", "if a.any(|x| {\n x\n }) /* why */ { flush() }", false),
+    ] {
+        let (before, mut after) = (Snapshot::of(&mut chart(old)), chart(new));
+        assert_eq!(!before.changes(&read(new), &options).0.is_empty(), is_change, "{new}");
+        assert!(is_change || before.looks_like(&Snapshot::of(&mut after), &after, &options));
+    }
 }
 
 #[test]
@@ -164,6 +214,9 @@ fn many_implementations_are_one_node_until_expanded() {
         impl Key for C { fn bytes(&self) { write() } } fn commit(key: &dyn Key) { key.bytes() }";
     assert_eq!(notes(&drawn(source, "").unwrap()), [("Key::bytes", "3 implementations")]);
 
+    let shown = drawn(source, "show = 'Key::bytes'").unwrap();
+    assert_eq!(notes(&shown), [("Key::bytes", "3 implementations")]);
+
     let expanded = steps(&drawn(source, "expand = 'Key::bytes'").unwrap());
     assert!(expanded.contains(&"one of / C::bytes".to_owned()), "{expanded:?}");
 }
@@ -217,7 +270,7 @@ fn a_snapshot_notices_each_change_of_a_drawn_call() {
         (
             "write(); flush(); r",
             "flush(); write(); r",
-            "reordered: in commit, a call of flush now comes before one of write",
+            "reordered: in commit, flush now comes before write",
         ),
         (
             "swap();",

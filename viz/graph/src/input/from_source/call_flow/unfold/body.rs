@@ -192,7 +192,8 @@ impl Unfolder<'_, '_> {
         let outline = self.program.outline(function);
         blocks_around(outline, body, outline.steps[step].block).into_iter().any(|block| {
             let returns = final_jump(outline, block).is_some_and(|jump| jump.exit == Exit::Return);
-            returns || outline.blocks[block].is_error_path
+            let is_loop = matches!(outline.blocks[block].kind, BlockKind::Loop(_));
+            returns && !is_loop || outline.blocks[block].is_error_path
         })
     }
 

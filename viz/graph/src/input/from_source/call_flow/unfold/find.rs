@@ -31,10 +31,20 @@ impl Unfolder<'_, '_> {
             }
         }
 
+        let is_implementation = |index: &usize| {
+            calls[*index]
+                .node
+                .function()
+                .is_some_and(|function| name.callee.functions.contains(&function))
+        };
         let labels: BTreeSet<String> =
             found.iter().map(|index| program.label(&calls[*index].node)).collect();
         match labels.len() {
             0 => Err(self.not_found(&name)),
+            // The name of a trait's method means all its implementations.
+            _ if name.callee.declarations.len() == 1 && found.iter().all(is_implementation) => {
+                Ok(found)
+            }
             1 => Ok(found),
             _ => Err(CallFlowError::Ambiguous {
                 name: entry.to_owned(),

@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 
 use raftlens_source::outline::{BlockKind, Exit, Jump, Outline};
 
-use crate::input::from_source::call_flow::branches::{blocks_around, final_jump, guards};
+use crate::input::from_source::call_flow::branches::{Guard, blocks_around, final_jump, guards};
 use crate::input::from_source::call_flow::hand_offs::Site;
-use crate::input::from_source::call_flow::wording::{Wording, jump_suffix, possible_jump_suffix};
+use crate::input::from_source::call_flow::wording::{Wording, jump_suffix};
 
 /// Most guards that one frame of a draft spells out; more would dwarf its steps.
 const MAX_DRAFT_GUARDS: usize = 3;
@@ -70,13 +70,17 @@ impl Framer<'_, '_> {
             levels.extend(path[open..].iter().map(|block| self.level(*block, &drawn)));
 
             let mut titles = vec![Vec::new(); levels.len()];
-            for guard in guards(self.outline, self.body.1, *step, path) {
+            let all = guards(self.outline, self.body.1, *step, path);
+            for guard in all.iter().filter(|guard| !is_implied(guard, &all)) {
                 // Where the reader sees what a jump leaves, one mention covers all later steps.
                 let from = self.left_scope(guard.jump);
                 let is_plain = from.is_empty();
                 let scope = (!is_plain).then_some(levels[guard.depth].block);
-                let has_own_frame = drawn.contains(&guard.jump.block)
-                    && final_jump(self.outline, guard.jump.block).is_some();
+                let has_own_frame = guard.blocks.iter().any(|block| {
+                    drawn.contains(block)
+                        && self.outline.is_framed(*block)
+                        && final_jump(self.outline, *block).is_some()
+                });
 
                 if !(is_plain && has_own_frame) && shown_guards.insert((guard.index, scope)) {
                     let title = self.wording.guard(self.body.0, guard.jump, &guard.blocks, from);
@@ -119,21 +123,19 @@ impl Framer<'_, '_> {
         }
 
         let mut title = self.wording.branch((self.body.0, block), drawn);
-        if let Some(jump) = final_jump(self.outline, block) {
-            let suffix = if self.is_certain(jump) { jump_suffix } else { possible_jump_suffix };
-            title += &suffix(jump, self.left_scope(jump));
+        if final_jump(self.outline, block).is_some() {
+            title += &jump_suffix(&self.ways_out(block));
         }
         Level { block, frames: vec![self.ids.frame(title)] }
     }
 
-    /// Whether the branch that ends with `jump` has no other way out.
-    fn is_certain(&self, jump: &Jump) -> bool {
-        let is_inside =
-            |block: usize| self.outline.ancestors(block).any(|around| around == jump.block);
-        !self.outline.jumps.iter().any(|other| {
-            let leaves = is_inside(other.block) && !is_inside(other.target);
-            leaves && (other.exit, other.target) != (jump.exit, jump.target)
-        })
+    /// Returns the jumps by which a branch, or an iteration of a loop, can end.
+    fn ways_out(&self, block: usize) -> Vec<(&Jump, &str)> {
+        let is_inside = |inner: usize| self.outline.ancestors(inner).any(|around| around == block);
+        let leaves = |jump: &&Jump| {
+            is_inside(jump.block) && (jump.target == block || !is_inside(jump.target))
+        };
+        self.outline.jumps.iter().filter(leaves).map(|jump| (jump, self.left_scope(jump))).collect()
     }
 
     /// Names what a `return` leaves, if that is neither a node nor a frame; otherwise it is empty.
@@ -152,10 +154,24 @@ impl Framer<'_, '_> {
             return None;
         }
 
+        // An author may give several guards one label.
+        titles.dedup();
         if self.is_draft && titles.len() > MAX_DRAFT_GUARDS {
             let omitted = titles.split_off(MAX_DRAFT_GUARDS - 1).len();
             titles.push(format!("and {omitted} more guards"));
         }
         Some(self.ids.frame(titles.join("\n")))
     }
+}
+
+/// Whether a guard lies in the branch of a later one that leaves in the same way, and so adds nothing.
+fn is_implied(guard: &Guard<'_>, all: &[Guard<'_>]) -> bool {
+    let later = all.iter().filter(|other| other.index > guard.index);
+    let mut around = later.take_while(|other| other.blocks.first() == guard.blocks.first());
+
+    // A jump of another kind between the two could be taken instead of the outer one.
+    let is_same_exit = |other: &&Guard<'_>| {
+        (other.jump.exit, other.jump.target) == (guard.jump.exit, guard.jump.target)
+    };
+    around.by_ref().take_while(is_same_exit).any(|other| guard.blocks.starts_with(&other.blocks))
 }

@@ -142,12 +142,8 @@ impl Reader<'_> {
 
         let mut paths = self.siblings(nodes, depth, start, &mut false);
         if !action.is_empty() {
-            let leaving = if action.starts_with("may ") {
-                paths.next.clone()
-            } else {
-                std::mem::take(&mut paths.next)
-            };
-            paths.after(action).extend(leaving);
+            let leaving = std::mem::take(&mut paths.next);
+            action.split(" or ").for_each(|action| paths.after(action).extend(&leaving));
         }
         paths
     }
@@ -165,7 +161,7 @@ impl Reader<'_> {
 
             let (condition, action) = guard.rsplit_once(" (").unwrap();
             let applies = match condition.strip_prefix("unless ") {
-                Some(terms) => self.holds(&terms.replace(", in ", " && ")),
+                Some(terms) => self.holds(&terms.replace(", in a loop", "")),
                 None => !self.holds(condition),
             };
             if applies {
