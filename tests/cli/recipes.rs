@@ -337,6 +337,7 @@ fn real_mdbook_builds_a_page_with_linked_charts() {
         "https://example.org/depot/blob/HEAD/src/lib.rs#L10",
         "pad &lt;glass&gt;",
         "<em>After.</em>",
+        "html:is(.coal,.navy,.ayu) .raftlens-chart{--ground:",
     ] {
         assert!(html.contains(expected), "{expected}: {html}");
     }

@@ -41,6 +41,8 @@ struct Matcher<'a> {
     /// The names, with and without their type, of all functions of the source and of those that lead to a root.
     functions: HashSet<&'a str>,
     root_callers: HashSet<&'a str>,
+    /// The name of each trait method's implementation, with that of its trait.
+    implementations: HashSet<(&'a str, &'a str)>,
     /// The sites that a path can start with, and those that can follow each site.
     entries: Vec<Candidate<'a>>,
     next: HashMap<NodeId, Vec<Candidate<'a>>>,
@@ -124,10 +126,14 @@ impl<'a> Matcher<'a> {
     fn new(model: &'a SourceModel, chart: &'a FlowGraph, traces: &TraceSet) -> Matcher<'a> {
         let functions =
             model.graph.functions.iter().flat_map(|function| both_names(&function.name));
+        let all = model.graph.functions.iter();
+        let implementations =
+            all.filter_map(|function| Some((&*function.name, function.of_trait.as_deref()?)));
         let mut matcher = Matcher {
             chart,
             functions: functions.collect(),
             root_callers: HashSet::new(),
+            implementations: implementations.collect(),
             entries: Vec::new(),
             next: HashMap::new(),
             merged: HashMap::new(),
@@ -144,7 +150,7 @@ impl<'a> Matcher<'a> {
             if is_entry(site) {
                 entry_names.insert(base_name(&node.identity));
             }
-            if !matcher.names(site).any(|name| span_names.contains(name)) {
+            if !span_names.iter().any(|name| matcher.has_name(site, name)) {
                 continue;
             }
 
@@ -153,13 +159,13 @@ impl<'a> Matcher<'a> {
             let mut below = site;
             loop {
                 let via = chart.annotations.via.get(&chart.node(below).identity);
-                candidate.via.extend(via.into_iter().flatten().flat_map(|name| both_names(name)));
+                candidate.via.extend(via.into_iter().flatten().map(String::as_str));
                 if is_entry(below) {
                     matcher.entries.push(candidate.clone());
                 }
 
                 let Some((parent, _)) = parents[below.index()] else { break };
-                if matcher.names(parent).any(|name| span_names.contains(name)) {
+                if span_names.iter().any(|name| matcher.has_name(parent, name)) {
                     matcher.next.entry(parent).or_default().push(candidate);
                     break;
                 }
@@ -171,16 +177,25 @@ impl<'a> Matcher<'a> {
         matcher
     }
 
-    /// Iterates over the span names that a site has. A bare name is more likely that of our own function
-    /// than that of a foreign one.
-    fn names(&self, site: NodeId) -> impl Iterator<Item = &'a str> + use<'a> {
+    /// Whether a span of this name may be that of a site. A bare name is more likely that of our own
+    /// function than that of a foreign one.
+    fn has_name(&self, site: NodeId, name: &str) -> bool {
         let node = self.chart.node(site);
-        let count = match self.chart.annotations.mark(&node.identity) {
-            _ if node.kind != NodeKind::Function => 0,
-            Some(Mark::External) => 1,
-            _ => 2,
-        };
-        both_names(base_name(&node.identity)).into_iter().take(count)
+        let function = base_name(&node.identity);
+        match self.chart.annotations.mark(&node.identity) {
+            _ if node.kind != NodeKind::Function => false,
+            Some(Mark::External) => function == name,
+            _ => self.is_name_of(function, name),
+        }
+    }
+
+    /// Whether a span name means a function of the source: with its type, with its trait, or alone.
+    fn is_name_of(&self, function: &str, name: &str) -> bool {
+        let [whole, short] = both_names(function);
+        let is_by_trait = name.rsplit_once("::").is_some_and(|(owner, method)| {
+            method == short && self.implementations.contains(&(function, owner))
+        });
+        name == whole || name == short || is_by_trait
     }
 
     /// Returns the site of each span.
@@ -219,10 +234,11 @@ impl<'a> Matcher<'a> {
     }
 
     fn find_site(&mut self, name: &str, above: Position<'_>) -> Option<NodeId> {
-        let has_name =
-            |candidate: &&Candidate<'_>| self.names(candidate.site).any(|own| own == name);
+        let has_name = |candidate: &&Candidate<'_>| self.has_name(candidate.site, name);
         let is_on_path = |candidate: &&Candidate<'_>| {
-            above.other_function.is_none_or(|other| candidate.via.contains(&other))
+            above
+                .other_function
+                .is_none_or(|other| candidate.via.iter().any(|via| self.is_name_of(via, other)))
         };
         let next = above.site.and_then(|site| self.next.get(&site)).into_iter().flatten();
         let mut found: Vec<NodeId> =
