@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use raftlens_formats::format::{ReadReport, anomalies, enclosed};
-use raftlens_model::{TraceId, TraceSet};
+use raftlens_model::{Resource, Span, TraceId, TraceSet};
 use serde_json::Value;
 
 use crate::live::clickhouse::address::Selection;
@@ -71,6 +71,9 @@ pub(super) struct Page {
     pub(super) traces: TraceSet,
     /// Whether the limit of the query was reached.
     pub(super) is_full: bool,
+    /// The time before which traces may be missing although it was not, in nanoseconds since the
+    /// Unix epoch.
+    pub(super) cut_at_ns: Option<u64>,
     /// The services of display spans, under which a backend has the stores of an export.
     pub(super) displayed: BTreeSet<String>,
     /// The API of a Jaeger that lacks the one that was tried first.
@@ -279,10 +282,29 @@ fn jaeger_page(query: &JaegerQuery) -> Result<Page, LiveError> {
 
     Ok(Page {
         displayed,
+        cut_at_ns: last_index_row_ns(query, &fetched.report.traces),
         only_api: Some(fetched.api).filter(|api| Some(api) != query.apis().first()),
         missing: absent.map(|id| format!("trace {id} not found")).collect(),
         ..Page::new(fetched.report, fetched.is_limit_reached)
     })
+}
+
+/// Returns the start of the oldest span that Jaeger on Cassandra can have seen, if a page has as many.
+///
+/// That storage reads the newest rows of an index with one row per span, and so returns fewer traces
+/// than the limit although more exist (`limitMultiple` in its `spanstore/reader.go`).
+fn last_index_row_ns(query: &JaegerQuery, page: &TraceSet) -> Option<u64> {
+    const ROWS_PER_TRACE: usize = 3;
+
+    let is_indexed = |span: &&Span| {
+        let service = page.resources.get(span.resource as usize).and_then(Resource::service_name);
+        query.services.iter().any(|name| Some(&**name) == service)
+            && query.operation.as_ref().is_none_or(|name| **name == *span.name)
+    };
+    let mut starts: Vec<u64> =
+        page.spans.iter().filter(is_indexed).map(|span| span.start_ns).collect();
+    let oldest = starts.len().checked_sub(ROWS_PER_TRACE * query.limit().max(1) as usize)?;
+    Some(*starts.select_nth_unstable(oldest).1)
 }
 
 fn tempo_page(query: &TempoQuery) -> Result<Page, TempoError> {
@@ -317,4 +339,24 @@ fn clickhouse_page(query: &ClickHouseQuery) -> Result<Page, ClickHouseError> {
         page.notes.push(format!("sampled {traces} traces of {requests} requests (limit=)"));
     }
     Ok(Page { traces: enclosed::open(page.traces), missing: fetched.caveats, ..page })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftlens_model::{Attribute, Value};
+
+    #[test]
+    fn a_page_with_three_spans_for_each_allowed_trace_may_be_cut() {
+        let query: JaegerQuery =
+            "jaeger:http://127.0.0.1:1?service=library&limit=2".parse().unwrap();
+        let service = Attribute { key: "service.name".into(), value: Value::Str("library".into()) };
+        let page = |spans: u64| TraceSet {
+            resources: vec![Resource { attributes: vec![service.clone()] }],
+            spans: (1..=spans).map(|start_ns| Span { start_ns, ..Span::default() }).collect(),
+        };
+
+        assert_eq!(last_index_row_ns(&query, &page(5)), None);
+        assert_eq!(last_index_row_ns(&query, &page(8)), Some(3));
+    }
 }

@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use raftlens_model::TraceSet;
 
+use super::backend::Page;
 use super::{Backend, BackendError, Fetcher, median};
 
 /// Maximum number of pages of a search. It leaves a lookup and typical requests within `TRACE_QUERIES`.
@@ -34,8 +35,8 @@ pub(super) fn fetch(fetcher: &mut Fetcher<'_>) -> Result<(), BackendError> {
 
     let mut page = fetcher.send(&query.clone().with_api(fetcher.api))?;
     let mut parts = Vec::new();
-    if page.is_full && is_paged {
-        parts = split(&fetcher.period_ns, &page.traces);
+    if is_paged {
+        parts = still_to_fetch(&fetcher.period_ns, &page);
     } else if page.is_full {
         let (limit, more) = (query.limit(), query.limit().saturating_mul(10));
         page.notes.push(format!(
@@ -60,12 +61,19 @@ fn fetch_parts(fetcher: &mut Fetcher<'_>, query: &Backend, mut parts: Vec<Range<
         let Some(part) = longest.map(|at| parts.swap_remove(at)) else { break };
         let Some(page) = fetcher.try_send(query.during(part.clone())) else { return false };
 
-        if page.is_full {
-            parts.extend(split(&part, &page.traces));
-        }
+        parts.extend(still_to_fetch(&part, &page));
         fetcher.add(page);
     }
     parts.is_empty()
+}
+
+/// Returns the parts of a period that may have traces which its page lacks.
+fn still_to_fetch(period_ns: &Range<u64>, page: &Page) -> Vec<Range<u64>> {
+    if page.is_full {
+        return split(period_ns, &page.traces);
+    }
+    let is_inside = |ns: &u64| period_ns.start < *ns && *ns < period_ns.end;
+    page.cut_at_ns.filter(is_inside).map(|end_ns| period_ns.start..end_ns).into_iter().collect()
 }
 
 /// Splits a period so that the traces of its full page are halved, and so is the time before them.
