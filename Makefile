@@ -200,6 +200,7 @@ bench: setup
 	$(CARGO) bench --locked -p raftlens-tracer --bench ingest
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench spans
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench growth
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench log_export
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index

@@ -19,14 +19,16 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::inputs::{Directory, InputNote, Observer, Reader, describe_warning};
+use raftlens_tracer::analysis::inputs::{
+    Directory, InputNote, Observer, Reader, describe_warning, node_names,
+};
 use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
 use raftlens_tracer::document::terminal;
 use raftlens_tracer::format::{
     self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
 };
 use raftlens_tracer::live::gather::Purpose;
-use raftlens_tracer::logs::{Deduplicator, name_file};
+use raftlens_tracer::logs::{Deduplicator, NodeNames};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::{gather, has_traces, is_live, read_live, trace_url};
@@ -39,12 +41,17 @@ use crate::output::{error_chain, note};
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
 pub(crate) fn read(input: &str, options: &InputOptions) -> Result<TraceSet> {
-    accept(input, read_partial(input, options)?, options)
+    accept(input, read_partial(input, &node_names([Path::new(input)]), options)?, options)
 }
 
 /// Reads one of `count` inputs. The parents of its orphans may be in the others.
-fn read_one_of(count: usize, input: &str, options: &InputOptions) -> Result<TraceSet> {
-    let mut report = read_partial(input, options)?;
+fn read_one_of(
+    count: usize,
+    input: &str,
+    names: &NodeNames,
+    options: &InputOptions,
+) -> Result<TraceSet> {
+    let mut report = read_partial(input, names, options)?;
     report.warnings.retain(|warning| count == 1 || !is_orphans(warning));
     accept(input, report, options)
 }
@@ -185,7 +192,7 @@ fn prepare(mut traces: TraceSet, options: &InputOptions) -> TraceSet {
 
 /// Reads the traces of several inputs, as [`read`] does.
 pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T], options: &InputOptions) -> Result<TraceSet> {
-    let mut all = combine(inputs, |input| read_one_of(inputs.len(), input, options))?;
+    let mut all = combine(inputs, |input, names| read_one_of(inputs.len(), input, names, options))?;
     if inputs.len() > 1 {
         options.repairs.apply(&mut all);
         warn_of_orphans(&source_names(inputs), &all);
@@ -196,13 +203,14 @@ pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T], options: &InputOptions) -> R
 /// Merges what `read` returns for each input, without the spans and log lines that they share.
 pub(crate) fn combine<T: AsRef<str>>(
     inputs: &[T],
-    mut read: impl FnMut(&str) -> Result<TraceSet>,
+    mut read: impl FnMut(&str, &NodeNames) -> Result<TraceSet>,
 ) -> Result<TraceSet> {
+    let names = node_names(inputs.iter().map(|input| Path::new(input.as_ref())));
     let mut all = TraceSet::default();
     let mut deduplicator = Deduplicator::default();
     let mut skipped = Vec::new();
     for (index, input) in inputs.iter().enumerate() {
-        let mut traces = match read(input.as_ref()) {
+        let mut traces = match read(input.as_ref(), &names) {
             Ok(traces) => traces,
             Err(error) => {
                 skipped.push(error.downcast::<Unrelated>()?);
@@ -232,8 +240,8 @@ pub(crate) fn combine<T: AsRef<str>>(
 /// Returns the requests that `deduplicator` held back, and reports the logs that overlap.
 fn finish(mut deduplicator: Deduplicator) -> TraceSet {
     let rest = deduplicator.finish();
-    for overlap in deduplicator.overlaps() {
-        note!("{overlap}");
+    for line in deduplicator.notes() {
+        note!("{line}");
     }
     rest
 }
@@ -264,9 +272,9 @@ pub(crate) fn read_with_context(
     let purpose = if inputs.len() > 1 { Purpose::Report } else { purpose };
     let (mut context, mut selected) = (HashSet::new(), HashSet::new());
 
-    let mut traces = combine(inputs, |input| {
+    let mut traces = combine(inputs, |input, names| {
         if !has_traces(input) {
-            return read_one_of(inputs.len(), input, options);
+            return read_one_of(inputs.len(), input, names, options);
         }
         let gathered = gather(input, purpose, analysis)?;
         context.extend(gathered.traces.spans.iter().map(|span| span.trace_id));
@@ -289,18 +297,22 @@ pub(crate) fn report_of(traces: TraceSet) -> ReadReport {
 
 /// Reads the intact part of an input and records any error in the report. An input without spans is
 /// an error. Nothing is redacted.
-pub(crate) fn read_partial(input: &str, options: &InputOptions) -> Result<ReadReport> {
+pub(crate) fn read_partial(
+    input: &str,
+    names: &NodeNames,
+    options: &InputOptions,
+) -> Result<ReadReport> {
     if is_live(input) {
         return read_live(input);
     }
     if Path::new(input).is_dir() {
-        return read_directory(input, options);
+        return read_directory(input, names, options);
     }
     let (mut report, notices) = match stream(reader(input)?, options, ReadOptions::default()) {
-        Ok(stream) => stream.with_threads(options.threads.clone()).read_to_end(),
+        Ok(stream) => stream.with_path(input).with_threads(options.threads.clone()).read_to_end(),
         Err(error) => (ReadReport { error: Some(error), ..empty_report() }, Vec::new()),
     };
-    name_file(&mut report.traces, &source_name(input));
+    names.name_file(&mut report.traces, &source_name(input));
     print_notices(&source_name(input), &notices);
     if report.error.is_none() && report.traces.spans.is_empty() {
         // OTLP JSON is also the fallback label for many unnamed formats.
@@ -365,14 +377,18 @@ fn print_mapping(name: &str, toml: &str) {
 
 /// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact
 /// part is used.
-fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport> {
+fn read_directory(
+    directory: &str,
+    names: &NodeNames,
+    options: &InputOptions,
+) -> Result<ReadReport> {
     let mut all = empty_report();
     let found = Directory::search(Path::new(directory), &options.format).map_err(input_error)?;
     found.note.iter().for_each(|line| note!("{line}"));
     let files: Vec<_> = found.files.iter().map(|path| path.to_string_lossy()).collect();
     let mut deduplicator = Deduplicator::default();
     for (index, file) in files.iter().enumerate() {
-        let mut report = match read_partial(file, options) {
+        let mut report = match read_partial(file, names, options) {
             Ok(report) => report,
             // A file without spans does not fail the others.
             Err(error) => {
@@ -380,7 +396,7 @@ fn read_directory(directory: &str, options: &InputOptions) -> Result<ReadReport>
                 continue;
             }
         };
-        if let Some(error) = report.error {
+        if let Some(error) = report.error.filter(|error| !error.is_unrelated()) {
             note!("{file}: {error}");
         }
         all.format = all.format.or(report.format);

@@ -1,6 +1,7 @@
 //! The subcommands, run on files, simulations and mock servers.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
+mod bundles;
 mod changes;
 mod chart_pictures;
 mod check;

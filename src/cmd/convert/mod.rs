@@ -126,12 +126,12 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
     let mut summary = ReadSummary::default();
     let mut fetching = Options::embedded();
     let is_single = args.inputs().len() == 1;
-    let traces = input::combine(args.inputs(), |input| {
+    let traces = input::combine(args.inputs(), |input, names| {
         // An export stores verdicts, which need the context of the requests.
         let mut report = if args.slow.is_some() && has_traces(input) {
             input::report_of(gather(input, Purpose::Report, &mut fetching)?.traces)
         } else {
-            input::read_partial(input, options)?
+            input::read_partial(input, names, options)?
         };
         let source = source_name(input);
         input::warn_of_damage(&source, &report.traces);

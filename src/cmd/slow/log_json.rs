@@ -1,7 +1,8 @@
 //! The JSON report on store logs and metrics.
 
 use raftlens_tracer::analysis::figures::{
-    Breakdown, Diagnosis, DigestTotals, LogFinding, LogReport, Occurrence, SlowGroup, WarningGroup,
+    Breakdown, Diagnosis, DigestTotals, LogFinding, LogReport, LogSource, Occurrence, SlowGroup,
+    WarningGroup,
 };
 use serde_json::{Value, json};
 
@@ -43,6 +44,7 @@ pub(crate) fn as_json(
     report["occurrences"] = nodes.occurrences.iter().take(top).map(occurrence).collect();
     report["nodes"] =
         nodes.names.iter().map(|node| json!({"name": &*node.name, "file": &*node.file})).collect();
+    report["sources"] = breakdown.input.sources.iter().map(source).collect();
     report["measured"] = json!(nodes.measurements);
     report["input_limits"] = json!(found.limits);
     report["failed_requests"] = found.failed.into();
@@ -94,6 +96,20 @@ fn digest(totals: &DigestTotals) -> Value {
         "p99_ns": durations.quantile_ns(0.99),
         "max_ns": durations.most_ns(),
         "wait_ns": totals.wait_ns,
+    })
+}
+
+fn source(source: &LogSource) -> Value {
+    let (first_ns, last_ns) = source.period_ns.unzip();
+    json!({
+        "file": source.file,
+        "labels": source.labels,
+        "program": if source.program.is_empty() { "unknown" } else { &source.program },
+        "first_ns": first_ns,
+        "last_ns": last_ns,
+        "used": source.used,
+        "ignored": source.ignored(),
+        "unreadable": source.unreadable,
     })
 }
 

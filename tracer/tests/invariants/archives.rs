@@ -1,4 +1,4 @@
-//! Every member of a ZIP archive is read or reported, and damage in compressed input is never silent.
+//! Every member of an archive is read or reported, and damage in compressed input is never silent.
 
 use std::io::Write as _;
 
@@ -17,7 +17,7 @@ use crate::encoding::{gzip, zstd};
 const SPANS_PER_MEMBER: usize = 20;
 
 #[derive(Clone, Default)]
-struct Member {
+pub(crate) struct Member {
     name: String,
     content: Vec<u8>,
     method: u16,
@@ -25,8 +25,25 @@ struct Member {
     is_zip64: bool,
 }
 
+impl Member {
+    pub(crate) fn deflated(name: &str, content: Vec<u8>) -> Member {
+        Member { name: name.to_owned(), content, method: 8, ..Member::default() }
+    }
+}
+
+/// Writes a tar archive of files, each after its path.
+pub(crate) fn tar(files: &[(&str, &[u8])]) -> Vec<u8> {
+    let mut archive = tar::Builder::new(Vec::new());
+    for (path, content) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(content.len() as u64);
+        archive.append_data(&mut header, path, *content).unwrap();
+    }
+    archive.into_inner().unwrap()
+}
+
 /// Writes an archive after PKWARE's APPNOTE. Flag 8 puts the CRC and the sizes behind the data.
-fn zip(members: &[Member]) -> Vec<u8> {
+pub(crate) fn zip(members: &[Member]) -> Vec<u8> {
     let le = |number: usize, bytes: usize| number.to_le_bytes()[..bytes].to_vec();
     let (mut archive, mut directory) = (Vec::new(), Vec::new());
     for Member { name, content, method, flags, is_zip64 } in members {
@@ -125,7 +142,7 @@ proptest! {
             false => archive[at] ^= 1 << random.random_range(0..8),
         }
         let (spans, messages) = read(&archive);
-        prop_assert!(spans == count * SPANS_PER_MEMBER || messages.contains("ZIP"), "{} {}", spans, messages);
+        prop_assert!(spans == count * SPANS_PER_MEMBER || messages.contains("archive"), "{} {}", spans, messages);
         prop_assert!(is_truncated || spans >= (count - 1) * SPANS_PER_MEMBER, "{} {}", spans, messages);
     }
 
@@ -156,6 +173,23 @@ fn a_member_that_cannot_be_read_is_named() {
         assert_eq!(spans, SPANS_PER_MEMBER, "{messages}");
         assert!(messages.contains("b.json") && messages.contains(expected), "{messages}");
     }
+}
+
+#[test]
+fn a_tar_archive_has_the_limits_of_a_zip_archive() {
+    let (first, second) = (content(0, 0), content(1, 2));
+    let long_path = format!("{}b.csv", "directory/".repeat(20));
+    let whole = tar(&[("a.jsonl", &first), (&long_path, &second)]);
+    assert_eq!(read(&gzip(&whole)), (2 * SPANS_PER_MEMBER, String::new()));
+
+    let (spans, messages) = read(&whole[..whole.len() - 2_000]);
+    assert!(
+        spans == SPANS_PER_MEMBER && messages.contains("after a.jsonl are missing"),
+        "{messages}"
+    );
+
+    let (spans, messages) = read(&tar(&[("inner.tar.gz", &gzip(&whole)), ("a.jsonl", &first)]));
+    assert!(spans == SPANS_PER_MEMBER && messages.contains("nested"), "{messages}");
 }
 
 #[test]

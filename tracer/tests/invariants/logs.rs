@@ -15,7 +15,7 @@ use crate::config;
 use crate::encoding::{gzip, zstd};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Store {
+pub(crate) enum Store {
     EtcdJson,
     EtcdText,
     Tikv,
@@ -28,7 +28,7 @@ enum Store {
     Kine,
 }
 
-fn stores() -> impl Strategy<Value = Store> {
+pub(crate) fn stores() -> impl Strategy<Value = Store> {
     use Store::*;
     let all =
         [EtcdJson, EtcdText, Tikv, TidbSlowLog, Kubernetes, Consul, Nats, Cockroach, Kudu, Kine];
@@ -36,7 +36,7 @@ fn stores() -> impl Strategy<Value = Store> {
 }
 
 /// Formats microseconds since 08:00 as a time of day.
-fn clock(us: u64) -> String {
+pub(crate) fn clock(us: u64) -> String {
     let seconds = us / 1_000_000;
     format!(
         "{:02}:{:02}:{:02}.{:06}",
@@ -98,7 +98,7 @@ fn request(store: Store, id: u64, end_us: u64, took_ms: u64) -> Vec<String> {
 }
 
 /// Returns the records of `count` requests, some of which are concurrent.
-fn log(store: Store, count: usize, random: &mut SmallRng) -> Vec<String> {
+pub(crate) fn log(store: Store, count: usize, random: &mut SmallRng) -> Vec<String> {
     let mut end_us = 10_000_000;
     let mut next = |id| {
         end_us += random.random_range(1..if id % 4 == 0 { 900 } else { 900_000 });

@@ -9,6 +9,7 @@ mod analysis;
 mod archives;
 mod critical_path;
 mod encoding;
+mod envelopes;
 mod logs;
 mod reading;
 mod round_trip;

@@ -4,6 +4,7 @@
 //! They are copied from the detectors once, after the ranking. An output therefore holds no detector,
 //! and cannot compute a figure in a way of its own.
 
+use raftlens_formats::logs::LogSource;
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
@@ -61,6 +62,8 @@ pub struct InputBreakdown {
     pub missing_batch_leaders: u64,
     /// The clock skew between nodes.
     pub clocks: Clocks,
+    /// The processes whose logs or metrics the files have, with what was read of each.
+    pub sources: Vec<LogSource>,
 }
 
 /// The figures of the reads, or of the writes, of a Raft store.

@@ -5,7 +5,7 @@ pub use super::index::TraceSummary;
 pub use super::replay::Replayed;
 pub use crate::account::capabilities::{Capability, Coverage};
 pub use crate::prepare::defects::{self, Defect};
-pub use crate::prepare::inputs::directory::Directory;
+pub use crate::prepare::inputs::directory::{Directory, node_names};
 pub use crate::prepare::inputs::origin::Origin;
 pub use crate::prepare::inputs::{
     InputNote, MAX_NAMED, Observer, Reader, describe_warning, list_names,

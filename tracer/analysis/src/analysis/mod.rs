@@ -109,12 +109,14 @@ impl Analysis {
 
         let (totals, index) = pipeline.finish_with_index();
         inputs.finish(totals.whole.as_ref());
+        let mut analysis = Analysis::new(totals, index, options);
+        analysis.breakdown.input.sources = inputs.sources;
         Ok(Analysis {
             input_notes: inputs.notes,
             reader_warnings: inputs.warnings,
             repairs: inputs.repairs,
             format: inputs.format,
-            ..Analysis::new(totals, index, options)
+            ..analysis
         })
     }
 

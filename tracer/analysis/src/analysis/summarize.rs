@@ -14,6 +14,7 @@ use crate::results::cause::Cause;
 /// Returns the figures of a finished analysis. The clocks move into them.
 pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
     let input = InputBreakdown {
+        sources: Vec::new(),
         spans: totals.spans,
         duplicate_spans: totals.sent_again,
         overflow: totals.unfit,

@@ -107,7 +107,7 @@ causes! {
     /// An aggregated API server did not respond.
     ExtensionApi = "extension_api", "check that the aggregated API server is up and reachable";
     /// The member belongs to another cluster.
-    ForeignMember = "foreign_member", "delete its data, and add it to the cluster again";
+    ForeignMember = "foreign_member", "if the others have a quorum, back up and delete its data, and add it to the cluster again";
     /// A certificate was rejected.
     Certificate = "certificate", "renew the certificate that has expired or is from another CA";
     /// Clock skew between nodes.

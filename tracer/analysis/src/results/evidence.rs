@@ -69,6 +69,14 @@ pub struct Evidence {
 }
 
 impl Evidence {
+    /// Returns whether both cite one record of a file. A JSON export may have all on one line.
+    pub(crate) fn is_same_record(&self, other: &Evidence) -> bool {
+        /// The end of a request and the time of its line differ by less, in nanoseconds.
+        const TOLERANCE_NS: u64 = 100_000_000;
+
+        self.line == other.line && self.time_ns.abs_diff(other.time_ns) <= TOLERANCE_NS
+    }
+
     /// Cites a metrics dump.
     pub(crate) fn from_metrics(node: &NodeName, text: String) -> Evidence {
         Evidence { node: node.clone(), line: 0, time_ns: 0, text, quote: None }

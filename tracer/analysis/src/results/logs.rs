@@ -16,6 +16,8 @@ use crate::stats::bursts::Bursts;
 pub struct LogReport {
     /// The number of nodes with a log, by store.
     pub nodes: BTreeMap<ArcStr, usize>,
+    /// Their names, by store.
+    pub members: BTreeMap<ArcStr, Vec<ArcStr>>,
     /// The number of nodes with metrics.
     pub dumps: usize,
     /// The time of the slow requests or, without any, of the logs, in nanoseconds since the Unix epoch.

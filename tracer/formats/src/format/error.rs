@@ -162,7 +162,19 @@ fn subject(format: &Format) -> String {
 /// The dialect of a `tracing` log that has no close events.
 pub(super) const UNCLOSED_SPANS: &str = "a log of tracing-subscriber without ended spans";
 
+/// The dialect of `kubectl get -o json`.
+pub(super) const RESOURCES: &str = "a list of Kubernetes resources";
+/// The dialect of a bundle or an export whose programs are all unknown.
+const OTHER_PROGRAMS: &str = "a log bundle or export without a line of a known store";
+
 impl FormatError {
+    /// The error for a bundle or an export whose programs are all unknown.
+    pub(super) const OTHER_PROGRAMS: FormatError = FormatError::Unsupported {
+        dialect: OTHER_PROGRAMS,
+        advice: "pass the logs of etcd, kube-apiserver, TiKV or another store, such as those of \
+                 kubectl -n kube-system logs -l component=etcd --prefix --tail=-1",
+    };
+
     /// Whether the input may be an ordinary file or log that was never meant to have spans.
     #[doc(hidden)]
     pub fn is_unrelated(&self) -> bool {
@@ -170,7 +182,10 @@ impl FormatError {
             self,
             FormatError::Empty
                 | FormatError::Unknown { .. }
-                | FormatError::Unsupported { dialect: UNCLOSED_SPANS, .. }
+                | FormatError::Unsupported {
+                    dialect: UNCLOSED_SPANS | RESOURCES | OTHER_PROGRAMS,
+                    ..
+                }
         )
     }
 

@@ -86,6 +86,7 @@ mod probe;
 mod reader;
 mod renamed;
 mod shrink;
+mod sources;
 mod stream;
 mod table;
 mod time;

@@ -73,7 +73,7 @@ pub enum Notice {
         /// The suspected meaning, such as `a failure`.
         meaning: &'static str,
     },
-    /// A member of a ZIP archive that was skipped, or read only up to an error.
+    /// A member of an archive that was skipped, or read only up to an error.
     SkippedMember {
         /// Its path in the archive.
         name: String,
@@ -82,14 +82,14 @@ pub enum Notice {
     },
     /// The number of skipped members beyond those that are named.
     MoreSkippedMembers(usize),
-    /// Members of a ZIP archive that are neither traces nor logs; skipped.
+    /// Members of an archive that are neither traces nor logs; skipped.
     OtherMembers {
         /// Number of skipped members.
         count: usize,
         /// The first few paths.
         names: Vec<String>,
     },
-    /// A ZIP archive without a valid central directory; members may be missing.
+    /// An archive that is truncated or lacks a valid directory; members may be missing.
     TruncatedArchive {
         /// The last member that was found.
         last_member: Option<String>,
@@ -137,6 +137,10 @@ pub enum Notice {
         /// The first such value, or a description of it.
         example: String,
     },
+    /// The number of NUL bytes at the start of the input; skipped.
+    LeadingZeros(usize),
+    /// A log export that is not in time order, and too large to be sorted as a whole.
+    UnsortedExport,
 }
 
 impl fmt::Display for Notice {
@@ -230,20 +234,20 @@ impl fmt::Display for Notice {
                 spans(count)
             ),
             Notice::SkippedMember { name, reason } => {
-                write!(f, "ZIP member {name} was not read, or not to its end: {reason}")
+                write!(f, "archive member {name} was not read, or not to its end: {reason}")
             }
             Notice::MoreSkippedMembers(count) => {
-                write!(f, "{count} more ZIP members were not read, or not to their end")
+                write!(f, "{count} more archive members were not read, or not to their end")
             }
             Notice::OtherMembers { count, names } => write!(
                 f,
-                "skipped {count} ZIP {} of no known format: {}{}",
+                "skipped {count} archive {} of no known format: {}{}",
                 if *count == 1 { "member" } else { "members" },
                 names.join(", "),
                 if *count > names.len() { ", ..." } else { "" }
             ),
             Notice::TruncatedArchive { last_member } => {
-                f.write_str("the ZIP archive is truncated or its directory is damaged: ")?;
+                f.write_str("the archive is truncated or its directory is damaged: ")?;
                 match last_member {
                     Some(name) => write!(f, "any members after {name} are missing")?,
                     None => f.write_str("no member could be recovered")?,
@@ -294,6 +298,14 @@ impl fmt::Display for Notice {
                 f,
                 "the mapping's `{entry}` gives {example}, which that field cannot use; names and \
                  ids need text or a number, and times a number, a date or text such as 5ms"
+            ),
+            Notice::LeadingZeros(count) => write!(
+                f,
+                "skipped {count} NUL bytes at the start; the file was truncated while it was open"
+            ),
+            Notice::UnsortedExport => f.write_str(
+                "the export is not in time order, and too large to sort at once, so a few requests \
+                 may lack their steps; export it with the oldest line first",
             ),
             Notice::WithoutTrace(count) => {
                 write!(f, "{} without a trace id; assumed to be one trace", spans(count))

@@ -2,7 +2,7 @@
 
 use super::notice::Notice;
 use super::time::Unit;
-use crate::logs::SkipCounts;
+use crate::logs::{LogSource, SkipCounts};
 
 /// The inferred meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +67,10 @@ struct ReportedField {
     count: usize,
 }
 
+/// The counts of truncated, skipped and wrapped log lines at some time.
+#[derive(Clone, Copy)]
+pub(crate) struct LineCounts([usize; 4]);
+
 /// Accumulates notices during a read.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Notices {
@@ -98,6 +102,10 @@ pub(crate) struct Notices {
     fields: Vec<ReportedField>,
     /// The error message of an API response, which is reported if the response has no spans.
     pub(crate) reply_error: Option<String>,
+    /// The sources of a log that have ended.
+    pub(crate) sources: Vec<LogSource>,
+    /// Whether a bundle or an export has ended without a source of a known program.
+    pub(crate) has_only_other_programs: bool,
 }
 
 impl Notices {
@@ -143,6 +151,26 @@ impl Notices {
         self.incomplete_lines += unread.truncated;
         self.skipped_records += unread.skipped;
         self.wrapped_records += unread.rejoined;
+    }
+
+    /// Returns the counts of unusable log lines so far.
+    pub(crate) fn line_counts(&self) -> LineCounts {
+        LineCounts([
+            self.incomplete_lines,
+            self.full_width_lines,
+            self.skipped_records,
+            self.wrapped_records,
+        ])
+    }
+
+    /// Forgets the unusable lines of an input that turned out to be no log of a known program.
+    pub(crate) fn restore_line_counts(&mut self, LineCounts(counts): LineCounts) {
+        [
+            self.incomplete_lines,
+            self.full_width_lines,
+            self.skipped_records,
+            self.wrapped_records,
+        ] = counts;
     }
 
     /// Reports a member of an archive that was not read to its end.

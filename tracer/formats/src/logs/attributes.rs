@@ -1,4 +1,4 @@
-//! Attributes of spans that were read from a log, including the file and node names.
+//! Attributes of spans that were read from a log.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -11,10 +11,6 @@ use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};
 
 /// Resource attribute for the file name, as defined by OpenTelemetry.
 pub(super) const FILE: &str = "log.file.name";
-/// Placeholder prefix for the path of an archive member, until [`name_file`] supplies the archive's
-/// name.
-#[doc(hidden)]
-pub const IN_ARCHIVE: &str = "(archive)/";
 /// Resource attribute for the node name.
 pub(super) const INSTANCE: &str = "service.instance.id";
 /// Span attribute for the type of a node event.
@@ -53,80 +49,6 @@ pub(super) fn text(key: &'static str, value: impl Into<ArcStr>) -> Attribute {
 pub(super) fn number(key: &'static str, value: u64) -> Attribute {
     let value = i64::try_from(value).unwrap_or(i64::MAX);
     Attribute { key: shared(key), value: Value::Int(value) }
-}
-
-/// Records the log file that `traces` were read from, so that evidence can cite it. A node that
-/// does not log its name is named after the file and, since many files are called `etcd.log`, after
-/// its directory. Traces that are not from a log are unchanged.
-pub fn name_file(traces: &mut TraceSet, name: &str) {
-    for resource in traces.resources.iter_mut().filter(|resource| is_of_log(resource)) {
-        if find(&resource.attributes, FILE).is_some() {
-            name_archive(resource, name);
-            continue;
-        }
-        if find(&resource.attributes, INSTANCE).is_none() {
-            resource.attributes.push(text(INSTANCE, node_of(name)));
-        }
-        resource.attributes.push(text(FILE, name));
-    }
-}
-
-/// Puts the name of the archive into the file and node names of one of its members.
-fn name_archive(resource: &mut Resource, path: &str) {
-    for Attribute { key, value } in &mut resource.attributes {
-        let archive = match &**key {
-            FILE => path,
-            INSTANCE => path.rsplit('/').next().unwrap_or(path),
-            _ => continue,
-        };
-        if let Some(member) = value.as_str().and_then(|text| text.strip_prefix(IN_ARCHIVE)) {
-            *value = Value::Str(format!("{archive}/{member}").into());
-        }
-    }
-}
-
-/// Derives the node name from a file path.
-pub(super) fn node_of(path: &str) -> String {
-    let (directories, file) = path.rsplit_once('/').unwrap_or(("", path));
-    // `pods/POD/CONTAINER/...` of a must-gather, and `pods/NAMESPACE_POD_ID/CONTAINER/0.log` of a node.
-    let mut parts = directories.split('/').skip_while(|part| *part != "pods").skip(1);
-    if let Some(pod) = parts.next().filter(|pod| !pod.is_empty()) {
-        return pod.split('_').nth(1).unwrap_or(pod).to_owned();
-    }
-    let stem = stem_of(file);
-    let directory = directories.rsplit('/').next().filter(|name| !matches!(*name, "" | "." | ".."));
-    directory.map_or(stem.to_owned(), |directory| format!("{directory}/{stem}"))
-}
-
-/// Strips the extensions and the rotation number or timestamp from a file name.
-fn stem_of(file: &str) -> &str {
-    let mut stem = file;
-    loop {
-        let shorter = [".gz", ".zst", ".log", ".txt", ".json"]
-            .into_iter()
-            .find_map(|ending| stem.strip_suffix(ending))
-            .or_else(|| {
-                let (before, ending) = stem.rsplit_once('.')?;
-                let is_number = ending.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
-                (is_number && before.contains(".log")).then_some(before)
-            });
-        match shorter.filter(|stem| !stem.is_empty()) {
-            Some(shorter) => stem = shorter,
-            None => return without_rotation_time(stem),
-        }
-    }
-}
-
-/// Strips the time that lumberjack, the log rotation of etcd, TiDB and PD, puts before the extension.
-fn without_rotation_time(stem: &str) -> &str {
-    const PATTERN: &[u8] = b"-0000-00-00T00-00-00.000";
-    let fits = |(byte, expected): (u8, &u8)| {
-        byte == *expected || *expected == b'0' && byte.is_ascii_digit()
-    };
-    match stem.split_at_checked(stem.len().saturating_sub(PATTERN.len())) {
-        Some((name, time)) if !name.is_empty() && time.bytes().zip(PATTERN).all(fits) => name,
-        _ => stem,
-    }
 }
 
 /// Prepares traces for a chart, which distinguishes services but not nodes. If there are logs of
@@ -168,24 +90,4 @@ pub(super) fn resource(
     attributes.extend(member.map(|member| text(MEMBER, member)));
     attributes.extend(version.map(|version| text(VERSION, version)));
     Resource { attributes }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_is_called_after_its_node() {
-        for (path, node) in [
-            ("n1.log", "n1"),
-            ("./n1.log.2.gz", "n1"),
-            ("tidb-slow-2026-03-14T07-20-00.125.log.gz", "tidb-slow"),
-            ("n1/etcd.log", "n1/etcd"),
-            ("n1/etcd.log.20260314-072000.gz", "n1/etcd"),
-            ("mg/namespaces/openshift-etcd/pods/etcd-kiwi/etcd/etcd/logs/current.log", "etcd-kiwi"),
-            ("/var/log/pods/kube-system_etcd-kiwi_7f/etcd/0.log", "etcd-kiwi"),
-        ] {
-            assert_eq!(node_of(path), node, "{path}");
-        }
-    }
 }

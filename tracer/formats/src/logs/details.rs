@@ -17,12 +17,26 @@ pub const WEBHOOK: &str = "log.detail.webhook";
 /// The table whose row count the optimizer underestimated by orders of magnitude.
 pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
 
+/// The pod, host or stream that the envelopes of a node's lines name. It is a resource attribute.
+#[doc(hidden)]
+pub const LABEL: &str = "log.detail.label";
+/// The name that the path of its file gives a node. It is a resource attribute.
+#[doc(hidden)]
+pub const FILE_NODE: &str = "log.detail.file_node";
+/// The name of the node that stands for several members whose lines cannot be told apart.
+#[doc(hidden)]
+pub const UNIDENTIFIED_MEMBER: &str = "an unidentified member";
+
 /// The tag of a request whose logged wait is queue time plus snapshot time.
 pub const UNDIVIDED_WAIT: &str = "undivided wait";
 
 /// The tag of an API request that spent most of its time in authorization.
 #[doc(hidden)]
 pub const AUTHORIZATION: &str = "authorization";
+
+/// The tag of an API request that spent most of its time in authentication.
+#[doc(hidden)]
+pub const AUTHENTICATION: &str = "authentication";
 
 /// The tag of unrecognized lines whose level is error or higher.
 pub const ERROR_LEVEL: &str = "error";
@@ -38,8 +52,10 @@ pub fn strip_details(traces: &mut TraceSet) {
         return;
     }
     traces.spans.retain(|span| !is_annotation(span));
-    for span in &mut traces.spans {
-        span.attributes.retain(|attribute| !attribute.key.starts_with(PREFIX));
+
+    let of_resources = traces.resources.iter_mut().map(|resource| &mut resource.attributes);
+    for attributes in traces.spans.iter_mut().map(|span| &mut span.attributes).chain(of_resources) {
+        attributes.retain(|attribute| !attribute.key.starts_with(PREFIX));
     }
 }
 

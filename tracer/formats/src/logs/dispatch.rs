@@ -4,25 +4,32 @@
 use std::borrow::Cow;
 
 use super::brackets::{self, Pair};
-use super::identity::{Identity, Nodes};
-use super::kube_traces::{self, Traces};
+use super::identity::{Author, Identity, Nodes};
+use super::kube_audit::{Audit, Outcome};
+use super::kube_traces::{self, Header, Traces};
 use super::line::{self, Body, Line};
-use super::matcher::{Pattern, StoreMatcher};
+use super::matcher::{KUBERNETES, Pattern, StoreMatcher};
 use super::node::{Entry, NodeEvent};
-use super::schema::{ErrorTag, EventKind, Field, MessageKind};
+use super::program::{KUBERNETES_CLIENT, Program, Role};
+use super::schema::{ErrorTag, EventKind, Field, MessageKind, Store};
 use super::template::Values;
 use super::tidb::Statements;
-use super::time::{LogTime, YEAR_DAYS};
+use super::time::LogTime;
 use super::warnings::Warnings;
-use super::{details, kube_audit, pairs, spans};
+use super::{details, pairs, spans};
 use raftlens_model::{Happening, TraceSet};
 
 /// Number of leading bytes searched for the timestamp of a bracketed line.
 const TIMESTAMP_BYTES_MAX: usize = 200;
 
-/// The consumers of the messages of one input.
+/// The event of a `Trace[]` that is no request, such as a client's LIST or a run of iptables.
+const SLOW_OPERATION: &str = "slow operation";
+
+/// The consumers of the messages of one source.
 pub(super) struct Dispatcher {
+    program: Program,
     nodes: Nodes,
+    audit: Audit,
     /// Request traces of the Kubernetes API server.
     traces: Traces,
     /// Statements in TiDB's server log.
@@ -37,8 +44,6 @@ pub(super) struct Dispatcher {
     has_statements: bool,
     /// Whether it has `Trace[]` lines, which may all be of streams.
     has_trace_lines: bool,
-    /// The times of the first and the last audit event, which do not start their lines.
-    audited_ns: Option<(u64, u64)>,
 }
 
 /// A line that matched a message.
@@ -50,19 +55,26 @@ struct Matched<'a> {
 }
 
 impl Dispatcher {
-    /// Creates a dispatcher for an input that is read `days` after the Unix epoch.
-    pub(super) fn new(days: u64) -> Dispatcher {
+    /// Creates a dispatcher for a source that is read `days` after the Unix epoch.
+    pub(super) fn new(days: u64, year: u64, is_one_process: bool) -> Dispatcher {
         Dispatcher {
-            nodes: Nodes::default(),
+            program: Program::default(),
+            nodes: Nodes::new(is_one_process),
+            audit: Audit::default(),
             traces: Traces::default(),
             statements: Statements::default(),
-            year: 1970 + (days as f64 / YEAR_DAYS) as u64,
+            year,
             utc_offset_ns: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             has_statements: false,
             has_trace_lines: false,
-            audited_ns: None,
         }
+    }
+
+    /// Takes the further lines as those of `program`.
+    pub(super) fn set_program(&mut self, program: Program, year: u64) {
+        (self.program, self.year) = (program, year);
+        self.traces.service = Some(program.api_server);
     }
 
     /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
@@ -109,13 +121,27 @@ impl Dispatcher {
                 self.has_statements = true;
                 return Some(true);
             }
-            MessageKind::Trace => return Some(self.take_trace_line(line, number, traces)),
+            MessageKind::Trace => {
+                // A JSON record has all lines of a trace in its message.
+                let take = |text| self.take_trace_line(store, text, number, traces);
+                return Some(text.lines().map(take).fold(true, |all, is_read| all & is_read));
+            }
+            // Controllers and kubelets serve health checks and metrics with the same library.
+            MessageKind::Request(_) if self.is_client(store) && !text.contains("/api") => {
+                return None;
+            }
             MessageKind::Waits if values.waits.is_empty() => values.take_steps_in(store, text),
             _ => {}
         }
-        let source = line.source.as_deref();
-        let node =
-            self.nodes.identify(store, source, values.get(Field::Member), values.get(Field::Name));
+        if store.name == KUBERNETES && matches!(pattern.kind, MessageKind::Request(_)) {
+            self.program.role = Role::ApiServer;
+        }
+        let node = self.nodes.identify(Author {
+            service: self.program.service_for(store, pattern.message.is_of_client),
+            member: values.get(Field::Member),
+            name: values.get(Field::Name),
+            at_ns: log_time.map(|log_time| log_time.ns),
+        });
         if store.is_hclog {
             node.note_aliases(pattern.kind, &values);
         }
@@ -166,6 +192,11 @@ impl Dispatcher {
         (kind != MessageKind::Event(EventKind::FAILED_REQUEST)).then_some(has_duration)
     }
 
+    /// Returns whether a message of `store` comes from a client of the Kubernetes API.
+    fn is_client(&self, store: &'static Store) -> bool {
+        self.program.service_for(store, false) == KUBERNETES_CLIENT
+    }
+
     /// Finds the message of a line and collects its `values`.
     fn match_message<'a>(
         &self,
@@ -184,7 +215,7 @@ impl Dispatcher {
                 let head = head.split_once("] [\"").map_or(head, |(head, _)| head);
                 (fields, line::last_timestamp(head, self.year).or(line.log_time))
             }
-            (Body::Text(text) | Body::Nested(text), _) => {
+            (Body::Text(text), _) => {
                 let (pattern, start) = matcher.message(text, line, values)?;
                 let (before, quote) = text.split_at_checked(start)?;
                 let log_time = line::last_timestamp(before, self.year).or(line.log_time);
@@ -209,13 +240,27 @@ impl Dispatcher {
 
     /// Processes a line of a Kubernetes request trace. Returns `false` for a header without a time,
     /// and for the end of a request without a header.
-    fn take_trace_line(&mut self, line: &Line<'_>, number: u64, traces: &mut TraceSet) -> bool {
-        let (Body::Text(text) | Body::Nested(text)) = &line.body else { return true };
+    fn take_trace_line(
+        &mut self,
+        store: &'static Store,
+        text: &str,
+        number: u64,
+        traces: &mut TraceSet,
+    ) -> bool {
         self.has_trace_lines = true;
         if self.traces.lacks_header(text) {
             return false;
         }
-        self.traces.line(line, text, (number, self.year), traces);
+        match self.traces.line(text, (number, self.year), traces) {
+            Some(Header::OfRequest) => self.program.role = Role::ApiServer,
+            Some(Header::OfOperation { name, took }) => {
+                let (at_ns, mut values) = (self.traces.ended_ns.unwrap_or(0), Values::default());
+                values.set(Field::Took, Cow::Borrowed(took));
+                let entry = Entry::of_event(SLOW_OPERATION, store, name, (at_ns, number));
+                self.take_event(&entry, &values, true, traces);
+            }
+            None => {}
+        }
         self.year = self.traces.year.unwrap_or(self.year);
         let Some(ended_ns) = self.traces.ended_ns.take() else {
             return !kube_traces::is_header(text);
@@ -228,32 +273,64 @@ impl Dispatcher {
         true
     }
 
-    /// Processes a line of a Kubernetes audit log.
-    pub(super) fn take_audit_event(&mut self, line: &str, number: u64, traces: &mut TraceSet) {
-        if let Some(ns) = kube_audit::time_ns(line) {
-            let (first_ns, last_ns) = self.audited_ns.unwrap_or((ns, ns));
-            self.audited_ns = Some((first_ns.min(ns), last_ns.max(ns)));
+    /// Processes a line of a Kubernetes audit log. Returns `false` if it is damaged.
+    pub(super) fn take_audit_event(
+        &mut self,
+        matcher: &StoreMatcher,
+        line: &str,
+        number: u64,
+        traces: &mut TraceSet,
+    ) -> bool {
+        self.program.role = Role::ApiServer;
+        match self.audit.read(line, number) {
+            Outcome::Slow(request) => self.traces.emit(*request, traces),
+            Outcome::Rejected { at_ns, request } => {
+                let entry = Entry::of_event("busy", matcher.store, &request, (at_ns, number));
+                self.take_event(&entry, &Values::default(), false, traces);
+            }
+            Outcome::Ordinary => {}
+            Outcome::Damaged => return false,
         }
-        if let Some(request) = kube_audit::slow_request(line, number) {
-            self.traces.emit(request, traces);
-        }
+        true
     }
 
-    /// Emits everything that is buffered. `service` is the store by the input's signature, and
-    /// `range_ns` has the times of its first and last line.
+    /// Adds an event of a Kubernetes component that no message of its table describes.
+    fn take_event(
+        &mut self,
+        entry: &Entry<'_>,
+        values: &Values<'_>,
+        is_of_client: bool,
+        traces: &mut TraceSet,
+    ) {
+        let service = self.program.service_for(entry.store, is_of_client);
+        let node = self.nodes.identify(Author { service, ..Author::default() });
+        node.observe_line(entry.at_ns, entry.line, false);
+        node.take(entry, values, traces);
+    }
+
+    /// Emits everything that is buffered. `range_ns` has the times of the first and the last line.
     pub(super) fn finish(
         &mut self,
-        service: Option<&'static str>,
         range_ns: (Option<u64>, Option<u64>),
         warnings: &mut Warnings,
         traces: &mut TraceSet,
     ) {
+        // A request may have shown only now that the client is an API server.
+        if self.program.role == Role::ApiServer && !self.nodes.is_empty() {
+            self.nodes.identify(Author { service: self.program.api_server, ..Author::default() });
+        }
         self.nodes.finish(traces);
         self.traces.finish(traces);
         self.statements.finish(traces);
 
-        let range_ns = if self.audited_ns.is_some() { self.audited_ns.unzip() } else { range_ns };
-        let service = service.or(self.has_trace_lines.then_some(super::matcher::KUBERNETES));
+        let range_ns =
+            self.audit.period_ns.map_or(range_ns, |(first, last)| (Some(first), Some(last)));
+        let service = match self.program.service {
+            None | Some(KUBERNETES_CLIENT) if self.program.role == Role::ApiServer => {
+                Some(self.program.api_server)
+            }
+            service => service.or(self.has_trace_lines.then_some(KUBERNETES)),
+        };
         let mut unnamed = service.map(|service| Identity::new(service, None));
         let last_ns = range_ns.1.or(range_ns.0).unwrap_or(self.day_ns);
         if let Some(identity) = self.nodes.only() {
@@ -269,11 +346,11 @@ impl Dispatcher {
             let first_ns = range_ns.0.unwrap_or(last_ns).min(last_ns);
             spans::event(identity, &NodeEvent::new(Happening::Log, (first_ns, last_ns), 1), traces);
         }
-        for (source, mut group) in warnings.take() {
+        for mut group in warnings.take() {
             if group.end_ns == 0 {
                 (group.start_ns, group.end_ns) = (last_ns, last_ns);
             }
-            if let Some(identity) = self.nodes.by_source(source.as_deref()).or(unnamed.as_mut()) {
+            if let Some(identity) = self.nodes.default_node().or(unnamed.as_mut()) {
                 spans::event(identity, &group, traces);
             }
         }

@@ -32,7 +32,7 @@ impl<'a> JsonFields<'a> {
     }
 
     /// Returns the number of bytes consumed, which is the object's length after the last field.
-    pub(super) fn read_bytes(&self) -> usize {
+    fn read_bytes(&self) -> usize {
         self.at.min(self.text.len())
     }
 
@@ -105,37 +105,6 @@ impl<'a> Iterator for JsonFields<'a> {
     }
 }
 
-/// Iterates over the elements of an array, with their offsets. Strings are unquoted and unescaped.
-pub(super) struct JsonItems<'a>(JsonFields<'a>);
-
-impl<'a> JsonItems<'a> {
-    /// Creates the iterator; `text` must start with a bracket.
-    pub(super) fn new(text: &'a str) -> Self {
-        JsonItems(JsonFields::new(text))
-    }
-
-    /// Iterates over concatenated values without an enclosing array.
-    pub(super) fn following(text: &'a str) -> Self {
-        JsonItems(JsonFields { at: 0, ..JsonFields::new(text) })
-    }
-
-    /// Returns the number of bytes consumed.
-    pub(super) fn read_bytes(&self) -> usize {
-        self.0.read_bytes()
-    }
-}
-
-impl<'a> Iterator for JsonItems<'a> {
-    type Item = (usize, Cow<'a, str>);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        self.0.pass(b" \t\r\n,");
-        let from = self.0.at;
-        let value = self.0.value()?;
-        (self.0.at > from).then_some((from, value))
-    }
-}
-
 /// Iterates over an array of strings, such as `["a","b"]`.
 pub(super) fn texts(list: &str) -> impl Iterator<Item = Cow<'_, str>> {
     let mut rest = list.strip_prefix('[').unwrap_or(list);
@@ -175,29 +144,44 @@ pub(super) fn quoted(text: &str) -> Option<(Cow<'_, str>, usize)> {
 }
 
 /// Decodes the JSON and Go escapes in `text`.
-fn unescaped(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    let mut letters = text.chars();
-    while let Some(letter) = letters.next() {
-        if letter != '\\' {
-            plain.push(letter);
-            continue;
-        }
-        match letters.next() {
-            Some('n') => plain.push('\n'),
-            Some('t') => plain.push('\t'),
-            Some('r') => plain.push('\r'),
-            Some('u') => {
-                let digits = letters.as_str().get(..4).unwrap_or_default();
-                let letter = u32::from_str_radix(digits, 16).ok().and_then(char::from_u32);
-                plain.push(letter.unwrap_or(char::REPLACEMENT_CHARACTER));
-                letters = letters.as_str().get(digits.len()..).unwrap_or_default().chars();
-            }
-            Some(other) => plain.push(other),
-            None => {}
+pub(super) fn unescaped(text: &str) -> String {
+    let mut plain = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+    while let Some(backslash) = rest.iter().position(|byte| *byte == b'\\') {
+        plain.extend_from_slice(&rest[..backslash]);
+        let Some((letter, after)) = rest[backslash + 1..].split_first() else {
+            rest = &[];
+            break;
+        };
+
+        rest = after;
+        match letter {
+            b'n' => plain.push(b'\n'),
+            b't' => plain.push(b'\t'),
+            b'r' => plain.push(b'\r'),
+            b'u' => plain.extend(escaped_character(&mut rest).encode_utf8(&mut [0; 4]).bytes()),
+            other => plain.push(*other),
         }
     }
-    plain
+    plain.extend_from_slice(rest);
+
+    String::from_utf8(plain)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into())
+}
+
+/// Consumes the four digits after `\u`, and the second half of a UTF-16 surrogate pair.
+fn escaped_character(rest: &mut &[u8]) -> char {
+    let unit = |digits: &[u8]| u16::from_str_radix(str::from_utf8(digits.get(..4)?).ok()?, 16).ok();
+    let Some(first) = unit(rest) else { return char::REPLACEMENT_CHARACTER };
+    *rest = &rest[4..];
+
+    let second = rest.strip_prefix(b"\\u").and_then(unit);
+    let character =
+        char::decode_utf16([first].into_iter().chain(second)).next().and_then(Result::ok);
+    if character.is_some_and(|character| character.len_utf16() == 2) {
+        *rest = &rest[6..];
+    }
+    character.unwrap_or(char::REPLACEMENT_CHARACTER)
 }
 
 #[cfg(test)]

@@ -1,22 +1,25 @@
-//! Identifies the node that logged a line. One file may hold the logs of several nodes,
-//! concatenated or interleaved.
+//! Identifies the node that logged a line by the ids and names in the lines. A source without labels
+//! may hold the logs of several nodes, concatenated or interleaved.
 
 use super::attributes::{RELEASES, resource, text};
-use super::matcher::KUBERNETES;
+use super::details::UNIDENTIFIED_MEMBER;
 use super::node::Node;
+use super::program::rank;
 use super::schema::Store;
 use raftlens_model::TraceSet;
 
-/// Maximum number of nodes per input. Further ones are merged, since their ids must change for
+/// Maximum number of nodes per source. Further ones are merged, since their ids must change for
 /// another reason.
 const NODES_MAX: usize = 64;
+/// Between concatenated logs, time goes back by more than this many nanoseconds.
+const REWIND_NS: u64 = 2_000_000_000;
 
 /// The known identifiers of a node.
 #[derive(Debug, Default)]
 pub(super) struct Identity {
     service: &'static str,
-    /// The pod or host in the envelope of its lines.
-    source: Option<String>,
+    /// Whether other nodes share its source, so that the name of that cannot be its own.
+    shares_source: bool,
     /// The name that the node logs.
     name: Option<String>,
     /// Its member id.
@@ -64,7 +67,10 @@ impl Identity {
             return resource;
         }
         let frozen = self.frozen.get_or_insert_with(|| FrozenIdentity {
-            instance: self.name.clone().or_else(|| self.source.clone()),
+            instance: self
+                .name
+                .clone()
+                .or_else(|| self.member.clone().filter(|_| self.shares_source)),
             member: self.member.clone(),
             version: self.version.clone(),
             releases: self.releases.filter(|_| self.version.is_none()),
@@ -89,17 +95,31 @@ impl Identity {
 
     /// Returns the seed that distinguishes its span ids from those of other nodes.
     pub(super) fn seed(&self) -> &str {
-        let names = [&self.member, &self.name, &self.source];
+        let names = [&self.member, &self.name];
         names.into_iter().flatten().next().map_or("", |name| name)
     }
 }
 
-/// The nodes that appear in an input.
+/// The nodes that appear in a source.
 #[derive(Default)]
 pub(super) struct Nodes {
     nodes: Vec<Node>,
     /// The node of the most recent line.
     current: usize,
+    /// Whether labels say that one process wrote all lines, even if its member id changes.
+    is_one_process: bool,
+    /// The node of the lines without an id, once the lines of several members have alternated.
+    unidentified: Option<usize>,
+}
+
+/// What a line says about its author.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Author<'a> {
+    pub(super) service: &'static str,
+    pub(super) member: Option<&'a str>,
+    pub(super) name: Option<&'a str>,
+    /// When it was logged, in nanoseconds since the Unix epoch.
+    pub(super) at_ns: Option<u64>,
 }
 
 /// Returns whether a line's identifier is compatible with a node's known one.
@@ -108,57 +128,80 @@ fn fits(known: Option<&str>, logged: Option<&str>) -> bool {
 }
 
 impl Nodes {
-    /// Returns the node that logged a line, from the line's envelope and fields.
-    pub(super) fn identify(
-        &mut self,
-        store: &'static Store,
-        source: Option<&str>,
-        member: Option<&str>,
-        name: Option<&str>,
-    ) -> &mut Node {
-        let may_be = |node: &Node, has_same_source: bool| {
-            let known = &node.identity;
-            has_same_source == (known.source.as_deref() == source)
-                && fits(known.source.as_deref(), source)
-                && fits(known.member.as_deref(), member)
-                && fits(known.name.as_deref(), name)
+    pub(super) fn new(is_one_process: bool) -> Nodes {
+        Nodes { is_one_process, ..Nodes::default() }
+    }
+
+    /// Returns the node that logged a line.
+    pub(super) fn identify(&mut self, author: Author<'_>) -> &mut Node {
+        // Which name belongs to which id is a guess among interleaved lines.
+        let author = Author { name: author.name.filter(|_| self.unidentified.is_none()), ..author };
+        self.current = match self.unidentified {
+            Some(unidentified) if author.member.is_none() => unidentified,
+            _ => self.find(author).unwrap_or_else(|| self.add()),
         };
-        // In a concatenated file, only some lines may name their source.
-        let nearest = [true, false].into_iter().find_map(|has_same_source| {
-            let is_current =
-                self.nodes.get(self.current).is_some_and(|node| may_be(node, has_same_source));
-            let mut nodes = self.nodes.iter();
-            is_current
-                .then_some(self.current)
-                .or_else(|| nodes.position(|node| may_be(node, has_same_source)))
-        });
-        self.current = match nearest {
-            Some(at) => at,
-            None if self.nodes.len() < NODES_MAX => {
-                self.nodes.push(Node::default());
-                self.nodes.len() - 1
-            }
-            None => 0,
-        };
+
         let node = &mut self.nodes[self.current];
         let known = &mut node.identity;
-        // Kubernetes components may log to the same file as their data store.
         // etcd and TiKV share some messages of their Raft libraries.
-        let is_shared = known.service == "etcd" && store.name == "TiKV";
-        if store.name != KUBERNETES && !is_shared || known.service.is_empty() {
-            if known.service == KUBERNETES {
-                (known.frozen, known.resource) = (None, None);
-            }
-            known.service = &store.name;
+        let is_shared = known.service == "etcd" && author.service == "TiKV";
+        if rank(author.service) > rank(known.service) {
+            (known.frozen, known.resource) = (None, None);
         }
-        for (place, logged) in
-            [(&mut known.source, source), (&mut known.member, member), (&mut known.name, name)]
+        if rank(author.service) >= rank(known.service) && !is_shared {
+            known.service = author.service;
+        }
+        for (place, logged) in [(&mut known.member, author.member), (&mut known.name, author.name)]
         {
             if let (None, Some(logged)) = (&place, logged) {
                 *place = Some(logged.to_owned());
             }
         }
         node
+    }
+
+    /// Returns the node that fits a line, which is the current one if that does.
+    fn find(&mut self, author: Author<'_>) -> Option<usize> {
+        let may_be = |index: &usize| {
+            let known = self.nodes.get(*index).map(|node| &node.identity);
+            Some(*index) != self.unidentified
+                && known.is_some_and(|known| {
+                    fits(known.member.as_deref(), author.member)
+                        && fits(known.name.as_deref(), author.name)
+                })
+        };
+        let found = [self.current].into_iter().chain(0..self.nodes.len()).find(may_be)?;
+
+        // An earlier member returns while time goes on. Every line of a Raft library has an id.
+        let last_ns = self.nodes[self.current].last_ns();
+        let goes_on = author.at_ns.is_some_and(|ns| ns.saturating_add(REWIND_NS) >= last_ns);
+        if found != self.current && goes_on && author.service == "etcd" && !self.is_one_process {
+            self.note_interleaving();
+        }
+        Some(found)
+    }
+
+    fn note_interleaving(&mut self) {
+        if self.unidentified.is_some() || self.nodes.len() >= NODES_MAX {
+            return;
+        }
+        self.nodes.iter_mut().for_each(|node| node.identity.name = None);
+
+        let unidentified = self.add();
+        self.nodes[unidentified].identity.name = Some(UNIDENTIFIED_MEMBER.to_owned());
+        self.unidentified = Some(unidentified);
+    }
+
+    /// Adds a node, and returns its index.
+    fn add(&mut self) -> usize {
+        if self.nodes.len() >= NODES_MAX {
+            return 0;
+        }
+
+        self.nodes.push(Node::default());
+        let shares_source = self.nodes.len() > 1 && !self.is_one_process;
+        self.nodes.iter_mut().for_each(|node| node.identity.shares_source = shares_source);
+        self.nodes.len() - 1
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -171,10 +214,10 @@ impl Nodes {
         Some(&mut node.identity)
     }
 
-    /// Returns the node with this pod or host in the envelope of its lines, or else the first one.
-    pub(super) fn by_source(&mut self, source: Option<&str>) -> Option<&mut Identity> {
-        let index = self.nodes.iter().position(|node| node.identity.source.as_deref() == source);
-        Some(&mut self.nodes.get_mut(index.unwrap_or(0))?.identity)
+    /// Returns the node to which lines without a known message count.
+    pub(super) fn default_node(&mut self) -> Option<&mut Identity> {
+        let node = self.nodes.get_mut(self.unidentified.unwrap_or(0))?;
+        Some(&mut node.identity).filter(|identity| !identity.service.is_empty())
     }
 
     /// Flushes all buffered spans.

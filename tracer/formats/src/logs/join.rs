@@ -8,7 +8,8 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
 
 use super::attributes::{INSTANCE, is_of_log};
-use super::matcher::{KUBERNETES, is_request_of_store};
+use super::matcher::is_request_of_store;
+use super::program::is_api_server;
 
 /// Matching tolerance in nanoseconds. Logs have millisecond timestamps, and the server span starts
 /// shortly before.
@@ -55,7 +56,7 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
         |span: &&Span| span.parent_span_id.is_none() && span.attribute("log.request").is_some();
     for request in traces.spans.iter().filter(is_request).filter(|span| is_logged(span)) {
         // The API server calls etcd, so its request is no part of etcd's span.
-        if resource(request).and_then(Resource::service_name) == Some(KUBERNETES) {
+        if resource(request).and_then(Resource::service_name).is_some_and(is_api_server) {
             continue;
         }
 

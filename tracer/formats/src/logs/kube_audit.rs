@@ -2,6 +2,8 @@
 //! annotations `apiserver.latency.k8s.io/*` with the time in each layer; see `k8s.io/apiserver`,
 //! `pkg/endpoints/request/webhook_duration.go`.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::kube_traces::{LONG_RUNNING, OpenTrace};
@@ -24,37 +26,100 @@ const LAYERS: [(&str, &str); 9] = [
     ("response-write", "Writing http response"),
 ];
 
-/// Returns the time of the audit event in `line`, in nanoseconds since the Unix epoch.
-pub(super) fn time_ns(line: &str) -> Option<u64> {
-    moment_ns(line.split_once("\"stageTimestamp\"")?.1.split('"').nth(1)?)
+/// Maximum number of open streams that are remembered.
+const MAX_STREAMS: usize = 100_000;
+
+/// What an audit event says.
+pub(super) enum Outcome {
+    /// A request completed, and was slow.
+    Slow(Box<OpenTrace>),
+    /// A request was rejected because of overload, at a time in nanoseconds since the Unix epoch.
+    Rejected { at_ns: u64, request: String },
+    /// A fast request, a stream, or an earlier stage.
+    Ordinary,
+    /// The line is not well-formed.
+    Damaged,
 }
 
-/// Returns the request of the audit event in `line`, if it completed and was slow.
-pub(super) fn slow_request(line: &str, number: u64) -> Option<OpenTrace> {
-    let json = &line[line.find("{\"")?..];
-    let event: Value = serde_json::Deserializer::from_str(json).into_iter().next()?.ok()?;
-    let (verb, object) = (event["verb"].as_str()?, &event["objectRef"]);
-    let is_long_running = verb == "watch"
-        || object["subresource"].as_str().is_some_and(|name| LONG_RUNNING.contains(&name));
-    let start_ns = moment_ns(event["requestReceivedTimestamp"].as_str()?)?;
-    let took_ns = moment_ns(event["stageTimestamp"].as_str()?)?.checked_sub(start_ns)?;
-    if event["stage"] != "ResponseComplete" || is_long_running || took_ns < SLOW_FROM_NS {
-        return None;
+/// The state of an audit log.
+#[derive(Default)]
+pub(super) struct Audit {
+    /// The times of the first and the last event, in nanoseconds since the Unix epoch.
+    pub(super) period_ns: Option<(u64, u64)>,
+    /// The ids of the requests that have started their response, which only long-running ones log.
+    streams: BTreeSet<String>,
+}
+
+impl Audit {
+    /// Reads the event in the line with this 1-based number.
+    pub(super) fn read(&mut self, line: &str, number: u64) -> Outcome {
+        let json = &line[line.find('{').unwrap_or(0)..];
+        let Some(Ok(event)) = serde_json::Deserializer::from_str(json).into_iter::<Value>().next()
+        else {
+            return Outcome::Damaged;
+        };
+        self.outcome(&event, number).unwrap_or(Outcome::Ordinary)
     }
-    let step = |(layer, name): &(&str, &str)| {
-        let value = event["annotations"][format!("apiserver.latency.k8s.io/{layer}")].as_str()?;
-        Some(((*name).to_owned(), parse_duration(value)?))
-    };
-    let uri = event["requestURI"].as_str().unwrap_or_default();
-    let user = event["user"]["username"].as_str().unwrap_or("an unknown user");
-    Some(OpenTrace {
-        name: format!("{verb} {}", object["resource"].as_str().unwrap_or("request")),
-        detail: super::request::shortened(&format!("{verb} {uri} by {user}")),
-        start_ns,
-        took_ns,
-        line: number,
-        audit_id: event["auditID"].as_str().map(str::to_owned),
-        steps: LAYERS.iter().filter_map(step).collect(),
-        ..OpenTrace::default()
-    })
+
+    fn outcome(&mut self, event: &Value, number: u64) -> Option<Outcome> {
+        let at_ns = moment_ns(event["stageTimestamp"].as_str()?)?;
+        let (first_ns, last_ns) = self.period_ns.unwrap_or((at_ns, at_ns));
+        self.period_ns = Some((first_ns.min(at_ns), last_ns.max(at_ns)));
+
+        let id = event["auditID"].as_str()?;
+        if event["stage"] == "ResponseStarted" && self.streams.len() < MAX_STREAMS {
+            self.streams.insert(id.to_owned());
+        }
+        if event["stage"] != "ResponseComplete" || self.streams.remove(id) || is_long_running(event)
+        {
+            return None;
+        }
+
+        let verb = event["verb"].as_str()?;
+        let uri = event["requestURI"].as_str().unwrap_or_default();
+        let user = event["user"]["username"].as_str().unwrap_or("an unknown user");
+        let request = || super::request::shortened(&format!("{verb} {uri} by {user}"));
+        let start_ns = moment_ns(event["requestReceivedTimestamp"].as_str()?)?;
+        let took_ns = at_ns.checked_sub(start_ns)?;
+        if took_ns < SLOW_FROM_NS {
+            return is_overload(event).then(|| Outcome::Rejected { at_ns, request: request() });
+        }
+
+        let step = |(layer, name): &(&str, &str)| {
+            let value =
+                event["annotations"][format!("apiserver.latency.k8s.io/{layer}")].as_str()?;
+            Some(((*name).to_owned(), parse_duration(value)?))
+        };
+        Some(Outcome::Slow(Box::new(OpenTrace {
+            name: format!(
+                "{verb} {}",
+                event["objectRef"]["resource"].as_str().unwrap_or("request")
+            ),
+            detail: request(),
+            start_ns,
+            took_ns,
+            line: number,
+            audit_id: Some(id.to_owned()),
+            steps: LAYERS.iter().filter_map(step).collect(),
+            ..OpenTrace::default()
+        })))
+    }
+}
+
+/// Returns whether a request runs until its client ends it; see `pkg/server/filters/longrunning.go`.
+fn is_long_running(event: &Value) -> bool {
+    matches!(event["verb"].as_str(), Some("watch" | "proxy"))
+        || event["objectRef"]["subresource"]
+            .as_str()
+            .is_some_and(|name| LONG_RUNNING.contains(&name))
+        || event["requestURI"].as_str().is_some_and(|uri| uri.starts_with("/debug/pprof/"))
+}
+
+/// Returns whether a request was rejected because of overload. A disruption budget and a watch cache
+/// that is still starting answer with the same status.
+fn is_overload(event: &Value) -> bool {
+    let status = &event["responseStatus"];
+    status["code"] == 429
+        && event["objectRef"]["subresource"] != "eviction"
+        && !status["message"].as_str().is_some_and(|message| message.contains("initializing"))
 }

@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 
 use super::attributes::{number, resource, text};
 use super::details;
-use super::line::Line;
 use super::matcher::KUBERNETES;
 use super::spans::id_of;
 use super::time::{parse_duration, parse_timestamp, year_of};
@@ -53,7 +52,8 @@ pub(super) struct OpenTrace {
     pub(super) name: String,
     pub(super) detail: String,
     pub(super) audit_id: Option<String>,
-    pub(super) source: Option<String>,
+    /// Whether it has the key of an object, which storage steps log from 1.25 on.
+    pub(super) has_key: bool,
     pub(super) start_ns: u64,
     pub(super) took_ns: u64,
     pub(super) line: u64,
@@ -71,7 +71,10 @@ pub(super) struct OpenTrace {
 /// The request traces that are being parsed.
 #[derive(Debug, Default)]
 pub(super) struct Traces {
-    open: BTreeMap<String, OpenTrace>,
+    /// `None` for a trace that is no request.
+    open: BTreeMap<String, Option<OpenTrace>>,
+    /// The service name of the API server, if it is known.
+    pub(super) service: Option<&'static str>,
     pub(super) has_emitted: bool,
     /// The ID in the last header. If that was damaged, it has been counted already.
     last_header: String,
@@ -81,8 +84,43 @@ pub(super) struct Traces {
     pub(super) ended_ns: Option<u64>,
     /// Send time and size of the last response whose size was logged.
     answer: (u64, u64),
-    /// Resource index of each API server in the current batch.
-    resources: BTreeMap<Option<String>, u32>,
+    /// Resource index of the API server in the current batch.
+    resource: Option<u32>,
+}
+
+/// The first line of a trace.
+pub(super) enum Header<'a> {
+    /// A request that the API server served, or a part of one.
+    OfRequest,
+    /// Anything else that took long, in any component.
+    OfOperation { name: &'a str, took: &'a str },
+}
+
+/// Returns whether a header with this name is that of a request to an API server.
+fn is_request(name: &str, header: &str) -> bool {
+    /// The first words of the traces of `k8s.io/apiserver`, in its handlers, storage and admission.
+    const NAMES: [&str; 13] = [
+        "Get",
+        "List",
+        "Watch",
+        "Create",
+        "Update",
+        "Patch",
+        "Delete",
+        "Connect",
+        "GuaranteedUpdate",
+        "SerializeObject",
+        "cacher",
+        "Call mutating",
+        "Call validating",
+    ];
+
+    let is_start = |start: &&str| {
+        name.strip_prefix(start).is_some_and(|rest| !rest.starts_with(char::is_alphabetic))
+    };
+    NAMES.iter().any(is_start)
+        || name.contains("etcd")
+        || ["audit-id:", " url:/", ",url:/"].iter().any(|field| header.contains(field))
 }
 
 impl OpenTrace {
@@ -90,6 +128,7 @@ impl OpenTrace {
     fn step(&mut self, text: &str, name: &str) {
         if text.starts_with("[\"") {
             self.leave();
+            self.has_key |= text.contains("key:/");
             let (took_ns, start_ns) = (took(text), parse_step_start(text));
             self.webhook =
                 self.webhook.take().max(field_in(text, "webhook:").map(|name| (took_ns, name)));
@@ -156,7 +195,11 @@ pub(super) fn is_header(line: &str) -> bool {
 }
 
 /// Returns the wait state of a step.
-fn state_of(step: &str) -> WaitState {
+fn state_of(step: &str, has_key: bool) -> WaitState {
+    // From 1.25 on admission ends at `About to Encode`, and this step waits for a lease from etcd.
+    if has_key && step.ends_with("Transaction prepared") {
+        return WaitState::Agreement;
+    }
     STEPS
         .iter()
         .find(|(words, _)| step.contains(words))
@@ -212,6 +255,14 @@ fn start_of(text: &str, year: u64) -> Option<u64> {
         .map(|log_time| log_time.ns)
 }
 
+/// Returns the year in the first header among some lines. The other lines of klog have none.
+pub(crate) fn year_in_header(lines: &[u8]) -> Option<u64> {
+    let found = memchr::memmem::find(lines, b") (total time: ")?;
+    let start = memchr::memrchr(b'\n', &lines[..found]).map_or(0, |end| end + 1);
+    let line = lines[start..].split(|byte| *byte == b'\n').next()?;
+    year_of(start_of(&String::from_utf8_lossy(line), 0)?)
+}
+
 impl Traces {
     /// Returns whether `body` is the last line of a request whose header was not read.
     pub(super) fn lacks_header(&self, body: &str) -> bool {
@@ -220,59 +271,72 @@ impl Traces {
                 .is_some_and(|id| !self.open.contains_key(id) && id != self.last_header)
     }
 
-    /// Parses a line. A request is emitted at its last line.
-    pub(super) fn line(
+    /// Parses a line, and returns it if it is a header. A request is emitted at its last line.
+    pub(super) fn line<'a>(
         &mut self,
-        line: &Line<'_>,
-        body: &str,
+        body: &'a str,
         at: (u64, u64),
         traces: &mut TraceSet,
-    ) {
-        let (number_of, year) = at;
-        let Some((id, rest)) =
-            body.split_once("Trace[").and_then(|(_, rest)| rest.split_once("]:"))
-        else {
-            return;
-        };
+    ) -> Option<Header<'a>> {
+        let (id, rest) = body.split_once("Trace[")?.1.split_once("]:")?;
         if is_header(body) {
             id.clone_into(&mut self.last_header);
         }
 
         let rest = rest.trim();
-        let quoted = between(rest, "\"", "\"").unwrap_or_default();
-        if let Some(total) = between(rest, "(total time: ", ")") {
-            // `1097m` is what truncation leaves of `1097ms)`.
-            let is_whole = rest.contains(&format!("(total time: {total})"));
-            let Some(took_ns) = parse_duration(total).filter(|_| is_whole) else { return };
-            let Some(start_ns) = start_of(rest, year) else { return };
-            self.year = year_of(start_ns);
-            self.ended_ns = Some(start_ns.saturating_add(took_ns));
-            if self.open.len() >= OPEN_MAX {
-                self.open.pop_first();
-            }
-            let detail = rest.split(" (").next().unwrap_or(rest);
-            let open = OpenTrace {
-                name: quoted.to_owned(),
-                detail: detail.chars().take(400).collect(),
-                audit_id: field_in(rest, "audit-id:"),
-                source: line.source.as_deref().map(str::to_owned),
-                start_ns,
-                took_ns,
-                line: number_of,
-                webhook: field_in(rest, "webhook:").map(|name| (took_ns, name)),
-                ..OpenTrace::default()
-            };
-            self.open.insert(id.to_owned(), open);
-        } else if rest.ends_with("END") {
-            let Some(open) = self.open.remove(id) else { return };
-            self.emit(open, traces);
-        } else if let Some(open) = self.open.get_mut(id)
-            && let Some((took_ns, name)) = parse_legacy_step(rest)
-        {
-            open.steps.push((name.to_owned(), took_ns));
-        } else if let Some(open) = self.open.get_mut(id) {
-            open.step(rest, quoted);
+        if rest.contains("(total time: ") {
+            return self.header(id, rest, at);
         }
+        if rest.ends_with("END") {
+            let open = self.open.remove(id)??;
+            self.emit(open, traces);
+            return None;
+        }
+
+        let open = self.open.get_mut(id)?.as_mut()?;
+        match parse_legacy_step(rest) {
+            Some((took_ns, name)) => open.steps.push((name.to_owned(), took_ns)),
+            None => open.step(rest, between(rest, "\"", "\"").unwrap_or_default()),
+        }
+        None
+    }
+
+    /// Opens the trace whose header has `rest` after its id.
+    fn header<'a>(
+        &mut self,
+        id: &str,
+        rest: &'a str,
+        (line, year): (u64, u64),
+    ) -> Option<Header<'a>> {
+        // `1097m` is what truncation leaves of `1097ms)`.
+        let (took, _) = rest.split_once("(total time: ")?.1.split_once(')')?;
+        let (took_ns, start_ns) = (parse_duration(took)?, start_of(rest, year)?);
+        self.year = year_of(start_ns);
+        self.ended_ns = Some(start_ns.saturating_add(took_ns));
+        if self.open.len() >= OPEN_MAX {
+            self.open.pop_first();
+        }
+
+        let name = between(rest, "\"", "\"").unwrap_or_default();
+        if !is_request(name, rest) {
+            self.open.insert(id.to_owned(), None);
+            return Some(Header::OfOperation { name, took });
+        }
+
+        let detail = rest.split(" (").next().unwrap_or(rest);
+        let open = OpenTrace {
+            name: name.to_owned(),
+            detail: detail.chars().take(400).collect(),
+            audit_id: field_in(rest, "audit-id:"),
+            has_key: rest.contains("key:/"),
+            start_ns,
+            took_ns,
+            line,
+            webhook: field_in(rest, "webhook:").map(|name| (took_ns, name)),
+            ..OpenTrace::default()
+        };
+        self.open.insert(id.to_owned(), Some(open));
+        Some(Header::OfRequest)
     }
 
     /// Adds the trace of a request.
@@ -282,9 +346,9 @@ impl Traces {
         }
         self.has_emitted = true;
 
-        let place = *self.resources.entry(open.source.clone()).or_insert_with(|| {
+        let place = *self.resource.get_or_insert_with(|| {
             let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
-            traces.resources.push(resource(KUBERNETES, open.source.as_deref(), None, None));
+            traces.resources.push(resource(self.service.unwrap_or(KUBERNETES), None, None, None));
             place
         });
         let mut open = open;
@@ -322,7 +386,7 @@ impl Traces {
         let steps = if open.steps.is_empty() { &whole[..] } else { &open.steps };
         for (at, (name, took_ns)) in steps.iter().enumerate() {
             let end_ns = now.saturating_add(*took_ns).min(root.end_ns);
-            let state = state_of(name);
+            let state = state_of(name, open.has_key);
             let child = id_of(&[&id.to_le_bytes(), &at.to_le_bytes()]);
             spans.push(Span {
                 trace_id: root.trace_id,
@@ -339,8 +403,9 @@ impl Traces {
             });
             now = end_ns;
         }
-        let is_authorization =
-            steps.iter().any(|(name, ns)| name == details::AUTHORIZATION && *ns > open.took_ns / 2);
+        let is_most =
+            |layer: &&str| steps.iter().any(|(name, ns)| name == layer && *ns > open.took_ns / 2);
+        let tag = [details::AUTHORIZATION, details::AUTHENTICATION].into_iter().find(is_most);
         let mut root = root;
         root.attributes = vec![
             text("log.request", if is_read { "read" } else { "write" }),
@@ -351,21 +416,20 @@ impl Traces {
         root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
         root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));
-        root.attributes
-            .extend(is_authorization.then(|| text(details::TAG, details::AUTHORIZATION)));
+        root.attributes.extend(tag.map(|tag| text(details::TAG, tag)));
         traces.spans.push(root);
         traces.spans.append(&mut spans);
     }
 
     /// Emits the requests that are unfinished at the end of the log.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
-        for (_, open) in std::mem::take(&mut self.open) {
+        for open in std::mem::take(&mut self.open).into_values().flatten() {
             self.emit(open, traces);
         }
     }
 
     /// Resets the resource indices for the next batch.
     pub(super) fn reset_resources(&mut self) {
-        self.resources.clear();
+        self.resource = None;
     }
 }

@@ -1,5 +1,6 @@
 //! The compiled message tables of all stores, which prefilter lines and match messages.
 
+use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use aho_corasick::{AhoCorasick, MatchKind};
@@ -7,6 +8,7 @@ use aho_corasick::{AhoCorasick, MatchKind};
 use super::line::Line;
 use super::schema::{EventKind, Message, MessageKind, Store};
 use super::template::{Template, Values};
+use super::{klog, metrics};
 
 /// Service name of the Kubernetes API server.
 pub(super) const KUBERNETES: &str = "kube-apiserver";
@@ -79,6 +81,8 @@ pub(super) struct StoreMatcher {
 /// The prefilter that finds relevant lines.
 pub(super) struct Matcher {
     markers: AhoCorasick,
+    /// The markers and the signatures; built on first use.
+    signs: OnceLock<Option<AhoCorasick>>,
     stores: Vec<StoreMatcher>,
     /// For each marker, the store that has it.
     owners: Vec<usize>,
@@ -92,25 +96,29 @@ impl Matcher {
     }
 
     fn new() -> Option<Matcher> {
-        let (mut markers, mut owners, mut matchers) = (Vec::new(), Vec::new(), Vec::new());
-        for (index, store) in stores().iter().enumerate() {
-            let compile = |message: &'static Message| {
-                let template = Template::new(&message.template);
-                Some(Pattern { template, kind: message.kind()?, message })
-            };
-            let patterns: Vec<_> = store.messages.iter().filter_map(compile).collect();
-            for Pattern { template, message, .. } in &patterns {
-                let marker = message.marker.as_deref().unwrap_or_else(|| template.marker());
-                markers.push(marker.to_owned());
-                // In JSON, the message ends where the text has its first pair.
-                let words = message.template.split_once(": ").filter(|_| store.is_hclog);
-                markers.extend(words.map(|(words, _)| format!(r#""@message":"{words}""#)));
-                owners.resize(markers.len(), index);
-            }
-            matchers.push(StoreMatcher { store, patterns });
-        }
-        let markers = AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(markers);
-        Some(Matcher { markers: markers.ok()?, stores: matchers, owners })
+        let stores: Vec<StoreMatcher> = stores().iter().map(StoreMatcher::new).collect();
+        let of_stores = stores.iter().enumerate();
+        let (owners, markers): (Vec<usize>, Vec<_>) = of_stores
+            .flat_map(|(index, store)| store.markers().map(move |marker| (index, marker)))
+            .unzip();
+
+        let mut builder = AhoCorasick::builder();
+        let markers = builder
+            .match_kind(MatchKind::LeftmostFirst)
+            .build(markers.iter().map(|marker| &**marker));
+        Some(Matcher { markers: markers.ok()?, signs: OnceLock::new(), stores, owners })
+    }
+
+    /// Returns whether `line` has a marker, a signature, or the start of a metrics dump.
+    pub(super) fn has_sign(&self, line: &[u8]) -> bool {
+        let build = || {
+            let signatures = stores().iter().flat_map(|store| &store.signatures).map(Cow::from);
+            let texts: Vec<_> =
+                self.stores.iter().flat_map(StoreMatcher::markers).chain(signatures).collect();
+            AhoCorasick::new(texts.iter().map(|text| &**text)).ok()
+        };
+        metrics::may_start_dump(line)
+            || self.signs.get_or_init(build).as_ref().is_some_and(|signs| signs.is_match(line))
     }
 
     /// Returns the offset of the next marker, and the store that it belongs to.
@@ -127,6 +135,11 @@ impl Matcher {
         line: &[u8],
         owner: &'a StoreMatcher,
     ) -> Option<&'a StoreMatcher> {
+        // A Kubernetes component only quotes the messages of etcd.
+        if owner.store.name == "etcd" && klog::has_header(line) {
+            return None;
+        }
+
         let has = |text: &str| memchr::memmem::find(line, text.as_bytes()).is_some();
         let mut libraries = self.stores.iter();
         let library = libraries.find(|known| known.store.claims.iter().any(|claim| has(claim)));
@@ -142,6 +155,25 @@ impl Matcher {
 }
 
 impl StoreMatcher {
+    fn new(store: &'static Store) -> StoreMatcher {
+        let compile = |message: &'static Message| {
+            let template = Template::new(&message.template);
+            Some(Pattern { template, kind: message.kind()?, message })
+        };
+        StoreMatcher { store, patterns: store.messages.iter().filter_map(compile).collect() }
+    }
+
+    /// Iterates over the substrings of which each of its known lines has one.
+    fn markers(&self) -> impl Iterator<Item = Cow<'static, str>> {
+        self.patterns.iter().flat_map(|Pattern { template, message, .. }| {
+            let marker = message.marker.as_deref().unwrap_or_else(|| template.marker());
+            // In JSON, the message ends where the text has its first pair.
+            let words = message.template.split_once(": ").filter(|_| self.store.is_hclog);
+            let in_json = words.map(|(words, _)| format!(r#""@message":"{words}""#).into());
+            [marker.into()].into_iter().chain(in_json)
+        })
+    }
+
     /// Returns whether the store has a message of this kind.
     pub(super) fn has_kind(&self, kind: MessageKind) -> bool {
         self.patterns.iter().any(|pattern| pattern.kind == kind)

@@ -65,24 +65,32 @@ pub fn known_metrics() -> &'static [Metric] {
 }
 
 /// Returns whether the input is a metrics dump: it starts with a comment or a store's metric, possibly
-/// after the shell command that printed it.
+/// after the shell command that printed it, and its messages.
 pub(super) fn is_dump(prefix: &[u8]) -> bool {
-    let mut lines = prefix.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
-    let is_command = |line: &[u8]| line.starts_with(b"$ ") || line.starts_with(b"% ");
-    let first = lines.find(|line| !line.is_empty() && !is_command(line)).unwrap_or_default();
-    let starts_with =
-        |starts: &[&str]| starts.iter().any(|text| first.starts_with(text.as_bytes()));
+    /// `curl` prints three lines of progress after its command line.
+    const MAX_LINES_ABOVE: usize = 4;
+
+    let lines = prefix.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+    let mut lines = lines.filter(|line| !line.is_empty()).take(MAX_LINES_ABOVE + 1);
     let is_found = |metric: &Metric| memchr::memmem::find(prefix, metric.name.as_bytes()).is_some();
-    starts_with(&["# HELP ", "# TYPE "])
-        || starts_with(&[
-            "apiserver_",
-            "etcd_",
-            "tikv_",
-            "grpc_server_",
-            "vault_",
-            "nomad_",
-            "consul_",
-        ]) && known_metrics().iter().any(is_found)
+    let first = lines.find(|line| may_start_dump(line));
+    first.is_some_and(|first| first.starts_with(b"#") || known_metrics().iter().any(is_found))
+}
+
+/// Returns whether a line is a comment of a dump, or begins like the name of a store's metric.
+pub(super) fn may_start_dump(line: &[u8]) -> bool {
+    const STARTS: [&str; 9] = [
+        "# HELP ",
+        "# TYPE ",
+        "apiserver_",
+        "etcd_",
+        "tikv_",
+        "grpc_server_",
+        "vault_",
+        "nomad_",
+        "consul_",
+    ];
+    STARTS.iter().any(|start| line.trim_ascii_start().starts_with(start.as_bytes()))
 }
 
 /// Reads a dump line by line.
@@ -110,13 +118,13 @@ fn label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
 }
 
 impl Metrics {
-    /// Parses a line such as `name{label="value"} 12`.
-    pub(super) fn line(&mut self, line: &str) {
+    /// Parses a line such as `name{label="value"} 12`. Returns whether it is a sample that is kept.
+    pub(super) fn line(&mut self, line: &str) -> bool {
         let line = line.trim();
         let (name, rest) = line.split_at(line.find(['{', ' ']).unwrap_or(line.len()));
         let metric = known_metrics().iter().find(|metric| metric.name == name);
         if metric.is_none() && !OWN_ID.iter().any(|(known, _)| *known == name) {
-            return;
+            return false;
         }
         let (labels, value) = match rest.strip_prefix('{') {
             Some(rest) => rest.rsplit_once('}').unwrap_or_default(),
@@ -124,7 +132,7 @@ impl Metrics {
         };
         let number = value.split_whitespace().next().and_then(|text| text.parse::<f64>().ok());
         let Some(number) = number.filter(|number| number.is_finite() && *number >= 0.0) else {
-            return;
+            return false;
         };
         // Container metrics are reported for all containers of a host, under the host's instance.
         let pod = label(labels, "pod").filter(|_| name.starts_with("container_"));
@@ -135,7 +143,7 @@ impl Metrics {
                 label(labels, key).is_some_and(|value| value.starts_with(start))
             });
         if is_other_container || !is_selected {
-            return;
+            return false;
         }
         let instance = label(labels, "instance").map(|instance| pod.unwrap_or(instance));
         let instance = instance.filter(|name| {
@@ -150,6 +158,7 @@ impl Metrics {
                     OWN_ID.iter().find_map(|(_, id)| label(labels, id)).map(str::to_owned)
             }
         }
+        true
     }
 
     /// Adds a span for each instance; one without values if no metric was known.
@@ -243,7 +252,7 @@ etcd_server_has_leader 1
         assert!(is_dump(DUMP.as_bytes()));
         assert!(!is_dump(b"{\"msg\":\"see etcd_server_has_leader\"}"));
         let mut metrics = Metrics::default();
-        DUMP.lines().for_each(|line| metrics.line(line));
+        assert_eq!(DUMP.lines().filter(|line| metrics.line(line)).count(), 5);
         let mut traces = TraceSet::default();
         metrics.finish(&mut traces);
         assert_eq!(traces.resources[0].attributes[2], text(MEMBER, "a1"));

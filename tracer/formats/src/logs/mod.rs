@@ -3,9 +3,9 @@
 //!
 //! A line passes through these stages:
 //!
-//! 1. `reader.rs` selects relevant lines by marker substrings; `warnings.rs` groups other warnings.
-//! 2. `line.rs` strips the envelope, with `nested.rs` and `hclog.rs` for JSON and `rows.rs` for tables.
-//! 3. `matcher.rs` matches a message from a store's table in `stores/`; `schema.rs` defines the format.
+//! 1. `envelope/` removes what tools put around it, and `program.rs` identifies its author.
+//! 2. `reader.rs` selects relevant lines by marker substrings; `warnings.rs` groups other warnings.
+//! 3. `line.rs` parses it, and `matcher.rs` matches a message from a store's table in `stores/`.
 //! 4. `dispatch.rs` passes the message to the node that logged it (`node.rs`).
 //! 5. `request.rs` merges the lines about one request.
 //! 6. `spans.rs` builds the spans, with the attributes defined in `attributes.rs`.
@@ -26,47 +26,61 @@ mod brackets;
 #[doc(hidden)]
 pub mod details;
 mod dispatch;
+pub(crate) mod envelope;
 mod fields;
+mod file_names;
 mod functions;
 mod hclog;
 mod identity;
 mod join;
+mod klog;
 mod kube_audit;
 mod kube_traces;
 mod line;
 mod matcher;
 mod metrics;
-mod nested;
 mod node;
+pub(crate) mod normalize;
 mod overlap;
 mod pairs;
+mod program;
 mod reader;
 mod request;
-mod rows;
 mod schema;
+mod source;
 mod spans;
 mod template;
 pub(crate) mod tidb;
 mod time;
-mod truncated;
+mod times;
 mod warnings;
-mod wrapped;
 
 #[doc(hidden)]
-pub use attributes::{IN_ARCHIVE, name_after_node};
-pub use attributes::{is_of_log, name_file, tell_nodes_apart};
+pub use attributes::name_after_node;
+pub use attributes::{is_of_log, tell_nodes_apart};
 pub use details::strip_details;
+pub(crate) use file_names::container_of;
+pub use file_names::name_file;
+#[doc(hidden)]
+pub use file_names::{IN_ARCHIVE, NodeNames};
 pub use functions::as_functions;
 pub use join::join;
+pub(crate) use kube_traces::year_in_header;
+pub(crate) use line::own_time;
 #[doc(hidden)]
 pub use matcher::event_kinds;
 #[doc(hidden)]
 pub use metrics::{Metric, known_metrics};
 pub use overlap::{Deduplicator, Overlap};
-pub(crate) use reader::{LogReader, SkipCounts, has_warnings, is_log, may_become_log};
+#[doc(hidden)]
+pub use program::{KUBERNETES_CLIENT, UNKNOWN_PROGRAM, is_api_server, rank};
+pub(crate) use program::{Program, has_sign, has_warnings, is_log};
+pub(crate) use reader::{LogReader, SkipCounts};
 #[doc(hidden)]
 pub use schema::EventKind;
-pub(crate) use truncated::{count_truncated, truncation_width};
+#[doc(hidden)]
+pub use source::LogSource;
+pub(crate) use time::{LogTime, year_after};
 
 /// Span name of a single store request, which TiDB logs separately from its statement.
 #[doc(hidden)]

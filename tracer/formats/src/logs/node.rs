@@ -46,6 +46,19 @@ pub(super) struct Entry<'a> {
     pub(super) tag: Option<&'static str>,
 }
 
+impl<'a> Entry<'a> {
+    /// Creates the entry of an event, from its time in nanoseconds and its line number.
+    pub(super) fn of_event(
+        name: &'static str,
+        store: &'static Store,
+        quote: &'a str,
+        (at_ns, line): (u64, u64),
+    ) -> Entry<'a> {
+        let kind = MessageKind::Event(EventKind::new(name));
+        Entry { at_ns, resolution_ns: 1, line, kind, store, quote, tag: None }
+    }
+}
+
 /// A node event.
 #[derive(Clone, Debug)]
 pub(super) struct NodeEvent {

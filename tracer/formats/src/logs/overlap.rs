@@ -5,7 +5,8 @@
 //! another once is kept twice. Records are compared as root spans, by their times and content, so
 //! line prefixes and line numbers do not matter.
 //!
-//! Two files belong to one node if they state the same member id, or else have the same node name.
+//! Two files belong to one node if they state the same member id, or else have the same node name,
+//! or are of one program in one pod, such as a current and a previous log.
 //! They belong to different nodes if they state different ids, or names or hosts of which neither
 //! contains the other. Where neither is known, one shared record with a measured duration or a
 //! sub-millisecond timestamp shows that they are the same node.
@@ -21,9 +22,12 @@ use std::mem;
 
 use foldhash::fast::RandomState;
 
-use super::attributes::{EVENT, FILE, IN_ARCHIVE, INSTANCE, MEMBER, is_of_log, node_of};
+use super::attributes::{EVENT, FILE, INSTANCE, MEMBER, is_of_log};
 use super::details::{self, is_annotation};
+use super::file_names::IN_ARCHIVE;
+use super::program::KUBERNETES_CLIENT;
 use super::schema::EventKind;
+use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Happening, Resource, Span, TraceId, TraceSet, Value, find};
 
@@ -103,6 +107,9 @@ struct Source {
     name: ArcStr,
     /// Whether the log states the name; otherwise it comes from the file name.
     is_name_stated: bool,
+    /// The pod or host in the labels of its lines, or else the name that its path gives it.
+    origin: ArcStr,
+    service: ArcStr,
     /// Whether it is a metrics dump, whose file name must not become that of a node.
     is_dump: bool,
     /// Empty if the log states none.
@@ -117,13 +124,21 @@ struct Source {
 impl Source {
     /// Returns whether both are logs of one node, or `None` if their names and ids leave it open.
     fn is_same_node(&self, other: &Source) -> Option<bool> {
-        if self.is_dump != other.is_dump {
+        let is_client = |source: &Source| *source.service == *KUBERNETES_CLIENT;
+        if self.is_dump != other.is_dump || is_client(self) != is_client(other) {
             return Some(false);
         }
         if !self.member.is_empty() && !other.member.is_empty() {
             return Some(self.member == other.member);
         }
         if self.name == other.name {
+            return Some(true);
+        }
+        // Only the log with the start of the process has the name that the member gives itself.
+        let has_own_name = |source: &Source| source.name != source.origin;
+        let is_same_origin = self.origin == other.origin && self.service == other.service;
+        if is_same_origin && self.file != other.file && !(has_own_name(self) && has_own_name(other))
+        {
             return Some(true);
         }
         // Kubernetes names the pod `etcd-HOST`.
@@ -308,6 +323,22 @@ impl Deduplicator {
         by_files.into_iter().map(overlap).collect()
     }
 
+    /// Describes the overlaps; many of them, as a bundle with two copies of each log has, in one line.
+    #[doc(hidden)]
+    pub fn notes(&self) -> Vec<String> {
+        const LISTED_MAX: usize = 2;
+
+        let overlaps = self.overlaps();
+        if overlaps.len() <= LISTED_MAX {
+            return overlaps.iter().map(Overlap::to_string).collect();
+        }
+        let records: usize = overlaps.iter().map(|overlap| overlap.records).sum();
+        vec![format!(
+            "{} pairs of files overlap: {records} log records in both, counted once",
+            overlaps.len()
+        )]
+    }
+
     /// Returns the index and the source of each record in `batch`, and the traces with child spans.
     fn roots(
         &mut self,
@@ -344,8 +375,12 @@ impl Deduplicator {
         let key = (input, [file.clone(), name.clone(), member.clone()]);
         let index = *self.source_indices.entry(key).or_insert(next);
         if index == next {
+            let [label, file_node, service] = [details::LABEL, details::FILE_NODE, SERVICE_NAME]
+                .map(|key| text_of(resource, key));
             let mut source = Source {
-                is_name_stated: !name.is_empty() && *name != *node_of(&file),
+                is_name_stated: !name.is_empty() && (name != file_node || !label.is_empty()),
+                origin: if label.is_empty() { file_node } else { label },
+                service,
                 is_dump,
                 file,
                 name,
@@ -354,7 +389,7 @@ impl Deduplicator {
                 first_end_ns: u64::MAX,
                 last_end_ns: u64::MAX,
             };
-            let first = [&source.name]
+            let first = [&source.name, &source.origin]
                 .into_iter()
                 .chain(Some(&source.member).filter(|id| !id.is_empty()))
                 .map(|text| *self.first_sources.entry((is_dump, text.clone())).or_insert(index))
@@ -483,10 +518,14 @@ impl Deduplicator {
 
 /// Returns the file, the node name and the member id of a resource.
 fn identity(resource: &Resource) -> [ArcStr; 3] {
-    [FILE, INSTANCE, MEMBER].map(|key| match find(&resource.attributes, key) {
+    [FILE, INSTANCE, MEMBER].map(|key| text_of(resource, key))
+}
+
+fn text_of(resource: &Resource, key: &str) -> ArcStr {
+    match find(&resource.attributes, key) {
         Some(Value::Str(text)) => text.clone(),
         _ => ArcStr::default(),
-    })
+    }
 }
 
 fn is_record(span: &Span) -> bool {

@@ -189,6 +189,9 @@ pub(super) struct Message {
     /// Whether its peer is the node itself.
     #[serde(default)]
     pub(super) is_about_self: bool,
+    /// Whether a client of the Kubernetes API logs it, unless the log is known to be a server's.
+    #[serde(default)]
+    pub(super) is_of_client: bool,
     /// The name of a timer that it starts.
     pub(super) starts: Option<String>,
     /// The timer that gives the event its duration, and the milliseconds from which that is an event.

@@ -35,6 +35,11 @@ impl<'a> Values<'a> {
             self.set(Field::Member, value.clone());
             return self.set(Field::Peer, value);
         }
+        // etcd publishes its name as a part of `{Name:n1 ClientURLs:[...]}`.
+        if let (Field::Name, Some(rest)) = (field, value.strip_prefix("{Name:")) {
+            let name = rest.split(' ').next().unwrap_or_default().to_owned();
+            return self.set(Field::Name, Cow::Owned(name));
+        }
         let field = if field == Field::TookMilliseconds { Field::Took } else { field };
         if let Some(place) = self.values.get_mut(field as usize)
             && !value.is_empty()

@@ -9,20 +9,20 @@ pub(super) use crate::calendar::year_of;
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The days of a mean year.
-pub(super) const YEAR_DAYS: f64 = 365.2425;
+const YEAR_DAYS: f64 = 365.2425;
 const MONTHS: [&[u8; 3]; 12] = [
     b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
 ];
 
 /// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct LogTime {
+pub(crate) struct LogTime {
     /// Nanoseconds since the Unix epoch.
-    pub(super) ns: u64,
+    pub(crate) ns: u64,
     /// Resolution in nanoseconds.
     pub(super) resolution_ns: u64,
     /// Whether it has no zone. It is then local time, and is read as UTC.
-    pub(super) is_local: bool,
+    pub(crate) is_local: bool,
 }
 
 impl LogTime {
@@ -101,7 +101,7 @@ impl Reader<'_> {
             self.bytes = self.bytes.get(1..).unwrap_or_default();
         }
         let sign = match self.bytes.first()? {
-            b'Z' => return Some(0),
+            b'Z' => return self.sign(b"Z").map(|_| 0),
             sign @ (b'+' | b'-') => *sign,
             _ => return None,
         };
@@ -130,7 +130,23 @@ fn log_time(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -
 
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.
 pub(super) fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
+    read_timestamp(&mut Reader { bytes }, year)
+}
+
+/// Like [`parse_timestamp`], and also returns the length of the timestamp in bytes.
+pub(super) fn split_timestamp(bytes: &[u8], year: u64) -> Option<(LogTime, usize)> {
     let mut reader = Reader { bytes };
+    let time = read_timestamp(&mut reader, year)?;
+    Some((time, bytes.len() - reader.bytes.len()))
+}
+
+/// Returns the year of the day that is `days` after the Unix epoch, give or take a day.
+pub(crate) fn year_after(days: u64) -> u64 {
+    1970 + (days as f64 / YEAR_DAYS) as u64
+}
+
+fn read_timestamp(reader: &mut Reader<'_>, year: u64) -> Option<LogTime> {
+    let bytes = reader.bytes;
     // `W0612 09:14:03.190482`, as Kubernetes writes.
     if let [b'I' | b'W' | b'E' | b'F', date @ ..] = bytes
         && date.first()?.is_ascii_digit()
@@ -173,7 +189,7 @@ pub(super) fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
 
 /// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
 /// determines the unit.
-fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<LogTime> {
+fn since_epoch(number: u64, digits: usize, reader: &mut Reader<'_>) -> Option<LogTime> {
     let unit = match digits {
         9..=10 => SECOND_NS,
         13 => 1_000_000,

@@ -12,10 +12,10 @@ use aho_corasick::AhoCorasick;
 use super::brackets;
 use super::details::ERROR_LEVEL;
 use super::line::{self, Body, Line};
-use super::nested::NestedLines;
 use super::node::NodeEvent;
 use super::schema::EventKind;
 use super::time::parse_timestamp;
+use super::times::LineTimes;
 
 /// The level of a warning or error in the formats of TiDB, hclog, NATS, zap, capnslog, `tracing`
 /// and slog, and in those of Python, PostgreSQL, nginx and logfmt.
@@ -57,7 +57,7 @@ const LEVELS: &[&str] = &[
     r#""level":"ERROR""#,
     r#""level":"warning""#,
 ];
-/// Maximum number of templates per input, which bounds memory. Further ones count as [`OTHERS`].
+/// Maximum number of templates per source, which bounds memory. Further ones count as [`OTHERS`].
 const TEMPLATES_MAX: usize = 200;
 const OTHERS: &str = "(other messages)";
 /// Maximum number of words of a template.
@@ -68,13 +68,13 @@ fn levels() -> Option<&'static AhoCorasick> {
     SEARCHER.get_or_init(|| AhoCorasick::new(LEVELS).ok()).as_ref()
 }
 
-/// The unrecognized warnings of one input, by the source in their envelope and by template.
+/// The unrecognized warnings of one source, by template.
 #[derive(Default)]
-pub(super) struct Warnings(BTreeMap<(Option<String>, String), NodeEvent>);
+pub(super) struct Warnings(BTreeMap<String, NodeEvent>);
 
 impl Warnings {
     /// Counts the warnings among `lines`, the first of which has the 1-based number `first_line`.
-    pub(super) fn scan(&mut self, lines: &[u8], first_line: u64, year: u64) {
+    pub(super) fn scan(&mut self, lines: &[u8], first_line: u64, year: u64, times: &LineTimes) {
         let Some(levels) = levels() else { return };
         self.scan_klog(lines, first_line, year);
 
@@ -83,10 +83,11 @@ impl Warnings {
             let start = memchr::memrchr(b'\n', &rest[..found.start()]).map_or(0, |end| end + 1);
             number += memchr::memchr_iter(b'\n', &rest[..start]).count() as u64;
             let end = memchr::memchr(b'\n', &rest[start..]).map_or(rest.len(), |end| start + end);
-            let nested = NestedLines { has_known_message: &|text| levels.is_match(text), year };
             let level = LEVELS[found.pattern().as_usize()].to_ascii_lowercase();
             let is_error = !["warn", "wrn", " w |"].iter().any(|word| level.contains(word));
-            let line = line::unwrap(String::from_utf8_lossy(&rest[start..end]), &nested);
+            let text = String::from_utf8_lossy(&rest[start..end]);
+            let mut line = Line::parse(&text, year);
+            line.log_time = line.log_time.or_else(|| times.of(number));
             self.add(&line, is_error, number, year);
             rest = &rest[end..];
         }
@@ -103,7 +104,7 @@ impl Warnings {
                 parse_timestamp(rest, year).zip(text.split_once("] "))
                 && levels().is_none_or(|levels| !levels.is_match(&*text))
             {
-                self.count((None, template(message)), *level != b'W', number, time.ns);
+                self.count(template(message), *level != b'W', number, time.ns);
             }
         }
     }
@@ -112,36 +113,26 @@ impl Warnings {
         let (template, log_time) = match &line.body {
             Body::Fields(_) => (template(line.message().unwrap_or_default()), line.log_time),
             Body::Text(text) => {
-                let Some(level) = levels().and_then(|levels| levels.find(&**text)) else { return };
+                // A JSON record has its level in another field than its message.
+                let level = levels().and_then(|levels| levels.find(&**text));
+                let level = level.map_or(0..0, |level| level.range());
                 let fields = brackets::fields(text);
                 let message = fields.as_ref().and_then(|fields| fields.first());
-                let message = message.map_or(&text[level.end()..], |(_, message)| message);
+                let message = message.map_or(&text[level.end..], |(_, message)| message);
                 (
                     template(message),
-                    line::last_timestamp(&text[..level.start()], year).or(line.log_time),
+                    line::last_timestamp(&text[..level.start], year).or(line.log_time),
                 )
             }
-            Body::Nested(text) => {
-                // `tracing` puts the message into an object of its own.
-                let Some((_, rest)) = text.split_once(r#""fields":{"message":""#) else { return };
-                (template(rest.split('"').next().unwrap_or_default()), line.log_time)
-            }
         };
-        let key = (line.source.as_deref().map(str::to_owned), template);
-        self.count(key, is_error, number, log_time.map_or(0, |log_time| log_time.ns));
+        self.count(template, is_error, number, log_time.map_or(0, |log_time| log_time.ns));
     }
 
-    fn count(
-        &mut self,
-        mut key: (Option<String>, String),
-        is_error: bool,
-        number: u64,
-        at_ns: u64,
-    ) {
-        if key.1.is_empty() || self.0.len() >= TEMPLATES_MAX && !self.0.contains_key(&key) {
-            key = (None, OTHERS.to_owned());
+    fn count(&mut self, mut key: String, is_error: bool, number: u64, at_ns: u64) {
+        if key.is_empty() || self.0.len() >= TEMPLATES_MAX && !self.0.contains_key(&key) {
+            key = OTHERS.to_owned();
         }
-        let group = self.0.entry(key).or_insert_with_key(|(_, template)| NodeEvent {
+        let group = self.0.entry(key).or_insert_with_key(|template| NodeEvent {
             count: 0,
             message: Some(template.clone()),
             ..NodeEvent::new(EventKind::WARNING, (at_ns, at_ns), number)
@@ -154,9 +145,14 @@ impl Warnings {
         }
     }
 
-    /// Removes and returns the groups, each with its source.
-    pub(super) fn take(&mut self) -> impl Iterator<Item = (Option<String>, NodeEvent)> + use<> {
-        std::mem::take(&mut self.0).into_iter().map(|((source, _), group)| (source, group))
+    /// Returns whether any warning has a date.
+    pub(super) fn is_dated(&self) -> bool {
+        self.0.values().any(|group| group.end_ns > 0)
+    }
+
+    /// Removes and returns the groups.
+    pub(super) fn take(&mut self) -> impl Iterator<Item = NodeEvent> + use<> {
+        std::mem::take(&mut self.0).into_values()
     }
 }
 

@@ -45,7 +45,7 @@ fn unsupported_formats_are_rejected_by_name() {
             "a start, and an end or a duration",
         ),
         ("<!doctype html><title>Log in</title>", "a web page"),
-        ("PK\u{3}\u{4}xxxx", "ZIP"),
+        ("PK\u{3}\u{4}xxxx", "archive is truncated"),
     ] {
         let error = read(text.as_bytes()).unwrap_err().to_string();
         assert!(error.contains(expected), "{text} gave {error}");

@@ -4,6 +4,7 @@ pub(crate) mod details;
 pub(crate) mod joined;
 pub(crate) mod waits;
 
+pub(crate) use raftlens_formats::logs::is_api_server;
 use raftlens_formats::logs::{READ_ROUND, STORE_REQUEST};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_formats::logs::EventKind;
+use raftlens_formats::logs::{EventKind, rank};
 use raftlens_model::duration::write_duration;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::view::{Key, SpanView};
@@ -114,9 +114,10 @@ impl Logs {
             NodeLog::new(name, store.clone(), member(), resource_text(resource, "service.version"))
         });
         // Where the API server and its data store share a file, the store decides the rules.
-        if *node.store == *KUBERNETES {
+        if rank(&store) > rank(&node.store) {
             node.store = store;
         }
+        node.complete_identity(resource);
         node.add(kind, event);
     }
 
@@ -195,6 +196,13 @@ impl Logs {
 
     pub(super) fn all(&self) -> impl Iterator<Item = &NodeLog> + Clone {
         self.nodes.all().iter()
+    }
+
+    /// Iterates over the nodes that the report is about. Beside a server, clients and unknown
+    /// programs are only context.
+    pub(super) fn subjects(&self) -> impl Iterator<Item = &NodeLog> + Clone {
+        let best = self.all().map(|node| rank(&node.store)).max().unwrap_or(0);
+        self.all().filter(move |node| rank(&node.store) >= best.min(rank(KUBERNETES)))
     }
 
     /// Returns the nodes that have an event of this kind. A rule that runs for each request uses

@@ -1,5 +1,7 @@
 //! The structured verdict on a logged request: cause, confidence, cited lines and alternatives.
 
+use raftlens_formats::logs::details::UNIDENTIFIED_MEMBER;
+
 use std::fmt;
 
 use raftlens_formats::logs::details::AUTHORIZATION;
@@ -76,7 +78,7 @@ impl Diagnosis {
 
     /// Adds a member at fault, unless its name is unknown.
     pub(super) fn on(mut self, member: &str) -> Self {
-        let is_named = !["", UNNAMED_MEMBER, UNNAMED_PEER].contains(&member);
+        let is_named = !["", UNNAMED_MEMBER, UNNAMED_PEER, UNIDENTIFIED_MEMBER].contains(&member);
         if is_named && self.members.iter().all(|known| **known != *member) {
             self.members.push(member.into());
         }
@@ -87,7 +89,8 @@ impl Diagnosis {
     pub(super) fn cite(mut self, lines: impl IntoIterator<Item = Evidence>) -> Self {
         for new in lines {
             let is_same = |old: &Evidence| {
-                (&old.node, old.line) == (&new.node, new.line)
+                old.node == new.node
+                    && old.is_same_record(&new)
                     && (new.line > 0 || old.text == new.text)
             };
             if !self.evidence.iter().any(is_same) {

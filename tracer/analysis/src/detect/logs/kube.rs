@@ -1,7 +1,7 @@
 //! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
 //! etcd, by etcd's logs.
 
-use raftlens_formats::logs::details::AUTHORIZATION;
+use raftlens_formats::logs::details::{AUTHENTICATION, AUTHORIZATION};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
@@ -97,11 +97,12 @@ fn find_cause(
             ..measured(request, logs, &[Layer::Queue]).unwrap_or_else(unnamed)
         };
     }
-    if logs
-        .details
-        .get(request.trace_id)
-        .is_some_and(|detail| detail.tag.as_deref() == Some(AUTHORIZATION))
-    {
+    let tag = logs.details.get(request.trace_id).and_then(|detail| detail.tag.as_deref());
+    if tag == Some(AUTHENTICATION) {
+        let summary = "slow authentication, usually a token webhook or an OIDC provider";
+        return Diagnosis::confirmed(Cause::Authentication, summary).with_topic("token_review");
+    }
+    if tag == Some(AUTHORIZATION) {
         let unnamed = || {
             Diagnosis::confirmed(Cause::Authentication, "slow authorization, usually a webhook")
                 .with_topic(AUTHORIZATION)

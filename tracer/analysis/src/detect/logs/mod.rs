@@ -41,7 +41,8 @@ pub(crate) mod tikv_metrics;
 pub(crate) mod verdict;
 pub(crate) mod waits_of_node;
 
-use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, Logged};
+use crate::account::logs::is_api_server;
+use crate::account::logs::{ETCD, HASHICORP, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::detect::logs::cluster::Logs;
 use crate::requests::explanation::Explanation;
@@ -60,7 +61,7 @@ fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis 
         diagnosis
     } else if event_findings::applies(request, logged) {
         event_findings::diagnose(request, logged, logs)
-    } else if *logged.store == *KUBERNETES {
+    } else if is_api_server(&logged.store) {
         kube::diagnose(request, logged, logs)
     } else {
         verdict::diagnose(request, logged, logs)
@@ -75,7 +76,7 @@ fn complete(diagnosis: Diagnosis, request: &Attribution, logged: &Logged) -> Dia
 
 /// Whether a request is from the log of a store's client, and so is judged after the store's own.
 pub(super) fn is_of_caller(request: &Attribution) -> bool {
-    request.facts.logged.as_ref().is_some_and(|logged| *logged.store == *KUBERNETES)
+    request.facts.logged.as_ref().is_some_and(|logged| is_api_server(&logged.store))
 }
 
 impl Logs {

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use raftlens_formats::logs::EventKind;
-use raftlens_model::{ArcStr, Happening};
+use raftlens_model::{ArcStr, Happening, Resource};
 
 use super::events::{Event, Events, Window};
 use super::memo::Memo;
 use crate::account::logs::{ETCD, HASHICORP, LIBRARIES};
-use crate::results::evidence::{Evidence, NodeName};
+use crate::results::evidence::{Evidence, NodeName, resource_text};
 use crate::results::logs::Diagnosis;
 
 /// Limit for the events of one kind and node, which take about 130 bytes each.
@@ -40,6 +40,17 @@ pub(crate) struct NodeLog {
 impl NodeLog {
     pub(super) fn new(name: NodeName, store: ArcStr, member: ArcStr, version: ArcStr) -> NodeLog {
         NodeLog { name, store, member, version, ..NodeLog::default() }
+    }
+
+    /// Takes the member id and the version from a further file of the node; only some state them.
+    pub(super) fn complete_identity(&mut self, resource: Option<&Resource>) {
+        for (own, key) in
+            [(&mut self.member, "raft.member_id"), (&mut self.version, "service.version")]
+        {
+            if own.is_empty() {
+                *own = resource_text(resource, key);
+            }
+        }
     }
 
     pub(super) fn add(&mut self, kind: EventKind, mut event: Event) {

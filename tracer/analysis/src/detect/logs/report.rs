@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_formats::logs::EventKind;
-use raftlens_formats::logs::details::ERROR_LEVEL;
+use raftlens_formats::logs::details::{ERROR_LEVEL, UNIDENTIFIED_MEMBER};
+use raftlens_formats::logs::{EventKind, UNKNOWN_PROGRAM, rank};
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
@@ -30,13 +30,7 @@ impl LogReport {
     pub fn new(reads: &Logs, writes: &Logs) -> LogReport {
         let mut report = LogReport { dumps: reads.dumps().len(), ..LogReport::default() };
         let summaries = [&reads.summary, &writes.summary];
-        let of_requests = summaries.iter().flat_map(|summary| &summary.nodes);
-        let mut stores: BTreeMap<&ArcStr, &ArcStr> = of_requests.collect();
-        stores.extend(reads.all().map(|node| (&node.name.name, &node.store)));
-        stores.retain(|name, _| !reads.aliases.contains(*name));
-        for store in stores.into_values() {
-            *report.nodes.entry(store.clone()).or_default() += 1;
-        }
+        report.add_members(reads, summaries.iter().flat_map(|summary| &summary.nodes));
         report.add_requests(summaries.iter().flat_map(|summary| summary.causes.values()));
         for (kind, durations) in summaries.iter().flat_map(|summary| &summary.ordinary) {
             report.durations.entry(*kind).or_default().merge(durations);
@@ -54,7 +48,7 @@ impl LogReport {
             .fold(0, u64::saturating_add);
         report.bursts = count_bursts(reads.summary.seconds.union(&writes.summary.seconds));
         let selected = reads.period.unwrap_or(Window::ALL);
-        let of_logs = reads.all().filter_map(|node| node.period());
+        let of_logs = reads.subjects().filter_map(|node| node.period());
         let of_logs =
             of_logs.map(|log| (log.from_ns.max(selected.from_ns), log.to_ns.min(selected.to_ns)));
         let of_logs = of_logs.filter(|(from_ns, to_ns)| from_ns <= to_ns);
@@ -63,7 +57,34 @@ impl LogReport {
         report.add_events_and_metrics(reads);
         report.warnings = warnings(reads);
         report.limits = report.input_limits();
+        report.limits.extend(mixed_members(reads));
         report
+    }
+
+    /// Lists the nodes by store. `of_requests` has the name and the store of those that served any.
+    fn add_members<'a>(
+        &mut self,
+        logs: &'a Logs,
+        of_requests: impl Iterator<Item = (&'a ArcStr, &'a ArcStr)>,
+    ) {
+        let mut stores: BTreeMap<&ArcStr, &ArcStr> = BTreeMap::new();
+        for (name, store) in
+            of_requests.chain(logs.all().map(|node| (&node.name.name, &node.store)))
+        {
+            let known = stores.entry(name).or_insert(store);
+            if rank(store) >= rank(known) {
+                *known = store;
+            }
+        }
+
+        let has_known = stores.values().any(|store| ***store != *UNKNOWN_PROGRAM);
+        for (name, store) in stores {
+            let is_member = !logs.aliases.contains(name) && **name != *UNIDENTIFIED_MEMBER;
+            if is_member && !(has_known && **store == *UNKNOWN_PROGRAM) {
+                *self.nodes.entry(store.clone()).or_default() += 1;
+                self.members.entry(store.clone()).or_default().push(name.clone());
+            }
+        }
     }
 
     fn add_requests<'a>(&mut self, causes: impl Iterator<Item = &'a CauseTotals>) {
@@ -106,8 +127,9 @@ impl LogReport {
     fn add_events_and_metrics(&mut self, logs: &Logs) {
         let has_requests = !self.findings.is_empty();
         // Metrics cover a long time, and so do not stand beside what the logged requests show.
+        let is_explained = self.findings.iter().any(|old| old.diagnosis.cause != Cause::Unknown);
         let is_wanted =
-            |cause| !has_requests || self.findings.iter().any(|old| old.diagnosis.cause == cause);
+            |cause| !is_explained || self.findings.iter().any(|old| old.diagnosis.cause == cause);
         let dumps = logs.undisputed_dumps().filter_map(|dump| {
             let (diagnosis, ns) =
                 dump.diagnose(logs).filter(|(diagnosis, _)| is_wanted(diagnosis.cause))?;
@@ -131,7 +153,9 @@ impl LogReport {
         for new in of_problems.into_iter().chain(of_events).chain(of_metrics) {
             let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
             let cites = |old: &Evidence| {
-                line.is_some_and(|line| line.line > 0 && line.location() == old.location())
+                line.is_some_and(|line| {
+                    line.line > 0 && line.location() == old.location() && line.is_same_record(old)
+                })
             };
             let is_cited = self.findings.iter().any(|old| old.diagnosis.evidence.iter().any(cites));
             match self.findings.iter_mut().find(|old| old.diagnosis.cause == cause) {
@@ -209,6 +233,16 @@ impl Logs {
     }
 }
 
+/// Returns a note if the lines of several members are mixed in one file, without labels.
+fn mixed_members(logs: &Logs) -> Option<String> {
+    let mixed = logs.all().find(|node| *node.name.name == *UNIDENTIFIED_MEMBER)?;
+    Some(format!(
+        "{} mixes the lines of several members without a pod or host, so they cannot be told apart; \
+         export the pod name with each line (kubectl logs --prefix), or one file per member",
+        mixed.name.line(0)
+    ))
+}
+
 fn hull(one: (u64, u64), two: (u64, u64)) -> (u64, u64) {
     (one.0.min(two.0), one.1.max(two.1))
 }
@@ -237,7 +271,7 @@ fn merge_digests(mut parts: Vec<&DigestTotals>) -> Option<DigestTotals> {
 
 fn warnings(logs: &Logs) -> Vec<WarningGroup> {
     let mut groups: BTreeMap<&ArcStr, WarningGroup> = BTreeMap::new();
-    for node in logs.all() {
+    for node in logs.subjects() {
         for event in node
             .all(EventKind::WARNING)
             .iter()

@@ -1,5 +1,6 @@
 //! Totals of the slow requests of a log by cause and by statement digest, in bounded memory.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::STORE_REQUEST;
@@ -85,9 +86,11 @@ impl Summary {
 
     /// Returns whether a request would become the example of its cause.
     pub(super) fn is_slowest(&self, request: &Attribution, cause: Cause) -> bool {
-        self.causes
-            .get(&cause)
-            .is_none_or(|totals| totals.example.duration_ns < request.duration_ns)
+        // Of equally slow requests the earlier one wins, in whatever order they are read.
+        let key = |duration_ns, start_ns| (duration_ns, Reverse(start_ns));
+        self.causes.get(&cause).is_none_or(|CauseTotals { example, .. }| {
+            key(example.duration_ns, example.start_ns) < key(request.duration_ns, request.start_ns)
+        })
     }
 
     pub(super) fn add(

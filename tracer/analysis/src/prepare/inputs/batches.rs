@@ -5,16 +5,16 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use raftlens_formats::format::{self, Format, Notice, SpanStream, Warning};
-use raftlens_formats::logs::{Deduplicator, name_file};
+use raftlens_formats::logs::{Deduplicator, LogSource, NodeNames};
 use raftlens_model::TraceSet;
 use raftlens_model::redact::Redactors;
 use raftlens_model::repair::{Repairs, repair};
 
 use super::{Input, InputError, InputNote, Reader, Reading, describe_warning, list_names};
-use crate::prepare::inputs::directory::Directory;
+use crate::prepare::inputs::directory::{Directory, node_names};
 use crate::prepare::stored::is_export;
 
 /// Maximum number of files open at once: half of the default limit of macOS.
@@ -34,6 +34,11 @@ pub struct Inputs {
     reading: Reading,
     redactors: Redactors,
     has_spans: bool,
+    node_names: NodeNames,
+    /// The error of the first input that turned out to be unrelated only at its end.
+    unrelated: Option<InputError>,
+    /// The sources of the logs that have ended.
+    pub(crate) sources: Vec<LogSource>,
     /// `None` for a single input, and after the last batch.
     deduplicator: Option<Deduplicator>,
     /// The messages of the readers, each with the inputs that it is about.
@@ -101,7 +106,14 @@ impl Position {
     fn peek(name: String, path: PathBuf, reading: &Reading) -> Result<Position, InputError> {
         let mut position =
             Position { name, source: Source::Closed(path.clone()), reached_ns: 0, deferred: None };
-        let first = position.next_batch(reading)?.unwrap_or_default();
+        let first = match position.next_batch(reading) {
+            // Reading it again accounts for its sources.
+            Err(error) if error.is_unrelated() && matches!(position.source, Source::Stream(_)) => {
+                None
+            }
+            first => first?,
+        };
+        let first = first.unwrap_or_default();
         position.reached_ns = first.spans.iter().map(|span| span.start_ns).min().unwrap_or(0);
         position.source = Source::Closed(path);
         Ok(position)
@@ -137,6 +149,13 @@ impl Inputs {
             redactors: Redactors::new(reading.redaction),
             reading,
             has_spans: false,
+            node_names: node_names(given.iter().filter_map(|input| match input {
+                Input::Path(path) => Some(path.as_path()),
+                Input::Reader(name, _) => Some(Path::new(name)),
+                Input::Traces(..) => None,
+            })),
+            unrelated: None,
+            sources: Vec::new(),
             deduplicator: None,
             messages: BTreeMap::new(),
             notes: Vec::new(),
@@ -228,11 +247,11 @@ impl Inputs {
     /// Passes batches to `add` while a single input can be parsed in parallel. This is faster than
     /// [`next_batch`](Self::next_batch), which must then read on.
     pub(crate) fn feed(&mut self, add: &mut (dyn FnMut(TraceSet) + Send)) {
-        let Inputs { all, reading, redactors, repairs, is_verbatim, .. } = self;
+        let Inputs { all, reading, redactors, repairs, is_verbatim, node_names, .. } = self;
         let [Position { name, source: Source::Stream(stream), .. }] = &mut all[..] else { return };
 
         let in_parallel = |batch: &mut TraceSet| {
-            name_file(batch, name);
+            node_names.name_file(batch, name);
             reading.map_spans(batch);
             redactors.apply(batch);
         };
@@ -254,7 +273,10 @@ impl Inputs {
                 return Ok(None);
             }
             self.finish(None);
-            return Err(InputError::NoSpans { inputs: self.names() });
+            return Err(self
+                .unrelated
+                .take()
+                .unwrap_or(InputError::NoSpans { inputs: self.names() }));
         };
 
         self.reading.map_spans(&mut batch);
@@ -269,7 +291,15 @@ impl Inputs {
     fn next_unique(&mut self) -> Result<Option<TraceSet>, InputError> {
         while let Some(index) = self.furthest_behind() {
             let input = &mut self.all[index];
-            let Some(mut batch) = input.next_batch(&self.reading)? else {
+            let next = match input.next_batch(&self.reading) {
+                // Only its end shows that a bundle has nothing of use.
+                Err(error) if error.is_unrelated() => {
+                    self.unrelated.get_or_insert(error);
+                    None
+                }
+                next => next?,
+            };
+            let Some(mut batch) = next else {
                 self.close(index);
                 continue;
             };
@@ -287,7 +317,7 @@ impl Inputs {
             self.open.push(Reverse((input.reached_ns, index)));
             self.has_spans = true;
 
-            name_file(&mut batch, &input.name);
+            self.node_names.name_file(&mut batch, &input.name);
             if let Some(deduplicator) = &mut self.deduplicator {
                 deduplicator.filter(index, &mut batch);
             }
@@ -302,8 +332,8 @@ impl Inputs {
     fn held_back(&mut self) -> Option<TraceSet> {
         let mut deduplicator = self.deduplicator.take()?;
         let rest = deduplicator.finish();
-        for overlap in deduplicator.overlaps() {
-            self.note(InputNote::Line(overlap.to_string()));
+        for line in deduplicator.notes() {
+            self.note(InputNote::Line(line));
         }
         (!rest.spans.is_empty()).then_some(rest)
     }
@@ -319,6 +349,13 @@ impl Inputs {
         if index == 0 {
             self.format = Some(stream.format());
         }
+
+        self.sources.extend(stream.sources().iter().map(|source| {
+            let member = Some(&*source.file).filter(|member| !member.is_empty());
+            let file =
+                member.map_or(input.name.clone(), |member| format!("{}/{member}", input.name));
+            LogSource { file, ..source.clone() }
+        }));
 
         self.warnings.extend(stream.warnings());
         let warnings =

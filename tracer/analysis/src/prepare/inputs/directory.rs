@@ -5,6 +5,7 @@ use std::io::BufReader;
 use std::path::{Path, PathBuf};
 
 use raftlens_formats::format::{self, InputFormat, ReadOptions};
+use raftlens_formats::logs::NodeNames;
 use raftlens_model::sorting::Order as _;
 
 use super::open_error;
@@ -55,10 +56,20 @@ impl Directory {
 
         files.order_by(|one, other| one.as_os_str().cmp(other.as_os_str()));
         let skipped = total - files.len();
-        let note =
-            (skipped > 0).then(|| format!("{input}: skipped {skipped} files that are not traces"));
+        let note = (skipped > 0)
+            .then(|| format!("{input}: skipped {skipped} files that are not traces or logs"));
         Ok(Directory { files, note })
     }
+}
+
+/// Returns the node names of the files among some inputs, and below those that are directories.
+pub fn node_names<'a>(inputs: impl IntoIterator<Item = &'a Path>) -> NodeNames {
+    let files = inputs.into_iter().flat_map(|path| match path.is_dir() {
+        // Reading the directory reports its error.
+        true => visible_files(path).unwrap_or_default(),
+        false => vec![path.to_owned()],
+    });
+    NodeNames::of_files(files.map(|path| path.display().to_string()))
 }
 
 /// Lists the files below a directory, without hidden ones and without following links to directories.

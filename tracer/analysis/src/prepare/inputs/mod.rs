@@ -150,6 +150,7 @@ impl Reading {
         let mut limits = ReadOptions::default();
         limits.most_item_bytes = limits.most_item_bytes.max(self.max_item_bytes);
         format::stream_as(reader, &self.format, limits)
+            .map(|stream| stream.with_path(name))
             .map_err(|error| InputError::Format { input: name.to_owned(), error })
     }
 

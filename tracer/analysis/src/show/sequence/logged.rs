@@ -13,7 +13,8 @@ use super::model::{ActivationKind, Emphasis, Label, MessageKind, Sequence};
 use super::raft::LABEL_DIVISOR;
 use super::wording::{capitalized, strength, timed, trace, verdict_title};
 use super::{MAX_LIFELINES, NodeWork};
-use crate::account::logs::{KUBERNETES, Logged};
+use crate::account::logs::Logged;
+use crate::account::logs::is_api_server;
 use crate::account::raft::attribution::Attribution;
 use crate::analysis::{Analysis, Explanation, Request};
 use crate::results::cause::Cause;
@@ -35,7 +36,7 @@ pub(super) fn draw(
 ) -> Option<Sequence> {
     let through_store = || {
         let waits = request.waits_in(assembly)?;
-        let entry = waits.facts.logged.as_deref().filter(|entry| *entry.store == *KUBERNETES)?;
+        let entry = waits.facts.logged.as_deref().filter(|entry| is_api_server(&entry.store))?;
         let inner = logged_callers::callee(analysis, request, &waits)?;
         let caller = Caller {
             name: entry.store.to_string(),

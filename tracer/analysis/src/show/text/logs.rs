@@ -16,7 +16,7 @@ use crate::results::figures::{
 use crate::results::finding::Finding;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
-use crate::show::text::Text;
+use crate::show::text::{Text, sources};
 
 /// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
 const ROWS_MAX: usize = 5;
@@ -75,7 +75,12 @@ pub(super) fn render(
         add_occurrences(document, &nodes.occurrences, top);
     }
     add_warnings(document, found);
+
+    // What the input had.
+    let sources = &text.analysis.breakdown().input.sources;
+    sources::add_table(document, sources);
     document.blank();
+    sources::add_members(document, found, sources);
 
     // The finding of a single dump has quoted it already.
     let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len();
@@ -109,16 +114,8 @@ pub(super) fn notes(document: &mut Document, found: &LogReport, guidelines: &[&F
     };
     document.note(format!(
         "{}: no slow requests or incidents{unknown}; --verbose has details",
-        sources(found)
+        sources::counts(found)
     ));
-}
-
-/// Says which logs and metrics were read.
-fn sources(found: &LogReport) -> String {
-    let mut sources: Vec<String> =
-        found.nodes.iter().map(|(store, nodes)| count(*nodes, &format!("{store} node"))).collect();
-    sources.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
-    sources.join(", ")
 }
 
 fn noun(kind: RecordKind) -> &'static str {
@@ -141,7 +138,7 @@ fn is_dated(epoch_ns: u64) -> bool {
 fn summary(found: &LogReport) -> Vec<String> {
     let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
     let mut fields = vec![
-        sources(found),
+        sources::counts(found),
         period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
     ];
     if let traced @ 1.. = found.traced.count() {

@@ -5,6 +5,7 @@ pub mod caveats;
 mod details;
 pub mod findings;
 mod logs;
+mod sources;
 
 use std::fmt;
 

@@ -143,7 +143,7 @@ fn metrics_resolve_an_ambiguous_log() {
         let explained = explain_all(&[log, metrics]);
         assert_eq!(cause(&explained), Some(expected), "{metrics}");
         let lines = explained.reads.logs().measured_lines();
-        assert!(lines[0].starts_with("waits-for-a-majority: WAL fsync p99 <="), "{lines:?}");
+        assert!(lines[0].starts_with("kiwi: WAL fsync p99 <="), "{lines:?}");
     }
     assert_eq!(cause(&explain("metrics-slow-disk.txt")), Some("disk_sync"));
     assert_eq!(cause(&explain("metrics-in-order.txt")), None);

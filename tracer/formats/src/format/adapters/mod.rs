@@ -16,7 +16,6 @@ pub(crate) mod slow_log;
 pub(crate) mod span_log;
 pub(crate) mod span_text_log;
 mod span_tree;
-pub(crate) mod store_log;
 pub(crate) mod tidb_trace;
 pub(crate) mod tidb_trace_rows;
 pub(crate) mod tracing_forest;

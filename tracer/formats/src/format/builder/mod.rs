@@ -75,6 +75,8 @@ pub struct Builder {
     pub(crate) lookahead_bytes: usize,
     /// The mapping that the caller supplied.
     pub(crate) mapping: Option<Arc<Mapping>>,
+    /// The container that the path of the input names; empty if it names none.
+    pub(crate) container: String,
 }
 
 impl Builder {

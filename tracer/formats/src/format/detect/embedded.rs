@@ -79,6 +79,11 @@ impl EmbeddedJson {
         let inner = first_document(prefix).map(|(_, kind)| (kind.reader)(prefix));
         EmbeddedJson { inner, line: Line::default() }
     }
+
+    /// Creates a reader that passes each document to `inner`.
+    pub(super) fn of(inner: Box<dyn Reader>) -> Self {
+        EmbeddedJson { inner: Some(inner), line: Line::default() }
+    }
 }
 
 impl Reader for EmbeddedJson {

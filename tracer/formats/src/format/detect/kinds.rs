@@ -4,8 +4,8 @@ use std::time::SystemTime;
 
 use super::embedded::{EMBEDDED, EmbeddedJson, STORE_LOG, first_document};
 use super::look_alikes::{is_jaeger_lookalike, is_otlp_lookalike, is_zipkin_lookalike};
-use super::yaml;
 use super::yaml::Yaml;
+use super::{PREFIX_BYTES, yaml};
 use crate::format::adapters::app_map::AppMap;
 use crate::format::adapters::builds::cargo_timings::CargoTimings;
 use crate::format::adapters::builds::go_tests::GoTests;
@@ -17,14 +17,13 @@ use crate::format::adapters::field_lines::FieldLines;
 use crate::format::adapters::graphql_tracing::GraphQlTracing;
 use crate::format::adapters::har::HarFile;
 use crate::format::adapters::logfmt::Logfmt;
-use crate::format::adapters::normalized_log::{NormalizedLog, normalized};
+use crate::format::adapters::normalized_log::NormalizedLog;
 use crate::format::adapters::playwright::PlaywrightTrace;
 use crate::format::adapters::printed_spans::PrintedSpans;
 use crate::format::adapters::ruby_spans::RubySpans;
 use crate::format::adapters::slow_log::SlowLog;
 use crate::format::adapters::span_log::SpanLog;
 use crate::format::adapters::span_text_log::{self, SpanTextLog};
-use crate::format::adapters::store_log::StoreLog;
 use crate::format::adapters::tidb_trace::TidbTrace;
 use crate::format::adapters::tidb_trace_rows::TidbTraceRows;
 use crate::format::adapters::tracing_forest::{self, TracingForest};
@@ -44,10 +43,13 @@ use crate::format::otlp::text_read::OtlpText;
 use crate::format::probe::prefix::{InputPrefix, TopKeys, has_one, value_in};
 use crate::format::probe::protobuf::{Framing, framing_of};
 use crate::format::reader::Reader;
+use crate::format::sources::{Sample, Sources, has_span_sign};
 use crate::format::table::TableOfSpans;
 use crate::format::zipkin::read::ZipkinJson;
 use crate::format::{mapped, table};
+use crate::logs::envelope::is_cluster_dump;
 use crate::logs::is_log;
+use crate::logs::normalize::normalized;
 use crate::logs::tidb::{PlanReader, RowsReader, SlowLogReader, are_rows, is_plan, is_slow_log};
 
 /// An input kind, with its detection predicate and its reader.
@@ -67,6 +69,13 @@ pub(crate) struct Kind {
 /// All kinds. Those identified by a distinctive name come first; those detected by searching for
 /// spans come last.
 pub(crate) static KINDS: &[Kind] = &[
+    Kind {
+        id: "store-log",
+        name: STORE_LOG,
+        format: Format::OtlpJson,
+        recognizes: |input| is_cluster_dump(input.text, input.bytes.len() < PREFIX_BYTES),
+        reader: sources,
+    },
     Kind {
         id: "otlp-text",
         name: "OTLP in protobuf text format",
@@ -106,10 +115,8 @@ pub(crate) static KINDS: &[Kind] = &[
         id: "store-log",
         name: STORE_LOG,
         format: Format::OtlpJson,
-        recognizes: |input| {
-            input.has_any(&LOGS) && !input.has_any(&SPANS) && is_log(&normalized(input.bytes))
-        },
-        reader: |prefix| NormalizedLog::enclosing(prefix, |prefix| Box::new(StoreLog::new(prefix))),
+        recognizes: is_otlp_log,
+        reader: sources,
     },
     Kind {
         id: "otlp-jsonl",
@@ -164,6 +171,13 @@ pub(crate) static KINDS: &[Kind] = &[
         reader: |_| Box::new(ZipkinJson::default()),
     },
     Kind {
+        id: "store-log",
+        name: STORE_LOG,
+        format: Format::OtlpJson,
+        recognizes: has_enveloped_spans,
+        reader: sources,
+    },
+    Kind {
         id: "tidb-trace",
         name: "a TiDB trace",
         format: Format::OtlpJson,
@@ -204,7 +218,7 @@ pub(crate) static KINDS: &[Kind] = &[
         name: STORE_LOG,
         format: Format::OtlpJson,
         recognizes: |input| is_log(&normalized(input.bytes)) && !may_quote_log(input),
-        reader: |prefix| NormalizedLog::enclosing(prefix, |prefix| Box::new(StoreLog::new(prefix))),
+        reader: sources,
     },
     Kind {
         id: "playwright",
@@ -390,6 +404,55 @@ const SCOPES: [&str; 7] = [
     "scopeMetrics",
     "scope_metrics",
 ];
+
+/// Returns the reader of logs, bundles and log exports.
+fn sources(prefix: &[u8]) -> Box<dyn Reader> {
+    NormalizedLog::enclosing(prefix, |prefix| {
+        Box::new(Sources::new(prefix, SystemTime::now(), span_reader))
+    })
+}
+
+/// Returns the reader for the spans or statements that one source logged, among its other lines.
+fn span_reader(sample: &[u8]) -> Option<Box<dyn Reader>> {
+    let has = |text: &str| memchr::memmem::find(sample, text.as_bytes()).is_some();
+    if has("\"resourceSpans\"") || has("\"resource_spans\"") {
+        return Some(Box::new(EmbeddedJson::of(Box::new(OtlpJson::default()))));
+    }
+    if has("\"time.busy\"") {
+        return Some(Box::new(EmbeddedJson::of(Box::new(SpanLog::default()))));
+    }
+    if is_slow_log(sample) {
+        return Some(Box::new(SlowLog(SlowLogReader::default())));
+    }
+
+    // The sample may begin with a line of JSON.
+    let text = InputPrefix { lists: 1, keys: Vec::new(), ..InputPrefix::new(sample) };
+    span_text_log::recognizes(&text).then(|| Box::new(SpanTextLog::default()) as Box<dyn Reader>)
+}
+
+/// Returns whether the input has spans or statements inside of the envelopes of a log.
+fn has_enveloped_spans(input: &InputPrefix<'_>) -> bool {
+    if !has_span_sign(input.text) {
+        return false;
+    }
+    let sample = Sample::of(&normalized(input.text));
+
+    // Times of day need one clock for all processes, which the reader of `tracing` keeps itself.
+    let needs_one_clock = !sample.has_dates && span_text_log::recognizes(input);
+    sample.has_envelope && !needs_one_clock && span_reader(&sample.text).is_some()
+}
+
+/// Returns whether the input is a collector's file of logs, whose bodies are the lines of programs.
+fn is_otlp_log(input: &InputPrefix<'_>) -> bool {
+    if !input.has_any(&LOGS) || input.has_any(&SPANS) {
+        return false;
+    }
+
+    // The same file may have spans, beside which the logs of other programs do not matter.
+    let has_span_lines = memchr::memmem::find(input.text, b"\n{\"resourceSpans\"").is_some();
+    let text = normalized(input.bytes);
+    is_log(&text) || !has_span_lines && Sample::of(&text).has_containers
+}
 
 fn is_otlp(input: &InputPrefix<'_>) -> bool {
     // An empty request is a valid one: exporters write it when there was nothing to send.

@@ -11,12 +11,13 @@ mod look_alikes;
 mod unsupported;
 mod yaml;
 
-use super::error::FormatError;
+use super::error::{FormatError, UNCLOSED_SPANS};
 use super::file_format::Format;
 use super::mapped::finds_more;
 use super::probe::prefix::InputPrefix;
-use crate::format::adapters::normalized_log::normalized;
+use super::sources::Sample;
 use crate::logs;
+use crate::logs::normalize::normalized;
 
 pub use input_format::{InputFormat, UnknownInputFormat};
 pub(crate) use kinds::{GENERIC, INFERRED, KINDS, Kind, TABLE};
@@ -47,6 +48,15 @@ pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
         if is_match { &INFERRED } else { kind }
     };
     known_kind(prefix).map(better).or_else(|error| {
+        // The lines of a store may follow those of any number of other pods.
+        let has_advice = matches!(error, FormatError::Unsupported { dialect: UNCLOSED_SPANS, .. });
+        let sample = Sample::of(&normalized(prefix));
+        if !has_advice
+            && (sample.has_containers || sample.has_envelope && logs::is_log(&sample.text))
+        {
+            return logs_kind().ok_or(error);
+        }
+
         let is_match = unsupported::allows_inference(&error)
             && (INFERRED.recognizes)(&InputPrefix::new(prefix));
         if is_match {
@@ -55,8 +65,21 @@ pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
 
         // The log of any program has at least its warnings to show.
         let is_log = error.is_unrelated() && logs::has_warnings(&normalized(prefix));
-        KINDS.iter().find(|kind| is_log && kind.id == "store-log").ok_or(error)
+        logs_kind().filter(|_| is_log).ok_or(error)
     })
+}
+
+fn logs_kind() -> Option<&'static Kind> {
+    KINDS.iter().find(|kind| kind.id == "store-log")
+}
+
+/// Returns the kind that searches the rest of an input for a known line, if `prefix` was rejected
+/// with `error` and more follows.
+pub(crate) fn searching_kind(prefix: &[u8], error: &FormatError) -> Option<&'static Kind> {
+    let input = InputPrefix::new(prefix);
+    let has_lines = input.text.contains(&b'\n') || input.is_json();
+    logs_kind()
+        .filter(|_| has_lines && (error.is_unrelated() || unsupported::allows_inference(error)))
 }
 
 /// Like `kind`, but without the inference fallback, for data that the user did not explicitly pass
@@ -71,7 +94,7 @@ pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
 
 /// Returns whether a longer `prefix` may identify the format.
 pub(crate) fn is_open(prefix: &[u8]) -> bool {
-    InputPrefix::new(prefix).is_open() || logs::may_become_log(prefix)
+    InputPrefix::new(prefix).is_open()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::PREFIX_BYTES;
 use crate::format::adapters::span_text_log::has_events_in_spans;
-use crate::format::error::{FormatError, UNCLOSED_SPANS};
+use crate::format::error::{FormatError, RESOURCES, UNCLOSED_SPANS};
 use crate::format::generic::{MAX_DEPTH, can_be_spans};
 use crate::format::input::decompress::detect_compression;
 use crate::format::probe::prefix::InputPrefix;
@@ -202,14 +202,16 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a ZIP archive without a trace in a known format",
-        advice: "extract it, and pass the trace file",
+        dialect: "an archive without a trace or log in a known format",
+        advice: "pass traces, the logs of a store or its metrics",
         recognizes: |input| input.bytes.starts_with(b"PK\x03\x04"),
     },
     Unsupported {
-        dialect: "a tar archive",
-        advice: UNPACK,
-        recognizes: |input| input.bytes.get(257..262) == Some(b"ustar"),
+        dialect: RESOURCES,
+        advice: "pass logs, such as those of kubectl logs or the whole of kubectl cluster-info dump",
+        recognizes: |input| {
+            input.has("apiVersion") && input.has_any(&["items", "metadata"]) && !input.is_open()
+        },
     },
     Unsupported {
         dialect: "an xz, bzip2 or lz4 file",

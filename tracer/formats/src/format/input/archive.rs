@@ -31,7 +31,7 @@ const HAS_DESCRIPTOR: usize = 8;
 const STORED: usize = 0;
 const DEFLATED: usize = 8;
 /// Limit for the archive and for the sum of its members, which are both held in memory.
-const MAX_BYTES: usize = 256 << 20;
+pub(super) const MAX_BYTES: usize = 256 << 20;
 
 /// A file of an archive.
 pub(crate) struct Member {
@@ -85,7 +85,7 @@ pub(crate) fn extract(archive: &[u8], notices: &mut Notices) -> Vec<Member> {
 
 /// Why a member cannot be extracted.
 #[derive(Debug, thiserror::Error)]
-enum MemberError {
+pub(super) enum MemberError {
     #[error("it is encrypted; extract it with unzip")]
     Encrypted,
     #[error("compression method {0} is not supported; extract it with 7z or unzip")]

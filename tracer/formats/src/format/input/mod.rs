@@ -3,5 +3,6 @@
 pub(super) mod archive;
 pub(super) mod decompress;
 pub(super) mod free_memory;
+pub(super) mod tar;
 mod utf16;
 pub(super) mod window;

@@ -239,6 +239,22 @@ impl<R: Input> Window<R> {
     }
 }
 
+/// Reads the rest of an input, from the first unconsumed byte of its window.
+pub(crate) struct Rest<'a, R>(pub(crate) &'a mut Window<R>);
+
+impl<R: Input> Read for Rest<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let Rest(window) = self;
+        if window.rest_bytes() == 0 && window.fill() == Filled::Failed {
+            return Err(window.take_error().unwrap_or(io::ErrorKind::Other.into()));
+        }
+
+        let bytes = window.rest().read(buffer)?;
+        window.take(bytes);
+        Ok(bytes)
+    }
+}
+
 /// A position in the input, relative to its start. For a compressed input, it refers to the
 /// decompressed data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! Reads the members of a ZIP archive like the files of a directory: each in its own format.
+//! Reads the members of an archive like the files of a directory: each in its own format.
 
 use std::io::{self, Cursor};
 use std::{mem, vec};
@@ -11,11 +11,10 @@ use crate::format::detect;
 use crate::format::detect::{InputFormat, Kind};
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
-use crate::format::input::archive;
 use crate::format::input::archive::{Member, ZIP};
 use crate::format::notice::Notice;
 use crate::format::probe::prefix::InputPrefix;
-use crate::logs::{Deduplicator, IN_ARCHIVE, name_file};
+use crate::logs::{Deduplicator, IN_ARCHIVE, NodeNames};
 use raftlens_model::TraceSet;
 
 /// The members that are still to be read.
@@ -25,6 +24,7 @@ pub(super) struct Members {
     /// The format of all members.
     format: InputFormat,
     options: ReadOptions,
+    names: NodeNames,
     /// Rotated logs in one archive may overlap.
     deduplicator: Option<Deduplicator>,
     /// The first error in a member, which is the archive's error if no member is intact.
@@ -45,13 +45,14 @@ impl Members {
     /// Opens the first member that is a trace or a log, and returns its kind. Notices of all
     /// members are added to `outer`.
     pub(super) fn open(
-        archive: &[u8],
+        extracted: Vec<Member>,
         format: &InputFormat,
         options: ReadOptions,
         outer: &mut Builder,
     ) -> Result<(Members, &'static Kind), FormatError> {
-        let extracted = join_playwright_files(archive::extract(archive, &mut outer.notices));
+        let extracted = join_playwright_files(extracted);
         let mut members = Members {
+            names: NodeNames::of_members(extracted.iter().map(|member| &*member.name)),
             deduplicator: (extracted.len() > 1).then(Deduplicator::default),
             pending: extracted.into_iter(),
             current: None,
@@ -123,7 +124,7 @@ impl Members {
     /// Names the current member in spans of a log, and drops those that another member had.
     fn attribute(&mut self, batch: &mut TraceSet) {
         let Some(current) = &self.current else { return };
-        name_file(batch, &format!("{IN_ARCHIVE}{}", current.name));
+        self.names.name_file(batch, &format!("{IN_ARCHIVE}{}", current.name));
         if let Some(deduplicator) = &mut self.deduplicator {
             deduplicator.filter(self.pending.len(), batch);
         }
@@ -134,7 +135,13 @@ impl Members {
         if let Some(Current { name, stream, error }) = self.current.take() {
             self.bytes_read += stream.bytes_read();
             outer.add_reports_of(&stream.builder);
+            let sources = outer.notices.sources.iter_mut().rev();
+            sources
+                .take_while(|source| source.file.is_empty())
+                .for_each(|source| source.file.clone_from(&name));
             match error {
+                // Its sources are listed as ignored.
+                Some(error) if error.is_unrelated() => _ = self.error.get_or_insert(error),
                 Some(error) => {
                     outer.notices.skip_member(&name, &error.to_string());
                     self.error.get_or_insert(error);
@@ -143,25 +150,22 @@ impl Members {
             }
         }
         for Member { name, content } in self.pending.by_ref() {
-            if content.starts_with(&ZIP) {
-                outer.notices.skip_member(&name, "it is a nested archive; extract it first");
-                continue;
-            }
             if self.format.format().is_some() && detect::known_kind(&content).is_err() {
                 outer.notices.other_member(&name);
                 continue;
             }
-            let stream = SpanStream::open(Cursor::new(content), &self.format, self.options);
+            let stream =
+                SpanStream::open_nested(Cursor::new(content), &self.format, self.options, true);
             match stream
                 .map(|mut stream| (!self.format.is_detected() || stream.has_known_kind(), stream))
             {
                 Ok((true, stream)) => {
+                    let stream = stream.with_path(&name);
                     self.current = Some(Current { name, stream, error: None });
                     return;
                 }
-                Ok((false, _)) | Err(FormatError::Unknown { .. } | FormatError::Empty) => {
-                    outer.notices.other_member(&name);
-                }
+                Ok((false, _)) => outer.notices.other_member(&name),
+                Err(error) if error.is_unrelated() => outer.notices.other_member(&name),
                 Err(error) => outer.notices.skip_member(&name, &error.to_string()),
             }
         }

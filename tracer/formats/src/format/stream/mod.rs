@@ -12,6 +12,7 @@ mod whole;
 use std::io::{self, BufRead};
 use std::vec;
 
+use super::adapters::normalized_log::NormalizedLog;
 use super::builder::report::Warning;
 use super::builder::{Builder, report};
 use super::complete::{complete, split_shared_ids};
@@ -21,11 +22,14 @@ use super::error::FormatError;
 use super::file_format::Format;
 use super::input::decompress;
 use super::input::decompress::{Compression, Decompressed, without_byte_order_mark};
-use super::input::window::{Filled, Position, Window};
+use super::input::window::{Filled, Position, Rest, Window};
+use super::input::{archive, tar};
 use super::notice::Notice;
 use super::parse::ahead::READ_AHEAD_BYTES;
 use super::parse::chunk::Chunk;
 use super::reader::Reader;
+use crate::logs::normalize::normalized;
+use crate::logs::{LogSource, container_of};
 use members::Members;
 use pending::PendingSpans;
 use raftlens_model::TraceSet;
@@ -39,6 +43,10 @@ const BATCH_BYTES: usize = 8 << 20;
 /// Lookahead in bytes for inferring a column's number or date format: a quarter of the default
 /// window, or about 100,000 rows.
 const LOOKAHEAD_BYTES: usize = 16 << 20;
+/// No format begins with this many NUL bytes; a length before a protobuf message has up to four.
+const MIN_ZERO_BYTES: usize = 8;
+/// The first byte of a colour code.
+const ESCAPE: u8 = 0x1b;
 
 /// Batch size and size limits for reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,8 +146,19 @@ pub struct SpanStream<R> {
     spans_at_last_check: usize,
     has_ended: bool,
     error: Option<FormatError>,
-    /// The members of a ZIP archive, which are read in place of the window.
+    /// The error of detection, which applies unless the search of the whole input finds a log.
+    rejection: Option<FormatError>,
+    /// The members of an archive, which are read in place of the window.
     members: Option<Box<Members>>,
+}
+
+/// What detection found besides the kind.
+#[derive(Default)]
+struct Detected {
+    /// Whether the kind shows only without the colour codes of a terminal.
+    has_colours: bool,
+    /// The error for the prefix, if the rest of the input is searched as a log.
+    rejection: Option<FormatError>,
 }
 
 impl<R: BufRead> SpanStream<R> {
@@ -149,23 +168,50 @@ impl<R: BufRead> SpanStream<R> {
         input_format: &InputFormat,
         options: ReadOptions,
     ) -> Result<Self, FormatError> {
-        let (unpacked, archive) = Decompressed::new(input).map_err(FormatError::Io)?;
+        Self::open_nested(input, input_format, options, false)
+    }
+
+    /// Like `open`. A member of an archive must not be an archive itself.
+    fn open_nested(
+        input: R,
+        input_format: &InputFormat,
+        options: ReadOptions,
+        is_member: bool,
+    ) -> Result<Self, FormatError> {
+        let (unpacked, zip) = Decompressed::new(input).map_err(FormatError::Io)?;
         let packing = unpacked.packing();
         let mut window = Window::new(unpacked, options.most_item_bytes, packing.is_some());
-        while window.rest_bytes() < DETECT_BYTES && window.fill() == Filled::More {}
+        let mut builder = Builder::default();
+        if let zeros @ 1.. = Self::fill_prefix(&mut window) {
+            builder.notices.add(Notice::LeadingZeros(zeros));
+        }
         if window.rest_bytes() == 0
             && let Some(error) = window.take_error()
         {
             return Err(failure(error, packing, window.position(0), 0));
         }
-        let mut builder = Builder::default();
-        let (kind, members) = match (archive, input_format.kind(window.rest())) {
-            (Some(archive), _) => {
-                let (members, kind) = Members::open(&archive, input_format, options, &mut builder)?;
-                (kind, Some(Box::new(members)))
+
+        let is_tar = tar::is_tar(window.rest());
+        if is_member && (is_tar || zip.is_some()) {
+            return Err(FormatError::Unsupported {
+                dialect: "a nested archive",
+                advice: "extract it first",
+            });
+        }
+        let extracted = match zip {
+            Some(zip) => Some(archive::extract(&zip, &mut builder.notices)),
+            None => is_tar.then(|| tar::extract(Rest(&mut window), &mut builder.notices)),
+        };
+
+        let (mut members, mut detected) = (None, Detected::default());
+        let kind = match (extracted, input_format.kind(window.rest())) {
+            (Some(extracted), _) => {
+                let (opened, kind) = Members::open(extracted, input_format, options, &mut builder)?;
+                members = Some(Box::new(opened));
+                kind
             }
-            (None, Some(kind)) => (kind, None),
-            (None, None) => (Self::detect(&mut window, &options)?, None),
+            (None, Some(kind)) => kind,
+            (None, None) => Self::detect(&mut window, &options, &mut detected)?,
         };
         let format = input_format.format().unwrap_or(kind.format);
         builder.mapping = input_format.mapping();
@@ -179,7 +225,10 @@ impl<R: BufRead> SpanStream<R> {
             let mark = window.rest_bytes() - without_byte_order_mark(window.rest()).len();
             window.take(mark);
         }
-        let reader = (kind.reader)(window.rest());
+        let reader = match detected.has_colours {
+            true => NormalizedLog::enclosing(window.rest(), kind.reader),
+            false => (kind.reader)(window.rest()),
+        };
         Ok(SpanStream {
             window,
             packing,
@@ -196,27 +245,74 @@ impl<R: BufRead> SpanStream<R> {
             spans_at_last_check: 0,
             has_ended: false,
             error: None,
+            rejection: detected.rejection,
             members,
         })
     }
 
-    /// Grows the prefix until the format is detected; some files start with megabytes of other
-    /// data.
+    /// Reads the prefix for detection. Returns the number of NUL bytes that were skipped before it,
+    /// which a file has that was truncated while it was open.
+    fn fill_prefix(window: &mut Window<Decompressed<R>>) -> usize {
+        let mut zeros = 0;
+        loop {
+            while window.rest_bytes() < DETECT_BYTES && window.fill() == Filled::More {}
+            let more = window.rest().iter().take_while(|byte| **byte == 0).count();
+            if more == 0 || zeros + more < MIN_ZERO_BYTES {
+                return zeros;
+            }
+            window.take(more);
+            zeros += more;
+        }
+    }
+
+    /// Grows the prefix until the format is detected; some documents start with megabytes of other
+    /// data. If it stays unknown, the input is searched as a log.
     fn detect(
         window: &mut Window<Decompressed<R>>,
         options: &ReadOptions,
+        detected: &mut Detected,
     ) -> Result<&'static Kind, FormatError> {
         loop {
-            let unknown = match detect::kind(window.rest()) {
-                Err(error @ FormatError::Unknown { .. }) => error,
-                known => return known,
+            let error = match detect::kind(window.rest()) {
+                Ok(kind) => return Ok(kind),
+                Err(error) => error,
             };
-            let may_match_later = detect::is_open(window.rest());
-            let is_full = window.rest_bytes() >= options.most_item_bytes;
-            if !may_match_later || is_full || window.fill() != Filled::More {
-                return Err(unknown);
+            let may_match_later = matches!(error, FormatError::Unknown { .. })
+                && detect::is_open(window.rest())
+                && window.rest_bytes() < options.most_item_bytes;
+            if may_match_later && window.fill() == Filled::More {
+                continue;
             }
+
+            if window.rest().contains(&ESCAPE)
+                && let Ok(kind) = detect::kind(&normalized(window.rest()))
+            {
+                detected.has_colours = true;
+                return Ok(kind);
+            }
+
+            let has_more = window.rest_bytes() >= DETECT_BYTES;
+            let Some(kind) = detect::searching_kind(window.rest(), &error).filter(|_| has_more)
+            else {
+                return Err(error);
+            };
+            detected.rejection = Some(error);
+            return Ok(kind);
         }
+    }
+
+    /// Gives the path of the input, which may say what program wrote a log.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_path(mut self, path: &str) -> Self {
+        self.builder.container = container_of(path);
+        self
+    }
+
+    /// Returns the sources of a log that have ended, with what was read of each.
+    #[doc(hidden)]
+    pub fn sources(&self) -> &[LogSource] {
+        &self.builder.notices.sources
     }
 
     /// Returns whether the format is unknown and the spans were inferred from field names and
@@ -343,14 +439,27 @@ impl<R: BufRead> SpanStream<R> {
         }
         let whole_spans = self.builder.whole_spans();
         match outcome {
-            Ok(true) if whole_spans == 0 => match self.builder.notices.reply_error.take() {
-                Some(message) => {
-                    Err(FormatError::Unknown { found: format!("an error response: {message}") })
-                }
-                None => Ok(true),
-            },
+            Ok(true) if whole_spans == 0 && !self.reader.has_deferred() => {
+                self.reason_for_no_spans().map_or(Ok(true), Err)
+            }
             Ok(has_ended) => Ok(has_ended),
             Err(error) => Err(error.with_whole_spans(whole_spans)),
+        }
+    }
+
+    /// Returns the error of an input that has ended without spans, unless it is merely empty.
+    fn reason_for_no_spans(&mut self) -> Option<FormatError> {
+        let notices = &mut self.builder.notices;
+        if let Some(message) = notices.reply_error.take() {
+            return Some(FormatError::Unknown { found: format!("an error response: {message}") });
+        }
+
+        let is_bundle = std::mem::take(&mut notices.has_only_other_programs);
+        match self.rejection.take() {
+            None | Some(FormatError::Unknown { .. }) if is_bundle => {
+                Some(FormatError::OTHER_PROGRAMS)
+            }
+            rejection => rejection,
         }
     }
 

@@ -1,13 +1,13 @@
 //! Rules for hashicorp/raft and NATS, which log neither request steps nor slow disks.
 
 use super::Case;
-use crate::account::logs::{ETCD, KUBERNETES};
+use crate::account::logs::{ETCD, is_api_server};
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
 impl Case<'_> {
     pub(super) fn has_sparse_log(&self) -> bool {
-        !["", ETCD, KUBERNETES].contains(&&*self.logged.store)
+        !["", ETCD].contains(&&*self.logged.store) && !is_api_server(&self.logged.store)
     }
 
     pub(super) fn unexplained_in_sparse_log(&self) -> Diagnosis {

@@ -7,8 +7,7 @@
 
 use std::borrow::Cow;
 
-use super::line::has_source;
-use super::time::parse_timestamp;
+use super::prefix::{begins_payload, has_source, starts_with_time};
 
 /// Sample size in bytes: the prefix that format detection always has.
 const SAMPLE_BYTES: usize = 64 << 10;
@@ -20,7 +19,7 @@ const MAX_LINES: usize = 256;
 
 /// The line wrapping of a file.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Wrapping {
+pub(crate) struct Wrapping {
     /// In characters.
     width: usize,
     /// Whether text records are wrapped, and not only JSON records.
@@ -44,7 +43,7 @@ enum Style {
 impl Wrapping {
     /// Infers the wrapping of the file that begins with `prefix`; `None` if it is not wrapped.
     /// `score` says how much can be read from a sample that is rejoined in a candidate's style.
-    pub(super) fn detect(
+    pub(crate) fn detect(
         prefix: &[u8],
         score: impl Fn(Wrapping, &[u8]) -> usize,
     ) -> Option<Wrapping> {
@@ -92,7 +91,7 @@ impl Wrapping {
 
     /// Returns the complete records at the start of `bytes`, one a line, how many bytes they took,
     /// and how many were joined. Empty lines follow a joined record, so that all lines keep their numbers.
-    pub(super) fn unwrap(&self, bytes: &[u8], is_end: bool) -> (String, usize, usize) {
+    pub(crate) fn unwrap(&self, bytes: &[u8], is_end: bool) -> (String, usize, usize) {
         let raw: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
         let lines: Vec<Cow<'_, str>> = raw.iter().map(|line| text_of(line)).collect();
         let end = if is_end { lines.len() } else { lines.len().saturating_sub(MAX_LINES + 1) };
@@ -230,33 +229,9 @@ pub(super) fn has_open_object(line: &str) -> bool {
 }
 
 /// Returns whether `line` begins like a record of any supported log.
-pub(super) fn begins_record(line: &str) -> bool {
-    const STARTS: [&str; 9] =
-        ["{\"", "# ", "Trace[", "time=\"", "ts=20", "level=", "[pod/", "-- ", "panic: "];
-    // NATS puts its process id first: `[7] 2026/03/04 10:00:00.000000`.
-    let behind_pid = line.strip_prefix('[').and_then(|rest| rest.split_once("] "));
-    let behind_pid = behind_pid.filter(|(pid, _)| pid.bytes().all(|byte| byte.is_ascii_digit()));
-    STARTS.iter().any(|start| line.starts_with(start))
-        || starts_with_time(behind_pid.map_or(line, |(_, rest)| rest))
-        || has_source(line)
-        || is_metric_sample(line)
-}
-
-/// Returns whether `line` is a sample of a Prometheus dump: `name_with_unit{labels} 12`.
-fn is_metric_sample(line: &str) -> bool {
-    let Some((series, value)) = line.trim_end().rsplit_once(' ') else { return false };
-    let name = series.strip_suffix('}').and_then(|rest| rest.split_once('{'));
-    let name = name.map_or(series, |(name, _)| name);
-    name.contains('_')
-        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-        && value.parse::<f64>().is_ok()
-}
-
-fn starts_with_time(line: &str) -> bool {
-    let line = line.trim_start().trim_start_matches('[');
-    // Seconds since 1970 look like any id.
-    let is_number = line.bytes().take_while(u8::is_ascii_digit).count() > 4;
-    !is_number && parse_timestamp(line.as_bytes(), 2000).is_some()
+pub(crate) fn begins_record(line: &str) -> bool {
+    // journald marks the start of its output and each boot.
+    line.starts_with("-- ") || begins_payload(line) || has_source(line)
 }
 
 /// Returns the complete lines at the start of a file.

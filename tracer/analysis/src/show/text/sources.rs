@@ -1,0 +1,97 @@
+//! The account that a report on logs gives of its input: the members, and what was ignored.
+
+use raftlens_formats::logs::{KUBERNETES_CLIENT, UNKNOWN_PROGRAM};
+use raftlens_model::ArcStr;
+use raftlens_model::sorting::Order as _;
+
+use crate::analysis::figures::{LogReport, LogSource};
+use crate::results::figures::{count, dated_time_range};
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
+
+/// The number of members of one store that are named; a Raft group rarely has more.
+const NAMED_MAX: usize = 7;
+
+/// Says how many nodes of each store have a log, and how many have metrics.
+pub(super) fn counts(found: &LogReport) -> String {
+    let of_store = |(store, nodes): (&ArcStr, &usize)| match &**store {
+        KUBERNETES_CLIENT => count(*nodes, KUBERNETES_CLIENT),
+        _ => count(*nodes, &format!("{store} node")),
+    };
+
+    // Clients come last.
+    let mut stores: Vec<_> = found.nodes.iter().collect();
+    stores.order_by_key(|(store, _)| ***store == *KUBERNETES_CLIENT);
+    let mut parts: Vec<String> = stores.into_iter().map(of_store).collect();
+    parts.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
+    parts.join(", ")
+}
+
+/// Adds a line that names the members and counts the ignored sources, if the input has several.
+pub(super) fn add_members(document: &mut Document, found: &LogReport, sources: &[LogSource]) {
+    let ignored: Vec<&LogSource> =
+        sources.iter().filter(|source| is_ignored(source, found)).collect();
+    if ignored.is_empty() && found.nodes.values().sum::<usize>() < 2 {
+        return;
+    }
+
+    let servers = found.members.iter().filter(|(store, _)| ***store != *KUBERNETES_CLIENT);
+    let mut parts: Vec<String> =
+        servers.map(|(store, names)| format!("{store} ({})", list(names))).collect();
+    if !ignored.is_empty() {
+        let lines = count(ignored.iter().map(|source| source.lines).sum::<u64>(), "line");
+        parts.push(format!("ignored {} ({lines})", count(ignored.len(), "other source")));
+    }
+    if !parts.is_empty() {
+        document.paragraph(format!("input: {}", parts.join("; ")));
+    }
+}
+
+/// With `--verbose`, lists every source with its program, its period and its lines.
+pub(super) fn add_table(document: &mut Document, sources: &[LogSource]) {
+    if !document.is_verbose() || sources.is_empty() {
+        return;
+    }
+
+    let mut table = Table::new([
+        ("program", Left),
+        ("period", Left),
+        ("used", Right),
+        ("ignored", Right),
+        ("unreadable", Right),
+        ("source", Left),
+    ]);
+    let mut sources: Vec<&LogSource> = sources.iter().collect();
+    sources
+        .order_by_key(|source| (!is_known(source), &source.program, &source.file, &source.labels));
+    for source in sources {
+        let period = source.period_ns.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns));
+        table.row([
+            if is_known(source) { source.program.clone() } else { UNKNOWN_PROGRAM.to_owned() },
+            period.unwrap_or_else(|| "-".to_owned()),
+            source.used.to_string(),
+            source.ignored().to_string(),
+            source.unreadable.to_string(),
+            format!("{} {}", source.file, source.labels).trim_end().to_owned(),
+        ]);
+    }
+    document.heading("lines of each source:").table(table);
+}
+
+fn is_known(source: &LogSource) -> bool {
+    !["", UNKNOWN_PROGRAM].contains(&&*source.program)
+}
+
+/// The warnings of an unknown program are shown only if the input has nothing else.
+fn is_ignored(source: &LogSource, found: &LogReport) -> bool {
+    let is_shown = *source.program == *UNKNOWN_PROGRAM && found.nodes.contains_key(UNKNOWN_PROGRAM);
+    !is_known(source) && !is_shown && source.used == 0
+}
+
+fn list(names: &[ArcStr]) -> String {
+    let named: Vec<&str> = names.iter().take(NAMED_MAX).map(|name| &**name).collect();
+    match names.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}

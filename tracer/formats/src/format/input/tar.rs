@@ -1,0 +1,49 @@
+//! Extracts the members of a tar archive, within the limits of a ZIP archive.
+
+use std::io::Read;
+
+use super::archive::{MAX_BYTES, Member, MemberError};
+use crate::format::notice::Notice;
+use crate::format::notice_collector::{Notices, printable};
+
+/// Returns whether `prefix` begins with the header of a POSIX or GNU tar archive.
+pub(crate) fn is_tar(prefix: &[u8]) -> bool {
+    prefix.get(257..262) == Some(b"ustar")
+}
+
+/// Returns the intact files of an archive and adds a notice for every other one.
+pub(crate) fn extract(input: impl Read, notices: &mut Notices) -> Vec<Member> {
+    let (mut members, mut last_member) = (Vec::new(), None);
+    // Headers and long names count too, so that the limit bounds the CPU time as well.
+    let mut archive = tar::Archive::new(input.take(MAX_BYTES as u64));
+    let mut is_intact = true;
+
+    for entry in archive.entries().into_iter().flatten() {
+        let Ok(mut entry) = entry else {
+            is_intact = false;
+            break;
+        };
+        let name = printable(entry.path_bytes().strip_prefix(b"./").unwrap_or(&entry.path_bytes()));
+        // macOS stores the extended attributes of a file in a hidden one beside it.
+        let is_hidden = name.rsplit('/').next().is_some_and(|file| file.starts_with("._"));
+        if !entry.header().entry_type().is_file() || is_hidden {
+            continue;
+        }
+
+        let mut content = Vec::new();
+        is_intact = entry.read_to_end(&mut content).is_ok_and(|bytes| bytes as u64 == entry.size());
+        last_member = Some(name.clone());
+        if !is_intact {
+            break;
+        }
+        members.push(Member { name, content });
+    }
+
+    if archive.into_inner().limit() == 0 {
+        notices.skip_member(&last_member.unwrap_or_default(), &MemberError::TooLarge.to_string());
+    } else if !is_intact {
+        let last_member = members.last().map(|member| member.name.clone());
+        notices.add(Notice::TruncatedArchive { last_member });
+    }
+    members
+}
