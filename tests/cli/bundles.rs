@@ -62,6 +62,10 @@ fn a_must_gather_has_its_members_and_no_others() {
         ("etcd/pods/etcd-oak/etcd-readyz/etcd-readyz/logs/current.log", DIAL_ERROR),
         ("etcd/pods/etcd-elm/etcd-elm.yaml", &quoted),
         (
+            "etcd/events.json",
+            r#"{"items":[{"lastTimestamp":null,"reason":"Failed","message":"etcdserver: no leader"}]}"#,
+        ),
+        (
             "api/pods/kube-apiserver-oak/kube-apiserver/kube-apiserver/logs/current.log",
             SERVER_TRACE,
         ),

@@ -40,19 +40,21 @@ pub(super) enum Content {
 /// A search of JSON values.
 pub(super) struct Search<'a> {
     pub(super) found: Vec<Found<'a>>,
+    /// Whether it has passed over a Kubernetes resource.
+    pub(super) has_resource: bool,
     /// The year of a time that has none.
     year: u64,
 }
 
 impl<'a> Search<'a> {
     pub(super) fn new(year: u64) -> Search<'a> {
-        Search { found: Vec::new(), year }
+        Search { found: Vec::new(), has_resource: false, year }
     }
 
     /// Searches a value. `columns` has the names of the cells, if it is a row of a table.
     pub(super) fn value(&mut self, value: Value<'a>, outer: &Context, columns: &[String]) {
         match value.kind() {
-            Kind::Object if is_api_object(value) => {}
+            Kind::Object if is_api_object(value) => self.has_resource = true,
             Kind::Object if is_record(value) => self.record(value, outer),
             Kind::Object => self.object(value, outer),
             Kind::Array if is_pair_list(value) => self.object(value, outer),
@@ -287,7 +289,7 @@ fn is_added_label(field: Value<'_>) -> bool {
 }
 
 /// Returns whether an object is a Kubernetes resource. Events and pods quote the logs of others.
-pub(super) fn is_api_object(object: Value<'_>) -> bool {
+fn is_api_object(object: Value<'_>) -> bool {
     // The items of a list have no version.
     let has = |key| object.get(key).is_some();
     object.get("apiVersion").is_some_and(is_resource_version)

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::document::{End, Index};
-use super::json::{self, Content, Found, Search};
+use super::json::{Content, Found, Search};
 use super::labels::Labels;
 use super::large::MAX_VALUE_BYTES;
 use super::prefix::{Prefixes, starts_with_time};
@@ -119,7 +119,7 @@ impl Layers {
         let mut search = Search::new(self.year);
         search.value(root, context, &[]);
 
-        let is_done = !search.found.is_empty() || json::is_api_object(root);
+        let is_done = !search.found.is_empty() || search.has_resource;
         // A record that is the whole value, without added labels, has no envelope.
         if let [Found { offset: 0, content: Content::Record, context: own, .. }] = &search.found[..]
             && own.labels == context.labels
