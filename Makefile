@@ -54,7 +54,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 
 .PHONY: bench bench-reads charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
-.PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prost test-stores
+.PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
 demo: setup
@@ -76,8 +76,12 @@ test-graphviz: setup
 test-mdbook: setup
 	@$(TEST_SCRIPT) .ci/mdbook
 
+## Query a real Prometheus. Installs it with micromamba where possible, and otherwise prints SKIPPED.
+test-prometheus: setup
+	@$(TEST_SCRIPT) .ci/prometheus
+
 ## Run `test`, the long tests, and the tests of the packages outside the workspace.
-test-full: test loom test-graphviz test-mdbook test-hosts test-go test-openraft test-prost
+test-full: test loom test-graphviz test-mdbook test-prometheus test-hosts test-go test-openraft test-prost
 	$(TEST) --tests -- --include-ignored $(SWEEPS) $(LONG_TESTS)
 
 ## Disable each safety rule in turn, and check that the simulator notices.
@@ -201,6 +205,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench spans
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench growth
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench log_export
+	$(BUILD) bench --locked -p raftlens --features rocksdb --bench prometheus
 	$(BUILD) bench --locked -p raftlens --features rocksdb --bench commands
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index

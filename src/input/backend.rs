@@ -1,4 +1,4 @@
-//! Reads inputs that are Jaeger, Tempo or ClickHouse URLs.
+//! Reads inputs that are the URL of a backend.
 
 use std::collections::HashSet;
 use std::time::SystemTime;
@@ -12,6 +12,7 @@ use raftlens_tracer::live::{
 };
 
 use crate::args::usage::Usage;
+use crate::input::prometheus;
 use crate::output::input_names::{backend, source_name};
 use crate::output::note;
 use crate::output::progress;
@@ -33,7 +34,7 @@ pub(crate) fn tempo(input: &str) -> Option<TempoQuery> {
 
 /// Parses an input as a Jaeger query; `None` unless it is a valid one.
 pub(crate) fn jaeger(input: &str) -> Option<JaegerQuery> {
-    input.parse().ok()
+    input.parse().ok().filter(|_| !prometheus::is_prometheus(input))
 }
 
 /// Returns the address of a trace up to its ID, if all inputs are queries to one Jaeger.
@@ -45,7 +46,7 @@ pub(crate) fn trace_url<T: AsRef<str>>(inputs: &[T]) -> Option<String> {
 
 /// Whether an input is the URL of a backend with traces.
 pub(crate) fn has_traces(input: &str) -> bool {
-    is_live(input) && !input.starts_with(live::PROMETHEUS_SCHEME)
+    is_live(input) && !prometheus::is_prometheus(input)
 }
 
 /// Fetches the traces of a query with their context, and adds how that went to `options`.
@@ -113,12 +114,8 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         fetched.caveats.iter().for_each(|caveat| note!("ClickHouse: {caveat}"));
         return Ok(fetched.report);
     }
-    if input.starts_with(live::PROMETHEUS_SCHEME) {
-        let fetch = |query: live::PrometheusQuery| query.fetch(SystemTime::now());
-        return input.parse().and_then(fetch).map_err(|error| match error {
-            live::PrometheusError::Address(_) => Usage(error.to_string()).into(),
-            other => other.into(),
-        });
+    if prometheus::is_prometheus(input) {
+        return prometheus::read(input, &mut Options::default());
     }
     if input.starts_with(live::TEMPO_SCHEME) {
         let query: TempoQuery = input.parse().map_err(tempo_error)?;

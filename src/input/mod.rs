@@ -6,6 +6,7 @@ pub(crate) mod charts;
 pub(crate) mod input_options;
 pub(crate) mod large_input;
 pub(crate) mod overlay;
+mod prometheus;
 pub(crate) mod selection;
 #[cfg(feature = "source")]
 pub(crate) mod source;
@@ -152,6 +153,10 @@ pub(crate) fn open_all<T: AsRef<str>>(inputs: &[T], options: &mut Options) -> Re
 }
 
 fn open(input: &str, options: &mut Options) -> Result<Input> {
+    if prometheus::is_prometheus(input) {
+        return Ok(Input::Traces(source_name(input), prometheus::read(input, options)?.traces));
+    }
+
     let name = source_name(input);
     if let Some(copy) = spool::open(input)? {
         return Ok(Input::Reader(name, copy));
@@ -163,21 +168,7 @@ fn open(input: &str, options: &mut Options) -> Result<Input> {
         return Ok(input.into());
     }
 
-    if has_traces(input) {
-        return Ok(Input::Traces(name, gather(input, Purpose::Report, options)?.traces));
-    }
-
-    let report = read_live(input)?;
-    if let Some(error) = report.error {
-        return Err(anyhow::Error::new(error).context(name));
-    }
-
-    // The analysis reports the anomalies of the spans itself.
-    let of_spans = format::anomalies(&report.traces);
-    for warning in report.warnings.iter().filter(|warning| !of_spans.contains(warning)) {
-        note!("{name}: {warning}");
-    }
-    Ok(Input::Traces(name, report.traces))
+    Ok(Input::Traces(name, gather(input, Purpose::Report, options)?.traces))
 }
 
 /// Applies `--raft-spans`, and redacts and repairs the spans.
@@ -273,6 +264,9 @@ pub(crate) fn read_with_context(
     let (mut context, mut selected) = (HashSet::new(), HashSet::new());
 
     let mut traces = combine(inputs, |input, names| {
+        if prometheus::is_prometheus(input) {
+            return accept(input, prometheus::read(input, analysis)?, options);
+        }
         if !has_traces(input) {
             return read_one_of(inputs.len(), input, names, options);
         }

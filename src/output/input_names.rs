@@ -1,6 +1,8 @@
 //! Display names of inputs for messages, titles and suggested commands.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use raftlens_tracer::analysis::inputs::{MAX_NAMED, list_names};
 use raftlens_tracer::live;
@@ -18,8 +20,17 @@ const BACKENDS: [(&str, &str); 6] = [
     (live::CLICKHOUSE_SCHEME, "ClickHouse"),
 ];
 
+/// The plain URLs that were asked what they are, and whether each is a Prometheus.
+pub(crate) fn answers() -> MutexGuard<'static, BTreeMap<String, bool>> {
+    static ANSWERS: Mutex<BTreeMap<String, bool>> = Mutex::new(BTreeMap::new());
+    ANSWERS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// The display name of an input's backend; `None` for a file.
 pub(crate) fn backend(input: &str) -> Option<&'static str> {
+    if answers().get(input) == Some(&true) {
+        return Some("Prometheus");
+    }
     BACKENDS.iter().find(|(scheme, _)| input.starts_with(scheme)).map(|(_, name)| *name)
 }
 

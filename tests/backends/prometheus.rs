@@ -1,79 +1,135 @@
-//! `slow` on a real Prometheus, which scrapes a mock TiKV whose counters grow.
+//! `slow` on a real Prometheus.
 
-use std::fs;
-use std::io::{Read as _, Write as _};
+use std::fmt::Write as _;
+use std::io::Write as _;
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Output};
 
+use raftlens_test_support::etcd_metrics::{Fault, Recording, START_S};
+use raftlens_test_support::prometheus::Prometheus;
 use serde_json::Value;
 
-struct Server(Child);
+const RANGE: [&str; 4] = ["--since", "2026-03-01T14:00:00Z", "--until", "14:30"];
 
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+fn slow(input: &str, arguments: &[&str]) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.args(["slow", "--json", input]).args(arguments).output().unwrap()
 }
 
-/// Serves metrics in which a million old reads were fast, and all new ones wait for a ReadIndex.
-fn serve_metrics(listener: &TcpListener) {
-    for (scrape, mut stream) in (1_u64..).zip(listener.incoming().flatten()) {
-        let _ = stream.read(&mut [0; 4_096]);
-        let bucket = |(bound, slow): (&str, u64)| {
-            let name = "tikv_storage_engine_async_request_duration_seconds_bucket";
-            let count = 1_000_000 + slow * scrape;
-            format!("{name}{{type=\"snapshot_read_index_confirm\",le=\"{bound}\"}} {count}\n")
-        };
-        let body = [("0.01", 0), ("0.16", 0), ("0.64", 50), ("+Inf", 50)].map(bucket).concat();
-        let _ = write!(
-            stream,
-            "HTTP/1.0 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n{body}",
-            body.len()
-        );
+fn report(input: &str, arguments: &[&str]) -> Value {
+    let output = slow(input, arguments);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Returns the kind and the first place of each finding.
+fn findings(report: &Value) -> Vec<(&str, &str)> {
+    let all = report["findings"].as_array().unwrap().iter();
+    all.map(|found| {
+        (found["kind"].as_str().unwrap(), found["at_fault"][0]["name"].as_str().unwrap_or(""))
+    })
+    .collect()
+}
+
+#[test]
+#[ignore = "needs prometheus: make test-prometheus"]
+fn every_form_of_url_finds_the_incident() {
+    let directory = tempfile::tempdir().unwrap();
+    let run = Recording { has_node_labels: false, ..Recording::new(Fault::Throttling) };
+    let server = Prometheus::start(directory.path(), "{}", |out| run.write(out));
+    let url = server.url();
+
+    // The last two ranges lie within the fault, so that only the baseline shows a change.
+    let graph =
+        format!("{url}/graph?g0.expr=up&g0.range_input=5m&g0.end_input=2026-03-01%2014%3A20%3A00");
+    let released = format!(
+        r#"prometheus:{url}?start={}&end={}&match=job="db""#,
+        START_S + 800,
+        START_S + 1_200
+    );
+    let file = directory.path().join("samples.txt").display().to_string();
+    for (input, arguments) in [(&url, &RANGE[..]), (&file, &[]), (&graph, &[]), (&released, &[])] {
+        let report = report(input, arguments);
+        assert_eq!(findings(&report), [("runtime_stall", "cp2")], "{input}");
+        assert_eq!(report["findings"][0]["changes"][0]["before"], 0.0, "{input}");
+    }
+
+    let before_the_fault = report(&url, &["--since", "2026-03-01T14:00:00Z", "--until", "14:10"]);
+    assert_eq!(findings(&before_the_fault), []);
+
+    for (parameters, error) in
+        [("end=2020-01-01T00:00:00Z", "no etcd or TiKV metrics"), ("match=job==", "parse error")]
+    {
+        let stderr =
+            String::from_utf8(slow(&format!("prometheus:{url}?{parameters}"), &[]).stderr).unwrap();
+        assert!(stderr.contains(error), "{stderr}");
     }
 }
 
 #[test]
-#[ignore = "needs prometheus: make test-etcd"]
-fn a_time_range_gives_the_increase_of_each_instance() {
+#[ignore = "needs prometheus: make test-prometheus"]
+fn clusters_in_one_job_are_reported_apart_with_valid_promql() {
     let directory = tempfile::tempdir().unwrap();
-    let store = TcpListener::bind("127.0.0.1:0").unwrap();
-    let instance = store.local_addr().unwrap().to_string();
-    std::thread::spawn(move || serve_metrics(&store));
-    let config = format!(
-        "scrape_configs: [{{job_name: tikv, scrape_interval: 500ms, static_configs: [{{targets: ['{instance}']}}]}}]"
-    );
-    fs::write(directory.path().join("prometheus.yml"), config).unwrap();
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let mut command = Command::new("prometheus");
-    command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data"]);
-    command.arg(format!("--web.listen-address={address}")).current_dir(directory.path());
-    let _server = Server(command.stderr(Stdio::null()).spawn().unwrap());
-    let slow = |parameters: &str| {
-        let url = format!("prometheus:http://{address}?{parameters}");
-        Command::new(env!("CARGO_BIN_EXE_raftlens"))
-            .args(["slow", "--json", &url])
-            .output()
-            .unwrap()
-    };
-    let deadline = Instant::now() + Duration::from_secs(90);
-    let report: Value = loop {
-        let output = slow("lookback=5m&match=job=\"tikv\"");
-        if output.status.success() {
-            break serde_json::from_slice(&output.stdout).unwrap();
-        }
-        assert!(Instant::now() < deadline, "{}", String::from_utf8_lossy(&output.stderr));
-        std::thread::sleep(Duration::from_millis(500));
-    };
-    let finding = &report["log_findings"][0];
-    assert_eq!(finding["cause"], "quorum_slow", "{report:#}");
-    assert_eq!(finding["evidence"][0]["node"], instance);
-    for (parameters, error) in
-        [("end=2020-01-01T00:00:00Z", "no etcd or TiKV metrics"), ("match=job==", "parse error")]
-    {
-        let stderr = String::from_utf8(slow(parameters).stderr).unwrap();
-        assert!(stderr.contains(error), "{stderr}");
+    let faults = [Fault::SlowDisk, Fault::MemberDown, Fault::None, Fault::LargeWrites];
+    let server = Prometheus::start(directory.path(), "{}", |out| {
+        (0..).zip(faults).try_for_each(|(subnet, fault)| {
+            let text = Recording { subnet, ..Recording::new(fault) }.text();
+            out.write_all(text.replace("cp", &format!("c{subnet}n")).as_bytes())
+        })
+    });
+
+    let report = report(&server.url(), &RANGE);
+    let mut found = findings(&report);
+    found.sort_unstable();
+    assert_eq!(found, [("disk_sync", "c0n2"), ("large_write", "c3n2"), ("member_down", "c1n2")]);
+
+    let changes = report["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|found| found["changes"].as_array().unwrap());
+    for query in changes.map(|change| change["query"].as_str().unwrap()) {
+        let mut command = Command::new("promtool");
+        command.args([
+            "query",
+            "instant",
+            &format!("--time={}", START_S + 1_500),
+            &server.url(),
+            query,
+        ]);
+        let answer = command.output().unwrap();
+        assert!(String::from_utf8_lossy(&answer.stdout).contains("=>"), "{query}: {answer:?}");
     }
+}
+
+#[test]
+#[ignore = "needs prometheus: make test-prometheus"]
+fn a_partial_answer_is_reported_with_the_finding_on_tikv() {
+    let mut samples = String::new();
+    for (bound, slow) in [("0.01", 0), ("0.16", 0), ("0.64", 50), ("+Inf", 50)] {
+        let name = "tikv_storage_engine_async_request_duration_seconds_bucket";
+        let labels =
+            format!(r#"instance="kv1:20180",type="snapshot_read_index_confirm",le="{bound}""#);
+        for scrape in 0..100 {
+            writeln!(
+                samples,
+                "{name}{{{labels}}} {} {}",
+                1_000_000 + slow * scrape,
+                START_S + 15 * scrape
+            )
+            .unwrap();
+        }
+    }
+
+    // Nothing listens on the port of the remote storage.
+    let closed = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let config = format!("remote_read: [{{url: 'http://{closed}/read', read_recent: true}}]");
+    let directory = tempfile::tempdir().unwrap();
+    let server =
+        Prometheus::start(directory.path(), &config, |out| out.write_all(samples.as_bytes()));
+
+    let report = report(&server.url(), &RANGE);
+    assert_eq!(findings(&report), [("quorum_slow", "kv1:20180")]);
+    assert_eq!(report["log_findings"][0]["evidence"][0]["node"], "kv1:20180");
+    assert!(report["input_limits"].to_string().contains("partial"), "{}", report["input_limits"]);
 }

@@ -36,8 +36,8 @@ use crate::output::{self, note};
 /// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
-    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. `-` is
-    /// standard input, and Jaeger is a link from its UI or
+    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...), metrics or a backend URL. `-` is
+    /// standard input, Prometheus is http://HOST:9090, and Jaeger is a link from its UI or
     /// jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
     /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
     #[arg(required_unless_present = "from", value_name = "INPUT")]

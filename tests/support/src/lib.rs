@@ -1,8 +1,10 @@
-//! Seeded trace generators that the tests and benchmarks of several crates share.
+//! Seeded generators of traces and metrics that the tests and benchmarks of several crates share.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test that called it")]
 
 pub mod edge_case_traces;
+pub mod etcd_metrics;
+pub mod prometheus;
 pub mod random_traces;
 pub mod realistic_spans;
 pub mod runner;

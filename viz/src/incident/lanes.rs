@@ -11,7 +11,7 @@ use raftlens_tracer::incident::{Incident, Lane, Mark, MarkKind};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
 
-use super::{NAME_WIDTH, SMALL, TABLE_WIDTH, draw_cells};
+use super::{NAME_WIDTH, SMALL, TABLE_WIDTH, curves, draw_cells};
 use crate::canvas::{
     Anchor, EPISODE, FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
 };
@@ -30,8 +30,6 @@ const MAX_MARKS: usize = 24_000;
 
 /// An fsync is slow from etcd's guideline for its p99, in nanoseconds.
 const SLOW_FSYNC_NS: u64 = 10_000_000;
-
-const UNOBSERVED: &str = "nothing recorded (quiet or down)";
 
 /// The text of one lane.
 struct Texts<'a> {
@@ -66,8 +64,9 @@ impl<'a> Lanes<'a> {
         // Bars that are all short stay low, and their lanes leave the room to the others.
         let longest_ns =
             incident.lanes.iter().map(longest_bar_ns).chain(incident.limit_ns).max().unwrap_or(0);
-        let high =
-            incident.lanes.iter().filter(|lane| longest_bar_ns(lane) > longest_ns / 2).count();
+        let is_high =
+            |lane: &&Lane| incident.signal.is_some() || longest_bar_ns(lane) > longest_ns / 2;
+        let high = incident.lanes.iter().filter(is_high).count();
         let low = (texts.len() - high) as f64 * (TRACK_HEIGHTS[0] + 8.0);
         let room = (height - HEADER - low - lines as f64 * LINE) / high.max(1) as f64 - 8.0;
         let track_height = room.clamp(TRACK_HEIGHTS[0], TRACK_HEIGHTS[1]).floor();
@@ -98,6 +97,9 @@ impl<'a> Lanes<'a> {
 
     /// Returns the height of the marks of a lane.
     fn track_of(&self, lane: &Lane) -> f64 {
+        if self.incident.signal.is_some() {
+            return self.track_height;
+        }
         self.bar_height(longest_bar_ns(lane)).max(TRACK_HEIGHTS[0])
     }
 
@@ -122,7 +124,9 @@ impl<'a> Lanes<'a> {
     /// Draws the lanes from `top`, and returns their rectangles.
     pub(super) fn draw(&self, out: &mut Svg, top: f64) -> Vec<Rect> {
         let Lanes { incident, scale, .. } = *self;
-        if incident.lanes.iter().any(|lane| lane.lengths.count() > 0) {
+        if let Some(plot) = &incident.signal {
+            curves::draw_heading(out, plot, scale, top + 14.0);
+        } else if incident.lanes.iter().any(|lane| lane.lengths.count() > 0) {
             let last =
                 incident.limit_ns.map_or("n".to_owned(), |ns| format!("≥ {}", round_duration(ns)));
             draw_cells(
@@ -185,6 +189,12 @@ impl<'a> Lanes<'a> {
 
         let (top, bottom) = (y.round() + 4.0, y.round() + 4.0 + self.track_of(lane));
         self.draw_unobserved(out, lane, top);
+        if let Some(plot) = &self.incident.signal
+            && let Some(curve) = plot.curves.iter().find(|curve| curve.member == lane.name)
+        {
+            curves::draw_area(out, plot, curve, self.scale, lane.is_at_fault(), [top, bottom]);
+        }
+
         let marks: Vec<_> = self.thinned(lane).into_iter().collect();
         for alike in marks.chunk_by(|((one, _), _), ((other, _), _)| one == other) {
             let rects = alike.iter().map(|(_, mark)| self.rect(mark, top, bottom - top));
@@ -206,6 +216,14 @@ impl<'a> Lanes<'a> {
         }
     }
 
+    /// Returns what a period without records means.
+    fn unobserved(&self) -> &'static str {
+        match self.incident.signal {
+            Some(_) => "scrapes failed",
+            None => "nothing recorded (quiet or down)",
+        }
+    }
+
     fn draw_unobserved(&self, out: &mut Svg, lane: &Lane, y: f64) {
         for period in lane.unobserved.iter().filter(|period| !period.is_empty()) {
             let x = self.scale.x(period.start);
@@ -219,7 +237,7 @@ impl<'a> Lanes<'a> {
                 .all(|mark| !(x + 8.0..x + 220.0).contains(&self.scale.x(mark.time_ns.end)));
             if rect.width > 225.0 && is_empty {
                 out.label(
-                    UNOBSERVED,
+                    self.unobserved(),
                     SMALL,
                     Anchor::Start,
                     Point { x: x + 12.0, y: y + rect.height / 2.0 + 4.0 },
@@ -282,6 +300,9 @@ impl<'a> Lanes<'a> {
                 MarkKind::Series => {
                     ("all calls of one request, and their wait".to_owned(), 0.0, 12.0)
                 }
+                MarkKind::Failure if self.incident.signal.is_some() => {
+                    ("failed requests".to_owned(), 6.0, 6.0)
+                }
                 MarkKind::Failure => ("failed call".to_owned(), 6.0, 6.0),
                 MarkKind::Wait => {
                     ("request waits that the finding blames on it".to_owned(), 0.0, 12.0)
@@ -308,7 +329,7 @@ impl<'a> Lanes<'a> {
 
         let has_holes = lanes.iter().any(|lane| !lane.unobserved.is_empty());
         for (paint, name, is_used) in
-            [(EPISODE, "episode", !episodes.is_empty()), (GRID, UNOBSERVED, has_holes)]
+            [(EPISODE, "episode", !episodes.is_empty()), (GRID, self.unobserved(), has_holes)]
         {
             if is_used {
                 out.rect(&Rect { x: at.x, y: at.y - 10.5, width: 12.0, height: 12.0 }, 0.0, paint);

@@ -1,18 +1,19 @@
-//! Draws the requests of a timeline as dots, by start time and on a logarithmic latency axis.
+//! Draws the requests of a timeline as dots, and their means as lines, on a logarithmic latency axis.
 
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
 use raftlens_graph::Point;
 use raftlens_graph::internal::{number, units};
-use raftlens_tracer::incident::Incident;
+use raftlens_tracer::incident::{Incident, SignalPlot};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sequence::Emphasis;
 use raftlens_tracer::write_duration;
 
-use super::{NAME_WIDTH, SMALL, draw_cells};
+use super::{NAME_WIDTH, SMALL, curves, draw_cells};
 use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
 use crate::scale::{Scale, round_duration};
+use crate::short_names::shorten;
 
 /// The axis spans at most this ratio; faster requests lie at its lower end.
 const MAX_RATIO: f64 = 1e5;
@@ -69,6 +70,9 @@ pub(super) fn draw(
         .iter()
         .flat_map(|requests| &requests.dots)
         .map(|(time_ns, _)| time_ns.end - time_ns.start);
+    let means =
+        incident.latency.iter().flat_map(|plot| &plot.curves).flat_map(|curve| &curve.steps);
+    let all = all.chain(means.map(|(_, seconds)| (seconds * 1e9) as u64));
     let Some((min_ns, max_ns)) = all.clone().min().zip(all.max()) else { return Vec::new() };
     let high = max_ns.max(10) as f64 * 1.2;
     let axis = Axis {
@@ -78,7 +82,10 @@ pub(super) fn draw(
     };
 
     axis.draw(out, scale);
-    for (word, y) in [("request", top + 15.0), ("latency", top + 32.0)] {
+    let name = incident.latency.as_ref().and_then(|plot| plot.name.split_once(' '));
+    let (first, second) = name
+        .map_or(("request", "latency"), |(first, rest)| (first, rest.trim_end_matches(", mean")));
+    for (word, y) in [(first, top + 15.0), (second, top + 32.0)] {
         out.label(
             word,
             Font::bold(14.0, INK),
@@ -88,13 +95,16 @@ pub(super) fn draw(
         );
     }
     out.label(
-        "log scale",
+        if incident.latency.is_some() { "mean, log scale" } else { "log scale" },
         SMALL,
         Anchor::Start,
         Point { x: scale.left - NAME_WIDTH, y: top + 48.0 },
         NAME_WIDTH,
     );
-    draw_cells(out, scale, ["", "n", "p50"], SMALL, top + 15.0);
+    match &incident.latency {
+        Some(plot) => draw_means(out, incident, plot, scale, &axis),
+        None => draw_cells(out, scale, ["", "n", "p50"], SMALL, top + 15.0),
+    }
 
     // The requests of the finding come first, and are drawn on top.
     let mut dots = Vec::new();
@@ -118,11 +128,40 @@ pub(super) fn draw(
         }
         draw_dots(out, &path, paint, size);
 
+        // The table has the members instead.
+        if incident.latency.is_some() {
+            continue;
+        }
         let count = units::count(requests.latencies.count());
         let p50 = requests.latencies.quantile_ns(0.5).map(write_duration).unwrap_or_default();
         draw_cells(out, scale, [requests.name, &count, &p50], font, top + 36.0 + 20.0 * at as f64);
     }
     dots
+}
+
+/// Draws the mean latency of each member, and as many rows of their table as fit.
+fn draw_means(out: &mut Svg, incident: &Incident, plot: &SignalPlot, scale: &Scale, axis: &Axis) {
+    /// The height of a row and the width of a name, in pixels.
+    const ROW: f64 = 20.0;
+    const NAME: f64 = 100.0;
+
+    let is_at_fault =
+        |name: &str| incident.lanes.iter().any(|lane| lane.name == name && lane.is_at_fault());
+    for on_top in [false, true] {
+        for curve in plot.curves.iter().filter(|curve| is_at_fault(&curve.member) == on_top) {
+            curves::draw_line(out, curve, scale, on_top, |seconds| axis.y(seconds * 1e9));
+        }
+    }
+
+    let names: Vec<&str> = plot.curves.iter().map(|curve| &*curve.member).collect();
+    let names = shorten(&names, |_, name| Font::bold(13.0, INK).width(name) < NAME);
+    curves::draw_titles(out, plot, scale, axis.top + 7.0);
+
+    let rows =
+        (1..).map(|row| axis.top + 8.0 + ROW * f64::from(row)).take_while(|y| *y <= axis.bottom);
+    for ((curve, name), y) in plot.curves.iter().zip(&names).zip(rows) {
+        curves::draw_figures(out, plot, curve, scale, (name, is_at_fault(&curve.member)), y);
+    }
 }
 
 fn draw_dots(out: &mut Svg, path: &str, Paint(name, color): Paint, size: f64) {

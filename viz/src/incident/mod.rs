@@ -3,6 +3,7 @@
 //! Marks that share a pixel are drawn once, so the size of the file depends on the number of lanes
 //! and not on the input.
 
+mod curves;
 mod lanes;
 mod latency;
 
@@ -95,7 +96,7 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     let footer = 48.0 + 17.0 * notes.len() as f64 + margin / 3.0;
     let room = frame.height - top - footer;
     let lanes = Lanes::new(incident, &scale, room * 0.6);
-    let plot = if incident.requests.is_empty() {
+    let plot = if incident.requests.is_empty() && incident.latency.is_none() {
         0.0
     } else {
         (room - lanes.height()).clamp(110.0, 260.0)

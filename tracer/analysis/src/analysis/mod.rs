@@ -57,6 +57,7 @@ pub(crate) use crate::requests::explanation::Subject;
 pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{Budget, BudgetRow, Population};
 pub use crate::results::cause::Cause;
+pub use crate::results::changes::{Change, MetricCause, Unit};
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;
 pub use crate::results::finding::{

@@ -40,6 +40,8 @@ use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
 use crate::requests::request::Request;
 use crate::results::budget::Population;
+use crate::results::evidence::NodeName;
+use crate::results::place::Place;
 
 /// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
@@ -449,8 +451,13 @@ impl Rounds {
                 self.log_details.take_error(key).filter(|error| is_server_error(ETCD, error));
             let is_held =
                 self.joined.add_span(span, set.resources(), error, self.reads.logs().threshold_ns);
-            if !is_held && let Some(history) = &mut self.spans.history {
-                history.add_request(None, &(span.start_ns()..span.end_ns()), span.trace_id());
+            if let Some(history) = &mut self.spans.history {
+                let period = span.start_ns()..span.end_ns();
+                if !is_held {
+                    history.add_request(None, &period, span.trace_id());
+                }
+                let node = NodeName::from_resource(set.resources().get(span.resource() as usize));
+                history.add_served(&Place::Node(node.name.to_string()), period);
             }
             if !is_held && self.retain == Retain::Requests {
                 let population = if joined::is_server_write(span) {

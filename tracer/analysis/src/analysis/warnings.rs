@@ -46,14 +46,16 @@ impl Analysis {
     pub fn refused_options(&self) -> Vec<String> {
         let Analysis { options, report, totals, .. } = self;
         let has_store = totals.reads.request_count() + totals.writes.request_count() > 0;
-        let has_metrics = self.logs().is_some_and(|logs| logs.dumps > 0);
+        let has_dumps = self.logs().is_some_and(|logs| {
+            logs.dumps > logs.clusters.iter().map(|cluster| cluster.members.len()).sum()
+        });
         let has_node_findings = report
             .findings
             .iter()
             .any(|finding| matches!(finding.basis, Basis::Events | Basis::Metrics));
 
         let mut lines = Vec::new();
-        if options.period().is_some() && has_metrics {
+        if options.period().is_some() && has_dumps {
             lines.push("metrics have no timestamps, so --since and --until do not apply to them");
         }
         if options.threshold_ns.is_some() && has_node_findings {

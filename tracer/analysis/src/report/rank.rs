@@ -94,7 +94,7 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
     else {
         return;
     };
-    if named.basis != Basis::Metrics {
+    if !named.is_guideline() {
         weighted[at].0 = weighted[at].0.max(weighted[traced].0);
         return;
     }
@@ -111,6 +111,7 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
 fn is_same_time(named: &Finding, traced: &Finding) -> bool {
     let is_concurrent = match named.basis {
         Basis::LoggedRequests => overlap(named, traced),
+        Basis::Metrics if !named.is_guideline() => overlap(named, traced),
         Basis::Metrics => {
             matches!(
                 named.cause,
@@ -149,7 +150,7 @@ fn weight(finding: &Finding) -> Weight {
         finding.share_of == ShareOf::AllTime || finding.cause == Some(Cause::Unknown);
     let tier = match finding.basis {
         _ if !finding.is_current() => Tier::Preexisting,
-        Basis::Metrics => Tier::Guideline,
+        _ if finding.is_guideline() => Tier::Guideline,
         _ if is_unspecific => Tier::Unspecific,
         Basis::Events => Tier::Events,
         _ => Tier::LostTime,

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 
 use raftlens_model::redact::Redaction;
 use raftlens_model::{TraceId, WaitState};
@@ -9,9 +10,11 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::finding_json::{by_name, hexadecimal, label};
 use crate::results::cause::Cause;
+use crate::results::changes::{Change, MetricCause};
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::evidence::Evidence;
+use crate::results::measured::MeasuredIncident;
 use crate::results::place::Place;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
@@ -30,7 +33,7 @@ type Label = &'static str;
 /// | when | [`windows_ns`](Self::windows_ns) | `period_ns`, `window` |
 /// | how much | [`excess_ns`](Self::excess_ns) | `share`, `affected`, `counts`, `error_rates`, `estimate` |
 /// | how sure | [`confidence`](Self::confidence) | `basis`, `novelty`, `is_inconclusive` |
-/// | evidence | [`evidence`](Self::evidence) | `cited`, `table`, `examples`, `culprits`, `requests` |
+/// | evidence | [`evidence`](Self::evidence) | `cited`, `changes`, `table`, `examples`, `culprits`, `requests` |
 /// | advice | [`help`](Self::help) | |
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(default = "Finding::empty")]
@@ -108,6 +111,9 @@ pub struct Finding {
     /// The lines of logs and metrics that support it. Exports do not store them.
     #[serde(skip_deserializing)]
     pub cited: Vec<Evidence>,
+    /// What changed in the metrics of a store at that time: the cause, and then the most upstream first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<Change>,
     /// Durations with and without it.
     pub table: Option<FindingTable>,
     /// Traces that show it, the clearest first.
@@ -132,6 +138,9 @@ pub struct Finding {
     /// The main verdict on each place at fault, in one line.
     #[serde(skip)]
     pub(crate) verdicts: Vec<(Place, String)>,
+    /// The incident in metrics that it is, or that it explains.
+    #[serde(skip)]
+    pub(crate) measured: Option<Arc<MeasuredIncident>>,
 
     // Released fields that repeat another.
     /// The store or link at which they waited, such as `store 1`; for logs, the first node at fault.
@@ -163,6 +172,8 @@ impl Finding {
             basis: Basis::Traces,
             waits: Vec::new(),
             verdicts: Vec::new(),
+            measured: None,
+            changes: Vec::new(),
             headline: String::new(),
             confidence: Confidence::Possible,
             novelty: None,
@@ -195,6 +206,11 @@ impl Finding {
         Finding { kind, label, cause: Some(cause), headline, confidence, ..Finding::empty() }
     }
 
+    /// Whether it rests on metrics without time, and so shows no slow request.
+    pub(crate) fn is_guideline(&self) -> bool {
+        self.basis == Basis::Metrics && self.windows_ns.is_empty()
+    }
+
     /// Whether it is about a Raft store instead of other requests.
     #[doc(hidden)]
     pub fn is_on_store(&self) -> bool {
@@ -213,7 +229,7 @@ pub enum Basis {
     LoggedRequests,
     /// Events in logs, such as an election, without a slow request.
     Events,
-    /// A metric that exceeds its guideline, without a slow request.
+    /// A change in metrics, or a metric that exceeds its guideline, without a single slow request.
     Metrics,
     /// Traced requests.
     #[serde(other)]
@@ -459,6 +475,8 @@ pub enum ReasonKind {
     Traffic,
     /// A cause in a Raft store.
     Cause(Cause),
+    /// A cause in a Raft store that is more specific than the finding's [`cause`](Finding::cause).
+    MetricCause(MetricCause),
 }
 
 impl ReasonKind {
@@ -473,6 +491,7 @@ impl ReasonKind {
             ReasonKind::Changed => "changed",
             ReasonKind::Traffic => "traffic",
             ReasonKind::Cause(cause) => cause.as_str(),
+            ReasonKind::MetricCause(cause) => cause.as_str(),
         }
     }
 }

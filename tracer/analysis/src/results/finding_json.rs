@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serializer};
 
 use super::finding::{Pattern, ReasonKind};
 use crate::results::cause::Cause;
+use crate::results::changes::MetricCause;
 
 /// Trace ids as hexadecimal strings.
 pub(super) mod hexadecimal {
@@ -103,9 +104,11 @@ impl<'de> Deserialize<'de> for ReasonKind {
         let name = String::deserialize(input)?;
         let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
+        let as_cause: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
+        let of_metrics = MetricCause::deserialize(as_cause).map(ReasonKind::MetricCause);
         let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
         let plain = [Attribute, OtherCalls, Failures, Changed, Traffic];
-        let mut kinds = plain.into_iter().chain(patterns).chain(causes);
+        let mut kinds = plain.into_iter().chain(patterns).chain(of_metrics).chain(causes);
         Ok(kinds.find(|kind| kind.as_str() == name).unwrap_or(SlowOperation))
     }
 }

@@ -1,6 +1,7 @@
 //! What the logs and metrics of a store show: diagnoses, findings and events.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
@@ -8,6 +9,7 @@ use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::measured::{MeasuredCluster, MeasuredIncident};
 use crate::stats::bursts::Bursts;
 
 /// Everything that logs and metrics show.
@@ -40,6 +42,8 @@ pub struct LogReport {
     pub digests: Vec<DigestTotals>,
     /// The unrecognized errors and then the warnings, each most frequent first.
     pub warnings: Vec<WarningGroup>,
+    /// The clusters whose metrics have time.
+    pub(crate) clusters: Vec<MeasuredCluster>,
 }
 
 /// One cause, with the requests or events that it explains.
@@ -62,6 +66,8 @@ pub struct LogFinding {
     pub(crate) waits: Vec<(WaitState, ArcStr)>,
     /// The times of its requests or, without any, of its events.
     pub(crate) bursts: Bursts,
+    /// The incident in metrics that it is, or that it explains.
+    pub(crate) measured: Option<Arc<MeasuredIncident>>,
 }
 
 /// Warnings or errors of one template that no message table has.
@@ -106,6 +112,8 @@ pub struct Diagnosis {
     pub(crate) topic: Option<&'static str>,
     /// The wait state with the most time, and that time in nanoseconds.
     pub(crate) longest_wait: Option<(WaitState, u64)>,
+    /// The incident in metrics, if the cause is from there.
+    pub(crate) incident: Option<Arc<MeasuredIncident>>,
 }
 
 /// Another cause that the input does not rule out.

@@ -5,6 +5,7 @@
 pub(crate) mod backend_finding;
 pub(crate) mod budget;
 pub(crate) mod cause;
+pub(crate) mod changes;
 pub(crate) mod confidence;
 pub(crate) mod estimate;
 pub(crate) mod evidence;
@@ -13,6 +14,7 @@ pub(crate) mod finding;
 pub(crate) mod finding_json;
 pub(crate) mod gap;
 pub(crate) mod logs;
+pub(crate) mod measured;
 pub(crate) mod one_request;
 pub(crate) mod place;
 pub(crate) mod reason;

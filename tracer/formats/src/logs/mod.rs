@@ -16,7 +16,7 @@
 //! |---|---|---|
 //! | `range`, `put`, `transaction`, ... | a request, at the root of a trace | `log.request`, `log.line`, `request` |
 //! | `quorum`, `apply`, `range keys`, ... | a wait within the request | `wait.state` |
-//! | `measured` | a node's own metrics (`metrics.rs`) | `log.metrics` |
+//! | `measured` | a node's own metrics (`metrics/`) | `log.metrics`, `log.series` |
 //! | `slow sync`, `late heartbeat`, ... | a node event | `log.event`, `log.line`, `log.peer` |
 //!
 //! A wait that is not in the log never becomes a span.
@@ -38,7 +38,8 @@ mod kube_audit;
 mod kube_traces;
 mod line;
 mod matcher;
-mod metrics;
+#[doc(hidden)]
+pub mod metrics;
 mod node;
 pub(crate) mod normalize;
 mod overlap;

@@ -207,7 +207,8 @@ impl Record {
             _ => None,
         });
         let request = text("log.request");
-        let subject = [EVENT, "log.peer", "log.term", "log.metrics"].map(text);
+        let subject =
+            [EVENT, "log.peer", "log.term", "log.metrics", super::metrics::SERIES].map(text);
         let is_warning = text(EVENT) == Some(EventKind::WARNING.as_str());
         let subject = (subject, text(details::MESSAGE).filter(|_| is_warning));
         let mut shape = hasher.build_hasher();

@@ -141,7 +141,7 @@ pub fn is_api_server(service: &str) -> bool {
 pub fn rank(service: &str) -> u8 {
     match service {
         "" | UNKNOWN_PROGRAM => 0,
-        KUBERNETES_CLIENT => 1,
+        KUBERNETES_CLIENT | metrics::PROCESS | metrics::CONTAINER | metrics::HOST => 1,
         KUBERNETES | EXTENSION_API_SERVER => 2,
         _ => 3,
     }

@@ -5,7 +5,7 @@ use raftlens_model::TraceSet;
 use super::dispatch::Dispatcher;
 use super::line::{self, Body, Line};
 use super::matcher::{Matcher, StoreMatcher};
-use super::metrics::Metrics;
+use super::metrics::Samples;
 use super::program::Program;
 use super::schema::{MessageKind, Store};
 use super::time::LogTime;
@@ -39,7 +39,7 @@ pub(crate) struct LogReader {
     /// The number of lines that were understood.
     used_lines: usize,
     /// The metrics reader, if the source is a metrics dump instead of a log.
-    metrics: Option<Metrics>,
+    metrics: Option<Samples>,
 }
 
 impl LogReader {
@@ -62,7 +62,7 @@ impl LogReader {
 
     /// Reads the further lines as those of `program`, with this year for timestamps without one.
     pub(crate) fn set_program(&mut self, program: Program, year: u64) {
-        self.metrics = program.is_dump.then(Metrics::default);
+        self.metrics = program.is_dump.then(Samples::default);
         self.dispatcher.set_program(program, year);
     }
 
@@ -92,8 +92,10 @@ impl LogReader {
     /// Reads the complete records of `bytes`, which has whole lines. Returns the bytes consumed.
     pub(crate) fn advance(&mut self, bytes: &[u8], traces: &mut TraceSet) -> usize {
         if let Some(metrics) = &mut self.metrics {
-            self.used_lines +=
-                String::from_utf8_lossy(bytes).lines().filter(|line| metrics.line(line)).count();
+            self.used_lines += String::from_utf8_lossy(bytes)
+                .lines()
+                .filter(|line| metrics.add_line(line))
+                .count();
             return bytes.len();
         }
         if self.first_line.is_empty() {
@@ -131,7 +133,7 @@ impl LogReader {
     /// Reads the last record, which `advance` left, and flushes all buffered spans.
     pub(crate) fn finish(&mut self, rest: &[u8], traces: &mut TraceSet) {
         if let Some(metrics) = self.metrics.take() {
-            return metrics.finish(traces);
+            return metrics.finish(None, traces);
         }
         if let Some((_, known)) = self.matcher.and_then(|matcher| matcher.find(rest)) {
             self.read_line(known, rest.trim_ascii_end(), &[], traces);

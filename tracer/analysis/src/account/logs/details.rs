@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use raftlens_formats::logs::details::{AUDIT_ID, MESSAGE, MISESTIMATED_TABLE, TAG, WEBHOOK};
+use raftlens_formats::logs::metrics::SERIES;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::view::SpanView;
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, Value};
@@ -23,6 +24,8 @@ pub(crate) struct Detail {
     pub(crate) webhook: Option<ArcStr>,
     pub(crate) misestimated_table: Option<ArcStr>,
     pub(crate) audit_id: Option<ArcStr>,
+    /// The time series of a target, as JSON.
+    pub(crate) series: Option<ArcStr>,
     /// The number of lines that an event stands for, if it is more than one.
     pub(crate) count: Option<u64>,
 }
@@ -36,6 +39,7 @@ impl Detail {
                 ("tidb.digest", Value::Str(text)) => (&mut detail.digest, text),
                 (MESSAGE, Value::Str(text)) => (&mut detail.message, text),
                 (AUDIT_ID, Value::Str(text)) => (&mut detail.audit_id, text),
+                (SERIES, Value::Str(text)) => (&mut detail.series, text),
                 (TAG, Value::Str(text)) => (&mut detail.tag, text),
                 (WEBHOOK, Value::Str(text)) => (&mut detail.webhook, text),
                 (MISESTIMATED_TABLE, Value::Str(text)) => (&mut detail.misestimated_table, text),

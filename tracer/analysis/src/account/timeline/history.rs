@@ -15,7 +15,7 @@ use crate::prepare::processes::Processes;
 use crate::prepare::roles::Role;
 use crate::results::place::Place;
 use crate::stats::peaks::Peaks;
-use crate::stats::periods::Period;
+use crate::stats::periods::{Period, hull, overlap, widened};
 
 /// Maximum number of members, and of links; each takes up to about 200 kB.
 const MAX_PLACES: usize = 500;
@@ -49,6 +49,8 @@ pub(crate) struct PlaceHistory {
     pub(crate) tracks: BTreeMap<Track, Peaks>,
     /// The merged periods in which it recorded anything; `None` if silence means nothing.
     pub(crate) observed: Option<Vec<Period>>,
+    /// The periods in which it served traced requests, in the order of the input.
+    pub(crate) served: Vec<Period>,
     /// The periods in which it led a Raft group.
     pub(crate) terms: Vec<Period>,
     /// The product that wrote its log, such as `etcd`; empty for traces.
@@ -99,6 +101,24 @@ impl History {
 
     pub(crate) fn add_request(&mut self, judged: Option<Judged>, period: &Period, trace: TraceId) {
         self.requests.entry(judged).or_insert_with(Peaks::scatter).add(period, trace);
+    }
+
+    /// Notes that a member served a request, and so was neither quiet nor down.
+    pub(crate) fn add_served(&mut self, place: &Place, period: Period) {
+        /// Requests that are closer than this many nanoseconds are one period.
+        const GAP_NS: u64 = 5_000_000_000;
+        /// From this many periods on, the last one grows instead.
+        const MAX_PERIODS: usize = 10_000;
+
+        let Some(PlaceHistory { served, .. }) = self.place(place) else { return };
+        let is_full = served.len() >= MAX_PERIODS;
+        match served
+            .last_mut()
+            .filter(|last| is_full || overlap(last, &widened(&period, GAP_NS)) > 0)
+        {
+            Some(last) => *last = hull(last.clone(), period),
+            None => served.push(period),
+        }
     }
 
     /// Adds the heartbeat or append round of a request, unless it shares that of another.

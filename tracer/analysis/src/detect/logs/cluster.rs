@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use raftlens_formats::logs::metrics::TargetSeries;
 use raftlens_formats::logs::{EventKind, rank};
 use raftlens_model::duration::write_duration;
 use raftlens_model::sketch::Sketch;
@@ -23,7 +24,10 @@ use super::verdict::only_heartbeat_sender;
 use super::waits_of_node::WaitsOfNodes;
 use crate::account::logs::details::{Detail, Details};
 use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, TIKV};
+use crate::detect::metrics::join::Scraped;
+use crate::detect::metrics::member::Cluster;
 use crate::results::evidence::{NodeName, resource_text};
+use crate::results::measured::MeasuredCluster;
 
 /// Smaller clock offsets are ignored: elections, by which they are measured, are no more precise.
 const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
@@ -31,7 +35,11 @@ const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logs {
     nodes: Nodes,
-    dumps: Dumps,
+    pub(super) dumps: Dumps,
+    /// The time series of each target, and the clusters that they were joined to.
+    pub(super) scraped: Vec<Scraped>,
+    pub(super) clusters: Vec<Cluster>,
+    pub(super) measured: Memo<Vec<MeasuredCluster>>,
     /// The distribution of each node's quorum waits.
     pub(crate) waits: WaitsOfNodes,
     /// The details of the requests that are not judged yet.
@@ -90,12 +98,23 @@ impl Logs {
         let (name, store) =
             (NodeName::from_resource(resource), resource_text(resource, "service.name"));
         let member = || resource_text(resource, "raft.member_id");
+        if let Some(series) = detail.and_then(|detail| TargetSeries::parse(detail.series.as_ref()?))
+        {
+            return self.scraped.push(Scraped { file: name.file, series });
+        }
         if kind == Happening::Measured {
             let metrics = Metrics::parse(span.text(Key::LogMetrics).map_or("", |text| text));
             let stem = dump_stem(&name.name);
             let name =
                 NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
-            return self.dumps.add(Dump { name, store, member: member(), stem, metrics });
+            return self.dumps.add(Dump {
+                name,
+                store,
+                member: member(),
+                stem,
+                metrics,
+                is_timed: false,
+            });
         }
         let event = Event {
             start_ns: span.start_ns(),
@@ -137,13 +156,18 @@ impl Logs {
         self.dumps.all()
     }
 
-    /// Returns the dumps that can be findings by themselves. etcd logs every slow request, so its
-    /// log overrules its metrics; TiKV and the API server do not log every wait.
+    /// Returns the dumps whose guidelines can be findings by themselves. An incident in the metrics
+    /// says more. etcd logs every slow request, so its log overrules them too; TiKV and the API server
+    /// do not log every wait.
     pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
         let has_etcd_log = self.all().any(NodeLog::is_etcd);
-        self.dumps()
-            .iter()
-            .filter(move |dump| [TIKV, KUBERNETES].contains(&&*dump.store) || !has_etcd_log)
+        self.dumps().iter().filter(move |dump| {
+            let is_etcd = ![TIKV, KUBERNETES].contains(&&*dump.store);
+            let is_overruled = |cluster: &MeasuredCluster| {
+                !cluster.incidents.is_empty() || is_etcd && cluster.has_more_than_guidelines()
+            };
+            !(is_etcd && has_etcd_log || self.measured_cluster(dump).is_some_and(is_overruled))
+        })
     }
 
     /// Returns a node's metrics: the dump has its member ID, or its name in the file name.
@@ -191,7 +215,7 @@ impl Logs {
 
     /// Returns whether neither a log nor metrics were read.
     pub fn is_empty(&self) -> bool {
-        self.nodes.all().is_empty() && self.dumps().is_empty()
+        self.nodes.all().is_empty() && self.dumps().is_empty() && self.scraped.is_empty()
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &NodeLog> + Clone {
@@ -232,7 +256,7 @@ impl Logs {
             // Vault's dump has the id by which its peers call it.
             let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
                 .then(|| self.members.name(&dump.member));
-            if let Some(name) = node.or(by_id) {
+            if let Some(name) = node.or(by_id).filter(|_| !dump.is_timed) {
                 self.dumps.rename(at, name);
             }
         }
@@ -257,7 +281,9 @@ impl Logs {
         self.members
             .rename(&mut self.nodes.all_mut().iter_mut().filter(has_aliases).collect::<Vec<_>>());
         self.nodes.reindex();
+        self.join_series();
         self.name_dumps();
+        self.measured = Memo::default();
         self.problems = Memo::default();
         let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };
         for node in others {

@@ -44,6 +44,7 @@ impl Diagnosis {
             hub: None,
             topic: None,
             longest_wait: None,
+            incident: None,
         }
     }
 
@@ -69,6 +70,9 @@ impl Diagnosis {
 
     /// Returns the term in reports. `Cause` is exhaustive, and has one variant for both access checks.
     pub(crate) fn label(&self) -> &'static str {
+        if let Some(kind) = self.incident.as_ref().and_then(|incident| incident.kind) {
+            return kind.as_str();
+        }
         self.topic.filter(|topic| *topic == AUTHORIZATION).unwrap_or(self.cause.as_str())
     }
 
@@ -128,6 +132,9 @@ impl Diagnosis {
 
     /// Adds the store's advice, and its checks for the alternatives.
     pub(super) fn with_advice(mut self, store: &str, version: &str) -> Self {
+        if self.incident.is_some() {
+            return self;
+        }
         let for_topic = self.topic.and_then(|topic| tables::help(store, version, topic));
         match for_topic.or_else(|| tables::help(store, version, self.cause.as_str())) {
             Some(help) => self.help.extend_from_slice(&help.lines),
@@ -141,6 +148,10 @@ impl Diagnosis {
 
     /// Returns the places at fault. Of a network fault, the first two members are the ends of a link.
     pub(super) fn places(&self) -> Vec<Place> {
+        if let Some(incident) = &self.incident {
+            return incident.at_fault.clone();
+        }
+
         let mut nodes = self.members.iter().map(|name| Place::Node(name.to_string()));
         if let Some(hub) = self.hub.as_ref().map(|name| Place::Node(name.to_string())) {
             return nodes

@@ -8,6 +8,8 @@ use super::cluster::Logs;
 use super::metrics::Metrics;
 use super::{etcd_metrics, hashicorp, kube_metrics, tikv_metrics};
 use crate::account::logs::{HASHICORP, KUBERNETES, TIKV};
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::evidence::{Evidence, NodeName};
 use crate::results::logs::Diagnosis;
 
@@ -24,6 +26,8 @@ pub(super) struct Dump {
     /// The name that its file or its `instance` label gives to the node.
     pub(super) stem: ArcStr,
     pub(super) metrics: Metrics,
+    /// Whether these are the totals of time series in the selected period.
+    pub(super) is_timed: bool,
 }
 
 impl Dump {
@@ -38,7 +42,14 @@ impl Dump {
             KUBERNETES => kube_metrics::diagnose(self, logs.has_etcd()),
             _ => etcd_metrics::diagnose(self, logs),
         }?;
-        Some((diagnosis.on(&self.name.name), ns))
+
+        // The time series have shown no change, so a slow percentile is weak evidence.
+        let limit = if self.is_timed && diagnosis.cause == Cause::DiskSync {
+            Confidence::Possible
+        } else {
+            Confidence::Confirmed
+        };
+        Some((diagnosis.at_most(limit).on(&self.name.name), ns))
     }
 
     /// Summarizes the metrics, one part per latency.
@@ -107,13 +118,25 @@ impl Dumps {
     /// Adds a dump; further ones of the same node leave the increase between them.
     pub(super) fn add(&mut self, new: Dump) {
         let candidates = self.find(By::Member, &new.member).chain(self.find(By::Stem, &new.stem));
-        let known = candidates.filter(|(_, dump)| dump.is_same_node(&new)).map(|(at, _)| at).min();
+        let known = candidates
+            .filter(|(_, dump)| !dump.is_timed && dump.is_same_node(&new))
+            .map(|(at, _)| at)
+            .min();
         if let Some(at) = known {
             let metrics = &mut self.all[at].metrics;
             *metrics = std::mem::take(metrics).between(new.metrics);
             return;
         }
+        self.push(new);
+    }
 
+    /// Replaces the totals of time series.
+    pub(super) fn replace_timed(&mut self, timed: Vec<Dump>) {
+        let untimed = std::mem::take(self).all.into_iter().filter(|dump| !dump.is_timed);
+        untimed.chain(timed).for_each(|dump| self.push(dump));
+    }
+
+    fn push(&mut self, new: Dump) {
         let stem = &*new.stem;
         let mut keys = vec![(By::Stem, stem), (By::Name, &new.name.name), (By::Store, &new.store)];
         keys.extend((!new.member.is_empty()).then_some((By::Member, &*new.member)));

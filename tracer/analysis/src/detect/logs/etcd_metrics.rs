@@ -1,4 +1,4 @@
-//! Interprets etcd's metrics: disk latency, peer RTT, CPU throttling and authentication.
+//! Compares etcd's metrics with its guidelines: disk latency, peer RTT, CPU throttling and authentication.
 
 use std::fmt;
 
@@ -8,7 +8,6 @@ use super::cluster::Logs;
 use super::dumps::Dump;
 use super::metrics::{Metrics, Quantile, SAMPLES_MIN, Series};
 use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
 
 /// The disk histograms, each with its name and the p99 limit of etcd's FAQ in nanoseconds.
@@ -133,15 +132,12 @@ fn authentication(metrics: &Metrics) -> Option<(Quantile, String)> {
 /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
 pub(super) fn diagnose(dump: &Dump, logs: &Logs) -> Option<(Diagnosis, u64)> {
     let (metrics, node) = (&dump.metrics, &dump.name.name);
-    let (diagnosis, ns, text) = if let Some((p99, text)) = slow_disk(metrics) {
-        // The p99 may be anywhere in its bucket.
-        let confidence =
-            if p99.above_ns >= DISK[1].2 { Confidence::Confirmed } else { Confidence::Likely };
-        (
-            Diagnosis::new(Cause::DiskSync, confidence, format!("slow disk on {node}")),
-            p99.at_most_ns,
-            text,
-        )
+
+    // An fsync includes the wait for CPU, so only the device could confirm a slow disk.
+    let (diagnosis, ns, text) = if let Some(text) = throttling(metrics) {
+        (Diagnosis::confirmed(Cause::RuntimeStall, format!("{node} is CPU throttled")), 0, text)
+    } else if let Some((p99, text)) = slow_disk(metrics) {
+        (Diagnosis::likely(Cause::DiskSync, format!("slow disk on {node}")), p99.at_most_ns, text)
     } else if let Some((ns, text)) = fsync_outliers(metrics) {
         let diagnosis =
             Diagnosis::likely(Cause::DiskSync, format!("occasional disk stalls on {node}")).note(
@@ -152,8 +148,6 @@ pub(super) fn diagnose(dump: &Dump, logs: &Logs) -> Option<(Diagnosis, u64)> {
         let summary =
             format!("clients authenticate too often on {node}, and each check runs bcrypt");
         (Diagnosis::likely(Cause::Authentication, summary), p50.at_most_ns, text)
-    } else if let Some(text) = throttling(metrics) {
-        (Diagnosis::confirmed(Cause::RuntimeStall, format!("{node} is CPU throttled")), 0, text)
     } else {
         let rtt = highest_rtt(metrics)
             .filter(|rtt| rtt.probes >= SAMPLES_MIN && rtt.p99.at_most_ns > HIGH_RTT_NS)?;

@@ -3,7 +3,7 @@
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
-use crate::results::finding::{Basis, Finding};
+use crate::results::finding::{Basis, Finding, ReasonKind};
 use crate::results::logs::{LogFinding, LogReport, RecordKind};
 use crate::stats::significance::Counts;
 
@@ -22,6 +22,9 @@ fn finding(found: &LogFinding, total_ns: f64, slow: u64) -> Finding {
         Finding::from_cause(diagnosis.cause, diagnosis.summary.clone(), diagnosis.confidence);
 
     finding.label = diagnosis.label();
+    if let Some(kind) = diagnosis.incident.as_ref().and_then(|incident| incident.kind) {
+        finding.kind = ReasonKind::MetricCause(kind);
+    }
 
     // Where it happened.
     finding.at_fault = diagnosis.places();
@@ -38,7 +41,10 @@ fn finding(found: &LogFinding, total_ns: f64, slow: u64) -> Finding {
     finding.share = found.time_ns as f64 / total_ns.max(1.0);
     finding.affected = requests(found.durations.iter());
     finding.counts = Counts { slow_with: finding.affected, slow, others_with: 0, others: 0 };
-    finding.windows_ns = found.bursts.windows_ns();
+    finding.windows_ns = match &diagnosis.incident {
+        Some(incident) => incident.windows_ns.clone(),
+        None => found.bursts.windows_ns(),
+    };
 
     // What shows it. An event has no trace.
     finding.basis = match (finding.affected, found.count) {
@@ -48,6 +54,8 @@ fn finding(found: &LogFinding, total_ns: f64, slow: u64) -> Finding {
     };
     finding.evidence = diagnosis.lines();
     finding.cited.clone_from(&diagnosis.evidence);
+    finding.measured.clone_from(&found.measured);
+    finding.changes.extend(found.measured.iter().flat_map(|incident| incident.changes.clone()));
     finding.help.clone_from(&diagnosis.help);
     let example = found.example.as_ref().map(|example| example.trace_id);
     finding.examples.extend(example.filter(|id| *id != TraceId::default()));

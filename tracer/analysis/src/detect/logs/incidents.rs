@@ -1,5 +1,8 @@
 //! Turns node events into stand-ins for the requests that they blocked, for logs without requests.
 
+use std::ops::Range;
+use std::sync::Arc;
+
 use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, TraceId, WaitState};
@@ -13,6 +16,7 @@ use crate::account::raft::attribution::{Attribution, Share};
 use crate::account::raft::facts::Facts;
 use crate::results::evidence::{Evidence, NodeName};
 use crate::results::logs::Diagnosis;
+use crate::results::measured::MeasuredIncident;
 
 /// Parts of etcd's error messages, and the errors given to stand-ins.
 pub(super) const TOO_MANY: &str = "too many requests";
@@ -97,6 +101,16 @@ pub(crate) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
         }
     }
     if found.is_empty() {
+        found.extend(logs.measured_incidents().filter_map(|incident| {
+            let Range { start: start_ns, end: end_ns } = period_of(incident);
+            let event = Event { start_ns, end_ns, ..Event::default() };
+            Some(stand_in(
+                &incident.evidence.first()?.node,
+                &incident.store,
+                Happening::Measured.into(),
+                &event,
+            ))
+        }));
         found.extend(logs.undisputed_dumps().filter_map(|dump| {
             let event = Event { end_ns: dump.diagnose(logs)?.1, ..Event::default() };
             Some(stand_in(&dump.name, &dump.store, Happening::Measured.into(), &event))
@@ -105,15 +119,29 @@ pub(crate) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
     found
 }
 
-/// Diagnoses the stand-in of a metrics dump; `None` for any other request.
+/// Returns the period of the stand-in of an incident in metrics.
+fn period_of(incident: &MeasuredIncident) -> Range<u64> {
+    incident.windows_ns.first().cloned().unwrap_or(0..incident.excess_ns)
+}
+
+/// Diagnoses the stand-in of metrics; `None` for any other request.
 pub(super) fn diagnose_metrics(
     request: &Attribution,
     logged: &Logged,
     logs: &Logs,
 ) -> Option<Diagnosis> {
-    let is_dump = logged.line == 0 && request.facts.mode.as_deref() == Some(EVENT);
-    let dump = logs.dump_named(&logged.node).filter(|_| is_dump)?;
-    Some(dump.diagnose(logs)?.0)
+    if logged.line != 0 || request.facts.mode.as_deref() != Some(EVENT) {
+        return None;
+    }
+
+    let is_own = |incident: &&Arc<MeasuredIncident>| {
+        period_of(incident) == (request.start_ns..request.end_ns())
+            && incident.evidence.first().is_some_and(|first| first.node == logged.node)
+    };
+    match logs.measured_incidents().find(is_own) {
+        Some(incident) => Some(logs.diagnosis_of(incident)),
+        None => Some(logs.dump_named(&logged.node)?.diagnose(logs)?.0),
+    }
 }
 
 fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Attribution {

@@ -1,9 +1,13 @@
 //! A node's Prometheus counters and histograms, from one dump or as the difference of two.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use raftlens_formats::logs::known_metrics;
 use raftlens_model::duration::write_duration;
+
+use crate::detect::metrics::member::{DUMP_TIMES_NS, Member, Points, SeriesKey};
+use crate::stats::periods::Period;
 
 /// Fewer samples than this have no percentile or mean that could be a finding.
 pub(super) const SAMPLES_MIN: u64 = 10;
@@ -100,6 +104,52 @@ impl Metrics {
             Some(Series { key: key.to_owned(), label: label.to_owned(), buckets })
         };
         Metrics { series: text.split(';').filter_map(series).collect(), ends: None }
+    }
+
+    /// Returns the increase of each counter of a member in a period, and the last value of each gauge.
+    pub(super) fn of_period(member: &Member, period_ns: &Period) -> Metrics {
+        let mut all: Vec<Series> = Vec::new();
+        for (SeriesKey { key, label, bound_ns }, points) in &member.series {
+            if all.last().is_none_or(|last| (&last.key, &last.label) != (key, label)) {
+                all.push(Series { key: key.clone(), label: label.clone(), buckets: Vec::new() });
+            }
+            let Some(series) = all.last_mut() else { continue };
+
+            let within = points
+                .iter()
+                .skip(1)
+                .filter(|(ns, _)| period_ns.start < *ns && *ns <= period_ns.end);
+            let mut values = within.map(|(_, value)| *value);
+            let total = if series.is_gauge() {
+                values.next_back()
+            } else {
+                values.reduce(u64::saturating_add)
+            };
+            series.buckets.extend(total.map(|total| (bound_ns.unwrap_or(0), total)));
+        }
+
+        all.retain(|series| !series.buckets.is_empty());
+        Metrics { series: all, ends: None }
+    }
+
+    /// Returns two dumps as series of two points; `None` for one dump.
+    pub(super) fn as_series(&self) -> Option<BTreeMap<SeriesKey, Points>> {
+        let earlier = self.earlier()?;
+        let mut all = BTreeMap::new();
+
+        for Series { key, label, buckets } in &self.series {
+            let before = earlier.get(key, label).map_or(&[][..], |series| &series.buckets);
+            for (index, (bound_ns, value)) in buckets.iter().enumerate() {
+                let first = before.get(index).map_or(0, |(_, value)| *value);
+                let series = SeriesKey {
+                    key: key.clone(),
+                    label: label.clone(),
+                    bound_ns: Some(*bound_ns).filter(|ns| *ns > 0),
+                };
+                all.insert(series, DUMP_TIMES_NS.into_iter().zip([first, *value]).collect());
+            }
+        }
+        Some(all)
     }
 
     pub(super) fn is_empty(&self) -> bool {

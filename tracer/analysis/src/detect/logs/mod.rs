@@ -11,7 +11,8 @@
 //! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
 //! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
 //! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
-//! | metrics | `etcd_metrics.rs`, `kube_metrics.rs` and `tikv_metrics.rs` |
+//! | metrics with a baseline | `series.rs` asks [`metrics`](super::metrics), whose cause comes before those above |
+//! | metrics without one | the guidelines in `etcd_metrics.rs`, `kube_metrics.rs` and `tikv_metrics.rs` |
 //!
 //! The advice is in `stores/`, one file per store.
 
@@ -34,6 +35,7 @@ pub(crate) mod node_log;
 pub(crate) mod nodes;
 pub(crate) mod occurrences;
 pub(crate) mod report;
+mod series;
 pub(crate) mod steps;
 pub(crate) mod summary;
 pub(crate) mod tables;
@@ -49,8 +51,13 @@ use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
-/// Applies the rules of the request's store. The result may lack evidence and advice.
+/// Finds the cause in metrics, or else in logs. The result may lack evidence and advice.
 fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    logs.with_measured_cause(request, logged, apply_rules(request, logged, logs))
+}
+
+/// Applies the rules of the request's store.
+fn apply_rules(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if let Some(waits) = &request.facts.waits {
         steps::find_cause(request, logged, waits, logs)
     } else if *logged.store == *HASHICORP

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use raftlens_formats::logs::details::{ERROR_LEVEL, UNIDENTIFIED_MEMBER};
 use raftlens_formats::logs::{EventKind, UNKNOWN_PROGRAM, rank};
@@ -10,14 +11,17 @@ use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::Window;
+use super::series::is_near;
 use super::summary::CauseTotals;
 use super::{event_findings, hashicorp, tables};
-use crate::account::logs::HASHICORP;
+use crate::account::logs::{ETCD, HASHICORP};
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
 };
+use crate::results::measured::MeasuredCluster;
 use crate::stats::bursts::BURST_GAP_NS;
 
 /// Slow requests that are more than this many seconds apart are in different bursts.
@@ -58,6 +62,7 @@ impl LogReport {
         report.warnings = warnings(reads);
         report.limits = report.input_limits();
         report.limits.extend(mixed_members(reads));
+        report.add_clusters(reads);
         report
     }
 
@@ -90,7 +95,9 @@ impl LogReport {
     fn add_requests<'a>(&mut self, causes: impl Iterator<Item = &'a CauseTotals>) {
         let mut findings: BTreeMap<Cause, LogFinding> = BTreeMap::new();
         let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
+        let mut surest = Vec::new();
         for totals in causes.filter(|totals| !totals.is_stand_in) {
+            surest.push(&totals.surest);
             let finding = findings
                 .entry(totals.diagnosis.cause)
                 .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
@@ -118,6 +125,20 @@ impl LogReport {
                 .iter()
                 .for_each(|(key, digest)| digests.entry(key).or_default().push(digest));
         }
+
+        // A guess about the slowest request also cites the events that were logged during another one.
+        for other in surest {
+            let Some(LogFinding { diagnosis, .. }) = findings.get_mut(&other.cause) else {
+                continue;
+            };
+            if diagnosis.confidence == Confidence::Possible
+                && other.confidence > Confidence::Possible
+            {
+                let events = other.evidence.iter().skip(1);
+                *diagnosis = diagnosis.clone().cite(events.cloned());
+            }
+        }
+
         self.findings.extend(findings.into_values());
         self.digests.extend(digests.into_values().filter_map(merge_digests));
         self.digests.order_by_key(|digest| Reverse(digest.durations.sum_ns()));
@@ -126,6 +147,8 @@ impl LogReport {
     /// Adds the findings that need no request. One whose cause is known already adds only its evidence.
     fn add_events_and_metrics(&mut self, logs: &Logs) {
         let has_requests = !self.findings.is_empty();
+        let has_incidents = self.add_measured_causes(logs);
+
         // Metrics cover a long time, and so do not stand beside what the logged requests show.
         let is_explained = self.findings.iter().any(|old| old.diagnosis.cause != Cause::Unknown);
         let is_wanted =
@@ -158,7 +181,9 @@ impl LogReport {
                 })
             };
             let is_cited = self.findings.iter().any(|old| old.diagnosis.evidence.iter().any(cites));
-            match self.findings.iter_mut().find(|old| old.diagnosis.cause == cause) {
+            let is_same_fault =
+                |old: &&mut LogFinding| old.diagnosis.cause == cause || old.has_as_symptom(&new);
+            match self.findings.iter_mut().find(is_same_fault) {
                 Some(old) => old.merge(new),
                 None if is_cited => {}
                 None => self.findings.push(new),
@@ -170,11 +195,95 @@ impl LogReport {
         }
 
         // Otherwise the order is that of the events, in which causes come before their symptoms.
-        if has_requests || has_problems {
+        if has_requests || has_problems || has_incidents {
             self.findings.order_by_key(|finding| {
                 Reverse(finding.diagnosis.confidence.discount(finding.time_ns))
             });
         }
+        self.add_measured_symptoms(logs);
+    }
+
+    /// Adds the causes that metrics measured, unless logged requests have them already. Returns
+    /// whether there are any.
+    fn add_measured_causes(&mut self, logs: &Logs) -> bool {
+        let has_requests = !self.findings.is_empty();
+        for finding in &mut self.findings {
+            finding.measured.clone_from(&finding.diagnosis.incident);
+        }
+
+        let mut causes =
+            logs.measured_incidents().filter(|incident| !incident.is_symptom).peekable();
+        let has_causes = causes.peek().is_some();
+        for incident in causes {
+            // Dumps do not say which of the logged requests they explain, so those come first.
+            let is_timed = !incident.windows_ns.is_empty();
+            let time_ns = if has_requests && !is_timed { 0 } else { incident.excess_ns };
+            let new = LogFinding {
+                measured: Some(Arc::clone(incident)),
+                ..LogFinding::new(logs.diagnosis_of(incident), 0, time_ns)
+            };
+
+            let is_same = |old: &&mut LogFinding| match &old.measured {
+                Some(known) => known.is_same(incident),
+                None => !is_timed && old.diagnosis.cause == incident.cause,
+            };
+            match self.findings.iter_mut().find(is_same) {
+                Some(old) => (old.time_ns, old.measured) = (old.time_ns.max(time_ns), new.measured),
+                None => self.findings.push(new),
+            }
+        }
+        has_causes
+    }
+
+    /// Adds the incidents whose cause the metrics do not show. Each joins the first finding of its time.
+    fn add_measured_symptoms(&mut self, logs: &Logs) {
+        for incident in logs.measured_incidents().filter(|incident| incident.is_symptom) {
+            let is_concurrent = |old: &&mut LogFinding| match &old.measured {
+                Some(known) => known.is_same(incident),
+                None => {
+                    incident.windows_ns.is_empty()
+                        || old.bursts.windows_ns().iter().any(|window| is_near(incident, window))
+                }
+            };
+
+            let measured = Some(Arc::clone(incident));
+            match self.findings.iter_mut().find(is_concurrent) {
+                Some(old) => old.measured = measured,
+                None => {
+                    let at = self.findings.partition_point(|old| old.time_ns >= incident.excess_ns);
+                    let new = LogFinding::new(logs.diagnosis_of(incident), 0, incident.excess_ns);
+                    self.findings.insert(at, LogFinding { measured, ..new });
+                }
+            }
+        }
+    }
+
+    /// Adds the clusters whose metrics have time, with their notes.
+    fn add_clusters(&mut self, logs: &Logs) {
+        self.clusters
+            .extend(logs.measured().iter().filter(|cluster| cluster.period_ns.is_some()).cloned());
+        if self.clusters.is_empty() && !logs.scraped.is_empty() {
+            self.limits.push(
+                "the metrics are of hosts or containers only; add those of the store".to_owned(),
+            );
+        }
+
+        let mut seen = BTreeSet::new();
+        let notes = self.clusters.iter().flat_map(|cluster| &cluster.notes);
+        self.limits.extend(notes.filter(|note| seen.insert(*note)).cloned());
+
+        // Where requests or disks were measured and were fast, a guideline is only worth a note.
+        let is_fast = |cluster: &MeasuredCluster| {
+            cluster.incidents.is_empty() && cluster.has_more_than_guidelines()
+        };
+        let of_etcd = logs.dumps().iter().filter(|dump| dump.is_timed && *dump.store == *ETCD);
+        let fast = of_etcd.filter(|dump| logs.measured_cluster(dump).is_some_and(is_fast));
+        let guideline = fast
+            .filter_map(|dump| dump.diagnose(logs))
+            .find_map(|(mut diagnosis, _)| diagnosis.evidence.pop());
+        self.limits.extend(guideline.map(|cited| {
+            format!("{} exceeds a guideline, without an incident: {}", cited.node.name, cited.text)
+        }));
     }
 
     /// Says what would show more than the input does.
@@ -198,7 +307,26 @@ impl LogReport {
 impl LogFinding {
     pub(super) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
         let (durations, digests, waits, bursts) = Default::default();
-        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits, bursts }
+        LogFinding {
+            diagnosis,
+            durations,
+            count,
+            time_ns,
+            example: None,
+            digests,
+            waits,
+            bursts,
+            measured: None,
+        }
+    }
+
+    /// Returns whether metrics measured its cause at the time of all events of `other`.
+    fn has_as_symptom(&self, other: &LogFinding) -> bool {
+        let windows = other.bursts.windows_ns();
+        let incident = self.diagnosis.incident.as_ref().filter(|incident| !incident.is_symptom);
+        incident.is_some_and(|incident| {
+            !windows.is_empty() && windows.iter().all(|window| is_near(incident, window))
+        })
     }
 
     /// Adds the times of its events.

@@ -27,6 +27,8 @@ const SECONDS_MAX: usize = 100_000;
 pub(super) struct CauseTotals {
     /// The diagnosis of the slowest.
     pub(super) diagnosis: Diagnosis,
+    /// The best supported diagnosis of any, whose lines may show the cause where the slowest has none.
+    pub(super) surest: Diagnosis,
     pub(super) example: Example,
     pub(super) durations: BTreeMap<RecordKind, Sketch>,
     /// By digest or, without one, by statement.
@@ -125,20 +127,36 @@ impl Summary {
         let (cause, wait_ns) = (diagnosis.cause, diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
         let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
         let Detail { operation, request: text, digest, .. } = detail;
+        if let Some(totals) =
+            self.causes.get_mut(&cause).filter(|totals| totals.is_surer(&diagnosis))
+        {
+            totals.surest.clone_from(&diagnosis);
+        }
+
         if self.is_slowest(request, cause) {
             let trace_id = request.trace_id;
             let example =
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
             let is_stand_in =
                 kind == RecordKind::Event && (*logged.store != *ETCD || logged.line == 0);
-            let (durations, digests, waits, bursts) = match self.causes.remove(&cause) {
-                Some(totals) => (totals.durations, totals.digests, totals.waits, totals.bursts),
-                None => Default::default(),
+            let totals = match self.causes.remove(&cause) {
+                Some(totals) => CauseTotals { diagnosis, example, is_stand_in, ..totals },
+                None => {
+                    let (surest, (durations, digests, waits, bursts)) =
+                        (diagnosis.clone(), Default::default());
+                    CauseTotals {
+                        diagnosis,
+                        surest,
+                        example,
+                        durations,
+                        digests,
+                        waits,
+                        bursts,
+                        is_stand_in,
+                    }
+                }
             };
-            self.causes.insert(
-                cause,
-                CauseTotals { diagnosis, example, durations, digests, waits, bursts, is_stand_in },
-            );
+            self.causes.insert(cause, totals);
         }
         let Some(totals) = self.causes.get_mut(&cause) else { return };
         totals.durations.entry(kind).or_default().add(duration_ns);
@@ -155,6 +173,14 @@ impl Summary {
 }
 
 impl CauseTotals {
+    /// Of equally sure diagnoses the earlier one wins, in whatever order they are read.
+    fn is_surer(&self, diagnosis: &Diagnosis) -> bool {
+        let key = |diagnosis: &Diagnosis| {
+            (diagnosis.confidence, Reverse(diagnosis.evidence.first().map(|line| line.time_ns)))
+        };
+        key(diagnosis) > key(&self.surest)
+    }
+
     /// Returns the totals of a statement's digest.
     fn digest(&mut self, digest: Option<ArcStr>, sql: &str) -> &mut DigestTotals {
         let normalized = || {

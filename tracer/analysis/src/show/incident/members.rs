@@ -61,7 +61,7 @@ pub(super) fn draw(analysis: &Analysis, finding: Option<&Finding>) -> Incident {
     incident.notes = notes(analysis);
     if drawing.cited().any(|line| line.line == 0) {
         incident.notes.push(
-            "Metrics have no timestamps, and so no marks; A → B is before and between two dumps."
+            "Dumps have no timestamps, and so no marks; A → B is before and between two dumps."
                 .to_owned(),
         );
     }
@@ -263,7 +263,10 @@ impl Drawing<'_> {
         }
 
         if let Some(observed) = &member.observed {
-            lane.unobserved = periods::complement(observed, &self.time_ns);
+            let mut observed: Vec<Period> =
+                observed.iter().chain(&member.served).cloned().collect();
+            periods::merge(&mut observed);
+            lane.unobserved = periods::complement(&observed, &self.time_ns);
             lane.unobserved.retain(|hole| length(hole) > length(&self.time_ns) / 50);
         }
         if place.ends().len() == 1 {

@@ -1,12 +1,13 @@
 //! The incident timeline: when requests were slow, and what each member did at that time.
 //!
 //! This module builds the content, and `raftlens_viz::incident_timeline` writes it as SVG. The lanes
-//! of a Raft cluster come from its history (`members.rs`), and those of other services from their
+//! of a Raft cluster come from its history (`members.rs`) or its time series (`series.rs`), and those of other services from their
 //! spans (`operations.rs`).
 
 mod members;
 mod model;
 mod operations;
+mod series;
 
 use raftlens_model::TraceSet;
 use raftlens_model::sorting::Order as _;
@@ -15,9 +16,12 @@ use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
 use crate::results::figures::{count, dated_time_range, duration, percent};
+use crate::results::measured::Plot;
 use crate::stats::periods::{Period, hull, length, widened};
 
 pub use model::{Incident, Lane, Mark, MarkKind, Requests};
+
+pub use crate::results::measured::{MemberCurve, SignalPlot};
 
 /// Maximum number of lanes that are not at fault: a Raft group of seven, and its links.
 const MAX_OTHER_LANES: usize = 12;
@@ -35,6 +39,10 @@ impl Incident {
             true => members::draw(analysis, finding),
             false => operations::draw(analysis, traces, index),
         };
+
+        if let Some(plot) = plot(analysis, finding) {
+            series::draw(&mut incident, plot, finding);
+        }
 
         incident.episodes = finding.map(|finding| finding.windows_ns.clone()).unwrap_or_default();
 
@@ -119,6 +127,15 @@ impl Incident {
             self.subtitle.push(dated_time_range(self.time_ns.start, self.time_ns.end));
         }
     }
+}
+
+/// Returns the time series of a finding or, without one, of the first cluster that has any.
+fn plot<'a>(analysis: &'a Analysis, finding: Option<&'a Finding>) -> Option<&'a Plot> {
+    let plot = match finding {
+        Some(finding) => &finding.measured.as_ref()?.plot,
+        None => &analysis.logs()?.clusters.first()?.plot,
+    };
+    plot.as_ref().filter(|plot| !plot.time_ns.is_empty())
 }
 
 /// Returns the confidence, the size and the episodes of a finding, and what a fix would gain.

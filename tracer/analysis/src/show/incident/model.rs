@@ -6,6 +6,7 @@ use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 
 use crate::analysis::Place;
+use crate::results::measured::SignalPlot;
 use crate::show::sequence::Emphasis;
 use crate::stats::peaks::Peaks;
 
@@ -14,10 +15,14 @@ use crate::stats::peaks::Peaks;
 pub struct Incident {
     pub title: String,
     pub subtitle: Vec<String>,
-    /// The period that is drawn; empty for metrics, which have no timestamps.
+    /// The period that is drawn; empty for dumps, which have no timestamps.
     pub time_ns: Range<u64>,
     /// The requests of the finding, of other findings, and the rest, as far as there are any.
     pub requests: Vec<Requests>,
+    /// The mean latency of each member, if metrics have it.
+    pub latency: Option<SignalPlot>,
+    /// The signal in the lanes of the members, if they draw metrics.
+    pub signal: Option<SignalPlot>,
     /// The episodes of the finding.
     pub episodes: Vec<Range<u64>>,
     pub lanes: Vec<Lane>,

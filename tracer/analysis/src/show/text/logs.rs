@@ -16,7 +16,7 @@ use crate::results::figures::{
 use crate::results::finding::Finding;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
-use crate::show::text::{Text, sources};
+use crate::show::text::{Text, changes, sources};
 
 /// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
 const ROWS_MAX: usize = 5;
@@ -41,14 +41,16 @@ pub(super) fn render(
     let findings: Vec<Detailed<'_>> = findings
         .iter()
         .filter_map(|finding| {
-            let details =
-                found.findings.iter().find(|own| Some(own.diagnosis.cause) == finding.cause)?;
-            Some((*finding, details))
+            // Several clusters may have findings with one cause.
+            let mut same =
+                found.findings.iter().filter(|own| Some(own.diagnosis.cause) == finding.cause);
+            let details = same.clone().find(|own| own.diagnosis.summary == finding.headline);
+            Some((*finding, details.or_else(|| same.next())?))
         })
         .collect();
 
     // The overview.
-    document.summary(summary(found)).blank();
+    add_summaries(document, found);
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
     if text.is_by_digest && found.digests.is_empty() {
         document.note("--group-by digest needs TiDB statements; the input has none");
@@ -82,8 +84,9 @@ pub(super) fn render(
     document.blank();
     sources::add_members(document, found, sources);
 
-    // The finding of a single dump has quoted it already.
-    let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len();
+    // The finding of a single dump has quoted it already, and time series have their summary.
+    let is_quoted =
+        found.nodes.is_empty() && found.dumps == found.findings.len() || !found.clusters.is_empty();
     if !is_quoted || document.is_verbose() {
         for line in &nodes.measurements {
             document.paragraph(format!("metrics of {line}"));
@@ -134,8 +137,33 @@ fn is_dated(epoch_ns: u64) -> bool {
     !epoch_ns.is_multiple_of(DAY_NS)
 }
 
-/// Returns the fields of the first line.
+/// Adds a line for each cluster with time series, and one for the logs and dumps.
+fn add_summaries(document: &mut Document, found: &LogReport) {
+    let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
+    for cluster in &found.clusters {
+        let mut fields = changes::summary(cluster);
+        if found.findings.is_empty() && !has_logs {
+            let has_failed = found.clusters.iter().any(|cluster| cluster.failed > Some(0));
+            fields.push(no_findings(has_failed).to_owned());
+        }
+        document.summary(fields);
+    }
+
+    if has_logs {
+        document.summary(summary(found));
+    }
+    document.blank();
+}
+
+/// An input with failed requests is never given the all-clear.
+fn no_findings(has_failed: bool) -> &'static str {
+    if has_failed { "no cause found" } else { "no findings" }
+}
+
+/// Returns the fields of the line on logs and dumps.
 fn summary(found: &LogReport) -> Vec<String> {
+    let has_failed =
+        found.failed > 0 || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
     let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
     let mut fields = vec![
         sources::counts(found),
@@ -152,7 +180,9 @@ fn summary(found: &LogReport) -> Vec<String> {
             fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
             fields.extend((found.failed > 0).then(|| format!("{} failed", found.failed)));
             let first = found.findings.first().map(|finding| finding.diagnosis.label());
-            fields.push(first.map_or("no findings".to_owned(), |cause| format!("cause: {cause}")));
+            fields.push(
+                first.map_or(no_findings(has_failed).to_owned(), |cause| format!("cause: {cause}")),
+            );
             return fields;
         }
         [(kind, _)] => noun(*kind),
@@ -168,7 +198,7 @@ fn summary(found: &LogReport) -> Vec<String> {
         _ => slow,
     });
     fields.push(format!("{} failed", found.failed));
-    fields.extend(found.findings.is_empty().then(|| "no findings".to_owned()));
+    fields.extend(found.findings.is_empty().then(|| no_findings(has_failed).to_owned()));
     fields
 }
 
@@ -288,6 +318,11 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
     let diagnosis = &details.diagnosis;
     let label = format!("cause[{}]", finding.label);
     document.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
+    if !finding.changes.is_empty() {
+        changes::add_table(document, &finding.changes);
+        document.blank();
+    }
+
     let rows = if document.is_verbose() { usize::MAX } else { ROWS_MAX };
     match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
         Some(total_ns) => {
@@ -312,7 +347,14 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
     if let Some(text) = example.and_then(|example| request_text(example, max_chars(document))) {
         document.detail(format!("slowest: {text}"));
     }
-    document.table(evidence_table(&diagnosis.evidence, is_dated));
+
+    // The table of changes has what an incident cites.
+    let is_in_table = |cited: &&Evidence| {
+        diagnosis.incident.iter().any(|incident| incident.evidence.contains(cited))
+    };
+    let lines: Vec<Evidence> =
+        diagnosis.evidence.iter().filter(|cited| !is_in_table(cited)).cloned().collect();
+    document.table(evidence_table(&lines, is_dated));
     if let Some(example) = example {
         document.example("more", example.trace_id);
     }

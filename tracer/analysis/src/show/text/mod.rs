@@ -2,6 +2,7 @@
 
 pub mod budget;
 pub mod caveats;
+mod changes;
 mod details;
 pub mod findings;
 mod logs;
@@ -15,7 +16,7 @@ use crate::analysis::Analysis;
 use crate::analysis::breakdown::{Breakdown, StoreBreakdown};
 use crate::results::budget::{Budget, BudgetRow, Population};
 use crate::results::figures::{count, duration};
-use crate::results::finding::{Basis, Finding};
+use crate::results::finding::Finding;
 use crate::results::report::Scope;
 use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
@@ -146,7 +147,7 @@ impl Text<'_> {
         let first = self.analysis.report().first_finding();
         let is_quiet = self.analysis.logged_requests() == 0
             && logged.failed == 0
-            && found.iter().all(|finding| finding.basis == Basis::Metrics);
+            && found.iter().all(|finding| finding.is_guideline());
         let is_outranked = first.is_some_and(|finding| Section::of(finding) != Section::Logs);
         if is_quiet && is_outranked && !document.is_verbose() {
             return logs::notes(document, logged, found);

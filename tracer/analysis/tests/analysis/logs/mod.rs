@@ -7,3 +7,4 @@ mod kubernetes_logs;
 mod log_findings;
 mod store_logs;
 mod tidb_logs;
+mod time_series;

@@ -21,6 +21,7 @@ use crate::format::adapters::normalized_log::NormalizedLog;
 use crate::format::adapters::playwright::PlaywrightTrace;
 use crate::format::adapters::printed_spans::PrintedSpans;
 use crate::format::adapters::ruby_spans::RubySpans;
+use crate::format::adapters::saved_metrics::SavedMetrics;
 use crate::format::adapters::slow_log::SlowLog;
 use crate::format::adapters::span_log::SpanLog;
 use crate::format::adapters::span_text_log::{self, SpanTextLog};
@@ -49,6 +50,7 @@ use crate::format::zipkin::read::ZipkinJson;
 use crate::format::{mapped, table};
 use crate::logs::envelope::is_cluster_dump;
 use crate::logs::is_log;
+use crate::logs::metrics::{is_panel, is_response};
 use crate::logs::normalize::normalized;
 use crate::logs::tidb::{PlanReader, RowsReader, SlowLogReader, are_rows, is_plan, is_slow_log};
 
@@ -75,6 +77,20 @@ pub(crate) static KINDS: &[Kind] = &[
         format: Format::OtlpJson,
         recognizes: |input| is_cluster_dump(input.text, input.bytes.len() < PREFIX_BYTES),
         reader: sources,
+    },
+    Kind {
+        id: "prometheus",
+        name: "a response of Prometheus",
+        format: Format::OtlpJson,
+        recognizes: |input| input.has("data") && input.lists == 0 && is_response(input.text),
+        reader: |_| Box::new(SavedMetrics::Response),
+    },
+    Kind {
+        id: "grafana-panel",
+        name: "the CSV export of a Grafana panel",
+        format: Format::OtlpJson,
+        recognizes: |input| is_panel(input.text),
+        reader: |_| Box::new(SavedMetrics::Panel),
     },
     Kind {
         id: "otlp-text",

@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 
 use super::prefix::{begins_payload, has_source, starts_with_time};
+use crate::logs::metrics::is_dump;
 
 /// Sample size in bytes: the prefix that format detection always has.
 const SAMPLE_BYTES: usize = 64 << 10;
@@ -47,6 +48,11 @@ impl Wrapping {
         prefix: &[u8],
         score: impl Fn(Wrapping, &[u8]) -> usize,
     ) -> Option<Wrapping> {
+        // The samples of one series have almost the same length, as wrapped lines do.
+        if is_dump(prefix) {
+            return None;
+        }
+
         let lines = sample_lines(prefix);
         // A line without a space may be one word that overflows.
         let breakable = |line: &&Cow<'_, str>| line.trim().contains(' ');

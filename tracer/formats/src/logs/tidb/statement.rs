@@ -202,7 +202,10 @@ impl<'a> PhaseBuilder<'a, '_> {
             self.concurrent_throttling_ns(),
         ];
         let sum_ns = others.into_iter().fold(wait_ns.max(snapshot_ns), u64::saturating_add);
-        if sum_ns > 0 {
+
+        // A store that did almost no work reports none, and the statement still waited for it.
+        let has_only_wait = record.ns(Field::CopTime) > 0 && record.ns(Field::KvTotal) == 0;
+        if sum_ns > 0 || has_only_wait {
             self.coprocessor(sum_ns, snapshot_ns, cop_backoff_ns);
         }
         // Point gets bypass the coprocessor.

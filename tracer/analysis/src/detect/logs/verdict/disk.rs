@@ -2,7 +2,8 @@
 //! delays: the leader's heartbeats, and apply on any member. A paused process delays the same, and
 //! one that is paused during an fsync even logs that as slow.
 
-use raftlens_model::Happening;
+use raftlens_formats::logs::EventKind;
+use raftlens_model::{Happening, WaitState};
 
 use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
 use crate::detect::logs::etcd_metrics;
@@ -188,12 +189,25 @@ impl Case<'_> {
         let is_alone = self.leader_id.is_some_and(|id| *id == *self.node.member())
             && self.logs.others(&self.node.name).next().is_none()
             && !self.node.has_peers();
-        (is_alone && self.waits_for_quorum()).then(|| {
-            let diagnosis = self.slow_disk_on(self.node, Confidence::Likely);
+        if !is_alone {
+            return None;
+        }
+
+        // Without steps, only a log from the start on shows that there never was a peer.
+        let has_start = !self.node.all(EventKind::STARTUP).is_empty();
+        let diagnosis = if self.waits_for_quorum() {
+            self.slow_disk_on(self.node, Confidence::Likely)
+        } else if has_start && self.is_mostly(&[WaitState::Unattributed]) {
+            let summary = format!("{} waited for its own disk or CPU", self.name(self.node));
+            Diagnosis { summary, ..self.slow_disk_on(self.node, Confidence::Possible) }
+        } else {
+            return None;
+        };
+        Some(
             diagnosis
                 .note("it is the only member, so there is no network wait")
-                .note(UNLOGGED_FSYNCS)
-        })
+                .note(UNLOGGED_FSYNCS),
+        )
     }
 }
 

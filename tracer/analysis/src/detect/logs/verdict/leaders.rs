@@ -110,8 +110,8 @@ impl Case<'_> {
         let lines = lines
             .into_iter()
             .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
-        let found = self.planned_restart().or_else(|| self.returned_member());
-        let found = found.or_else(|| self.why_leader_failed());
+        let found = self.planned_restart().or_else(|| self.why_leader_failed());
+        let found = found.or_else(|| self.returned_member());
         let is_elected = elected.is_some() || lost.is_none() && error.contains("leader changed");
         let mut diagnosis =
             found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), is_elected));
@@ -211,6 +211,13 @@ impl Case<'_> {
                 higher.find(|event| event.end_ns <= lost.end_ns.saturating_add(MOMENT_NS))?,
             ))
         })?;
+
+        // A follower that heard nothing from a silent leader campaigns without having left.
+        let around = Window::new(event.end_ns, 0).wider(NEAR_NS, NEAR_NS / 2);
+        if node.events(Happening::LateHeartbeat).overlapping(around).next().is_some() {
+            return None;
+        }
+
         // A candidate that won had the votes of others, who had lost the leader too.
         let after = Window::new(event.end_ns, NEAR_NS).wider(MOMENT_NS, 0);
         let mut elections = self
@@ -246,7 +253,7 @@ impl Case<'_> {
         Diagnosis::likely(Cause::RuntimeStall, summary).on(&leader.name.name)
     }
 
-    /// Finds the reason for an election in the former leader's log: its disk, a partition or a stall.
+    /// Finds the reason for an election in the former leader's log: its disk, a restart, a partition or a stall.
     fn why_leader_failed(&self) -> Option<Diagnosis> {
         let leader = self.leader?;
         let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
@@ -274,6 +281,18 @@ impl Case<'_> {
         let (elected_ns, term) = elected.min_by_key(|(at_ns, _)| *at_ns)?;
         let noticed = leader.events(Happening::NewLeader).with_term(term).next()?;
         let late_ns = noticed.end_ns.checked_sub(elected_ns).filter(|ns| *ns >= LATE_TIMER_NS)?;
+
+        // A process that started in between was not there to learn of it.
+        let between = Window { from_ns: elected_ns.saturating_sub(NEAR_NS), to_ns: noticed.end_ns };
+        if let Some(start) = leader.events(EventKind::STARTUP).overlapping(between).next() {
+            let summary = format!("the leader, {name}, restarted, and another was elected");
+            return Some(
+                Diagnosis::likely(Cause::LeaderChange, summary)
+                    .on(name)
+                    .cite([leader.cite(start, "start-up")]),
+            );
+        }
+
         let was_running = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|kind| {
             let mut events = leader.during(kind, self.node, window);
             events.any(|event| event.end_ns.saturating_add(MOMENT_NS) < noticed.end_ns)

@@ -21,6 +21,9 @@ impl Case<'_> {
         if dumps.is_empty() {
             dumps.extend(self.logs.dumps().iter().map(|dump| (&*dump.name.name, dump)));
         }
+
+        // Time series say what happened at the time of the request, which their totals do not.
+        dumps.retain(|(_, dump)| !dump.is_timed);
         dumps
     }
 

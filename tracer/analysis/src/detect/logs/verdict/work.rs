@@ -12,6 +12,8 @@ use crate::results::logs::Diagnosis;
 /// A response is large from this many bytes or keys on.
 const LARGE_BYTES: i64 = 1 << 20;
 const LARGE_KEYS: i64 = 1_000;
+/// A read of this many keys is a list, and no point read.
+const LIST_KEYS: i64 = 100;
 /// A replica that lags by this many entries has a backlog.
 const BACKLOG_ENTRIES: i64 = 20;
 /// Compacting a revision takes microseconds; this many nanoseconds per revision are disk waits.
@@ -66,7 +68,7 @@ impl Case<'_> {
         if found.is_some() || self.entries_behind() >= BACKLOG_ENTRIES {
             return found;
         }
-        self.resumed().or_else(|| {
+        self.resumed().or_else(|| self.slow_list()).or_else(|| {
             let work = if self.logged.is_write { "apply" } else { "a small read" };
             let summary = format!(
                 "{work} on {} was probably blocked by a backend commit",
@@ -82,6 +84,19 @@ impl Case<'_> {
                 None => Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS),
             };
             Some(diagnosis.on(&self.node.name.name).or([Cause::RuntimeStall]))
+        })
+    }
+
+    /// A list spent its time reading keys. Below the size of a large range, that takes many at once.
+    fn slow_list(&self) -> Option<Diagnosis> {
+        let is_list =
+            !self.logged.is_write && self.logged.keys.is_some_and(|keys| keys >= LIST_KEYS);
+        let has_slow_disk = self.first(self.node, Happening::SlowSync, self.near()).is_some();
+
+        (is_list && !has_slow_disk).then(|| {
+            self.large_range(Confidence::Possible)
+                .note("one such list takes milliseconds, unless many run at once or the member lacks CPU")
+                .or([Cause::RuntimeStall, Cause::DiskSync])
         })
     }
 

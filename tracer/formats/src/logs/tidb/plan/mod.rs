@@ -19,6 +19,9 @@ use crate::logs::time::parse_duration;
 use raftlens_model::StoreStep;
 use raftlens_model::duration::write_duration;
 
+/// The operators that do nothing but fetch rows from the stores.
+const READERS: [&str; 2] = ["TableReader", "IndexReader"];
+
 /// Maximum number of operators; longer plans are truncated.
 const OPERATORS_MAX: usize = 2_000;
 /// A cardinality misestimate is reported from this ratio of actual to estimated rows, and this
@@ -184,7 +187,11 @@ impl Plan {
                 phases.extend(requests::phases(self, at, self_times_ns));
                 continue;
             }
-            phases.push(Phase::from_operator(StoreStep::Operator, self_times_ns, operator));
+
+            // A reader only waits for the stores, and has no statistics until a request has finished.
+            let is_reader = READERS.iter().any(|name| operator.name.starts_with(name));
+            let step = if is_reader { StoreStep::Requests } else { StoreStep::Operator };
+            phases.push(Phase::from_operator(step, self_times_ns, operator));
         }
         phases
     }

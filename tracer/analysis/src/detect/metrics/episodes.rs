@@ -1,0 +1,172 @@
+//! Finds the periods in which requests were slow or failed.
+//!
+//! The baseline of a curve is the lower quartile of its values, which a fault does not move unless it
+//! lasts for three quarters of the time. An interval is abnormal if it differs from that by the ratio
+//! and the floor of its signal, or exceeds its limit. Abnormal intervals that are close together form
+//! a run, and the runs of all members that are long or large enough form an episode.
+
+use raftlens_model::sorting::Order as _;
+
+use super::curve::{Curve, Curves, Interval};
+use super::member::Member;
+use super::signals::{DOWN, Measure, Trigger};
+use crate::stats::periods::{Period, hull, length};
+
+const SECOND_NS: u64 = 1_000_000_000;
+/// Abnormal intervals that are at most this far apart belong together, in nanoseconds. Bursts of one
+/// fault, such as a defragmentation of one member after another, are often seconds apart.
+const GAP_NS: u64 = 20 * SECOND_NS;
+/// A run is long from this many nanoseconds of abnormal intervals on.
+const LONG_NS: u64 = 10 * SECOND_NS;
+/// A shorter run is large if it is as much as the floor for this many seconds. For request latency
+/// that is a stall of about a second, in which etcd elects another leader.
+const LARGE_S: f64 = 125.0;
+/// A mean needs this many observations.
+const OBSERVATIONS_MIN: f64 = 3.0;
+/// A new cluster has its leader within this many nanoseconds.
+const START_UP_NS: u64 = 30 * SECOND_NS;
+
+/// A period in which something was wrong.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Episode {
+    pub(super) period_ns: Period,
+    /// Whether it lasts for all of the input, which then has no baseline.
+    pub(super) is_standing: bool,
+    /// The latency above the baseline, summed over all requests, in seconds.
+    pub(super) excess_s: f64,
+    /// Whether it has more than a rise in latency, such as failures or an election.
+    pub(super) has_events: bool,
+}
+
+impl Episode {
+    /// Returns its size in nanoseconds. Failures lose no time that was measured, and count with their
+    /// period.
+    pub(super) fn weight_ns(&self) -> u64 {
+        let excess_ns = (self.excess_s * 1e9) as u64;
+        if self.has_events || excess_ns == 0 {
+            excess_ns.max(length(&self.period_ns))
+        } else {
+            excess_ns
+        }
+    }
+
+    fn merge(&mut self, other: &Episode) {
+        self.period_ns = hull(self.period_ns.clone(), other.period_ns.clone());
+        self.excess_s += other.excess_s;
+        self.has_events |= other.has_events;
+    }
+}
+
+/// Returns the episodes of a cluster. `waits_ns` are the periods in which its callers waited for it.
+pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
+    let has_latency = curves.has_latency();
+    let triggers = curves.all.iter().filter(|curve| match curve.signal.trigger {
+        Trigger::Never => false,
+        Trigger::Fallback => !has_latency,
+        Trigger::Latency | Trigger::Always => true,
+    });
+
+    let mut all: Vec<Episode> =
+        triggers.flat_map(|curve| runs(curve, &curves.cluster.sampled_ns)).collect();
+    let waits = waits_ns.iter().filter(|_| !has_latency);
+    all.extend(waits.map(|wait| Episode {
+        period_ns: wait.clone(),
+        has_events: true,
+        ..Episode::default()
+    }));
+
+    // A problem that never ends must not swallow an incident in its middle.
+    all.order_by_key(|run| (run.is_standing, run.period_ns.start));
+    all.dedup_by(|next, last| {
+        let is_close = next.period_ns.start <= last.period_ns.end.saturating_add(GAP_NS);
+        let is_same = is_close && next.is_standing == last.is_standing;
+        if is_same {
+            last.merge(next);
+        }
+        is_same
+    });
+
+    all.retain(|episode| !is_start_up(curves, episode));
+    all
+}
+
+/// Returns the value of an interval, unless it has too few observations.
+fn value(curve: &Curve<'_>, interval: &Interval) -> Option<f64> {
+    let is_mean = curve.signal.measure == Measure::Mean && !curve.is_computed;
+    interval.sum.value().filter(|_| !is_mean || interval.sum.weight >= OBSERVATIONS_MIN)
+}
+
+fn baseline(curve: &Curve<'_>) -> Option<f64> {
+    // With a few scrapes, each interval may have a part of the fault.
+    let lifetime = curve.lifetime.and_then(|sum| sum.value());
+    let mut values: Vec<f64> = curve
+        .intervals
+        .iter()
+        .filter_map(|interval| value(curve, interval))
+        .chain(lifetime)
+        .collect();
+
+    values.order_by(f64::total_cmp);
+    values.get(values.len().saturating_sub(1) / 4).copied()
+}
+
+/// Returns the runs of one curve that are long or large enough.
+fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
+    let signal = curve.signal;
+    let counts_events = matches!(signal.measure, Measure::Total | Measure::Changes);
+    let Some(normal) = baseline(curve) else { return Vec::new() };
+
+    let is_abnormal = |interval: &&Interval| {
+        value(curve, interval).is_some_and(|value| match counts_events {
+            true => value > 0.0,
+            false => signal.is_change(normal, value) || signal.is_over_limit(value),
+        })
+    };
+    let abnormal: Vec<&Interval> = curve.intervals.iter().filter(is_abnormal).collect();
+
+    let gap_ns = GAP_NS.max(curve.step_ns());
+    let runs = abnormal.chunk_by(|last, next| next.period_ns.start - last.period_ns.end <= gap_ns);
+    runs.filter_map(|run| {
+        let period_ns = run.first()?.period_ns.start..run.last()?.period_ns.end;
+        let rise = |interval: &Interval| (interval.sum.value().unwrap_or(0.0) - normal).max(0.0);
+        let sum = |term: &dyn Fn(&Interval) -> f64| {
+            run.iter().map(|interval| term(interval)).sum::<f64>()
+        };
+
+        let is_enough = match signal.events {
+            Some(least) => sum(&|interval| interval.sum.amount) >= least,
+            None => {
+                let area =
+                    sum(&|interval| rise(interval) * length(&interval.period_ns) as f64 / 1e9);
+                let is_large = signal.floor > 0.0 && area >= signal.floor * LARGE_S;
+                is_large || sum(&|interval| length(&interval.period_ns) as f64) >= LONG_NS as f64
+            }
+        };
+
+        let is_latency = signal.trigger == Trigger::Latency;
+        let has_no_baseline =
+            signal.is_over_limit(normal) || counts_events && normal > 0.0 && run.len() > 3;
+        is_enough.then(|| Episode {
+            is_standing: has_no_baseline && length(&period_ns) >= length(sampled_ns) / 10 * 9,
+            period_ns,
+            excess_s: if is_latency {
+                sum(&|interval| rise(interval) * interval.sum.weight)
+            } else {
+                0.0
+            },
+            has_events: signal.trigger == Trigger::Always && signal.id != DOWN,
+        })
+    })
+    .collect()
+}
+
+/// Returns whether an episode is the first election of members that have just started.
+fn is_start_up(curves: &Curves<'_>, episode: &Episode) -> bool {
+    let cluster = curves.cluster;
+    let has_just_started = |member: &Member| {
+        let started_ns =
+            member.gauge_at("start_time", 0).map(|seconds| seconds.saturating_mul(SECOND_NS));
+        started_ns.is_some_and(|ns| episode.period_ns.end <= ns.saturating_add(START_UP_NS))
+    };
+    cluster.is_timed && cluster.members.iter().all(has_just_started)
+}

@@ -1,0 +1,135 @@
+//! Selects the curves that the timeline of an incident draws.
+
+use std::ptr;
+
+use super::compare::{Compared, Comparison};
+use super::curve::{Curve, Curves};
+use super::member::Member;
+use super::signals::{DOWN, FAILURES, FSYNC, LATENCY, Measure, Trigger};
+use crate::results::changes::Unit;
+use crate::results::measured::{MemberCurve, MemberEvents, Plot, SignalPlot};
+use crate::stats::periods::{Period, intersection, length, widened};
+
+/// At least this much time is drawn on both sides of an episode, in nanoseconds.
+const CONTEXT_NS: u64 = 60_000_000_000;
+
+/// Returns the plot of an episode. The lanes show the signal `drawn`, or else that of `deciding`.
+pub(super) fn of_episode(
+    comparison: &Comparison<'_>,
+    deciding: &[Compared<'_>],
+    drawn: Option<&str>,
+) -> Plot {
+    let Comparison { curves, episode, .. } = comparison;
+    let context_ns = CONTEXT_NS.max(length(&episode.period_ns));
+    let time_ns =
+        intersection(&widened(&episode.period_ns, context_ns), &curves.cluster.sampled_ns);
+
+    // Each member is drawn with its curve that changed most.
+    let plot = |id: &str, label: Option<&str>| {
+        let of_member = |member: &Member| {
+            let own =
+                comparison.all.iter().filter(|own| own.curve.signal.id == id && own.is_on(member));
+            let own = own.filter(|own| label.is_none_or(|label| own.curve.label == label));
+            let largest = own.max_by(|one, other| one.size().total_cmp(&other.size()))?;
+            Some((largest.curve, largest.before, Some(largest.during)))
+        };
+        signal_plot(curves.cluster.members.iter().filter_map(of_member).collect(), &time_ns)
+    };
+
+    let latencies =
+        comparison.changed().filter(|change| change.curve.signal.trigger == Trigger::Latency);
+    let slowest = latencies.max_by(|one, other| one.size().total_cmp(&other.size()));
+    let latency = plot(slowest.map_or(LATENCY, |slowest| &slowest.curve.signal.id), None);
+
+    // Devices and peers have other names on each member, but a method does not.
+    let own = || {
+        let Curve { signal, label, .. } = deciding.first()?.curve;
+        plot(&signal.id, (signal.measure == Measure::Rate).then_some(*label))
+    };
+    let signal = drawn.and_then(|id| plot(id, None)).or_else(own);
+    Plot { members: events(curves, &time_ns, episode.period_ns.start), time_ns, latency, signal }
+}
+
+/// Returns the plot of a period without an incident.
+pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
+    let plot = |id: &str| {
+        let with_values = curves.of(id).map(|curve| (curve, None, curve.value_in(period_ns)));
+        signal_plot(with_values.collect(), period_ns)
+    };
+    let any = || {
+        plot(&curves.all.iter().find(|curve| curve.signal.trigger == Trigger::Fallback)?.signal.id)
+    };
+
+    Plot {
+        time_ns: period_ns.clone(),
+        latency: plot(LATENCY),
+        signal: plot(FSYNC).or_else(any),
+        members: events(curves, period_ns, period_ns.start),
+    }
+}
+
+/// Makes the plot of curves, each with its values before and during the incident.
+fn signal_plot(
+    curves: Vec<(&Curve<'_>, Option<f64>, Option<f64>)>,
+    time_ns: &Period,
+) -> Option<SignalPlot> {
+    let (first, ..) = *curves.first()?;
+    let is_count = matches!(first.signal.measure, Measure::Total | Measure::Changes);
+    let has_one_label = curves.iter().all(|(curve, ..)| curve.label == first.label);
+    let label = match first.signal.is_link {
+        true => "a peer",
+        false if has_one_label => first.label,
+        false => "the slowest device",
+    };
+
+    let member_curve = |(curve, before, during): (&Curve<'_>, _, _)| {
+        let steps = curve.touching(time_ns).iter().filter_map(|interval| {
+            let value = if is_count { interval.sum.amount } else { interval.sum.value()? };
+
+            // Work is counted when it ends, and may have begun in an earlier interval.
+            let value =
+                if curve.signal.unit == Unit::Fraction && curve.signal.measure == Measure::Rate {
+                    value.min(1.0)
+                } else {
+                    value
+                };
+            Some((interval.period_ns.clone(), value))
+        });
+        MemberCurve {
+            member: curve.member.name.name.to_string(),
+            steps: steps.collect(),
+            before,
+            during,
+        }
+    };
+    Some(SignalPlot {
+        name: first.name_with(label),
+        unit: first.signal.unit,
+        curves: curves.into_iter().map(member_curve).collect(),
+    })
+}
+
+/// Returns the elections, failures and failed scrapes of each member, and who led at `start_ns`.
+fn events(curves: &Curves<'_>, time_ns: &Period, start_ns: u64) -> Vec<MemberEvents> {
+    let of_member = |member: &Member| {
+        let nonzero = |id: &str| -> Vec<Period> {
+            let own = curves.of(id).filter(|curve| ptr::eq(curve.member, member));
+            let intervals = own.flat_map(|curve| curve.touching(time_ns));
+            intervals
+                .filter(|interval| interval.sum.amount > 0.0)
+                .map(|interval| interval.period_ns.clone())
+                .collect()
+        };
+        let pairs = member.all("is_leader").flat_map(|(_, points)| points.windows(2));
+        let elected = pairs.filter(|pair| pair[0].1 == 0 && pair[1].1 > 0).map(|pair| pair[1].0);
+
+        MemberEvents {
+            name: member.name.name.to_string(),
+            is_leader: member.is_leader_at(start_ns),
+            elected_ns: elected.filter(|ns| time_ns.contains(ns)).collect(),
+            failures_ns: nonzero(FAILURES),
+            down_ns: nonzero(DOWN),
+        }
+    };
+    curves.cluster.members.iter().map(of_member).collect()
+}

@@ -1,0 +1,84 @@
+//! Writes the PromQL that draws a signal, for the user's dashboard.
+
+use raftlens_formats::logs::metrics::{Metric, known_metrics};
+
+use super::curve::Curve;
+use super::signals::Measure;
+
+/// The range of `rate`: four of the longest usual scrape intervals, as Prometheus recommends.
+const RANGE: &str = "2m";
+
+/// Returns the query of a curve's signal on all members; empty if its metric is unknown.
+pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
+    let signal = curve.signal;
+    let own: Vec<&str> = if signal.by_label {
+        vec![curve.label]
+    } else {
+        signal.labels.iter().map(String::as_str).collect()
+    };
+    let per = if signal.by_label { &own[..] } else { &[] };
+
+    let metric = |key: &str| {
+        let is_own = |metric: &&Metric| {
+            metric.key == key && (metric.store == store || !metric.is_of_store())
+        };
+        known_metrics().iter().find(is_own)
+    };
+    let term = |function: &str, key: &str, labels: &[&str], except: &[String]| {
+        Some(sum(function, metric(key)?, labels, except))
+    };
+    let of = |function: &str, suffixes: &[&str]| {
+        // A sum is empty if one of its terms is.
+        let is_exported =
+            |key: &&String| curve.member.series.keys().any(|series| series.key.starts_with(*key));
+        let keys = signal.of.iter().filter(|key| curve.is_computed || is_exported(key));
+        let terms = keys.filter_map(|key| {
+            suffixes
+                .iter()
+                .find_map(|suffix| term(function, &format!("{key}{suffix}"), &own, &signal.except))
+        });
+        match &terms.collect::<Vec<_>>()[..] {
+            [] => None,
+            [only] => Some(only.clone()),
+            several => Some(format!("({})", several.join(" + "))),
+        }
+    };
+    let quotient =
+        |amount: Option<String>, weight: Option<String>| Some(format!("{} / {}", amount?, weight?));
+
+    let query = match signal.measure {
+        Measure::Mean => quotient(of("rate", &["_sum_us"]), of("rate", &["_count", ""])),
+        Measure::Ratio => quotient(of("rate", &[""]), term("rate", &signal.per, per, &[])),
+        Measure::Total => of("increase", &[""]),
+        Measure::Changes => of("changes", &[""]),
+        Measure::Rate | Measure::Level | Measure::Zero | Measure::Gaps => of("rate", &[""]),
+    };
+    query.unwrap_or_default()
+}
+
+/// Sums a metric by instance. `function` applies to a counter, and `changes` to a gauge too.
+fn sum(function: &str, metric: &Metric, labels: &[&str], except: &[String]) -> String {
+    let mut matchers = Vec::new();
+    if let Some(by) = &metric.by {
+        let operator = if labels.len() == 1 { "=" } else { "=~" };
+        matchers
+            .extend((!labels.is_empty()).then(|| format!("{by}{operator}{:?}", labels.join("|"))));
+        matchers.extend((!except.is_empty()).then(|| format!("{by}!~{:?}", except.join("|"))));
+    }
+    matchers.extend(
+        metric
+            .only
+            .as_ref()
+            .map(|(label, start)| format!("{label}=~\"{}.*\"", start.trim_end_matches('.'))),
+    );
+
+    let selector = match matchers.is_empty() {
+        true => metric.name.clone(),
+        false => format!("{}{{{}}}", metric.name, matchers.join(",")),
+    };
+    let by = if metric.name.starts_with("container_") { "pod, container" } else { "instance" };
+    match metric.is_gauge && function != "changes" {
+        true => format!("sum by ({by}) ({selector})"),
+        false => format!("sum by ({by}) ({function}({selector}[{RANGE}]))"),
+    }
+}

@@ -1,0 +1,291 @@
+//! The tables in `stores/`: the signals of each store, and the rules that name a cause.
+
+use std::sync::OnceLock;
+
+use raftlens_formats::logs::metrics::TargetSeries;
+use raftlens_model::sorting::Order as _;
+use serde::Deserialize;
+
+use crate::results::cause::Cause;
+use crate::results::changes::{MetricCause, Unit};
+use crate::results::confidence::Confidence;
+use crate::results::finding_json::by_name;
+
+const TABLES: [&str; 5] = [
+    include_str!("stores/etcd.toml"),
+    include_str!("stores/apiserver.toml"),
+    include_str!("stores/tikv.toml"),
+    include_str!("stores/hashicorp.toml"),
+    include_str!("stores/unnamed.toml"),
+];
+/// The signals of processes, containers and hosts, which every store has.
+const COMMON: &str = include_str!("stores/common.toml");
+
+// The ids of the signals that have the same meaning in every table.
+pub(super) const FAILURES: &str = "failures";
+pub(super) const ELECTIONS: &str = "elections";
+pub(super) const NO_LEADER: &str = "no_leader";
+pub(super) const DOWN: &str = "down";
+pub(super) const DEVICE: &str = "device";
+pub(super) const FSYNC: &str = "fsync";
+pub(super) const LATENCY: &str = "latency";
+
+/// The signals and rules of one store.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Table {
+    store: String,
+    /// The store that this program is a client of.
+    pub(super) calls: Option<String>,
+    /// Parts of the names of the containers that run it.
+    pub(super) containers: Vec<String>,
+    /// The signals, the most upstream first.
+    pub(super) signals: Vec<Signal>,
+    /// The rules, the most upstream first.
+    pub(super) causes: Vec<Rule>,
+}
+
+/// How far upstream of slow requests a signal or a rule is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Tier {
+    Availability,
+    Maintenance,
+    /// A resource that became scarce although the workload did not use more of it.
+    Resource,
+    Workload,
+    /// A resource that the workload may have used up.
+    Saturation,
+    Stage,
+    #[default]
+    Symptom,
+}
+
+/// How the value of a signal follows from its metrics.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Measure {
+    /// The mean of a histogram or summary.
+    Mean,
+    /// The increase of a counter per second.
+    Rate,
+    /// The increase of a counter, or the value of a gauge, divided by that of another.
+    Ratio,
+    /// The increase of a counter.
+    Total,
+    /// The mean of a gauge.
+    #[default]
+    Level,
+    /// The share of time in which a gauge is zero.
+    Zero,
+    /// The number of times that a gauge changed.
+    Changes,
+    /// The share of time without samples.
+    Gaps,
+}
+
+/// Whether a change of a signal is an incident.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Trigger {
+    #[default]
+    Never,
+    /// It is the latency of requests.
+    Latency,
+    Always,
+    /// Only if the latency of requests is not measured.
+    Fallback,
+}
+
+/// A quantity that is compared before and during an incident.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Signal {
+    pub(super) id: String,
+    /// Its name in reports, with `{label}` if it is kept apart by a label.
+    pub(super) name: String,
+    pub(super) tier: Tier,
+    pub(super) unit: Unit,
+    pub(super) measure: Measure,
+    /// The keys of the metrics that are summed.
+    pub(super) of: Vec<String>,
+    /// The label values that count; all if there are none.
+    pub(super) labels: Vec<String>,
+    pub(super) except: Vec<String>,
+    /// The key of the divisor of a ratio.
+    pub(super) per: String,
+    /// Whether each label value has a curve of its own.
+    pub(super) by_label: bool,
+    /// Whether its label is the id of a peer.
+    pub(super) is_link: bool,
+    /// The least rise that matters, in its unit.
+    pub(super) floor: f64,
+    /// The least factor of a change; 3 by default.
+    pub(super) ratio: Option<f64>,
+    /// Whether a fall is the change that matters.
+    pub(super) falls: bool,
+    /// The value that is a problem in any cluster.
+    pub(super) limit: Option<f64>,
+    /// Whether reaching `limit` once is a problem, whatever came before.
+    pub(super) is_hard_limit: bool,
+    /// The least number of events of an incident, if the signal counts events.
+    pub(super) events: Option<f64>,
+    pub(super) trigger: Trigger,
+    /// Whether it is listed only where it shows the cause.
+    pub(super) is_auxiliary: bool,
+    /// The words in the legend of a panel that shows it.
+    pub(super) legends: Vec<String>,
+    /// The signal that changes too if this one is more than a symptom.
+    pub(super) checked_by: Option<String>,
+    /// How to get its metrics, if they are missing.
+    pub(super) source: Option<String>,
+}
+
+/// Which of the members with a change are at fault.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Blame {
+    /// Those whose value is near the highest.
+    #[default]
+    Highest,
+    /// The member that all changed links have in common, or else the links.
+    Links,
+    /// The member with the most events, or the link between the two that have the most.
+    Busiest,
+    /// The leader before the incident.
+    Leader,
+    Nobody,
+}
+
+/// The conditions under which a change is the cause. Its lists have the ids of signals.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Rule {
+    pub(super) tier: Tier,
+    pub(super) signal: String,
+    /// The label values that it applies to; all if there are none.
+    pub(super) labels: Vec<String>,
+    /// One of these must have changed on the same member, or on any.
+    pub(super) needs: Vec<String>,
+    pub(super) needs_anywhere: Vec<String>,
+    /// None of these may have changed on the same member, or on any.
+    pub(super) unless: Vec<String>,
+    pub(super) unless_anywhere: Vec<String>,
+    /// The member must lack the metrics of this signal.
+    pub(super) without: Option<String>,
+    /// The change explains a rise in latency of at most this multiple of itself.
+    pub(super) reach: Option<f64>,
+    #[serde(with = "by_name")]
+    pub(super) cause: Option<Cause>,
+    pub(super) kind: Option<MetricCause>,
+    /// `confirmed` by default.
+    pub(super) confidence: Option<Confidence>,
+    /// Whether the cause is itself the symptom of something that logs may show.
+    pub(super) is_symptom: bool,
+    pub(super) blame: Blame,
+    /// The signal that a timeline draws, if not the rule's own.
+    pub(super) plot: Option<String>,
+    /// The finding, with `{members}`, `{label}`, `{change}` and `{during}`.
+    pub(super) headline: String,
+    /// The advice; by default that of the store for the cause.
+    pub(super) help: Vec<String>,
+}
+
+impl Signal {
+    /// Returns whether a value differs enough from its baseline to matter.
+    pub(super) fn is_change(&self, before: f64, during: f64) -> bool {
+        /// Fault-free runs of etcd on a shared host vary by a factor of up to two.
+        const DEFAULT_RATIO: f64 = 3.0;
+
+        let (low, high) = if self.falls { (during, before) } else { (before, during) };
+        high > low && high - low >= self.floor && high >= low * self.ratio.unwrap_or(DEFAULT_RATIO)
+    }
+
+    pub(super) fn is_over_limit(&self, value: f64) -> bool {
+        self.limit.is_some_and(|limit| value >= limit)
+    }
+
+    /// Returns whether the series with this label value counts.
+    pub(super) fn has_label(&self, label: &str) -> bool {
+        let is_in = |labels: &[String]| labels.iter().any(|known| known == label);
+        (self.labels.is_empty() || is_in(&self.labels)) && !is_in(&self.except)
+    }
+
+    /// Returns whether a panel's legend, or the name of a recording rule, means this signal.
+    pub(super) fn has_legend(&self, legend: &str) -> bool {
+        let legend = legend.to_lowercase().replace(['_', '-'], " ");
+        self.legends.iter().any(|words| legend.contains(words))
+    }
+}
+
+/// Returns the parsed tables. A unit test ensures that they are valid.
+fn tables() -> &'static [Table] {
+    static PARSED: OnceLock<Vec<Table>> = OnceLock::new();
+    PARSED.get_or_init(|| {
+        let common: Table = toml::from_str(COMMON).unwrap_or_default();
+        let with_common = |mut table: Table| {
+            table.signals.extend(common.signals.iter().cloned());
+            table.causes.extend(common.causes.iter().cloned());
+
+            // The sort is stable, so within a tier a store's own rules come first.
+            table.signals.order_by_key(|signal| signal.tier);
+            table.causes.order_by_key(|rule| rule.tier);
+            table
+        };
+        TABLES.iter().map(|text| with_common(toml::from_str(text).unwrap_or_default())).collect()
+    })
+}
+
+/// Returns the table of a store, or else that of series without a name.
+pub(super) fn table(store: &str) -> &'static Table {
+    static EMPTY: OnceLock<Table> = OnceLock::new();
+    let known = tables().iter().find(|table| table.store == store);
+    known.or(tables().last()).unwrap_or_else(|| EMPTY.get_or_init(Table::default))
+}
+
+/// Returns the store whose signals the legends of a panel name.
+pub(super) fn store_of_panel(panel: &TargetSeries) -> &'static str {
+    let is_shown =
+        |signal: &Signal| panel.series.iter().any(|series| signal.has_legend(&series.label));
+    let known = tables().iter().find(|table| table.signals.iter().any(is_shown));
+    &known.unwrap_or(table("")).store
+}
+
+#[cfg(test)]
+mod tests {
+    use raftlens_formats::logs::metrics::{PANEL_DURATION, PANEL_NUMBER, known_metrics};
+
+    use super::*;
+
+    #[test]
+    fn the_tables_name_only_known_metrics_and_signals() {
+        for text in TABLES.into_iter().chain([COMMON]) {
+            toml::from_str::<Table>(text).unwrap();
+        }
+        let is_metric = |key: &str| {
+            [PANEL_DURATION, PANEL_NUMBER].contains(&key)
+                || known_metrics().iter().any(|metric| metric.key == key)
+        };
+        let is_signal = |id: &String| {
+            tables().iter().flat_map(|table| &table.signals).any(|signal| signal.id == *id)
+        };
+
+        for table in tables() {
+            for signal in &table.signals {
+                let suffix = if signal.measure == Measure::Mean { "_sum_us" } else { "" };
+                assert!(
+                    signal.of.iter().all(|key| is_metric(&format!("{key}{suffix}"))),
+                    "{signal:?}"
+                );
+                assert_eq!(signal.measure == Measure::Ratio, is_metric(&signal.per), "{signal:?}");
+            }
+            for rule in &table.causes {
+                let lists =
+                    [&rule.needs, &rule.needs_anywhere, &rule.unless, &rule.unless_anywhere];
+                let mut ids = lists.into_iter().flatten().chain(&rule.without).chain(&rule.plot);
+                assert!(ids.all(is_signal) && is_signal(&rule.signal), "{rule:?}");
+                assert!(rule.cause.is_some(), "{rule:?}");
+            }
+        }
+    }
+}

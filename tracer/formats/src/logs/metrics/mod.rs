@@ -1,0 +1,31 @@
+//! Reads Prometheus metrics. `metrics.toml` lists those that are kept.
+//!
+//! | input | reader |
+//! |---|---|
+//! | the text exposition format and OpenMetrics | `exposition.rs` |
+//! | a response of the query API | `response.rs` |
+//! | the CSV export of a Grafana panel | `panel.rs` |
+//!
+//! All of them fill [`Samples`]. Each target becomes one span: its totals are in the attribute
+//! `log.metrics` (`dump.rs`) and, if its samples have several times, its [`TargetSeries`] is in
+//! `log.series` (`target.rs`). The analysis decides which targets belong to one member.
+
+mod dump;
+mod exposition;
+mod labels;
+mod panel;
+mod response;
+mod samples;
+mod table;
+mod target;
+
+pub(super) use exposition::{is_dump, may_start_dump};
+pub use labels::{Labels, Target, identifying_labels};
+pub(crate) use panel::is_panel;
+pub(crate) use response::is_response;
+pub use samples::{Samples, SamplesError};
+pub use table::{
+    CONTAINER, HOST, Metric, OWN_ID, PANEL, PANEL_DURATION, PANEL_NUMBER, PROCESS, Worst,
+    known_containers, known_metrics,
+};
+pub use target::{SERIES, Series, TargetSeries};
