@@ -6,7 +6,7 @@ pub(crate) mod charts;
 pub(crate) mod input_options;
 pub(crate) mod large_input;
 pub(crate) mod overlay;
-mod prometheus;
+pub(crate) mod prometheus;
 pub(crate) mod selection;
 #[cfg(feature = "source")]
 pub(crate) mod source;

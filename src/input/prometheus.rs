@@ -3,13 +3,14 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
+
 use raftlens_tracer::analysis::{Moment, Options};
 use raftlens_tracer::format::ReadReport;
 use raftlens_tracer::live::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
 
 use crate::args::usage::Usage;
 use crate::output::input_names::answers;
-use crate::output::progress;
+use crate::output::{note, progress};
 
 const DAY_NS: u64 = 86_400_000_000_000;
 
@@ -37,6 +38,11 @@ pub(crate) fn read(input: &str, options: &mut Options) -> Result<ReadReport> {
     let since_ns = options.since.map(|since| latest(since, latest_ns));
     let until_limit_ns = since_ns.map_or(latest_ns, |ns| ns.saturating_add(DAY_NS));
     let until_ns = options.until.map(|until| latest(until, until_limit_ns));
+    if let (Some(Moment::OfDay(_)), Some(ns)) = (options.since, since_ns)
+        && ns / DAY_NS < latest_ns / DAY_NS
+    {
+        note!("the time of --since has not come yet today, and so means yesterday; times are UTC");
+    }
     (options.since, options.until) = (since_ns.map(Moment::At), until_ns.map(Moment::At));
 
     let fetched = query.within(since_ns, until_ns).fetch_with_progress(now, &mut |number| {

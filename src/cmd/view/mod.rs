@@ -30,6 +30,7 @@ use crate::input::analysis_args::{AnalysisArgs, check_selection, is_unrestricted
 use crate::input::backend::is_database;
 use crate::input::input_options::InputOptions;
 use crate::input::large_input;
+use crate::input::prometheus::is_prometheus;
 use crate::input::read_with_context;
 use crate::output::input_names::short_name;
 use crate::output::progress;
@@ -95,7 +96,8 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
 }
 
 fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
-    let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
+    let name = |input| if is_prometheus(input) { "Prometheus" } else { short_name(input) };
+    let names: Vec<&str> = args.inputs.iter().map(String::as_str).map(name).collect();
     let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
     let mut page = Page::new(names.join(", "));
     args.log_url.iter().for_each(|url| page.set_log_url(url));

@@ -59,7 +59,7 @@ pub enum LiveError {
     /// The server is unreachable.
     #[error(
         "{address} cannot be reached: {reason}; check that Jaeger runs there and that this is its \
-         query port (16686), not an ingestion port"
+         query port (16686), not an ingestion port; the port of Prometheus is 9090"
     )]
     Unreachable {
         /// The server's address.
@@ -88,7 +88,7 @@ pub enum LiveError {
     /// The server is not Jaeger, or lacks the requested API.
     #[error(
         "{url} is not this Jaeger API (the response starts with {found:?}); check the address, and \
-         try api=v3 or api=legacy"
+         try api=v3 or api=legacy; for Prometheus, pass the address of its UI with any path prefix"
     )]
     NotJaeger {
         /// The request URL.

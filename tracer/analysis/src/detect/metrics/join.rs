@@ -225,13 +225,13 @@ fn name_members(members: &mut [Joined<'_>], logged_name: &dyn Fn(&str) -> Option
 /// whatever their jobs. The others are grouped by their labels.
 fn split(members: Vec<Joined<'_>>) -> Vec<Cluster> {
     let mut groups: Vec<(Peers, Vec<Joined<'_>>)> = Vec::new();
+    let has_peer_metrics =
+        members.iter().any(|joined| !Peers::of(&joined.member, false).ids.is_empty());
     for joined in members {
-        let mut peers = Peers::of(&joined.member);
+        let mut peers = Peers::of(&joined.member, has_peer_metrics);
         let mut own = vec![joined];
-        for (other, mut members) in groups
-            .extract_if(.., |(other, _)| other.is_with(&Peers::of(&own[0].member)))
-            .collect::<Vec<_>>()
-        {
+        let related: Vec<_> = groups.extract_if(.., |(other, _)| other.is_with(&peers)).collect();
+        for (other, mut members) in related {
             peers.ids.extend(other.ids);
             own.append(&mut members);
         }
@@ -259,13 +259,16 @@ struct Peers {
 }
 
 impl Peers {
-    fn of(member: &Member) -> Peers {
+    /// If the input `has_peer_metrics`, a leader without them is a cluster of one.
+    fn of(member: &Member, has_peer_metrics: bool) -> Peers {
         let Target { cluster, namespace, job, .. } =
             member.targets.first().cloned().unwrap_or_default();
         let peers = PEER_KEYS.iter().flat_map(|key| member.all(key));
         let mut ids: BTreeSet<String> = peers.map(|(series, _)| series.label.clone()).collect();
 
-        ids.extend((!ids.is_empty()).then(|| member.id.clone()));
+        let has_led =
+            member.all("is_leader").flat_map(|(_, points)| points).any(|(_, value)| *value > 0);
+        ids.extend((!ids.is_empty() || has_peer_metrics && has_led).then(|| member.id.clone()));
         ids.remove("");
         Peers {
             cluster,

@@ -72,9 +72,16 @@ fn sum(function: &str, metric: &Metric, labels: &[&str], except: &[String]) -> S
             .map(|(label, start)| format!("{label}=~\"{}.*\"", start.trim_end_matches('.'))),
     );
 
+    // Each program that embeds hashicorp/raft puts its own name in front.
+    let mut name = &*metric.name;
+    if let Some(at) = name.find("_raft_").filter(|_| metric.store == "hashicorp/raft") {
+        matchers.insert(0, format!("__name__=~\".+{}\"", &name[at..]));
+        name = "";
+    }
+
     let selector = match matchers.is_empty() {
-        true => metric.name.clone(),
-        false => format!("{}{{{}}}", metric.name, matchers.join(",")),
+        true => name.to_owned(),
+        false => format!("{name}{{{}}}", matchers.join(",")),
     };
     let by = if metric.name.starts_with("container_") { "pod, container" } else { "instance" };
     match metric.is_gauge && function != "changes" {

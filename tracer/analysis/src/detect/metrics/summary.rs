@@ -7,9 +7,12 @@ use super::curve::{Curve, Curves, Sum, total};
 use super::episodes::Episode;
 use super::plot;
 use super::signals::{DEVICE, FAILURES, Trigger};
-use crate::results::figures::{count, time_range};
+use crate::results::figures::{count, duration, time_range};
 use crate::results::measured::{LatencyChange, MeasuredCluster};
-use crate::stats::periods::{Period, intersection, overlap};
+use crate::stats::periods::{Period, intersection, length, overlap};
+
+/// Prometheus' default scrape interval, with a little jitter, in nanoseconds. A longer one is a query's step.
+const MAX_SCRAPE_INTERVAL_NS: u64 = 62_000_000_000;
 
 /// Returns the figures of a period, or of its largest episode. `slight` are episodes without a finding.
 pub(super) fn summarize(
@@ -37,6 +40,15 @@ pub(super) fn summarize(
             (count(slight.len(), "time"), time_range(period_ns.start, period_ns.end));
         notes.push(format!("latency rose slightly {times}, most at {when}, and no other metric changed enough to explain it"));
     }
+    if let Some(step_ns) =
+        step_ns(curves).filter(|ns| cluster.is_timed && *ns > MAX_SCRAPE_INTERVAL_NS)
+    {
+        notes.push(format!(
+            "samples are {} apart, so short faults are merged or missed, and their cause may be wrong; \
+             query a shorter range around the incident",
+            duration(step_ns)
+        ));
+    }
     if largest.is_none() && cluster.is_timed && !curves.has_latency() {
         let latencies =
             curves.table.signals.iter().filter(|signal| signal.trigger == Trigger::Latency);
@@ -55,6 +67,15 @@ pub(super) fn summarize(
         plot: cluster.is_timed.then(|| plot::of_period(curves, &period_ns)),
         period_ns: cluster.is_timed.then_some(period_ns),
     }
+}
+
+/// Returns the median time between the samples of the longest curve, in nanoseconds.
+fn step_ns(curves: &Curves<'_>) -> Option<u64> {
+    let longest = curves.all.iter().max_by_key(|curve| curve.intervals.len())?;
+    let mut lengths_ns: Vec<u64> =
+        longest.intervals.iter().map(|interval| length(&interval.period_ns)).collect();
+    lengths_ns.sort_unstable();
+    lengths_ns.get(lengths_ns.len() / 2).copied()
 }
 
 /// Says how to get each signal that would tell more, and that no member has.

@@ -70,10 +70,14 @@ impl PrometheusQuery {
         let (start_s, end_s) = (range_ns.start / SECOND_NS, range_ns.end.div_ceil(SECOND_NS));
         let baseline_s = (end_s - start_s).clamp(BASELINE_S[0], BASELINE_S[1]);
 
+        // Prometheus would fill a step in the future with its latest samples.
+        let now_s = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() + 1;
+        let last_s = (end_s + MARGIN_S).min(now_s.max(start_s + 1));
+
         let mut session = Session {
             query: self,
             http: self.connect(true)?,
-            period_s: start_s.saturating_sub(baseline_s)..end_s + MARGIN_S,
+            period_s: start_s.saturating_sub(baseline_s)..last_s,
             samples: Samples::default(),
             sent: 0,
             progress,
@@ -227,8 +231,10 @@ impl Session<'_> {
         queries: impl IntoIterator<Item = Query>,
         step_s: u64,
     ) -> Result<(), PrometheusError> {
-        let [start, end, step] = [self.period_s.start, self.period_s.end + step_s, step_s]
-            .map(|seconds| seconds.to_string());
+        // The last step is at the end of the period.
+        let Range { start, end } = self.period_s;
+        let start = end.saturating_sub((end - start).next_multiple_of(step_s));
+        let [start, end, step] = [start, end, step_s].map(|seconds| seconds.to_string());
 
         for Query { expression, name } in queries {
             let parameters =
