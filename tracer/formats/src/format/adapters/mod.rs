@@ -14,6 +14,7 @@ pub(crate) mod printed_spans;
 pub(crate) mod ruby_spans;
 pub(super) mod saved_metrics;
 pub(super) mod slow_log;
+mod span_events;
 pub(crate) mod span_log;
 pub(crate) mod span_text_log;
 mod span_tree;

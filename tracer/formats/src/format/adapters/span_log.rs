@@ -5,6 +5,7 @@
 
 use raftlens_model::{Attribute, SpanId, SpanKind, Value, find};
 
+use super::span_events::SpanEvents;
 use super::span_tree::{Scope, SpanTree, earliest_ns};
 use crate::fault::Parsed;
 use crate::format::builder::Builder;
@@ -27,6 +28,7 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
 #[derive(Default)]
 pub(crate) struct SpanLog {
     tree: SpanTree,
+    events: SpanEvents,
 }
 
 impl Reader for SpanLog {
@@ -44,8 +46,8 @@ impl Reader for SpanLog {
                 Ok(value) => {
                     at = text.at;
                     if let Some(Value::Map(line)) = value {
-                        let is_end = self.take(&line, builder).is_some();
-                        builder.notices.no_spans += usize::from(!is_end);
+                        let is_used = self.take(&line, builder).is_some();
+                        builder.notices.no_spans += usize::from(!is_used);
                     }
                 }
                 Err(fault) => return (at, Err(fault)),
@@ -54,6 +56,7 @@ impl Reader for SpanLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
+        std::mem::take(&mut self.events).finish(builder);
         std::mem::take(&mut self.tree).finish(builder);
     }
 
@@ -64,17 +67,13 @@ impl Reader for SpanLog {
 }
 
 impl SpanLog {
-    /// Adds the span of a close event; returns `None` for any other line.
+    /// Adds the span of a close event, or another event in a span; returns `None` for any other line.
     fn take(&mut self, line: &[Attribute], builder: &mut Builder) -> Option<()> {
         let fields = match find(line, "fields") {
             Some(Value::Map(fields)) => fields,
             _ => line,
         };
-        if find(fields, "message")?.as_str()? != "close" {
-            return None;
-        }
-        let part = |key| find(fields, key).and_then(Value::as_str).and_then(duration_ns);
-        let (busy_ns, idle_ns) = (part("time.busy")?, part("time.idle").unwrap_or(0));
+        let message = find(fields, "message")?.as_str()?;
         let (end_ns, _) = timestamp(find(line, "timestamp")?)?;
         let Value::Map(itself) = find(line, "span")? else { return None };
         let mut enclosing: Vec<&Value> = match find(line, "spans") {
@@ -83,6 +82,19 @@ impl SpanLog {
         };
         // Some versions list a span among its own ancestors.
         enclosing.pop_if(|last| matches!(last, Value::Map(last) if last == itself));
+
+        let names = names(&enclosing, itself);
+        let attributes = itself
+            .iter()
+            .filter(|entry| !matches!(&*entry.key, "name" | "otel.name" | "otel.kind"))
+            .cloned()
+            .collect();
+        if message != "close" {
+            return self.events.add((&names, attributes), end_ns, message);
+        }
+
+        let part = |key| find(fields, key).and_then(Value::as_str).and_then(duration_ns);
+        let (busy_ns, idle_ns) = (part("time.busy")?, part("time.idle").unwrap_or(0));
         let path: String = enclosing.iter().map(|outer| format!("{outer:?}\n")).collect();
         let inside = format!("{path}{:?}\n", Value::Map(itself.clone()));
 
@@ -101,11 +113,7 @@ impl SpanLog {
         span.start_ns = end_ns.saturating_sub(busy_ns.saturating_add(idle_ns));
         span.end_ns = end_ns;
         span.span_id = SpanId(foreign_span_id(&format!("{index} {inside}{end_ns}")).0);
-        span.attributes = itself
-            .iter()
-            .filter(|entry| !matches!(&*entry.key, "name" | "otel.name" | "otel.kind"))
-            .cloned()
-            .collect();
+        span.attributes = attributes;
         for (key, value) in [("busy_ns", busy_ns), ("idle_ns", idle_ns)] {
             let value = Value::Int(i64::try_from(value).unwrap_or(i64::MAX));
             span.attributes.push(Attribute { key: builder.interner.text(key), value });
@@ -124,7 +132,18 @@ impl SpanLog {
             earliest_ns,
             &builder.traces.spans,
         );
+        self.events.add_span(&names, index);
         builder.traces.spans.push(span);
         Some(())
     }
+}
+
+/// Returns the names of a span's ancestors and its own, one per line.
+fn names(enclosing: &[&Value], itself: &[Attribute]) -> String {
+    let outer = enclosing.iter().filter_map(|span| match span {
+        Value::Map(fields) => Some(&fields[..]),
+        _ => None,
+    });
+    let names = outer.chain([itself]).filter_map(|fields| find(fields, "name")?.as_str());
+    names.flat_map(|name| [name, "\n"]).collect()
 }

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanKind, Value};
 
+use super::span_events::SpanEvents;
 use super::span_tree::{Scope, SpanTree, earliest_ns};
 use super::tracing_line::{Line, Time, plain, split_process};
 use crate::fault::{Fault, Parsed};
@@ -105,12 +106,7 @@ impl<'a> Close<'a> {
         let (head, times) = line.rsplit_once(CLOSE)?;
         let (busy, idle) = times.split_once(" time.idle=")?;
         let line = Line::parse(head);
-        let mut head = line.after_level();
-        while let Some((word, rest)) = head.split_once(' ')
-            && (THREAD_NAMES.contains(&word) || word.starts_with("ThreadId("))
-        {
-            head = rest.trim_start();
-        }
+        let head = without_thread(line.after_level());
         let scope = scope(head)?;
         Some(Close {
             process: line.process,
@@ -122,6 +118,16 @@ impl<'a> Close<'a> {
             idle_ns: duration_ns(idle.split_whitespace().next()?)?,
         })
     }
+}
+
+/// Removes the name and the ID of a thread from the start of a text.
+fn without_thread(mut text: &str) -> &str {
+    while let Some((word, rest)) = text.split_once(' ')
+        && (THREAD_NAMES.contains(&word) || word.starts_with("ThreadId("))
+    {
+        text = rest.trim_start();
+    }
+    text
 }
 
 /// A close event in the pretty format, whose spans follow on lines of their own.
@@ -248,10 +254,21 @@ fn fields(text: &str) -> Vec<(&str, &str)> {
     pairs.map(|(key, value)| (key, value.trim_end().trim_matches('"'))).collect()
 }
 
+/// Returns the fields of a span as attributes.
+fn attributes(text: &str, builder: &mut Builder) -> Vec<Attribute> {
+    let attribute = |(key, text): (&str, &str)| {
+        let value =
+            text.parse().map_or_else(|_| Value::Str(builder.interner.text(text)), Value::Int);
+        Attribute { key: builder.interner.text(key), value }
+    };
+    fields(text).into_iter().map(attribute).collect()
+}
+
 /// Line-by-line reader for close events.
 #[derive(Default)]
 pub(crate) struct SpanTextLog {
     tree: SpanTree,
+    events: SpanEvents,
     /// The end of the latest span without a timestamp, in nanoseconds.
     clock_ns: u64,
     /// The latest time of day, in nanoseconds since the first midnight.
@@ -284,6 +301,7 @@ impl Reader for SpanTextLog {
         while let Some(instance) = self.pretty.keys().next().cloned() {
             self.end_pretty(&instance, builder);
         }
+        std::mem::take(&mut self.events).finish(builder);
         std::mem::take(&mut self.tree).finish(builder);
     }
 
@@ -307,9 +325,30 @@ impl SpanTextLog {
             self.add(&close, &line, builder);
         } else if let Some(pretty) = PrettyClose::parse(&line) {
             self.pretty.insert(instance.to_owned(), (service.to_owned(), pretty));
-        } else {
+        } else if self.add_event(&line, builder).is_none() {
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
         }
+    }
+
+    /// Adds a line such as `INFO serve{uri=/menu}:load: app::db: text`; returns `None` for any other.
+    fn add_event(&mut self, line: &str, builder: &mut Builder) -> Option<()> {
+        let line = Line::parse(line);
+        let text = without_thread(line.after_level());
+        let spans = scope(text)?;
+        let end = find_outside(text, |at, byte| byte == b':' && text[at..].starts_with(": "))?;
+
+        // The target and the source location each end in a colon.
+        let mut message = text[end + 1..].trim();
+        while let Some((word, rest)) = message.split_once(' ')
+            && word.ends_with(':')
+        {
+            message = rest;
+        }
+
+        let names = std::iter::once(line.process.1).chain(spans.iter().map(|(name, _)| *name));
+        let path: String = names.flat_map(|name| [name, "\n"]).collect();
+        let time_ns = self.time_ns(line.time?);
+        self.events.add((&path, attributes(spans.last()?.1, builder)), time_ns, message)
     }
 
     fn end_pretty(&mut self, instance: &str, builder: &mut Builder) {
@@ -345,6 +384,7 @@ impl SpanTextLog {
         let own = Scope { path: &format!("{path}{name}\n"), fields: own_fields };
         let parent = ancestors.last().map(|(_, fields)| Scope { path: &path, fields });
         let earliest_ns = start_ns.map(|start_ns| earliest_ns(start_ns, length_ns));
+        self.events.add_span(own.path, index);
         let first_child_ns = self.tree.add(own, parent, earliest_ns, &builder.traces.spans);
 
         let mut span = new_span();
@@ -367,11 +407,7 @@ impl SpanTextLog {
             });
         let process = process.collect();
         span.resource = builder.resource(process);
-        for (key, text) in fields(own_fields) {
-            let value =
-                text.parse().map_or_else(|_| Value::Str(builder.interner.text(text)), Value::Int);
-            span.attributes.push(Attribute { key: builder.interner.text(key), value });
-        }
+        span.attributes = attributes(own_fields, builder);
         for (key, ns) in [("busy_ns", close.busy_ns), ("idle_ns", close.idle_ns)] {
             let value = Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
             span.attributes.push(Attribute { key: builder.interner.text(key), value });
