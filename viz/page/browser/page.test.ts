@@ -216,6 +216,16 @@ test("a phone shows it without scrolling sideways", async () => {
   assert.deepEqual(faults, []);
 });
 
+test("in a narrow window, a click on a finding brings its picture into view", async () => {
+  const { page, faults } = await visit(served.url, { viewport: { width: 760, height: 500 } });
+  await page.click(".answers li button");
+  await page.waitForFunction(() => {
+    const top = document.querySelector("main > .right")?.getBoundingClientRect().top ?? innerHeight;
+    return scrollY > 0 && top < innerHeight / 2;
+  });
+  assert.deepEqual(faults, []);
+});
+
 test("whatever stands in names and attributes stays text", async () => {
   const evil =
     '<img src=x onerror="document.title=1"></script><script>document.title=2</script>\u202e\u0000';

@@ -19,17 +19,27 @@ export function Choice({
   beside?: ComponentChildren;
 }) {
   const isChosen = store.view.selection[by].trim() === value;
+  const choose = () => {
+    store.select({ [by]: isChosen ? "" : value });
+    if (!isChosen) showPicture();
+  };
   return (
     <li class={isChosen ? "chosen" : ""}>
-      <button
-        type="button"
-        aria-pressed={isChosen}
-        title="Select these requests"
-        onClick={() => store.select({ [by]: isChosen ? "" : value })}
-      >
+      <button type="button" aria-pressed={isChosen} title="Select these requests" onClick={choose}>
         {children}
       </button>
       {beside}
     </li>
   );
+}
+
+/** In a narrow window the picture is below the lists, where a change would go unnoticed. */
+function showPicture() {
+  const [lists, picture] = ["main > .left", "main > .right"].map((it) =>
+    document.querySelector(it),
+  );
+  if (!lists || !picture) return;
+  const isBelow = picture.getBoundingClientRect().top >= lists.getBoundingClientRect().bottom - 1;
+  // The lists change their height with the selection.
+  if (isBelow) requestAnimationFrame(() => setTimeout(() => picture.scrollIntoView()));
 }

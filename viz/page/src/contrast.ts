@@ -32,6 +32,8 @@ const MIN_WITH = 4;
 const MAX_LINES = 12;
 /** Times that were measured: whoever was slow has larger ones, which explains nothing. */
 const MEASURED = /^wait\.|duration|latency|elapsed|[._](ns|us|ms|s|secs?|seconds|millis)$/i;
+/** Attributes that the readers of raftlens add: they say where a request was read from, not what it was. */
+const ADDED = /^(log|raftlens)\./;
 /** Times that somebody chose may be why. */
 const CHOSEN = /timeout|limit|deadline|delay|ttl|interval|after/i;
 /** Numbers whose order means nothing, such as ephemeral ports. */
@@ -58,7 +60,7 @@ export function contrast(
   if (rows.length < 3 || others.length < 3) return [];
   const found: Candidate[] = [];
   for (const column of [...data.columns, operations(data)]) {
-    if (isMeasured(column.key)) continue;
+    if (isMeasured(column.key) || ADDED.test(column.key)) continue;
     found.push(...values(column, rows, others));
     const range =
       IDENTIFIER.test(column.key) || isClock(column, data) ? null : numbers(column, rows, others);

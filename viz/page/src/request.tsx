@@ -9,6 +9,7 @@ import { Picture } from "./picture.tsx";
 import { rowsOf } from "./selection.ts";
 import { Copied } from "./span.tsx";
 import type { Store } from "./store.ts";
+import { FailedMark } from "./table.tsx";
 import { Spans } from "./timeline.tsx";
 import { duration, percent, plain } from "./units.ts";
 import { limitOf } from "./verdict.ts";
@@ -99,6 +100,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
     <article>
       <header>
         <h2>
+          {data?.rows.failed[row] ? <FailedMark /> : null}
           {plain(op?.name ?? timeline?.spans[0]?.name ?? "Request", 120)}
           {timeline && <b class={timeline.verdict ? "wrong" : ""}> {duration(timeline.took)}</b>}
         </h2>

@@ -129,6 +129,11 @@ interface RowProps {
   onOpen: () => void;
 }
 
+/** Marks a failed request by its shape, because colour alone does not tell it from a slow one. */
+export function FailedMark() {
+  return <span class="failed-mark" role="img" aria-label="failed" title="Failed" />;
+}
+
 function Row({ data, names, heads, row, index, top, share, isOpen, onOpen }: RowProps) {
   const { slow, failed, took } = data.rows;
   const state = failed[row] ? "failed" : slow[row] ? "slow" : "";
@@ -156,7 +161,10 @@ function Row({ data, names, heads, row, index, top, share, isOpen, onOpen }: Row
               title={limit_ns === null ? "Open" : `Slow: ≥ ${duration(limit_ns)}`}
             >
               <span class="bar" style={{ width: `${Math.max(share * 100, 0.5)}%` }} />
-              <span>{duration(took[row] ?? 0)}</span>
+              <span>
+                {failed[row] ? <FailedMark /> : null}
+                {duration(took[row] ?? 0)}
+              </span>
             </button>
           ) : head.key === "operation" ? (
             names.cut(cell(data, head, row), NAME_LETTERS)

@@ -64,6 +64,18 @@ test("what is slow itself, and what only counts up, is no reason", () => {
   );
 });
 
+test("what a reader added is no reason", () => {
+  const isSlow = (row: number) => row % 10 === 0;
+  const { data, slow, rest } = requests(1000, isSlow, (row) => ({
+    took: 1,
+    attributes: {
+      "log.file.name": isSlow(row) ? "etcd.log" : "",
+      "raftlens.source": isSlow(row) ? "etcd" : "",
+    },
+  }));
+  assert.deepEqual(contrast(data, slow, rest), []);
+});
+
 test("chance says nothing", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = chance(seed);
