@@ -145,7 +145,7 @@ pub(super) fn draw(
             WaitState::Quorum => {
                 let voters = [Cause::QuorumNetwork, Cause::QuorumVoter, Cause::QuorumSlow];
                 let is_cause = cause.is_some_and(|cause| voters.contains(&cause));
-                round::draw(builder, drawn, read, within, is_cause);
+                round::draw(builder, drawn, read, within, (is_cause, blocker));
             }
             WaitState::Mailbox | WaitState::HopMailbox => {
                 draw_mailbox_wait(builder, drawn, stay, within)

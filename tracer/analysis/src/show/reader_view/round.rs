@@ -9,15 +9,18 @@ use super::builder::{Bar, TraceBuilder, US, text};
 use super::read::draw_mailbox_wait;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Ack, MailboxWait};
+use crate::account::timeline::store::Activity;
+use crate::show::sequence::blockers::queued_from;
 
 /// Draws the activity of the leader and the voters from `from` until the quorum was reached.
-/// `is_cause` is set if the voters or their links made the read slow.
+/// `is_cause` is set if the voters or their links made the read slow. `blocker` is the work that kept a
+/// store from reading its messages.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     read: &Attribution,
     (from, to): (u64, u64),
-    is_cause: bool,
+    (is_cause, blocker): (bool, Option<&Activity>),
 ) {
     // Keep each voter's first acknowledgement; a slow round is retried.
     let mut acks: Vec<&Ack> = Vec::new();
@@ -53,7 +56,7 @@ pub(super) fn draw(
         if at <= deciding {
             let message = if read.facts.is_write() { "append" } else { "heartbeat" };
             let trip = RoundTrip { builder, under: voter, now: from, until };
-            draw_round_trip(trip, (message, ack), leader);
+            draw_round_trip(trip, (message, ack), leader, blocker);
         }
     }
 }
@@ -63,6 +66,7 @@ fn draw_round_trip(
     mut trip: RoundTrip<'_, '_, '_>,
     (message, ack): (&str, &Ack),
     leader: Option<i64>,
+    blocker: Option<&Activity>,
 ) {
     let store = ack.store;
     let from = trip.now;
@@ -80,19 +84,20 @@ fn draw_round_trip(
         );
         return;
     };
-    let mut go = |to: u64, name: &str, store: Option<i64>, held: Option<MailboxWait>| {
-        trip.go(to, Bar::new(name, store, (0, 0)), held);
-    };
+    let bar = |name: &str, store: Option<i64>| Bar::new(name, store, (0, 0));
+    let voter = Some(store);
+
     let kept = from.saturating_add(wait(ack.kept_by_leader));
-    go(kept, &format!("{message} queued at the leader"), leader, ack.kept_by_leader);
+    trip.go(kept, bar(&format!("{message} queued at the leader"), leader), ack.kept_by_leader);
     let arrived = asked_ns.saturating_sub(wait(ack.at_voter));
-    go(arrived, &format!("{message} in transit"), Some(store), None);
-    go(asked_ns, &format!("{message} in the voter's mailbox"), Some(store), ack.at_voter);
+    trip.send(arrived, message, store, blocker.filter(|work| work.store == store));
+    trip.go(asked_ns, bar(&format!("{message} in the voter's mailbox"), voter), ack.at_voter);
+
     let left = asked_ns.saturating_add(wait(ack.kept_by_voter));
-    go(left, "ack queued at the voter", Some(store), ack.kept_by_voter);
+    trip.go(left, bar("ack queued at the voter", voter), ack.kept_by_voter);
     let back = ack.at_ns.saturating_sub(wait(ack.at_leader));
-    go(back, "ack in transit", Some(store), None);
-    go(ack.at_ns, "ack in the leader's mailbox", leader, ack.at_leader);
+    trip.send(back, "ack", store, blocker.filter(|work| Some(work.store) == leader));
+    trip.go(ack.at_ns, bar("ack in the leader's mailbox", leader), ack.at_leader);
 }
 
 /// A cursor that draws a heartbeat round trip stage by stage.
@@ -104,6 +109,20 @@ struct RoundTrip<'s, 'a, 'b> {
 }
 
 impl RoundTrip<'_, '_, '_> {
+    /// Draws a message to or from `voter` until `to`. It is queued from the time that the work of
+    /// `blocker` keeps its receiver from reading it.
+    fn send(&mut self, to: u64, message: &str, voter: i64, blocker: Option<&Activity>) {
+        let queued = blocker.and_then(|work| {
+            Some((queued_from(&(self.now..to), &(work.start_ns..work.end_ns))?, work.store))
+        });
+
+        let transit = Bar::new(format!("{message} in transit"), Some(voter), (0, 0));
+        self.go(queued.map_or(to, |(from_ns, _)| from_ns), transit, None);
+        if let Some((_, receiver)) = queued {
+            self.go(to, Bar::new(format!("{message} queued"), Some(receiver), (0, 0)), None);
+        }
+    }
+
     /// Draws `bar` from the cursor to `to`, with the causes of the delay as children.
     fn go(&mut self, to: u64, bar: Bar, held: Option<MailboxWait>) {
         // If the quorum was reached before the heartbeat was sent, there is nothing to draw.

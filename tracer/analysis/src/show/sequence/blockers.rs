@@ -332,8 +332,14 @@ fn mark_wait(stores: &mut Stores<'_>, explanation: &Explanation) {
     bar.emphasis = Emphasis::Finding;
 }
 
-/// A message to a blocked store waits in its socket, which looks like transit time. Draws that part
-/// as queueing.
+/// Returns the time from which a message was queued, if its receiver was blocked for most of its
+/// transit time. It then waits in a socket, where no span sees it.
+pub(crate) fn queued_from(transit_ns: &Range<u64>, blocked_ns: &Range<u64>) -> Option<u64> {
+    (overlap(blocked_ns, transit_ns) > length(transit_ns) / 2)
+        .then(|| blocked_ns.start.max(transit_ns.start))
+}
+
+/// Draws the transit time of messages to a blocked store as queueing.
 fn queue_behind_blockers(stores: &mut Stores<'_>) {
     let sequence = &mut stores.sequence;
     let mut queued: Vec<(usize, _, _, _)> = Vec::new();
@@ -341,7 +347,7 @@ fn queue_behind_blockers(stores: &mut Stores<'_>) {
         let transit_ns = message.time_ns.clone();
         let blocks = |bar: &&super::Activation| {
             (bar.lifeline, bar.kind) == (message.to, ActivationKind::Concurrent)
-                && overlap(&bar.time_ns, &transit_ns) > length(&transit_ns) / 2
+                && queued_from(&transit_ns, &bar.time_ns).is_some()
         };
         let Some(bar) = sequence.activations.iter().find(blocks) else { continue };
         // Only a slow message has its transit time in its label.

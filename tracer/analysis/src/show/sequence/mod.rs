@@ -10,7 +10,7 @@
 //! | a request in a store's log | `logged.rs`, with `logged_callers.rs` |
 //! | a request of any service | `calls.rs` finds its calls, `focus.rs` the cause, `request.rs` draws both, with `self_time.rs` and `culprits.rs` |
 
-mod blockers;
+pub(super) mod blockers;
 mod calls;
 mod culprits;
 mod focus;
