@@ -26,6 +26,7 @@ mod questions;
 mod recipes;
 mod reports;
 mod sequence;
+mod service_findings;
 mod shared_options;
 mod sim;
 mod store_writes;

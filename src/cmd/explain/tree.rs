@@ -121,12 +121,21 @@ impl<'a> Tree<'a> {
         (first..self.nodes.len()).collect()
     }
 
-    /// The time of a span that none of its children covers.
+    /// The time of a span that none of its children covers. A caller may also have waited for work that
+    /// outlives its callee.
     fn self_ns(&self, at: usize) -> u64 {
         let span = self.span(at);
+        let mut below = self.assembly.children(at).to_vec();
+        if span.kind == SpanKind::Client {
+            let callees = std::mem::take(&mut below);
+            let is_awaited = |at: &usize| self.span(*at).end_ns <= span.end_ns;
+            let deeper = callees.iter().flat_map(|callee| self.assembly.descendants(*callee));
+            below.extend(deeper.filter(is_awaited).chain(callees.iter().copied()));
+        }
+        below.order_by_key(|at| self.span(*at).start_ns);
+
         let (mut covered_ns, mut until_ns) = (0, span.start_ns);
-        // Children are sorted by start time.
-        for child in self.assembly.children(at).iter().map(|child| self.span(*child)) {
+        for child in below.iter().map(|child| self.span(*child)) {
             let end_ns = child.end_ns.min(span.end_ns);
             covered_ns += end_ns.saturating_sub(child.start_ns.max(until_ns));
             until_ns = until_ns.max(end_ns);

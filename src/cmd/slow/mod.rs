@@ -89,8 +89,8 @@ pub(crate) struct SlowArgs {
     /// folded stacks), by extension. A directory gets one chart per cause.
     #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::OUTPUT)]
     out: Option<PathBuf>,
-    /// The picture that -o draws. The default is the timeline for a Raft cluster, and the call flow for
-    /// other services, DOT and Mermaid.
+    /// The picture that -o draws. The default is the timeline for a Raft cluster, a stall or a finding
+    /// with a start time, and otherwise the call flow.
     #[arg(long, value_name = "KIND", requires = "out", help_heading = help::OUTPUT)]
     picture: Option<picture::Kind>,
     /// Score the findings against the injected faults in this file.

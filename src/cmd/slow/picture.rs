@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Result;
 use raftlens_tracer::analysis::inputs::TraceIds;
-use raftlens_tracer::analysis::{Analysis, Finding};
+use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::view::{Key, SpanView as _};
@@ -30,7 +30,8 @@ pub(crate) enum Kind {
     CallFlow,
 }
 
-/// Draws the first finding. By default a cluster gets its timeline, unless the format is a graph's.
+/// Draws the first finding. By default a cluster, or a finding about time, gets its timeline, unless
+/// the format is a graph's.
 pub(crate) fn draw(
     path: &Path,
     kind: Option<Kind>,
@@ -45,6 +46,9 @@ pub(crate) fn draw(
         return write_timeline(path, &Incident::new(analysis, None, first));
     }
 
+    let has_window = analysis.report().first_finding().is_some_and(is_about_time);
+    let kind = kind.or((has_window && !is_graph).then_some(Kind::Timeline));
+
     let drawn = Drawn::new(analysis, inputs, TraceIds::default())?;
     let (analysis, findings) = (drawn.analysis, &drawn.analysis.report().findings);
     match kind {
@@ -53,6 +57,12 @@ pub(crate) fn draw(
         }
         _ => drawn.write(path, drawn.traces()?, findings, &drawn.name),
     }
+}
+
+/// Whether a finding is about certain moments. A stall hits whatever code runs, so a call flow cannot
+/// show it.
+fn is_about_time(finding: &Finding) -> bool {
+    finding.window.is_some() || finding.pattern == Some(Pattern::Standstill)
 }
 
 pub(super) fn write_timeline(path: &Path, incident: &Incident) -> Result<()> {

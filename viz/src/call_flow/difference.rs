@@ -81,11 +81,14 @@ fn before_and_after(
     let mut samples = Vec::new();
     for (traces, is_after) in runs.into_iter().zip([false, true]) {
         let scope = Scope::new(traces, &options.spans, |_| true).ok()?;
+        let assembly = Assembly::new(traces);
         let named = match is_on_store {
             true => scope.spans.iter().copied().filter(|at| is_read(&traces.spans[*at])).collect(),
-            false => finding::named_spans(finding, &Assembly::new(traces), &scope).1,
+            false => finding::named_spans(finding, &assembly, &scope).1,
         };
-        samples.extend(named.iter().map(|at| (distribution::sample(&traces.spans[*at]), is_after)));
+        samples.extend(
+            named.iter().map(|at| (distribution::measure(finding, &assembly, *at), is_after)),
+        );
     }
     let title = if is_on_store { "read latency".to_owned() } else { distribution::title(finding) };
     let names = ["before", "after"].map(str::to_owned);

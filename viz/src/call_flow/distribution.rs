@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_tracer::analysis::{Finding, Part, Predicate, Test};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::incident::{call_time_ns, plotted_part};
 use raftlens_tracer::model::{Attribute, Span, TraceId, Value, find};
 use raftlens_tracer::view::SpanView as _;
 
@@ -15,6 +16,14 @@ const MAX_DEPTH: usize = 64;
 
 pub(super) fn sample(span: &Span) -> Sample {
     Sample { start_ns: span.start_ns, duration_ns: span.duration_ns() }
+}
+
+/// Measures the time of a call that a finding is about: its self time, its transit time, its queue
+/// wait, or else its duration.
+pub(super) fn measure(finding: &Finding, assembly: &Assembly<'_>, at: usize) -> Sample {
+    let time_ns = call_time_ns(assembly, at, plotted_part(finding));
+    let start_ns = assembly.traces().spans[at].start_ns;
+    Sample { start_ns, duration_ns: time_ns.end - time_ns.start }
 }
 
 /// Splits samples into two named groups: the others, then the affected ones. Returns `None` if they
@@ -31,11 +40,16 @@ pub(super) fn split(
     (count >= MIN_SAMPLES).then_some(Distribution { title, kind, series })
 }
 
-/// Names the calls of a finding's component.
+/// Names what [`measure`] measures.
 pub(super) fn title(finding: &Finding) -> String {
-    match finding.component.to_string() {
-        name if name.is_empty() => "request latency".to_owned(),
-        name => format!("latency of {name}"),
+    match (finding.component.to_string(), plotted_part(finding)) {
+        (name, _) if name.is_empty() => "request latency".to_owned(),
+        (name, Part::Queue) => format!("queue wait before {name}"),
+        (name, Part::Transit) => format!("transit time of {name}"),
+        (name, Part::SelfTime) if finding.component.backend.is_none() => {
+            format!("self time of {name}")
+        }
+        (name, _) => format!("latency of {name}"),
     }
 }
 
@@ -60,13 +74,6 @@ pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize])
         .collect();
 
     let call = |&at: &usize| {
-        let mut sample = sample(&spans[at]);
-        if let Some(producer) =
-            assembly.parent(at).filter(|_| finding.component.part == Part::Queue)
-        {
-            sample.duration_ns = sample.start_ns.saturating_sub(spans[producer].end_ns);
-        }
-
         let trace_has_predicate = with_predicate.contains(&spans[at].trace_id);
         let of_callee = || assembly.children(at).iter().find_map(|child| test(*child));
         let is_in_window = finding.window.is_some_and(|window| {
@@ -75,7 +82,7 @@ pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize])
             (window.since_ns..=window.until_ns.unwrap_or(u64::MAX)).contains(&spans[root].start_ns)
         });
         Call {
-            sample,
+            sample: measure(finding, assembly, at),
             has_failed: spans[at].has_failed(),
             has_predicate: test(at).or_else(of_callee).unwrap_or(trace_has_predicate),
             trace_has_predicate,
@@ -88,10 +95,7 @@ pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize])
 /// Returns the distribution of `calls`, for a finding that sets some of them apart: by failure, by an
 /// attribute such as an instance or a version, or by time.
 pub(super) fn of_calls(finding: &Finding, calls: &[Call]) -> Option<Distribution> {
-    let title = match finding.component.part {
-        Part::Queue => format!("queue wait before {}", finding.component),
-        _ => title(finding),
-    };
+    let title = title(finding);
     let by = |kind, names: [&str; 2], is_affected: fn(&Call) -> bool| {
         let samples = calls.iter().map(|call| (call.sample, is_affected(call)));
         let found = split(title.clone(), kind, names.map(str::to_owned), samples);

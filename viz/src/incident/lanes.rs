@@ -356,7 +356,7 @@ fn longest_bar_ns(lane: &Lane) -> u64 {
 }
 
 fn length_ns(mark: &Mark) -> u64 {
-    mark.time_ns.end.saturating_sub(mark.time_ns.start)
+    mark.part_ns.unwrap_or(mark.time_ns.end.saturating_sub(mark.time_ns.start))
 }
 
 /// Wraps the captions of a lane, and puts each label into the first row that has room at its mark.

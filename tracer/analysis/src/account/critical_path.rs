@@ -14,7 +14,9 @@
 //! - A link to a span that started earlier identifies the cause of the linking span, and the gap
 //!   between them is handoff time. A link to a span that started later identifies work that the
 //!   linking span waited for. Links within the trace take precedence over links to other traces.
-//! - A child is clipped to the start and end of its parent.
+//! - A child is clipped to the start and end of its parent. The exception is work that outlives its
+//!   parent while a remote caller still waits, or while nothing else runs: the walk follows it.
+//! - A handoff that ends together with an ancestor of its sender waited for that ancestor.
 //! - From a span whose parent is missing, the walk returns to the span that it came from.
 //!
 //! Steps stay within the root span and never overlap, so they sum to its duration.
@@ -44,6 +46,16 @@ const TRIGGER_DIVISOR: u64 = 100;
 const SPAWNER_DIVISOR: u64 = 10;
 /// A span that is shorter than a round trip on loopback is no call, in nanoseconds.
 const MIN_CALL_NS: u64 = 100_000;
+/// The shortest gap in which the walk looks for other work, in nanoseconds: one tick of the coarsest
+/// clocks that SDKs use.
+const MIN_GAP_NS: u64 = 1_000_000;
+/// A caller's time after its callee is examined from 1/N of the request. Most calls have a little,
+/// and the search costs a pass over the request.
+const TAIL_DIVISOR: u64 = 20;
+/// Work that waited for a span starts within 1/N of its wait after that span, as in `waits.rs`.
+const RESUME_DIVISOR: u64 = 50;
+/// The number of ancestors that a handoff may have waited for. It keeps the walk linear.
+const MAX_ANCESTORS: usize = 8;
 
 /// The activity during a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +137,10 @@ struct Walk<'a, 'b, S> {
     /// The path so far, latest first.
     steps: Vec<Step>,
     now: u64,
+    /// The span whose start the walk passed last.
+    started: usize,
+    /// The last descendant to end, for each span that has one which outlives it. Computed on demand.
+    outliving: Option<HashMap<usize, usize, RandomState>>,
 }
 
 /// Computes the critical path over the duration of `root`, an index into the span set. The cost is
@@ -234,10 +250,30 @@ fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> 
     if assembly.traces().view(root).is_none() {
         return CriticalPath { root, steps: Vec::new() };
     }
-    let mut walk = Walk { assembly, root, visits: HashMap::default(), steps: Vec::new(), now };
+    let (visits, steps) = (HashMap::default(), Vec::new());
+    let mut walk = Walk { assembly, root, visits, steps, now, started: root, outliving: None };
     walk.run();
     walk.steps.reverse();
     CriticalPath { root, steps: walk.steps }
+}
+
+/// Maps each span below `root` that has a descendant which outlives it to the last one to end.
+fn outliving<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    root: usize,
+) -> HashMap<usize, usize, RandomState> {
+    let end_ns = |span: usize| assembly.traces().view(span).map_or(0, SpanView::end_ns);
+    let mut last = HashMap::default();
+
+    // In this order, children come before their parents.
+    for span in assembly.descendants(root).into_iter().rev() {
+        let Some(parent) = assembly.parent(span) else { continue };
+        let [own, known] = [span, parent].map(|at| last.get(&at).copied().unwrap_or(at));
+        if end_ns(own) > end_ns(known) {
+            last.insert(parent, own);
+        }
+    }
+    last
 }
 
 /// Whether a call that ran during `call_ns` ended before the next one started, allowing for
@@ -273,10 +309,18 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         }
         while self.now > self.start(self.root) {
             if let Some(inner) = self.last_awaited(at) {
+                if let Some(late) = self.late_work(at, inner) {
+                    self.step_to(at, self.end(late), StepKind::Running);
+                    self.visit(late, at);
+                    at = late;
+                    continue;
+                }
+
                 self.step_to(at, self.end(inner), StepKind::Running);
                 // Most spans are leaves, which need no state: only their parent leads to them.
                 if self.is_leaf(inner) {
                     self.step_to(inner, self.start(inner), StepKind::Running);
+                    self.started = inner;
                     continue;
                 }
                 self.visit(inner, at);
@@ -284,8 +328,53 @@ impl<S: SpanSet> Walk<'_, '_, S> {
                 continue;
             }
             self.step_to(at, self.start(at), StepKind::Running);
+            self.started = at;
             at = self.before(at);
         }
+    }
+
+    /// Returns the descendant of `inner` that ran last in the gap between `inner` and the current
+    /// time, if `at` cannot have used that gap itself: it has ended, or it is a remote call.
+    fn late_work(&mut self, at: usize, inner: usize) -> Option<usize> {
+        let gap_ns = self.now.saturating_sub(self.end(inner));
+        if gap_ns < MIN_GAP_NS || self.assembly.children(inner).is_empty() {
+            return None;
+        }
+
+        let spans = self.assembly.traces();
+        let (outer, callee) = (spans.view(at)?, spans.view(inner)?);
+        let is_call = outer.kind() == SpanKind::Client
+            || outer.kind() == SpanKind::Unspecified && outer.resource() != callee.resource();
+        let request_ns = self.end(self.root) - self.start(self.root);
+        let is_idle = self.end(at) < self.now || is_call && gap_ns >= request_ns / TAIL_DIVISOR;
+        // Raft stores record their waits themselves.
+        if !is_idle || callee.has(Key::Store) {
+            return None;
+        }
+
+        let (assembly, root) = (self.assembly, self.root);
+        let late = *self.outliving.get_or_insert_with(|| outliving(assembly, root)).get(&inner)?;
+        let is_in_gap = (self.end(inner) + MIN_GAP_NS..=self.now).contains(&self.end(late));
+        let is_store_work = spans.view(late)?.has(Key::Store);
+        (is_in_gap && !is_store_work && !self.visits.contains_key(&late)).then_some(late)
+    }
+
+    /// Returns the ancestor of `from` that ended just before the current time, long after `from`
+    /// did: the next track is chosen early, and starts when the current one has played.
+    fn awaited_ancestor(&self, from: usize) -> Option<usize> {
+        let sender = self.assembly.traces().view(from)?;
+        let gap_ns = self.now.saturating_sub(self.end(from));
+        // A message waits in its queue, whatever its producer's caller does meanwhile.
+        if gap_ns < MIN_GAP_NS || sender.has(Key::Store) || sender.kind() == SpanKind::Producer {
+            return None;
+        }
+
+        let ancestors =
+            std::iter::successors(self.assembly.parent(from), |at| self.assembly.parent(*at));
+        let just_before = self.now - gap_ns / RESUME_DIVISOR..=self.now;
+        ancestors
+            .take(MAX_ANCESTORS)
+            .find(|at| just_before.contains(&self.end(*at)) && !self.visits.contains_key(at))
     }
 
     /// Whether a span has neither children nor handoffs.
@@ -307,12 +396,10 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     fn step_to(&mut self, at: usize, until: u64, doing: StepKind) {
         let until = until.clamp(self.start(self.root), self.now);
         let ended = self.end(at).max(until);
-        if ended < self.now
-            && let Some(next) = self.steps.last().map(|step| step.span)
-        {
+        if ended < self.now {
             // The span had ended, and the work that it handed off had not started.
             let doing = StepKind::HandedOver { from: at };
-            self.steps.push(Step { span: next, from_ns: ended, to_ns: self.now, doing });
+            self.steps.push(Step { span: self.started, from_ns: ended, to_ns: self.now, doing });
             self.now = ended;
         }
         if until < self.now {
@@ -361,6 +448,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let caller = self.assembly.parent(at);
         let called_at = caller.map_or(0, |caller| self.start(caller));
         if let Some(from) = self.cause(at).filter(|from| self.end(*from) > called_at) {
+            let from = self.awaited_ancestor(from).unwrap_or(from);
             self.step_to(at, self.end(from), StepKind::HandedOver { from });
             self.visit(
                 from,
@@ -370,6 +458,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         }
         match caller {
             Some(caller) => {
+                let caller = self.awaited_ancestor(caller).unwrap_or(caller);
                 if !self.visits.contains_key(&caller) {
                     self.visit(caller, back);
                 }
@@ -384,7 +473,8 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let spans = self.assembly.traces();
         let trace_of = |span: usize| spans.view(span).map(SpanView::trace_id);
         let known = |link: &&HandOver<'_>| {
-            self.start(link.from) < self.start(at) && !self.visits.contains_key(&link.from)
+            // On a coarse clock, a short cause starts in the same tick.
+            self.start(link.from) <= self.start(at) && !self.visits.contains_key(&link.from)
         };
         let causes = self.assembly.follows(at).iter().filter(known);
         let last =

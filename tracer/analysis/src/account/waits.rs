@@ -136,12 +136,44 @@ impl<'b, S: SpanSet> Search<'_, 'b, S> {
         let is_busy = waiter.busy_percent().is_some_and(|percent| percent >= BUSY_PERCENT)
             && !has_word(waiter.name(), &WAIT_WORDS);
         // Raft stores record their waits themselves.
-        if is_transit || is_busy || waiter.has(Key::Store) || waiter.has(Key::LogRequest) {
+        if is_busy || waiter.has(Key::Store) || waiter.has(Key::LogRequest) {
             return None;
+        }
+        let served = self.misplaced_server(step);
+        if is_transit || served.is_some() {
+            return served;
         }
 
         let waits = self.spans.iter().filter_map(|work| self.wait_for(step, *work));
         waits.max_by_key(|wait| (wait.duration_ns(), wait.time_ns.end))
+    }
+
+    /// Returns the wait of a client span for its server span, if that is its sibling: the context was
+    /// injected before the client span began.
+    fn misplaced_server(&self, step: &Step) -> Option<InferredWait> {
+        let client = self.view(step.span).filter(|span| span.kind() == SpanKind::Client)?;
+        let is_server = |at: &&usize| {
+            self.view(**at).is_some_and(|span| {
+                span.kind() == SpanKind::Server && span.resource() != client.resource()
+            })
+        };
+        if self.assembly.children(step.span).iter().any(|at| is_server(&at)) {
+            return None;
+        }
+
+        let siblings = self.assembly.children(self.assembly.parent(step.span)?);
+        let waits = siblings.iter().filter(is_server).filter_map(|work| {
+            let server = self.view(*work)?;
+            let time_ns = server.start_ns().max(step.from_ns)..server.end_ns();
+            let wait = InferredWait { waiter: step.span, work: *work, time_ns };
+            let fits = server.start_ns() >= client.start_ns()
+                && (step.from_ns..=step.to_ns).contains(&server.end_ns())
+                && !wait.time_ns.is_empty()
+                && wait.duration_ns() >= step.duration_ns() / 2;
+            fits.then_some(wait)
+        });
+        // Of several layers of one handler, that with child spans shows the work.
+        waits.max_by_key(|wait| (!self.assembly.children(wait.work).is_empty(), wait.duration_ns()))
     }
 
     /// Returns the wait of a step for one span, if their times and their kinds suggest one.

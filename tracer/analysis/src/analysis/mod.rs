@@ -108,8 +108,9 @@ impl Analysis {
         let mut pipeline = Pipeline::new(options);
         pipeline.read(&mut inputs)?;
 
-        let (totals, index) = pipeline.finish_with_index();
+        let (mut totals, index) = pipeline.finish_with_index();
         inputs.finish(totals.whole.as_ref());
+        totals.paths.is_profile = inputs.format == Some(Format::ChromeJson);
         let mut analysis = Analysis::new(totals, index, options);
         analysis.breakdown.input.sources = inputs.sources;
         Ok(Analysis {

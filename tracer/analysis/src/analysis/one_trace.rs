@@ -16,7 +16,7 @@ use serde::Serialize;
 use crate::account::critical_path::request_path;
 use crate::analysis::Analysis;
 use crate::detect::services::diff::compare_requests;
-use crate::detect::services::single::{failure, time_reasons};
+use crate::detect::services::single::{all_reasons, failure};
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::names::label_of;
 use crate::requests::request::{Class, Request};
@@ -221,7 +221,7 @@ impl Analysis {
         let findings = findings.filter(|finding| finding.basis != Basis::OneTrace).collect();
         RequestReasons {
             findings,
-            own: time_reasons(assembly, root),
+            own: all_reasons(assembly, root),
             failure: failure(assembly, root),
         }
     }

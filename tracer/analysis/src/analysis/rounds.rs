@@ -173,6 +173,9 @@ impl Rounds {
         let keeps_any = wanted.is_some() || self.retain == Retain::Requests;
         if keeps_any {
             self.paths.keep_requests(wanted);
+        } else if self.wanted.is_some() {
+            // A timeline shows the requests of the sample.
+            self.paths.keep_requests(self.wanted);
         }
         if keeps_any || self.retain == Retain::Chart && fits {
             self.reads.keep_requests(wanted);

@@ -24,7 +24,7 @@ use crate::stats::periods::touching;
 /// How directly a finding explains lost request time, from the least to the most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Tier {
-    /// The baseline has it too.
+    /// The baseline has it too, or it is too small to matter.
     Preexisting,
     Guideline,
     /// Time that typical requests spend too, or whose cause is unknown.

@@ -21,7 +21,8 @@ pub fn count<N: TryInto<u64>>(count: N, noun: &str) -> String {
 
 /// A fraction as a whole percentage. Only none is `0%` and only all is `100%`.
 pub fn percent(fraction: f64) -> String {
-    match fraction * 100.0 {
+    // The sum of no floats is -0.0, and adding zero removes that sign.
+    match fraction * 100.0 + 0.0 {
         percent if percent > 0.0 && percent < 0.5 => "<1%".to_owned(),
         percent if (99.5..100.0).contains(&percent) => ">99%".to_owned(),
         percent if percent.is_finite() => format!("{percent:.0}%"),

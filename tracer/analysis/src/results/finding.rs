@@ -104,6 +104,9 @@ pub struct Finding {
     /// Whether the baseline lacks it, but it is too rare or too small to be called new.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_inconclusive: bool,
+    /// Whether the difference is real, but its requests stay within the latency of ordinary ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_minor: bool,
 
     // Evidence.
     /// Supporting facts, one line each.
@@ -178,6 +181,7 @@ impl Finding {
             confidence: Confidence::Possible,
             novelty: None,
             is_inconclusive: false,
+            is_minor: false,
             component: Component { part: Part::Request, ..Component::default() },
             suspects: Vec::new(),
             pattern: None,
@@ -342,6 +346,8 @@ pub enum Part {
     Queue,
     /// The whole duration, including child spans.
     Request,
+    /// Time before the span in which its predecessor had ended, such as the interval of a poll.
+    Pause,
 }
 
 /// A condition on a span or resource attribute. It displays as `region=eu-2` or `items>=64`.
@@ -477,6 +483,8 @@ pub enum ReasonKind {
     Cause(Cause),
     /// A cause in a Raft store that is more specific than the finding's [`cause`](Finding::cause).
     MetricCause(MetricCause),
+    /// The time passes between spans.
+    Pause,
 }
 
 impl ReasonKind {
@@ -490,6 +498,7 @@ impl ReasonKind {
             ReasonKind::Failures => "failures",
             ReasonKind::Changed => "changed",
             ReasonKind::Traffic => "traffic",
+            ReasonKind::Pause => "pause",
             ReasonKind::Cause(cause) => cause.as_str(),
             ReasonKind::MetricCause(cause) => cause.as_str(),
         }
@@ -608,9 +617,9 @@ impl Finding {
         self.error_rates.is_some()
     }
 
-    /// Whether it is reported as a cause: there is no baseline, or it is new against that.
+    /// Whether it is reported as a cause: it matters, and a baseline does not have it too.
     pub fn is_current(&self) -> bool {
-        self.novelty != Some(Novelty::Preexisting) && !self.is_inconclusive
+        self.novelty != Some(Novelty::Preexisting) && !self.is_inconclusive && !self.is_minor
     }
 
     /// Describes [`counts`](Self::counts); `None` if no request is slow or failed.

@@ -100,14 +100,14 @@ pub(super) fn label<'de, D: Deserializer<'de>>(input: D) -> Result<&'static str,
 impl<'de> Deserialize<'de> for ReasonKind {
     /// Reads the name of a kind. That of a later version's kind is read as `SlowOperation`.
     fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
-        use ReasonKind::{Attribute, Changed, Failures, OtherCalls, SlowOperation, Traffic};
+        use ReasonKind::{Attribute, Changed, Failures, OtherCalls, Pause, SlowOperation, Traffic};
         let name = String::deserialize(input)?;
         let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
         let as_cause: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let of_metrics = MetricCause::deserialize(as_cause).map(ReasonKind::MetricCause);
         let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
-        let plain = [Attribute, OtherCalls, Failures, Changed, Traffic];
+        let plain = [Attribute, OtherCalls, Failures, Changed, Traffic, Pause];
         let mut kinds = plain.into_iter().chain(patterns).chain(of_metrics).chain(causes);
         Ok(kinds.find(|kind| kind.as_str() == name).unwrap_or(SlowOperation))
     }

@@ -3,6 +3,7 @@
 
 mod analyzed;
 mod assembling;
+mod async_work;
 mod causes_in_services;
 mod clocks;
 mod critical_path;

@@ -208,18 +208,14 @@ impl Analyzer {
             total_ns: total(|row| row.duration_ns as f64),
         };
         let candidates = compare::candidates(&cx, !self.is_stationary, &self.threads);
-        let mut affected = vec![Affected::No; rows.len()];
-        let slowdowns =
-            candidates.iter().filter(|candidate| !candidate.is_outcome() && !candidate.is_chronic);
-        for (rank, candidate) in slowdowns.enumerate() {
-            for (row, _) in render::affected_rows(&cx, candidate) {
-                let state = &mut affected[row as usize];
-                if *state == Affected::No {
-                    *state = if rank == 0 { Affected::ByFirst } else { Affected::ByOther };
-                }
-            }
+        let mut slow = self.slow(&cx, candidates.iter());
+
+        // A minor difference must not lower the threshold from which requests are slow.
+        let major = candidates.iter().filter(|candidate| !render::is_minor(&cx, candidate, &slow));
+        let major: Vec<&Candidate> = major.collect();
+        if major.len() < candidates.len() {
+            slow = self.slow(&cx, major.into_iter());
         }
-        let slow = Slow::new(data, &self.durations, &self.thresholds, &affected);
         let (restated, candidates): (Vec<_>, Vec<_>) =
             candidates.into_iter().partition(|candidate| self.restates_reads(&cx, candidate));
         let findings = render::findings(&cx, &candidates, &slow, self.keeps_requests);
@@ -245,6 +241,22 @@ impl Analyzer {
         report.new_errors = compare::new_errors::find(data);
         report.set_findings(findings);
         report
+    }
+
+    /// Decides which requests are slow, given the candidates that affect them.
+    fn slow<'a>(&self, cx: &Context<'_>, candidates: impl Iterator<Item = &'a Candidate>) -> Slow {
+        let mut affected = vec![Affected::No; self.data.current().len()];
+        let slowdowns =
+            candidates.filter(|candidate| !candidate.is_outcome() && !candidate.is_chronic);
+        for (rank, candidate) in slowdowns.enumerate() {
+            for (row, _) in render::affected_rows(cx, candidate) {
+                let state = &mut affected[row as usize];
+                if *state == Affected::No {
+                    *state = if rank == 0 { Affected::ByFirst } else { Affected::ByOther };
+                }
+            }
+        }
+        Slow::new(&self.data, &self.durations, &self.thresholds, &affected)
     }
 
     /// Whether a candidate is about requests whose Raft reads have a verdict, and adds no

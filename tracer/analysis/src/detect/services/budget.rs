@@ -39,10 +39,15 @@ pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
         let weight = if group == BASELINE { 0.0 } else { row.weight };
         requests.entry(row.root).or_default()[group] += row.weight;
         total_ns += weight * row.duration_ns as f64;
-        for (key, ns) in times(row).into_iter().filter(|(_, ns)| *ns > 0) {
+        let calls = times(row).into_iter().map(|(key, ns)| (key, ns, 1));
+        let pauses = row.pauses.iter().map(|pauses| {
+            let [callee, operation] = pauses.between;
+            (ComponentKey { operation, part: Part::Pause, callee }, pauses.ns, pauses.count)
+        });
+        for (key, ns, count) in calls.chain(pauses).filter(|(_, ns, _)| *ns > 0) {
             let sums = sums.entry((key, row.root)).or_default();
             sums.ns[group] += row.weight * ns as f64;
-            sums.calls += weight;
+            sums.calls += weight * count as f64;
         }
     }
     // Sorted, so that the rounding of the sums does not depend on the hash seed.
@@ -56,10 +61,8 @@ pub(super) fn budget(data: &Dataset, is_slow: &[bool]) -> Budget {
             true => ns[NORMAL] + ns[SLOW] - (count[NORMAL] + count[SLOW]) * mean_ns(BASELINE),
             false => ns[SLOW] - count[SLOW] * mean_ns(NORMAL),
         };
-        let component = data.component(key.operation, key.part, key.callee);
-        let (_, totals) = rows
-            .entry(name(data.label(key.operation), &component))
-            .or_insert((component, [0.0; 3]));
+        let (name, component) = describe(data, key);
+        let (_, totals) = rows.entry(name).or_insert((component, [0.0; 3]));
         for (total, value) in totals.iter_mut().zip([ns[NORMAL] + ns[SLOW], excess_ns, calls]) {
             *total += value;
         }
@@ -96,6 +99,18 @@ fn times(row: &Row) -> Vec<(ComponentKey, u64)> {
         }
     }
     times
+}
+
+/// Returns the name and the component of a row.
+fn describe(data: &Dataset, key: ComponentKey) -> (String, Component) {
+    let label = data.label(key.operation);
+    if key.part == Part::Pause {
+        let name = format!("pause between {} and {label}", data.label(key.callee));
+        return (name, data.component(key.operation, key.part, NONE));
+    }
+
+    let component = data.component(key.operation, key.part, key.callee);
+    (name(label, &component), component)
 }
 
 fn name(label: String, component: &Component) -> String {

@@ -32,6 +32,9 @@ const DEPTH_MAX: usize = 200;
 /// Least share of the difference for a call to be named as its cause.
 const REASON_MIN: f64 = 0.3;
 
+/// The start of the name of a pause, before that of the operation that it delays.
+const PAUSE: &str = "pause before ";
+
 /// Calls of one operation by one caller.
 #[derive(Debug, Default)]
 struct Node {
@@ -90,6 +93,23 @@ impl Tree {
             node.own_ns += below.own_ns;
             node.path_ns += below.path_ns;
             node.span = node.span.max((below.own_ns, below.span));
+        }
+
+        // A pause is compared like a call of the span that it delays.
+        for pause in &request.pauses {
+            let (late, span) = (node_of[pause.before], request.spans[pause.before].span);
+            let name = format!("{PAUSE}{}", nodes[late].name);
+            let place = *places.entry((late, String::new(), name.clone())).or_insert_with(|| {
+                let place = nodes.len();
+                nodes.push(Node { name, ..Node::default() });
+                nodes[late].called.push(place);
+                place
+            });
+            let node = &mut nodes[place];
+            node.calls += 1;
+            node.own_ns += pause.ns;
+            node.path_ns += pause.ns;
+            node.span = node.span.max((pause.ns, span));
         }
         Tree { nodes, duration_ns: request.duration_ns }
     }
@@ -246,6 +266,7 @@ fn reason(
     let percent = (part.share.min(1.0) * 100.0).round();
     let [calls_before, calls_after] = part.calls;
     let what = match part.change {
+        _ if name.starts_with(PAUSE) => format!("the {name}"),
         PartChange::New => format!("{name}, which the first did not call"),
         PartChange::Missing => format!("{name}, which the second did not call"),
         PartChange::Both if calls_before != calls_after => {

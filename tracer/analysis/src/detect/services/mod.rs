@@ -9,7 +9,8 @@
 //! | compare | `compare/` | candidates, scored by excess time and merged |
 //! | render | `render/` | a [`Finding`] for each |
 //!
-//! All thresholds are in `tuning.rs`. `single.rs` explains one request, and `diff.rs` compares two.
+//! All thresholds are in `tuning.rs`. `single.rs` explains one request, `one_run.rs` a profile, and
+//! `diff.rs` compares two requests.
 
 pub(crate) mod analyzer;
 pub(crate) mod budget;
@@ -19,6 +20,7 @@ pub(crate) mod detect;
 pub(crate) mod diff;
 pub(crate) mod extract;
 pub mod keys;
+pub(crate) mod one_run;
 pub(crate) mod paths;
 pub(crate) mod reason;
 pub(crate) mod render;

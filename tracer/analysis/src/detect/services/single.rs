@@ -13,8 +13,9 @@ use raftlens_model::{ArcStr, SpanKind, TraceSet};
 use super::detect;
 use super::detect::timers::timeout_of;
 use super::extract::busy_time::SelfTime;
-use super::extract::row::{Detail, Label, Row};
+use super::extract::row::{Detail, Label, Pauses, Row};
 use super::extract::tree::Request;
+use super::one_run::name_largest_steps;
 use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
 use crate::account::critical_path::{
     CriticalPath, StepKind, recorded_path, request_path, whole_path,
@@ -23,19 +24,23 @@ use crate::account::raft::attribution::{is_store_work, reads_and_writes};
 use crate::account::waits::{self, InferredWait};
 use crate::prepare::names::{component_of, label_of, operation_of, service_of};
 use crate::results::confidence::Confidence;
-use crate::results::finding::{Basis, Finding, Part, Pattern, ReasonKind, ShareOf};
+use crate::results::finding::{Basis, Component, Finding, Part, Pattern, ReasonKind, ShareOf};
 use crate::results::one_request::TimeReason;
 use crate::stats::significance::Counts;
 use crate::tuning::TUNING;
 
 /// Most reasons for one request.
 const REASONS_MAX: usize = 6;
+/// The advice for a pause between spans.
+const PAUSE_HELP: &str =
+    "look for a timer, a poll interval, a queue or a user's action between the two";
 
 impl TimeReason {
     /// Returns a short term for reports, as [`Finding::label`] is.
     pub fn label(&self) -> &'static str {
         match self.kind {
             ReasonKind::Pattern(pattern) => pattern.label(),
+            ReasonKind::Pause => "pause",
             _ => "self time",
         }
     }
@@ -80,8 +85,12 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
         let is_before_query =
             gaps.iter().any(|gap| gap.call as usize == most.longest && gap.ns > node.own_ns / 2);
         let reason = self_time(assembly, &path, (node.span, node.own_ns), is_before_query);
-        found.push(with_other_calls(reason, &most, request.duration_ns));
+        let all = request.spans.iter().filter(|other| other.operation == node.operation).count();
+        found.push(with_other_calls(reason, &most, all, request.duration_ns));
     }
+    let longest = row.pauses.iter().max_by_key(|pauses| pauses.ns);
+    found.extend(longest.and_then(|pauses| pause(assembly, &request, pauses)));
+
     for reason in &mut found {
         let is_during = |wait: &&InferredWait| {
             path.steps
@@ -99,6 +108,41 @@ pub fn time_reasons<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Vec<
     found.order_by_key(|reason| std::cmp::Reverse(reason.ns));
     found.truncate(REASONS_MAX);
     found
+}
+
+/// Describes the pauses between two operations, if they are much of the request.
+fn pause<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    request: &Request,
+    pauses: &Pauses,
+) -> Option<TimeReason> {
+    let share = pauses.ns as f64 / request.duration_ns.max(1) as f64;
+    if share < TUNING.self_time_share {
+        return None;
+    }
+
+    let [previous, span] = pauses.around_longest.map(|at| request.spans[at].span);
+    let [previous, what] = [previous, span].map(|span| label_of(assembly, span));
+    let (total, percent) = (write_duration(pauses.ns), share * 100.0);
+    let mut sentence = format!("{total} ({percent:.0}%) pass between {previous} and {what}");
+    if pauses.count > 1 {
+        let longest = write_duration(pauses.longest_ns);
+        sentence += &format!(", in {} pauses of up to {longest}", pauses.count);
+    }
+
+    Some(TimeReason {
+        kind: ReasonKind::Pause,
+        what,
+        span,
+        ns: pauses.ns,
+        peers_ns: 0,
+        inferred: None,
+        is_sum: false,
+        share,
+        sentence,
+        evidence: Vec::new(),
+        help: Some(PAUSE_HELP),
+    })
 }
 
 /// The self time of one operation on a critical path.
@@ -143,16 +187,23 @@ fn most_self_time(request: &Request, patterns: &[TimeReason]) -> Option<Operatio
         .then_some(most)
 }
 
-/// Extends the reason about one span to all calls of its operation.
-fn with_other_calls(mut reason: TimeReason, all: &OperationTime, request_ns: u64) -> TimeReason {
+/// Extends the reason about one span to all calls of its operation on the critical path. The request
+/// has `recorded` of them.
+fn with_other_calls(
+    mut reason: TimeReason,
+    all: &OperationTime,
+    recorded: usize,
+    request_ns: u64,
+) -> TimeReason {
     if all.calls == 1 {
         return reason;
     }
 
     reason.is_sum = true;
     (reason.ns, reason.share) = (all.ns, all.ns as f64 / request_ns.max(1) as f64);
+    let scope = if all.calls < recorded { " on the critical path" } else { "" };
     let sentence = format!(
-        "{} has {} of self time ({:.0}%) in {} calls",
+        "{} has {} of self time ({:.0}%) in {} calls{scope}",
         reason.what,
         write_duration(all.ns),
         reason.share * 100.0,
@@ -247,19 +298,12 @@ fn self_time<S: SpanSet>(
         }
         false => busy.map_or("", SelfTime::clause),
     };
-    let waits =
-        path.steps.iter().filter(|step| step.span == span && step.doing != StepKind::Running);
-    let waited_ns: u64 = waits.map(|step| step.duration_ns()).sum();
-    let started_late = waited_ns > ns / 2;
     let sentence = match orphan_within(assembly, span, ns) {
         Some((orphan, ns)) => format!(
             "{what} waited for {}, which took {}; the span between them is missing",
             label_of(assembly, orphan),
             write_duration(ns)
         ),
-        None if started_late => {
-            format!("{what} started {} after its predecessor ended", write_duration(waited_ns))
-        }
         None => format!(
             "{what} has {} of self time ({:.0}%){cause}{failure}",
             write_duration(ns),
@@ -268,15 +312,14 @@ fn self_time<S: SpanSet>(
     };
     let is_client = matches!(view.map(SpanView::kind), Some(SpanKind::Client | SpanKind::Producer));
     let mut evidence: Vec<String> = match assembly.children(span) {
-        _ if started_late => vec!["it may have waited in a queue or for a timer".to_owned()],
         [] if is_client => vec!["no server span".to_owned()],
         [] => vec!["no child spans".to_owned()],
         _ => longest_gap(assembly, path, span).into_iter().collect(),
     };
-    if let Some(busy) = busy.filter(|_| !started_late) {
+    if let Some(busy) = busy {
         evidence.insert(0, busy.evidence().to_owned());
     }
-    let may_be_timeout = !has_failed && !started_late && busy != Some(SelfTime::Busy);
+    let may_be_timeout = !has_failed && busy != Some(SelfTime::Busy);
     evidence.extend(timeout_hint(ns).filter(|_| may_be_timeout));
     TimeReason {
         kind: ReasonKind::SlowOperation,
@@ -361,41 +404,59 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64) -> Vec<Findi
     let roots = assembly.roots().filter(|root| !(has_stores && is_store_work(&assembly, *root)));
     let paths = roots.map(|root| request_path(&assembly, root));
     let slowest = paths.max_by_key(|(path, async_ns)| path.duration_ns().max(*async_ns));
-    let Some((path, async_ns)) = slowest else { return Vec::new() };
+    let Some((path, _)) = slowest else { return Vec::new() };
     let Some(root) = traces.spans.get(path.root) else { return Vec::new() };
     let context = (requests > 1).then(|| {
         let (name, time) = (label_of(&assembly, path.root), write_duration(path.duration_ns()));
         format!("in the slowest of {requests} requests: {name}, {time}")
     });
     let error = failure(&assembly, path.root).map(|text| format!("error: {text}"));
-    let finding = |reason: TimeReason| Finding {
-        basis: Basis::OneTrace,
-        at_fault: component_of(&assembly, reason.span).place().into_iter().collect(),
-        windows_ns: Vec::from_iter(Some(root.start_ns..root.end_ns)),
-        kind: reason.kind,
-        label: reason.label(),
-        help: reason.help().map(str::to_owned).into_iter().collect(),
-        headline: reason.sentence,
-        // Without a comparison, nothing shows that the request was slow.
-        confidence: Confidence::Possible,
+    let finding = |reason: TimeReason| {
+        let component = component_of(&assembly, reason.span);
+        let part = if reason.kind == ReasonKind::Pause { Part::Pause } else { component.part };
+        Finding {
+            basis: Basis::OneTrace,
+            at_fault: component_of(&assembly, reason.span).place().into_iter().collect(),
+            windows_ns: Vec::from_iter(Some(root.start_ns..root.end_ns)),
+            kind: reason.kind,
+            label: reason.label(),
+            help: reason.help().map(str::to_owned).into_iter().collect(),
+            headline: reason.sentence,
+            // Without a comparison, nothing shows that the request was slow.
+            confidence: Confidence::Possible,
 
-        component: component_of(&assembly, reason.span),
+            component: Component { part, ..component },
 
-        pattern: if let ReasonKind::Pattern(pattern) = reason.kind { Some(pattern) } else { None },
+            pattern: if let ReasonKind::Pattern(pattern) = reason.kind {
+                Some(pattern)
+            } else {
+                None
+            },
 
-        excess_ns: reason.ns,
-        share: reason.share,
-        share_of: ShareOf::AllTime,
-        affected: 1,
-        counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
+            excess_ns: reason.ns,
+            share: reason.share,
+            share_of: ShareOf::AllTime,
+            affected: 1,
+            counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
 
-        evidence: error.iter().chain(&context).cloned().chain(reason.evidence).collect(),
-        examples: vec![root.trace_id],
-        requests: vec![root.trace_id],
-        ..Finding::empty()
+            evidence: error.iter().chain(&context).cloned().chain(reason.evidence).collect(),
+            examples: vec![root.trace_id],
+            requests: vec![root.trace_id],
+            ..Finding::empty()
+        }
     };
-    let late = (async_ns > path.duration_ns()).then(|| async_work(&assembly, &path)).flatten();
-    late.into_iter().chain(time_reasons(&assembly, path.root)).map(finding).collect()
+    all_reasons(&assembly, path.root).into_iter().map(finding).collect()
+}
+
+/// Returns the reasons of a request, after that of its async work if that took longer.
+pub(crate) fn all_reasons(assembly: &Assembly<'_>, root: usize) -> Vec<TimeReason> {
+    let (path, async_ns) = request_path(assembly, root);
+    let late = (async_ns > path.duration_ns()).then(|| async_work(assembly, &path)).flatten();
+
+    let mut reasons: Vec<TimeReason> =
+        late.into_iter().chain(time_reasons(assembly, root)).collect();
+    reasons.iter_mut().for_each(|reason| name_largest_steps(assembly, root, reason));
+    reasons
 }
 
 /// Describes the longest step of a request including the work after its response.
@@ -403,7 +464,15 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
     let whole = whole_path(assembly, request.root);
     let longest = whole.steps.iter().max_by_key(|step| step.duration_ns())?;
     let (what, took) = (label_of(assembly, longest.span), write_duration(longest.duration_ns()));
+    let spans = &assembly.traces().spans;
+    let is_message = |from: usize| {
+        spans[from].kind == SpanKind::Producer || spans[longest.span].kind == SpanKind::Consumer
+    };
     let (kind, sentence) = match longest.doing {
+        StepKind::HandedOver { from } if !is_message(from) => (
+            ReasonKind::Pause,
+            format!("{took} pass between {} and {what}", label_of(assembly, from)),
+        ),
         StepKind::HandedOver { from } => (
             ReasonKind::Pattern(Pattern::Queue),
             format!("a message from {} waited {took} for {what}", label_of(assembly, from)),
@@ -423,7 +492,10 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
         share: longest.duration_ns() as f64 / whole.duration_ns().max(1) as f64,
         sentence,
         evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],
-        help: (kind != ReasonKind::SlowOperation)
-            .then(|| pattern_help(Pattern::Queue, Callee::Other)),
+        help: match kind {
+            ReasonKind::Pause => Some(PAUSE_HELP),
+            ReasonKind::Pattern(pattern) => Some(pattern_help(pattern, Callee::Other)),
+            _ => None,
+        },
     })
 }

@@ -19,13 +19,17 @@ const END_DIVISOR: u64 = 10;
 /// Maximum depth of the waiting span, which bounds the work per worker.
 const MAX_DEPTH: usize = 64;
 
-/// Moves the workers of each process in a batch into the trace of its main thread.
-pub(crate) fn attach(traces: &mut TraceSet, defects: &mut Defects) {
-    let is_profile = traces.spans.first().is_some_and(|span| span.attribute(THREAD).is_some())
+/// Whether spans are the steps of a program's threads, without clients, servers or Raft stores.
+pub(crate) fn is_profile(traces: &TraceSet) -> bool {
+    traces.spans.first().is_some_and(|span| span.attribute(THREAD).is_some())
         && traces.spans.iter().all(|span| {
             matches!(span.kind, SpanKind::Internal | SpanKind::Unspecified) && !span.has(Key::Store)
-        });
-    if !is_profile {
+        })
+}
+
+/// Moves the workers of each process in a batch into the trace of its main thread.
+pub(crate) fn attach(traces: &mut TraceSet, defects: &mut Defects) {
+    if !is_profile(traces) {
         return;
     }
 

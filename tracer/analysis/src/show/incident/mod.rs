@@ -4,6 +4,7 @@
 //! of a Raft cluster come from its history (`members.rs`) or its time series (`series.rs`), and those of other services from their
 //! spans (`operations.rs`).
 
+mod measure;
 mod members;
 mod model;
 mod operations;
@@ -19,6 +20,7 @@ use crate::results::figures::{count, dated_time_range, duration, percent};
 use crate::results::measured::Plot;
 use crate::stats::periods::{Period, hull, length, widened};
 
+pub use measure::{call_time_ns, plotted_part};
 pub use model::{Incident, Lane, Mark, MarkKind, Requests};
 
 pub use crate::results::measured::{MemberCurve, SignalPlot};

@@ -97,6 +97,8 @@ impl Lane {
 #[derive(Clone, Debug)]
 pub struct Mark {
     pub time_ns: Range<u64>,
+    /// The time that the height of a bar shows, if that is only a part of it, in nanoseconds.
+    pub part_ns: Option<u64>,
     pub kind: MarkKind,
     /// Whether it shows the finding.
     pub is_cause: bool,
@@ -108,7 +110,14 @@ pub struct Mark {
 
 impl Mark {
     pub(super) fn new(time_ns: Range<u64>, kind: MarkKind) -> Mark {
-        Mark { time_ns, kind, is_cause: false, is_inferred: false, label: String::new() }
+        Mark {
+            time_ns,
+            part_ns: None,
+            kind,
+            is_cause: false,
+            is_inferred: false,
+            label: String::new(),
+        }
     }
 }
 

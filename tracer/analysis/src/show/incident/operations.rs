@@ -9,20 +9,23 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanView as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
+use super::measure::{call_time_ns, plotted_part};
 use super::model::{Incident, Lane, Mark, MarkKind, Requests};
 use crate::analysis::{Analysis, Finding, Place, Population};
 use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
-use crate::results::finding::{Part, Pattern};
+use crate::results::finding::{Part, Pattern, ReasonKind};
 use crate::show::sequence::{Emphasis, locate};
 use crate::stats::peaks::Peaks;
-use crate::stats::periods::{Period, hull};
+use crate::stats::periods::{Period, hull, length};
 
 /// The number of requests of a finding in which its operations are located.
 const MAX_LOCATED: usize = 50;
 /// Maximum number of operations of a finding, and of those that are drawn for comparison.
 const MAX_OPERATIONS: usize = 3;
+/// Maximum number of operations of a general slowdown: those that fit a window of 800 pixels.
+const MAX_SERVICES: usize = 6;
 /// Maximum number of healthy instances of one operation: enough to show what is normal.
 const MAX_HEALTHY_INSTANCES: usize = 3;
 /// Resource attributes that tell the instances of a service apart, the most readable first.
@@ -41,6 +44,21 @@ struct Calls {
     failed: Peaks,
     /// The period and the number of the calls of each affected trace.
     by_trace: BTreeMap<TraceId, (Period, usize)>,
+    /// The ends of the calls of which only a part is measured, by their trace and start.
+    ends_ns: BTreeMap<(TraceId, u64), u64>,
+}
+
+impl Calls {
+    /// Returns a bar that is as wide as a call, and as high as its measured part.
+    fn bar(&self, trace: TraceId, measured: Period) -> Mark {
+        let Some(end_ns) = self.ends_ns.get(&(trace, measured.start)) else {
+            return Mark::new(measured, MarkKind::Bar);
+        };
+        Mark {
+            part_ns: Some(length(&measured)),
+            ..Mark::new(measured.start..*end_ns, MarkKind::Bar)
+        }
+    }
 }
 
 pub(super) fn draw(
@@ -52,7 +70,11 @@ pub(super) fn draw(
         Incident { requests: requests(analysis, index), measure: "call", ..Incident::default() };
     if let Some(traces) = traces {
         let finding = index.and_then(|index| Some((index, analysis.report().findings.get(index)?)));
-        incident.lanes = Drawing { analysis, assembly: Assembly::new(traces), finding }.lanes();
+        let drawing = Drawing { analysis, assembly: Assembly::new(traces), finding };
+        incident.lanes = drawing.lanes();
+        if matches!(drawing.part(), Part::SelfTime | Part::Transit) {
+            incident.measure = "self time";
+        }
         limit_instances(&mut incident);
         if finding.is_some_and(|(_, finding)| finding.component.part == Part::Queue) {
             incident.notes.push(
@@ -74,6 +96,15 @@ pub(super) fn draw(
         marks.map(|mark| mark.time_ns.clone()).chain(incident.request_period()).reduce(hull),
     );
     incident
+}
+
+/// Whether a finding is about a period in which all services were slower, and none stands out.
+fn is_general(finding: &Finding) -> bool {
+    finding.at_fault.is_empty()
+        && finding.kind != ReasonKind::Attribute
+        && finding.window.is_some()
+        && !finding.is_counted()
+        && finding.parts.len() > 1
 }
 
 /// Keeps the instances with a fault or with failures, and a few healthy ones of each operation.
@@ -133,19 +164,14 @@ struct Drawing<'a> {
 
 impl Drawing<'_> {
     fn lanes(&self) -> Vec<Lane> {
-        let mut operations = self.faulty_operations();
+        let is_general = self.finding.is_some_and(|(_, finding)| is_general(finding));
+        let mut operations = match is_general {
+            true => self.largest_operations(&[], MAX_SERVICES),
+            false => self.faulty_operations(),
+        };
         let faulty = operations.len();
-        let rows = self
-            .analysis
-            .report()
-            .budget(Population::Requests)
-            .into_iter()
-            .flat_map(|budget| &budget.rows);
-        for row in rows {
-            let operation = (row.component.service.clone(), row.component.operation.clone());
-            if operations.len() < faulty + MAX_OPERATIONS && !operations.contains(&operation) {
-                operations.push(operation);
-            }
+        if !is_general {
+            operations.extend(self.largest_operations(&operations, MAX_OPERATIONS));
         }
 
         let calls = self.calls(&operations, faulty);
@@ -165,7 +191,9 @@ impl Drawing<'_> {
             };
 
             // An affected request may also call a healthy instance.
-            if own.affected.lengths.count() > 0 && own.affected.lengths.sum_ns() >= most / 10 {
+            if own.affected.lengths.count() > 0
+                && (is_general || own.affected.lengths.sum_ns() >= most / 10)
+            {
                 self.add_fault(&mut lane, !lanes.iter().any(Lane::is_at_fault));
                 lane.marks = self.series(own);
             }
@@ -174,7 +202,7 @@ impl Drawing<'_> {
                 lane.marks.extend(
                     peaks
                         .iter()
-                        .map(|peak| Mark { is_cause, ..Mark::new(peak.period(), MarkKind::Bar) }),
+                        .map(|peak| Mark { is_cause, ..own.bar(peak.trace_id, peak.period()) }),
                 );
             }
             if let failed @ 1.. = own.failed.lengths.count() {
@@ -186,6 +214,27 @@ impl Drawing<'_> {
             lanes.push(lane);
         }
         lanes
+    }
+
+    /// Returns up to `limit` operations of the budget besides `drawn`. The largest of each service comes
+    /// before the second of any, so that the lanes show how far a fault reaches.
+    fn largest_operations(&self, drawn: &[Operation], limit: usize) -> Vec<Operation> {
+        let budget = self.analysis.report().budget(Population::Requests);
+        let rows = budget.into_iter().flat_map(|budget| &budget.rows);
+
+        let mut known = drawn.to_vec();
+        let mut ranked = Vec::new();
+        for row in rows {
+            let operation = (row.component.service.clone(), row.component.operation.clone());
+            if !known.contains(&operation) {
+                let of_service =
+                    known.iter().filter(|(service, _)| *service == operation.0).count();
+                known.push(operation.clone());
+                ranked.push((of_service, ranked.len(), operation));
+            }
+        }
+        ranked.order();
+        ranked.into_iter().take(limit).map(|(.., operation)| operation).collect()
     }
 
     /// Where each call is fast, and their number or their queue is the cause, returns one mark per
@@ -287,7 +336,13 @@ impl Drawing<'_> {
                 .entry((index, instance.to_string()))
                 .or_insert_with(|| Calls { instance_key, ..Calls::default() });
 
-            let period = if index < faulty { self.period(at) } else { span.start_ns..span.end_ns };
+            let period = self.period(at, index < faulty);
+            if period.start == span.start_ns
+                && period.end < span.end_ns
+                && self.part() != Part::Queue
+            {
+                calls.ends_ns.insert((span.trace_id, span.start_ns), span.end_ns);
+            }
             if span.has_failed() {
                 calls.failed.add(&(span.end_ns..span.end_ns), span.trace_id);
             }
@@ -316,17 +371,22 @@ impl Drawing<'_> {
             .any(|request| request.findings.contains(&index))
     }
 
-    /// Returns the time of a span or, if the finding is about a queue, its wait after its producer.
-    fn period(&self, at: usize) -> Period {
-        let spans = &self.assembly.traces().spans;
-        let is_queue =
-            self.finding.is_some_and(|(_, finding)| finding.component.part == Part::Queue);
-        let producer =
-            self.assembly.parent(at).or_else(|| Some(self.assembly.follows(at).first()?.from));
+    /// Returns the time of a call that its bar shows. A lane for comparison has no queue of its own.
+    fn period(&self, at: usize, is_faulty: bool) -> Period {
+        let part = match self.part() {
+            Part::Queue | Part::Pause if !is_faulty => Part::Request,
+            part => part,
+        };
+        call_time_ns(&self.assembly, at, part)
+    }
 
-        match producer.filter(|_| is_queue) {
-            Some(producer) => spans[producer].end_ns.min(spans[at].start_ns)..spans[at].start_ns,
-            None => spans[at].start_ns..spans[at].end_ns,
+    /// Returns the time that the bars show. Where all services are slower, that is their self time:
+    /// with its children, a caller would always look worst.
+    fn part(&self) -> Part {
+        match self.finding {
+            Some((_, finding)) if is_general(finding) => Part::SelfTime,
+            Some((_, finding)) => plotted_part(finding),
+            None => Part::Request,
         }
     }
 

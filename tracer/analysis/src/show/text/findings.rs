@@ -2,7 +2,7 @@
 
 use crate::analysis::breakdown::CauseSearch;
 use crate::results::figures::{count, duration, percent, time_range};
-use crate::results::finding::{Finding, FindingTable, Novelty};
+use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -15,8 +15,9 @@ pub fn render(document: &mut Document, findings: &[&Finding], found: &CauseSearc
         && found.requests > 1
         && found.explained_by_reads == 0
     {
-        document.blank().paragraph(match findings.is_empty() {
-            true => "no statistically significant cause of slow requests",
+        document.blank().paragraph(match findings.iter().all(|finding| finding.is_minor) {
+            true if findings.is_empty() => "no statistically significant cause of slow requests",
+            true => "no cause of slow requests; the differences below are too small to matter",
             false => "nothing new against the baseline",
         });
     }
@@ -115,6 +116,7 @@ pub(super) fn episodes(finding: &Finding) -> Option<String> {
 /// Returns the confidence, and with a baseline whether the finding is new.
 fn status(finding: &Finding) -> String {
     match finding.novelty {
+        None if finding.is_minor => format!("{}, minor", finding.confidence),
         None if finding.is_inconclusive => format!("{}, too rare to compare", finding.confidence),
         None => finding.confidence.to_string(),
         Some(Novelty::New) => format!("{}, new", finding.confidence),
@@ -130,6 +132,8 @@ fn block(document: &mut Document, finding: &Finding, has_table: bool) {
     };
     let counts = finding
         .describe_counts()
+        // Nothing shows that a single request was slow.
+        .filter(|_| finding.basis != Basis::OneTrace)
         .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
     document.detail(format!("{}; {size}; {counts}", status(finding)));
     if finding.period_ns.is_some() || document.is_verbose() {

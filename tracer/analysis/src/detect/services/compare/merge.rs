@@ -13,6 +13,7 @@ use raftlens_model::sorting::Order as _;
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
 use super::within::is_of_whole_requests;
+use crate::detect::services::extract::series::ComponentKey;
 use crate::results::confidence::Confidence;
 use crate::results::finding::{Part, Pattern, Window};
 use crate::tuning::TUNING;
@@ -84,6 +85,8 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             }
         }
     }
+    drop_restated_slowdown(&mut merged);
+
     // Against a baseline, tails differ by chance and as a side effect, so bare outliers do not lead.
     let only_describes = |candidate: &Candidate| match candidate.basis {
         Basis::Outliers | Basis::DominantWait => cx.data.has_baseline(),
@@ -95,6 +98,25 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
     put_specific_first(cx, &mut merged);
     merged.truncate(FINDINGS_MAX);
     merged
+}
+
+/// Removes the slow requests of a period in which everything is slower. They are the same finding, and
+/// would blame whichever component happens to be the largest.
+fn drop_restated_slowdown(merged: &mut Vec<Candidate>) {
+    let is_general = |candidate: &&Candidate| {
+        candidate.basis == Basis::Global && candidate.confidence >= Confidence::Likely
+    };
+    let Some(window) = merged.iter().find(is_general).and_then(|general| general.window) else {
+        return;
+    };
+
+    merged.retain(|candidate| {
+        let is_of_requests =
+            candidate.effects.first().is_some_and(|effect| effect.key == ComponentKey::REQUEST);
+        let is_bare =
+            candidate.basis == Basis::Outliers && candidate.split.is_none() && is_of_requests;
+        !(is_bare && candidate.window.is_some_and(|own| window.contains(own.since_ns)))
+    });
 }
 
 /// Moves "everything is slower" and bare transit time, which only say that time is unexplained, behind

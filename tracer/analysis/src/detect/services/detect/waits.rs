@@ -18,7 +18,7 @@ impl Detector for Waits {
             let pattern = match call.part {
                 Part::Transit => Pattern::OnTheWay,
                 Part::Queue => Pattern::Queue,
-                Part::SelfTime | Part::Request => {
+                Part::SelfTime | Part::Request | Part::Pause => {
                     let first = row.children(call).first();
                     let query = first.filter(|child| {
                         child.kind == SpanKind::Client && child.children.is_empty()

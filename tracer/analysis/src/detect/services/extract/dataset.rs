@@ -147,7 +147,10 @@ impl Dataset {
 
     /// Names a component; `callee` is an operation id or [`NONE`].
     pub(crate) fn component(&self, operation: u32, part: Part, callee: u32) -> Component {
-        let target = self.targets.get(operation as usize).filter(|_| part != Part::Transit);
+        let target = self
+            .targets
+            .get(operation as usize)
+            .filter(|_| !matches!(part, Part::Transit | Part::Pause));
         Component {
             backend: target.and_then(|target| target.backend.clone()),
             statement: target.and_then(|target| target.statement.clone()),
@@ -194,6 +197,7 @@ impl Dataset {
 fn renumber(row: &mut Row, id: impl Fn(u32) -> u32) {
     row.root = id(row.root);
     row.calls.iter_mut().for_each(|call| call.operation = id(call.operation));
+    row.pauses.iter_mut().for_each(|pauses| pauses.between = pauses.between.map(&id));
     for label in &mut row.labels {
         if let Detail::Lock(_, holder) | Detail::Limit(.., holder) = &mut label.detail {
             *holder = id(*holder);

@@ -1,5 +1,6 @@
 //! A request as a self-contained row: its calls, each with one component time, and their labels.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -85,6 +86,18 @@ impl Label {
     }
 }
 
+/// The pauses of a request between spans of two operations.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pauses {
+    /// The operation that had ended, and the one that had not started.
+    pub(crate) between: [u32; 2],
+    pub(crate) ns: u64,
+    pub(crate) longest_ns: u64,
+    pub(crate) count: u64,
+    /// The indices in the request of the spans around the longest pause.
+    pub(crate) around_longest: [usize; 2],
+}
+
 /// A detector's additional data on a call.
 #[derive(Clone, Debug)]
 pub(crate) enum Detail {
@@ -153,6 +166,8 @@ pub(crate) struct Row {
     /// In the order of [`Request::spans`], followed by queue waits.
     pub(crate) calls: Vec<Call>,
     pub(crate) labels: Vec<Label>,
+    /// Pauses other than queue waits, which are calls.
+    pub(crate) pauses: Vec<Pauses>,
     /// The fingerprint and the range of `ids` of each process.
     pub(crate) processes: Vec<(u64, Range<u32>)>,
     /// Attribute ids.
@@ -181,6 +196,7 @@ impl Row {
             weight: 1.0,
             calls: Vec::with_capacity(request.spans.len()),
             labels: Vec::new(),
+            pauses: pauses(assembly, request),
             processes: Vec::new(),
             ids: Vec::new(),
         };
@@ -235,7 +251,8 @@ impl Row {
             }
         }
         for (at, wait) in queue_waits(assembly, request) {
-            row.add_queue_wait(at, wait);
+            let busy_ns = other_work_ns(request, path, at, &wait);
+            row.add_queue_wait(at, wait, busy_ns);
         }
         row
     }
@@ -326,7 +343,12 @@ impl Row {
         let call = &self.calls[at];
         let covered_ns = match (self.call(call.callee), self.children(call)) {
             // A difference of durations is immune to clock skew.
-            (Some(server), [_]) => server.duration_ns,
+            (Some(server), [_]) => {
+                // Work that outlives the server span may be what the caller waited for.
+                let below_ns =
+                    server.subtree_ns.min(call.duration_ns - call.path_ns.min(call.duration_ns));
+                server.duration_ns.max(below_ns)
+            }
             (_, children) => {
                 let mut reached_ns = call.start_ns;
                 let covered = children.iter().map(|child| {
@@ -364,13 +386,15 @@ impl Row {
     }
 
     /// Adds a call for the wait before a consumer, and takes it from the span that waited meanwhile.
-    fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>) {
+    /// For `busy_ns` of it, the request waited for other work.
+    fn add_queue_wait(&mut self, consumer: usize, wait: Range<u64>, busy_ns: u64) {
         let ns = wait.end - wait.start;
         let call = self.calls[consumer].clone();
         let caller = self.call(call.parent).map_or(NONE, |producer| producer.parent);
         if let Some(caller) = self.calls.get_mut(caller as usize) {
             let overlap_ns = caller.end_ns().min(wait.end).saturating_sub(wait.start);
-            let overlap_ns = if caller.end_ns() >= call.end_ns() { overlap_ns } else { 0 };
+            let has_waited = caller.end_ns() >= call.end_ns();
+            let overlap_ns = if has_waited { overlap_ns.saturating_sub(busy_ns) } else { 0 };
             caller.self_ns = caller.self_ns.saturating_sub(overlap_ns);
             caller.path_ns = caller.path_ns.saturating_sub(overlap_ns);
         }
@@ -382,8 +406,8 @@ impl Row {
             start_ns: wait.start,
             duration_ns: ns,
             self_ns: ns,
-            path_ns: ns,
-            subtree_ns: ns,
+            path_ns: ns - busy_ns,
+            subtree_ns: ns - busy_ns,
             ..call
         });
     }
@@ -458,6 +482,28 @@ fn callee_of<S: SpanSet>(spans: &S, request: &Request, at: usize) -> Option<usiz
     servers.next().is_none().then_some(node.first_child as usize + server)
 }
 
+/// Adds up the pauses of a request by the operations on either side.
+fn pauses<S: SpanSet>(assembly: &Assembly<'_, S>, request: &Request) -> Vec<Pauses> {
+    if request.pauses.is_empty() {
+        return Vec::new();
+    }
+    let queued: BTreeSet<usize> = queue_waits(assembly, request).map(|(at, _)| at).collect();
+
+    let mut sums: BTreeMap<[u32; 2], Pauses> = BTreeMap::new();
+    for pause in request.pauses.iter().filter(|pause| !queued.contains(&pause.before)) {
+        let around_longest = [pause.after, pause.before];
+        let between = around_longest.map(|at| request.spans[at].operation);
+        let empty = Pauses { between, ns: 0, longest_ns: 0, count: 0, around_longest };
+        let sum = sums.entry(between).or_insert(empty);
+        sum.ns += pause.ns;
+        sum.count += 1;
+        if pause.ns > sum.longest_ns {
+            (sum.longest_ns, sum.around_longest) = (pause.ns, around_longest);
+        }
+    }
+    sums.into_values().collect()
+}
+
 /// Returns each consumer of a request with the interval in which its message was queued.
 fn queue_waits<S: SpanSet>(
     assembly: &Assembly<'_, S>,
@@ -484,6 +530,29 @@ fn queue_waits<S: SpanSet>(
         // The consumer may start while the producer still waits for the broker's response.
         Some((at, producer.end_ns().max(due_ns).min(consumer.start_ns())..consumer.start_ns()))
     })
+}
+
+/// Returns the part of a consumer's queue wait in which the critical path of async work goes through
+/// other spans, in nanoseconds. That time is counted there.
+fn other_work_ns(
+    request: &Request,
+    path: &CriticalPath,
+    consumer: usize,
+    wait: &Range<u64>,
+) -> u64 {
+    /// Bounds the cost for a request with many consumers and a long path.
+    const MAX_STEPS: usize = 1_024;
+
+    // Without a pause, the path ends with the response, and a message waits beside it.
+    if request.pauses.is_empty() {
+        return 0;
+    }
+
+    let own = request.spans[consumer].span;
+    let later = &path.steps[path.steps.partition_point(|step| step.to_ns <= wait.start)..];
+    let during = later.iter().take(MAX_STEPS).take_while(|step| step.from_ns < wait.end);
+    let others = during.filter(|step| step.span != own);
+    others.map(|step| step.to_ns.min(wait.end).saturating_sub(step.from_ns.max(wait.start))).sum()
 }
 
 /// Returns the longest queue wait outside the request's critical path, in nanoseconds.

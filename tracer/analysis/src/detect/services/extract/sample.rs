@@ -155,6 +155,7 @@ mod tests {
                 weight: 1.0,
                 calls: Vec::new(),
                 labels: Vec::new(),
+                pauses: Vec::new(),
                 processes: Vec::new(),
                 ids: Vec::new(),
             };

@@ -24,7 +24,7 @@ const ROLE_BITS: u32 = 3;
 pub(crate) struct ComponentKey {
     pub(crate) operation: u32,
     pub(crate) part: Part,
-    /// The called operation of a transit time; otherwise [`NONE`].
+    /// The called operation of a transit time, or the one before a pause; otherwise [`NONE`].
     pub(crate) callee: u32,
 }
 

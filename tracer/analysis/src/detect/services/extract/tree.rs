@@ -24,10 +24,19 @@ pub(crate) struct Node {
     pub(super) child_count: u32,
     /// Self time on the critical path, in nanoseconds.
     pub(crate) own_ns: u64,
-    /// The same including all descendants.
+    /// The same including all descendants, and the pauses before them.
     pub(crate) path_ns: u64,
     /// The operation id, which the caller assigns.
     pub(crate) operation: u32,
+}
+
+/// Time on the critical path in which one span had ended and the next one had not started.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pause {
+    /// The spans on either side, as indices into [`Request::spans`].
+    pub(crate) after: usize,
+    pub(crate) before: usize,
+    pub(crate) ns: u64,
 }
 
 /// The span tree of a request.
@@ -38,6 +47,8 @@ pub(crate) struct Request {
     pub(crate) spans: Vec<Node>,
     /// The waits that its critical path follows without a parent or a link.
     pub(crate) waits: Vec<InferredWait>,
+    /// In order of time.
+    pub(crate) pauses: Vec<Pause>,
     /// Maps indices of the span set to indices of `spans`.
     places: HashMap<u32, u32, RandomState>,
 }
@@ -51,15 +62,19 @@ impl Request {
             duration_ns: path.duration_ns(),
             spans: Vec::with_capacity(TYPICAL_SPANS),
             waits: Vec::new(),
+            pauses: Vec::new(),
             places: HashMap::with_capacity_and_hasher(TYPICAL_SPANS, RandomState::default()),
         };
         request.add_subtree(assembly, path.root);
         for step in &path.steps {
-            if request.place(step.span).is_none() {
-                request.add_subtree(assembly, step.span);
-            }
-            if let Some(at) = request.place(step.span) {
-                request.spans[at].own_ns += step.duration_ns();
+            let (at, ns) = (request.place_or_add(assembly, step.span), step.duration_ns());
+            match step.doing {
+                StepKind::Running => request.spans[at].own_ns += ns,
+                StepKind::HandedOver { from } => {
+                    let after = request.place_or_add(assembly, from);
+                    request.spans[at].path_ns += ns;
+                    request.pauses.push(Pause { after, before: at, ns });
+                }
             }
         }
         for at in (0..request.spans.len()).rev() {
@@ -75,6 +90,15 @@ impl Request {
 
     pub(crate) fn with_waits(self, waits: Vec<InferredWait>) -> Self {
         Request { waits, ..self }
+    }
+
+    /// Returns the index in the request of a span of the set, which it adds if that is new.
+    fn place_or_add<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, span: usize) -> usize {
+        self.place(span).unwrap_or_else(|| {
+            let at = self.spans.len();
+            self.add_subtree(assembly, span);
+            at
+        })
     }
 
     fn add_subtree<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, top: usize) {

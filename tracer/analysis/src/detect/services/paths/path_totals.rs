@@ -23,6 +23,7 @@ use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extract
 use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::extract::row::late_start_ns;
+use crate::detect::services::one_run::explain_profile;
 use crate::detect::services::paths::on_paths::OnPaths;
 use crate::detect::services::paths::operation_ids::OperationIds;
 use crate::detect::services::paths::walked::WalkedRequest;
@@ -30,6 +31,7 @@ use crate::detect::services::reason::{CallsBetween, Reasons};
 use crate::detect::services::select::slow::Thresholds;
 use crate::detect::services::single::findings_of_slowest;
 use crate::prepare::attributes::AttributeIds;
+use crate::prepare::defects::workers::is_profile;
 use crate::prepare::defects::{Defect, Defects};
 use crate::prepare::wanted::Wanted;
 use crate::requests::request::{Class, Request};
@@ -65,6 +67,8 @@ pub struct PathTotals {
     reasons: OnceLock<Reasons>,
     /// Whether the input is an export of slow requests, and the report of its source if that applies.
     pub(crate) is_export: bool,
+    /// Whether the input is in the format of profilers.
+    pub(crate) is_profile: bool,
     pub(crate) source_report: Option<Report>,
 }
 
@@ -267,7 +271,7 @@ impl PathTotals {
         self.analyzer.judged_reads = traces;
     }
 
-    /// Explains the slowest request, if there are too few to compare.
+    /// Explains the slowest request, if there are too few to compare, or the steps of a profile.
     pub(crate) fn explain_few(&mut self, whole: Option<&TraceSet>) {
         let is_alone =
             !self.is_baseline && !self.analyzer.is_restricted && self.source_report.is_none();
@@ -277,6 +281,12 @@ impl PathTotals {
                 whole,
                 report.sampled.unwrap_or(report.requests),
             ));
+        }
+
+        let has_steps =
+            self.is_profile && self.reasons().requests >= TUNING.min_median_requests as u64;
+        if let Some(whole) = whole.filter(|whole| is_alone && has_steps && is_profile(whole)) {
+            explain_profile(whole, self.reasons_mut());
         }
     }
 

@@ -56,7 +56,7 @@ impl Details {
         let of_part = match key.part {
             Part::Transit => Some(Pattern::OnTheWay),
             Part::Queue => Some(Pattern::Queue),
-            Part::SelfTime | Part::Request => None,
+            Part::SelfTime | Part::Request | Part::Pause => None,
         };
         let own = || candidate.claims.iter().filter(|claim| operation(cx, claim) == key.operation);
         let waits_ns = own().filter_map(|claim| match candidate.is_outcome() {

@@ -19,7 +19,8 @@ use crate::detect::services::render::details::Details;
 use crate::prepare::attributes::NONE;
 use crate::results::confidence::Confidence;
 use crate::results::finding::{
-    ChangedPart, Component, Finding, FindingTable, Novelty, Part, Pattern, ReasonKind, ShareOf,
+    ChangedPart, Component, Finding, FindingTable, Latency, Novelty, Part, Pattern, ReasonKind,
+    ShareOf,
 };
 use crate::results::place::Place;
 use crate::stats::bursts::Bursts;
@@ -43,6 +44,10 @@ pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32
     }
     rows
 }
+
+/// Below this fraction of the excess latency, a subset may be minor: the ordinary tail is then more than
+/// three times as large.
+const MINOR_SHARE: f64 = 0.25;
 
 /// Builds the findings of candidates; with `keeps_requests`, including their lists of requests.
 pub(super) fn findings(
@@ -71,6 +76,24 @@ pub(super) fn findings(
         findings.retain(|finding| !is_remainder(finding));
     }
     findings
+}
+
+/// Whether a subset of the requests is slower at all times, but not enough to matter: it adds less than
+/// their usual duration, stays within the latency of the others, and is a small part of the tail.
+pub(super) fn is_minor(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> bool {
+    // A threshold or a baseline says what matters to the user.
+    let has_reference = cx.threshold_ns.is_some() || cx.data.has_baseline();
+    let is_subset =
+        candidate.split.is_some() && candidate.window.is_none() && !candidate.is_outcome();
+    if has_reference || !is_subset || candidate.excess_ns >= slow.excess_ns * MINOR_SHARE {
+        return false;
+    }
+
+    let affected = affected_rows(cx, candidate);
+    let mut is_affected = vec![false; cx.data.current().len()];
+    affected.iter().for_each(|(row, _)| is_affected[*row as usize] = true);
+    let Some([others, own]) = root_latency(cx, candidate, &is_affected).1 else { return false };
+    own.p50_ns < others.p99_ns && own.p50_ns < others.p50_ns.saturating_mul(2)
 }
 
 /// Returns the total that a candidate's share is of. Time is excess only if typical requests, or
@@ -142,6 +165,7 @@ fn finding(cx: &Context<'_>, candidate: &Candidate, slow: &Slow, keeps_requests:
         confidence: candidate.confidence,
         novelty,
         is_inconclusive: data.has_baseline() && novelty.is_none(),
+        is_minor: is_minor(cx, candidate, slow),
         component: data.component(key.operation, key.part, key.callee),
         suspects: candidate.blame.as_ref().map(|blame| blame.services.clone()).unwrap_or_default(),
         pattern: details.pattern,
@@ -208,16 +232,38 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
     if candidate.is_outcome() || matches!(candidate.basis, Basis::Mix(_) | Basis::DominantWait) {
         return None;
     }
+    let (root, of_root) = root_latency(cx, candidate, is_affected);
+    let effect = candidate.effects.first().filter(|effect| effect.key != ComponentKey::REQUEST);
+    let mut rows: Vec<_> =
+        effect.map(|effect| (text::place(cx, effect.key), effect.latency)).into_iter().collect();
+    rows.extend(of_root.map(|groups| (data.label(root), groups)));
+    let columns =
+        if is_over_time(candidate) { ["before", "after"] } else { ["others", "affected"] };
+    (!rows.is_empty()).then(|| FindingTable { columns: columns.map(str::to_owned), rows })
+}
+
+/// Whether a candidate compares two periods, and not two kinds of request.
+fn is_over_time(candidate: &Candidate) -> bool {
+    matches!(
+        candidate.basis,
+        Basis::Regression | Basis::Global | Basis::MoreCalls(_) | Basis::LostParallelism(_)
+    )
+}
+
+/// Returns the root operation with the most affected requests and, if it has both, the latency of its
+/// other requests and of those.
+fn root_latency(
+    cx: &Context<'_>,
+    candidate: &Candidate,
+    is_affected: &[bool],
+) -> (u32, Option<[Latency; 2]>) {
+    let data = cx.data;
     let mut roots = vec![0_usize; data.operations().len()];
     for (row, _) in data.current().iter().zip(is_affected).filter(|pair| *pair.1) {
         roots.get_mut(row.root as usize).into_iter().for_each(|count| *count += 1);
     }
     let root = (0..).zip(roots).max_by_key(|entry| entry.1).map_or(NONE, |entry| entry.0);
-    let is_over_time = matches!(
-        candidate.basis,
-        Basis::Regression | Basis::Global | Basis::MoreCalls(_) | Basis::LostParallelism(_)
-    );
-    let side = |at: usize| match (is_over_time, candidate.window, is_affected.get(at)) {
+    let side = |at: usize| match (is_over_time(candidate), candidate.window, is_affected.get(at)) {
         (true, Some(window), Some(_)) if !data.has_baseline() => {
             Some(window.contains(data.rows[at].start_ns))
         }
@@ -232,12 +278,7 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
             .filter(|(at, row)| row.root == root && side(*at) == Some(is_target));
         latency(rows.map(|(_, row)| (row.duration_ns as f64, row.weight)))
     });
-    let effect = candidate.effects.first().filter(|effect| effect.key != ComponentKey::REQUEST);
-    let mut rows: Vec<_> =
-        effect.map(|effect| (text::place(cx, effect.key), effect.latency)).into_iter().collect();
-    rows.extend(of_root.iter().all(|group| group.count > 0).then(|| (data.label(root), of_root)));
-    let columns = if is_over_time { ["before", "after"] } else { ["others", "affected"] };
-    (!rows.is_empty()).then(|| FindingTable { columns: columns.map(str::to_owned), rows })
+    (root, of_root.iter().all(|group| group.count > 0).then_some(of_root))
 }
 
 fn parts(cx: &Context<'_>, candidate: &Candidate) -> Vec<ChangedPart> {

@@ -46,6 +46,7 @@ pub(super) fn place(cx: &Context<'_>, key: ComponentKey) -> String {
         },
         Part::Transit => format!("{label} (transit to {})", cx.data.service(key.callee)),
         Part::Queue => format!("{label} (queue wait)"),
+        Part::Pause => format!("{label} (pause before it)"),
         Part::Request => label,
     }
 }
@@ -343,7 +344,10 @@ impl Text<'_> {
             }
             Part::Transit => format!("calls to {service}: +{added} of network or queue time"),
             Part::Queue => format!("messages wait {added} longer for {service} {operation}"),
-            Part::SelfTime | Part::Request => match cx.data.backend(effect.key.operation) {
+            Part::SelfTime | Part::Request | Part::Pause => match cx
+                .data
+                .backend(effect.key.operation)
+            {
                 Some(backend) => format!("{service} {operation} takes {added} longer in {backend}"),
                 None => format!("{service} adds {added} of self time to {operation}"),
             },

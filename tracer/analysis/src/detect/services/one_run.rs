@@ -1,0 +1,138 @@
+//! Explains one run of a program, a profile or a single trace, by its largest steps.
+//!
+//! The root spans of a profile are steps of one run, and not requests. A change in their mix is the
+//! next phase of that run, so the question is which steps took the time.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use raftlens_model::assemble::Assembly;
+use raftlens_model::duration::write_duration;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{Span, TraceSet, Value};
+
+use super::reason::Reasons;
+use crate::prepare::names::component_of;
+use crate::results::confidence::Confidence;
+use crate::results::figures::{count, percent};
+use crate::results::finding::{Basis, Finding, Part, ReasonKind, ShareOf};
+use crate::results::one_request::TimeReason;
+
+/// The number of steps that are named: as many as fit a report of 24 lines.
+const MAX_STEPS: usize = 3;
+/// The longest attribute value that is quoted, in characters.
+const MAX_VALUE_CHARS: usize = 100;
+
+/// Replaces the findings that presume traffic by one on the largest steps.
+pub(crate) fn explain_profile(traces: &TraceSet, reasons: &mut Reasons) {
+    let mut findings = std::mem::take(&mut reasons.findings);
+    let has_phases = findings.iter().any(|finding| finding.kind == ReasonKind::Traffic);
+    findings.retain(|finding| match finding.kind {
+        ReasonKind::Traffic | ReasonKind::OtherCalls => false,
+        _ => !(has_phases && finding.window.is_some()),
+    });
+
+    findings.extend(largest_operation(&Assembly::new(traces), reasons));
+    reasons.set_findings(findings);
+}
+
+/// Returns the finding on the operation with the most self time, if it has several calls.
+fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Finding> {
+    let rows = reasons.budget.rows.iter().filter(|row| row.component.part == Part::SelfTime);
+    let row = rows.max_by_key(|row| row.time_ns)?;
+
+    let spans = &assembly.traces().spans;
+    let is_call = |at: &usize| {
+        let component = component_of(assembly, *at);
+        (&component.service, &component.operation)
+            == (&row.component.service, &row.component.operation)
+    };
+    let mut calls: Vec<&Span> = (0..spans.len()).filter(is_call).map(|at| &spans[at]).collect();
+    calls.order_by_key(|span| Reverse(span.duration_ns()));
+    calls.get(1)?;
+
+    let share = row.time_ns as f64 / reasons.budget.time_ns.max(1) as f64;
+    let traces: BTreeSet<_> = calls.iter().map(|span| span.trace_id).collect();
+    let headline = format!(
+        "{} has {} of self time ({}) in {}",
+        row.name,
+        write_duration(row.time_ns),
+        percent(share),
+        count(calls.len(), "call")
+    );
+    Some(Finding {
+        headline,
+        label: "self time",
+        basis: Basis::OneTrace,
+        // Without a comparison, nothing shows that the run was slow.
+        confidence: Confidence::Possible,
+        at_fault: row.component.place().into_iter().collect(),
+        component: row.component.clone(),
+        excess_ns: row.time_ns,
+        share,
+        share_of: ShareOf::AllTime,
+        affected: traces.len() as u64,
+        evidence: largest_steps(&calls).collect(),
+        examples: vec![calls[0].trace_id],
+        requests: traces.into_iter().collect(),
+        ..Finding::empty()
+    })
+}
+
+/// Adds the largest calls to a reason that sums all calls of an operation, if an attribute tells them
+/// apart.
+pub(super) fn name_largest_steps(assembly: &Assembly<'_>, root: usize, reason: &mut TimeReason) {
+    let spans = &assembly.traces().spans;
+    let Some(named) = spans.get(reason.span).filter(|_| reason.is_sum) else { return };
+
+    let is_call = |span: &&Span| (&span.name, span.kind) == (&named.name, named.kind);
+    let all = assembly.descendants(root).into_iter().map(|at| &spans[at]);
+    let mut calls: Vec<&Span> = all.filter(is_call).collect();
+    calls.order_by_key(|span| Reverse(span.duration_ns()));
+
+    // Among calls that take equally long, no attribute explains anything.
+    let (Some(longest), Some(median)) = (calls.first(), calls.get(calls.len() / 2)) else { return };
+    if longest.duration_ns() / 2 >= median.duration_ns() && distinguishing_key(&calls).is_some() {
+        reason.evidence.extend(largest_steps(&calls));
+    }
+}
+
+/// Describes the first calls, each with the attribute that tells it apart.
+fn largest_steps<'a>(calls: &'a [&Span]) -> impl Iterator<Item = String> + 'a {
+    let key = distinguishing_key(calls);
+    calls.iter().take(MAX_STEPS).map(move |span| {
+        let duration = write_duration(span.duration_ns());
+        match key.and_then(|key| Some((key, span.text(key)?))) {
+            Some((key, value)) => format!("{duration} with {key}={}", shortened(value)),
+            None => format!("{duration} in trace {}", span.trace_id),
+        }
+    })
+}
+
+/// Returns the text attribute of the first call that has the most distinct values among all. IDs and
+/// threads differ too, but say nothing about the work.
+fn distinguishing_key<'a>(calls: &[&'a Span]) -> Option<&'a str> {
+    let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for attribute in calls.iter().flat_map(|span| &span.attributes) {
+        if let Value::Str(value) = &attribute.value {
+            values.entry(&attribute.key).or_default().insert(value);
+        }
+    }
+
+    let first = calls.first()?;
+    let is_id = |key: &str| {
+        key.rsplit(['.', '_', '-']).next().is_some_and(|word| word.eq_ignore_ascii_case("id"))
+    };
+    let keys = values.into_iter().filter(|(key, values)| {
+        values.len() > 1 && !key.starts_with("thread.") && first.text(key).is_some()
+    });
+    keys.max_by_key(|(key, values)| (!is_id(key), values.len())).map(|(key, _)| key)
+}
+
+/// Keeps the end of a long value, which is the specific part of a path or URL.
+fn shortened(value: &str) -> String {
+    match value.char_indices().rev().nth(MAX_VALUE_CHARS) {
+        Some((at, _)) => format!("…{}", &value[at..]),
+        None => value.to_owned(),
+    }
+}

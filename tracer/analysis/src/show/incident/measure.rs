@@ -1,0 +1,52 @@
+//! Measures the time of a call that a finding is about, so that pictures plot what the text says.
+
+use std::ops::Range;
+
+use raftlens_model::assemble::Assembly;
+
+use crate::results::finding::{Finding, Part, Pattern, ReasonKind};
+
+/// Returns which time of its calls shows a finding. Failures, and patterns of several calls, are about
+/// whole calls.
+#[doc(hidden)]
+pub fn plotted_part(finding: &Finding) -> Part {
+    use Pattern::{CallsInSequence, OneSlowOfMany, RepeatedCalls, Retries};
+    let is_whole = finding.is_counted()
+        || finding.is_on_store()
+        || finding.kind == ReasonKind::OtherCalls
+        || matches!(
+            finding.pattern,
+            Some(RepeatedCalls | Retries | CallsInSequence | OneSlowOfMany)
+        );
+
+    if is_whole { Part::Request } else { finding.component.part }
+}
+
+/// Returns one part of the time of the span `at`, in nanoseconds since the Unix epoch. Self time and
+/// transit time may consist of several intervals; they are laid out from the start of the span.
+#[doc(hidden)]
+pub fn call_time_ns(assembly: &Assembly<'_>, at: usize, part: Part) -> Range<u64> {
+    let spans = &assembly.traces().spans;
+    let Some(span) = spans.get(at) else { return 0..0 };
+
+    let covered_ns = match (part, assembly.children(at)) {
+        (Part::Queue | Part::Pause, _) => {
+            let sender = assembly.parent(at).or_else(|| Some(assembly.follows(at).first()?.from));
+            let sent_ns = sender.map_or(span.start_ns, |sender| spans[sender].end_ns);
+            return sent_ns.min(span.start_ns)..span.start_ns;
+        }
+        (Part::Request, _) => 0,
+        // A difference of durations is immune to clock skew.
+        (Part::Transit, [server]) => spans[*server].duration_ns(),
+        (Part::Transit | Part::SelfTime, children) => {
+            let mut reached_ns = span.start_ns;
+            let covered = children.iter().map(|child| {
+                let from_ns = reached_ns.max(spans[*child].start_ns);
+                reached_ns = reached_ns.max(spans[*child].end_ns.min(span.end_ns));
+                reached_ns.saturating_sub(from_ns)
+            });
+            covered.sum()
+        }
+    };
+    span.start_ns..span.start_ns + span.duration_ns().saturating_sub(covered_ns)
+}
