@@ -45,6 +45,9 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     assert_eq!(names, expected);
     let diagram = fs::read_to_string(out.join("slow_read.svg")).unwrap();
     assert!(diagram.contains(" finding\"") && diagram.contains(">store "), "{diagram}");
+    for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
+        assert!(diagram.contains(&format!(">{stage}")), "no {stage} in {diagram}");
+    }
     let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
     assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
     assert!(overview.contains(">quorum wait<") && overview.contains(">Confirms leadership.<"));

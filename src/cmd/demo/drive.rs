@@ -1,6 +1,6 @@
 //! Starts the cluster and drives reads through every mode, then through every condition.
 
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
@@ -11,17 +11,45 @@ use raftlens_tracer::analysis::Cause;
 
 use crate::cmd::demo::faults::{Fault, Symptom};
 use crate::cmd::demo::{Progress, conditions};
-use crate::cmd::interrupt::Interrupt;
 use crate::cmd::propagation::OtelPropagator;
 
 /// Timeout for a scenario to reach its expected state.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Shortest time for which a fault holds reads back. It is several times a ReadIndex round of an
+/// unoptimized build on an idle machine.
+const MIN_PAUSE: Duration = Duration::from_millis(15);
+
+/// Longest such time, which keeps a read well within its deadline of 3 s.
+const MAX_PAUSE: Duration = Duration::from_millis(500);
+
+/// A fault holds reads back for this many normal replica reads. A read is slow from three times the
+/// median, and the rest is a margin for the stalls of a busy machine.
+const PAUSE_FACTOR: u32 = 8;
+
+/// The settings of one run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Plan {
+    pub(crate) seed: u64,
+    /// The factor by which faults last longer than this machine seems to need.
+    pub(crate) stretch: u32,
+}
+
+/// How a run ended, once its cluster had started.
+pub(crate) enum Outcome {
+    Finished(Vec<Fault>),
+    /// A scenario did not reach its expected state, as after an election that a stall caused.
+    Spoiled(anyhow::Error),
+    Interrupted,
+}
 
 /// The running cluster that the scenarios use.
 pub(crate) struct Driver {
     pub(crate) cluster: Cluster,
     pub(crate) client: Client,
     pub(crate) config: Config,
+    /// How long a fault holds reads back.
+    pub(crate) pause: Duration,
 }
 
 /// The key that most reads use; it is in region 1.
@@ -32,47 +60,62 @@ pub(crate) const OTHER_KEY: &[u8] = b"user-007";
 pub(crate) const REGION: RegionId = RegionId(1);
 
 impl Driver {
-    /// Runs the demo in `data`. Returns the injected faults, or `None` if it was interrupted.
+    /// Runs the demo in `data`, until it ends or `interrupted` completes.
     pub(crate) async fn run(
-        data: PathBuf,
-        seed: u64,
+        data: &Path,
+        plan: Plan,
         progress: &Progress,
-        interrupt: Interrupt,
-    ) -> Result<Option<Vec<Fault>>> {
+        interrupted: impl Future<Output = ()>,
+    ) -> Result<Outcome> {
         progress.step("starting three stores");
-        let mut config = ClusterConfig::new(data, vec![b"m".to_vec(), b"t".to_vec()]);
+        let mut config = ClusterConfig::new(data.to_owned(), vec![b"m".to_vec(), b"t".to_vec()]);
         config.config = Config::fast();
         config.tracer = Tracer::new(OtelPropagator);
-        config.seed = seed;
+        config.seed = plan.seed;
         let fast = config.config.clone();
         let cluster = Cluster::start(config).await.context("the cluster did not start")?;
         let client = cluster.client();
-        let mut driver = Driver { cluster, client, config: fast };
-        let outcome = tokio::select! {
-            driven = driver.drive(progress) => driven.map(Some),
-            () = interrupt.wait() => Ok(None),
+        let mut driver = Driver { cluster, client, config: fast, pause: MIN_PAUSE };
+
+        let outcome = match driver.start_all_stores() {
+            Ok(()) => Ok(tokio::select! {
+                driven = driver.drive(plan, progress) => {
+                    driven.map_or_else(Outcome::Spoiled, Outcome::Finished)
+                }
+                () = interrupted => Outcome::Interrupted,
+            }),
+            Err(error) => Err(error),
         };
+
         // Always stop the cluster, so that nothing still writes to the directory.
         driver.cluster.stop().await;
         outcome
     }
 
-    async fn drive(&mut self, progress: &Progress) -> Result<Vec<Fault>> {
+    fn start_all_stores(&mut self) -> Result<()> {
         for id in (1..=3).map(StoreId) {
             if self.cluster.store(id).is_none() {
                 let needs = "the demo needs all three stores: pass an empty directory";
                 self.cluster.start_store(id).context(needs)?;
             }
         }
+        Ok(())
+    }
+
+    async fn drive(&mut self, plan: Plan, progress: &Progress) -> Result<Vec<Fault>> {
         self.cluster.wait_for_leaders(SCENARIO_TIMEOUT).await.context("no leaders were elected")?;
         progress.step("writing");
         self.write_keys().await?;
+
         progress.step("reading in every mode");
         conditions::modes::lease(self).await?;
         conditions::modes::shared_snapshot(self).await?;
         conditions::modes::quorum(self).await?;
         conditions::modes::read_index_only(self).await?;
-        conditions::modes::replica(self).await?;
+        let normal = conditions::modes::replica(self).await?;
+
+        // A fault must stand out from the normal latency, which is higher on a busy machine.
+        self.pause = ((normal * PAUSE_FACTOR).max(MIN_PAUSE) * plan.stretch).min(MAX_PAUSE);
         self.inject_faults(progress).await
     }
 

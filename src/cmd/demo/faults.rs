@@ -40,6 +40,12 @@ struct Matches {
 }
 
 impl Fault {
+    /// Whether it accounts for a read that started at `start_ns` and has this cause.
+    pub(crate) fn explains(&self, start_ns: u64, cause: Cause) -> bool {
+        let is_symptom = matches!(self.symptom, Symptom::Cause(causes) if causes.contains(&cause));
+        is_symptom && self.active_ns.contains(&start_ns)
+    }
+
     /// Looks for the symptom among the root spans of the reader's view.
     fn find(&self, view: &TraceSet) -> Matches {
         let during = view.spans.iter().filter(|span| self.active_ns.contains(&span.start_ns));
@@ -71,10 +77,20 @@ impl Fault {
     }
 }
 
+/// Returns the descriptions of the faults whose symptom no read has.
+pub(crate) fn missed(faults: &[Fault], view: &TraceSet) -> Vec<&'static str> {
+    let missed = faults.iter().filter(|fault| fault.find(view).reads == 0);
+    missed.map(|fault| fault.what).collect()
+}
+
 /// Adds the table of faults.
 pub(crate) fn render(report: &mut Document, faults: &[Fault], view: &TraceSet) {
-    let mut table =
-        Table::new([("injected fault", Left), ("reads", Right), ("max", Right), ("found", Left)]);
+    let mut table = Table::new([
+        ("injected fault", Left),
+        ("reads", Right),
+        ("slowest", Right),
+        ("cause found", Left),
+    ]);
     let mut hits = 0;
     for fault in faults {
         let Matches { causes, reads, max_ns } = fault.find(view);
@@ -120,5 +136,6 @@ mod tests {
         let fault =
             |active_ns| Fault { what: "", symptom: Symptom::Cause(&[Cause::NoLeader]), active_ns };
         assert_eq!([10..20, 16..20].map(|active_ns| fault(active_ns).find(&view).reads), [1, 0]);
+        assert_eq!(missed(&[fault(10..20), fault(16..20)], &view).len(), 1);
     }
 }

@@ -27,6 +27,11 @@ impl Progress {
         self.0.set_message(what.to_owned());
     }
 
+    /// Hides the spinner while `print` writes to the terminal.
+    pub(crate) fn suspend(&self, print: impl FnOnce()) {
+        self.0.suspend(print);
+    }
+
     pub(crate) fn finish(&self) {
         self.0.finish_and_clear();
     }

@@ -13,14 +13,16 @@ use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
-use raftlens_viz::sequence::{self, Sequence};
+use raftlens_viz::sequence;
 
+use super::faults::Fault;
+use super::slow_read;
 use crate::output::redaction;
 use crate::output::{self, MAX_PAGE_BYTES};
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
-/// File name of the sequence diagram of the first finding.
+/// File name of the sequence diagram of a slow read.
 pub(crate) const SLOW_READ: &str = "slow_read.svg";
 /// File name of the recorded spans.
 pub(crate) const TRACES: &str = "traces.otlp.jsonl";
@@ -35,11 +37,12 @@ pub(crate) fn write(
     traces: &TraceSet,
     analysis: Analysis,
     view: &ReaderView,
+    faults: &[Fault],
     out: &Path,
     engine: Engine,
 ) -> Result<Vec<PathBuf>> {
     let mut written = vec![out.join(PAGE)];
-    if let Some(diagram) = Sequence::new(&analysis, None) {
+    if let Some(diagram) = slow_read::diagram(&analysis, faults) {
         let path = out.join(SLOW_READ);
         output::write_file(&path, sequence::svg(&diagram))?;
         written.push(path);

@@ -1,7 +1,5 @@
 //! Reads under apply lag.
 
-use std::time::Duration;
-
 use anyhow::{Context as _, Result};
 use raftlens_core::{ReadFrom, StoreId};
 use tokio::task::JoinSet;
@@ -29,12 +27,17 @@ async fn with_apply_lag(driver: &Driver, store: StoreId, from: ReadFrom) -> Resu
         let writer = driver.client.clone();
         let value = format!("written while store {store} was behind, {round}").into_bytes();
         tasks.spawn(async move { writer.write(KEY, Some(value)).await });
-        tokio::time::sleep(Duration::from_millis(10)).await;
+
+        // The reads must arrive after the write has committed. It returns once the leader has applied
+        // it, so if the leader is paused, there is no event to wait for.
+        if let Ok(Some(written)) = tokio::time::timeout(driver.pause, tasks.join_next()).await {
+            written??;
+        }
         for _ in 0..4 {
             let client = driver.client.clone();
             tasks.spawn(async move { client.read(KEY, from).await.map(drop) });
         }
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        tokio::time::sleep(driver.pause).await;
         gate.open();
         while let Some(done) = tasks.join_next().await {
             done??;

@@ -28,18 +28,21 @@ fn hold_acknowledgements(driver: &Driver, leader: StoreId) -> [FilterId; 2] {
 /// ReadIndex request, later reads are batched with it, and a replica read waits for the same
 /// quorum. Then the acknowledgements are released.
 pub(crate) async fn expired(driver: &Driver) -> Result<()> {
+    // The acknowledgements are held longer than the lease, but not so long that the leader steps down.
+    let expiry = driver.config.max_leader_lease + Duration::from_millis(10);
+    let pause = driver.pause.min(driver.config.election_timeout().saturating_sub(expiry));
+
     for _ in 0..4 {
         let leader = driver.leader().await?;
         let follower = StoreId(leader.0 % 3 + 1);
         let held = hold_acknowledgements(driver, leader);
-        // Longer than the lease, but shorter than the leader's check-quorum timeout.
-        tokio::time::sleep(driver.config.max_leader_lease + Duration::from_millis(10)).await;
+        tokio::time::sleep(expiry).await;
         let mut reads = JoinSet::new();
         for from in [ReadFrom::Leader; 6].into_iter().chain([ReadFrom::Replica(follower); 2]) {
             let client = driver.client.clone();
             reads.spawn(async move { client.read(KEY, from).await });
         }
-        tokio::time::sleep(Duration::from_millis(15)).await;
+        tokio::time::sleep(pause).await;
         for filter in held {
             driver.cluster.network().remove_filter(filter);
         }

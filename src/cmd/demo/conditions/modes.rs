@@ -1,7 +1,10 @@
 //! Reads on a healthy cluster, in each mode.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use raftlens_core::{ReadFrom, SnapContext};
+use tokio::time::Instant;
 
 use crate::cmd::demo::drive::{Driver, KEY, OTHER_KEY};
 
@@ -60,17 +63,22 @@ pub(crate) async fn read_index_only(driver: &Driver) -> Result<()> {
 }
 
 /// Mode 8: replica reads, whose ReadIndex the leader serves from its lease. Also mode 3 for single
-/// keys.
-pub(crate) async fn replica(driver: &Driver) -> Result<()> {
+/// keys. Returns the mean latency of a replica read.
+pub(crate) async fn replica(driver: &Driver) -> Result<Duration> {
+    const READS: u32 = 60;
+
     let follower = driver.follower().await?;
-    for _ in 0..60 {
+    let started = Instant::now();
+    for _ in 0..READS {
         driver.read(ReadFrom::Replica(follower)).await?;
     }
+    let mean = started.elapsed() / READS;
+
     for key in [KEY, OTHER_KEY] {
         let (kv, ctx) = driver.client.context(key, ReadFrom::Replica(follower))?;
         for _ in 0..10 {
             kv.get(ctx.clone(), key.to_vec()).await?;
         }
     }
-    Ok(())
+    Ok(mean)
 }
