@@ -32,7 +32,7 @@ use crate::output::{progress, redaction};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Find out why requests are slow, from traces (OTLP, Jaeger, Zipkin) or logs (etcd, TiDB, ...).
+/// Find out why requests are slow, from traces, logs (etcd, TiDB, ...) or Prometheus.
 #[derive(Debug, Parser)]
 #[command(name = "raftlens", version, propagate_version = true)]
 struct Cli {
@@ -42,6 +42,8 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    /// Look up a label of a report: its meaning, evidence and fix.
+    Cause(cmd::cause::CauseArgs),
     /// Check charts against the source that they document, and against a run.
     Check(WithInput<cmd::check::CheckArgs>),
     /// Print completions for a shell.
@@ -65,7 +67,7 @@ enum Command {
     Record(cmd::record::RecordArgs),
     /// Run deterministic cluster simulations with faults, and explain violations.
     Sim(cmd::sim::SimArgs),
-    /// Rank the causes of slow and failed requests, from traces or logs (etcd, TiDB).
+    /// Rank the causes of slow and failed requests, from traces, logs or metrics.
     Slow(WithInput<cmd::slow::SlowArgs>),
     /// Explore requests in a browser: heatmap, causes, flame graph, waterfalls.
     View(WithInput<cmd::view::ViewArgs>),
@@ -87,7 +89,8 @@ impl Command {
 }
 
 fn main() -> ExitCode {
-    let matches = help::short(Cli::command())
+    let listed = help::Listed::from_arguments(std::env::args_os());
+    let matches = help::short(Cli::command(), listed)
         .try_get_matches()
         .unwrap_or_else(|error| exit_with(&suggest::add_tip(error, &Cli::command())));
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
@@ -108,6 +111,7 @@ fn main() -> ExitCode {
 
 fn run(command: Command) -> anyhow::Result<ExitCode> {
     match command {
+        Command::Cause(args) => cmd::cause::run(&args),
         Command::Check(args) => args.run(cmd::check::run),
         Command::Completions(args) => cmd::completions::completions(&args, Cli::command()),
         Command::Convert(args) => cmd::convert::run(&args),

@@ -1,9 +1,9 @@
-//! Layout of `--help`: grouped subcommands and options, one line each, and an example per
-//! subcommand.
+//! Layout of the help: grouped subcommands and options, one line each, and an example per subcommand.
 //!
-//! The texts come from the clap definitions. Help shows the first sentence of each; man pages show
-//! all of it.
+//! The texts come from the clap definitions. `-h` shows the common options and `--help` all of them,
+//! each with its first sentence. Man pages show the whole text.
 
+use std::ffi::OsString;
 use std::fmt::Write as _;
 
 use clap::builder::Styles;
@@ -16,6 +16,7 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
         &[
             ("slow", "traces.otlp.jsonl --threshold 5ms"),
             ("explain", "traces.otlp.jsonl 4bf92f35"),
+            ("cause", "disk_sync"),
             ("diff", "before.otlp.jsonl after.otlp.jsonl -o diff.svg"),
         ],
     ),
@@ -32,7 +33,7 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
         "Traces",
         &[("record", "-o traces.otlp.jsonl"), ("convert", "trace.json -o trace.chrome.json")],
     ),
-    ("Try it", &[("demo", "--output out"), ("sim", "--seeds 1..200 --disable-rule T6 --first")]),
+    ("Try it", &[("demo", "--output out"), ("sim", "--inject disk_sync --seeds 1 -o run")]),
     (
         "Setup",
         &[
@@ -41,6 +42,35 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
         ],
     ),
 ];
+
+/// The options that `-h` shows, by their long names. A subcommand without a row has few, and shows all.
+const COMMON_OPTIONS: [(&str, &[&str]); 10] = [
+    ("slow", &["baseline", "since", "until", "threshold", "service", "output", "verbose", "json"]),
+    ("explain", &["baseline", "threshold", "output", "verbose", "json"]),
+    ("diff", &["root", "output", "verbose", "json"]),
+    ("draw", &["source", "root", "to", "show", "save-recipe", "trace-id", "max-nodes", "output"]),
+    ("view", &["baseline", "since", "until", "listen", "output"]),
+    ("check", &["source", "trace", "fix", "json"]),
+    ("mdbook", &[]),
+    ("record", &["listen", "output", "for", "forward", "explain"]),
+    ("convert", &["slow", "trace-id", "service", "output", "format"]),
+    ("sim", &["inject", "seeds", "faults", "output"]),
+];
+
+/// Which options the help of a subcommand lists.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Listed {
+    Common,
+    All,
+}
+
+impl Listed {
+    /// Returns what a command line asks for. Clap's own long help takes three lines per option, so both
+    /// flags print its short help, of differently configured commands.
+    pub(crate) fn from_arguments(mut arguments: impl Iterator<Item = OsString>) -> Listed {
+        if arguments.any(|argument| argument == "-h") { Listed::Common } else { Listed::All }
+    }
+}
 
 /// Use cases of `draw` with their arguments, shown before its options.
 const DRAW_USE_CASES: [(&str, &str); 7] = [
@@ -63,17 +93,17 @@ pub(crate) const IN_SOURCE: &str = "In Rust source";
 pub(crate) const IN_BOTH: &str = "In both";
 
 /// Configures the command for short help.
-pub(crate) fn short(command: Command) -> Command {
+pub(crate) fn short(command: Command, listed: Listed) -> Command {
     let subcommands: Vec<String> =
         command.get_subcommands().map(|subcommand| subcommand.get_name().to_owned()).collect();
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{}\n{{options}}\n\n\
-         See `raftlens COMMAND --help` for options and an example, or the man pages.\n",
+         See `raftlens COMMAND -h` for its common options and an example, and `--help` for all options.\n",
         groups(&command),
         heading("Options")
     );
     subcommands.iter().fold(command.help_template(template), |command, name| {
-        command.mut_subcommand(name, short_subcommand)
+        command.mut_subcommand(name, |subcommand| short_subcommand(subcommand, listed))
     })
 }
 
@@ -111,39 +141,29 @@ fn groups(command: &Command) -> String {
     text
 }
 
-fn short_subcommand(subcommand: Command) -> Command {
-    let examples = SUBCOMMANDS.iter().flat_map(|(_, subcommands)| *subcommands);
-    let example = examples.clone().find(|(name, _)| *name == subcommand.get_name());
-    // `-h` and `--help` are the same: clap's long help takes three lines per option.
+fn short_subcommand(subcommand: Command, listed: Listed) -> Command {
+    let name = subcommand.get_name().to_owned();
+    let common = COMMON_OPTIONS.iter().find(|(known, _)| *known == name);
+    let common = common.filter(|_| listed == Listed::Common).map(|(_, options)| *options);
+
     let help = Arg::new("help").short('h').long("help").action(ArgAction::HelpShort);
-    let draws = subcommand.get_name() == "draw";
-    let subcommand = subcommand.mut_args(short_option);
-    let subcommand = subcommand.disable_help_flag(true).arg(help.help("Print help"));
-    if draws {
-        // To fit one screen, hide rare options and those common to all reports; the man page has them.
-        let hide =
-            |subcommand: Command, id| subcommand.mut_arg(id, |option| option.hide_short_help(true));
-        let subcommand = [
-            "no_redact",
-            "mask_sql",
-            "raft_spans",
-            "json",
-            "include",
-            "aspect",
-            "scale",
-            "no_script",
-        ]
-        .into_iter()
-        .fold(subcommand, hide);
+    let subcommand = subcommand
+        .mut_args(|option| short_option(option, common))
+        .disable_help_flag(true)
+        .arg(help.help("Print help; -h has the common options, and --help all"));
+
+    // `draw` has too many uses for one example.
+    if name == "draw" {
         return subcommand.help_template(format!(
             "{{about-with-newline}}\n{}{{usage-heading}} {{usage}}\n\n{{all-args}}",
             draw_use_cases()
         ));
     }
-    match example {
-        Some((name, words)) => {
-            let heading = heading("Example");
-            subcommand.after_help(format!("{heading}\n  raftlens {name} {words}"))
+
+    let mut examples = SUBCOMMANDS.iter().flat_map(|(_, subcommands)| *subcommands);
+    match examples.find(|(known, _)| *known == name) {
+        Some((_, words)) => {
+            subcommand.after_help(format!("{}\n  raftlens {name} {words}", heading("Example")))
         }
         None => subcommand,
     }
@@ -158,10 +178,15 @@ fn draw_use_cases() -> String {
     DRAW_USE_CASES.iter().map(line).chain(["\n".to_owned()]).collect()
 }
 
-/// Shortens an option's help to its first sentence.
-fn short_option(option: Arg) -> Arg {
+/// Shortens an option's help to its first sentence. Given the `common` options, it hides any other.
+fn short_option(option: Arg, common: Option<&[&str]>) -> Arg {
     let help = option.get_help().map(ToString::to_string).unwrap_or_default();
-    option.help(first_sentence(&help).to_owned())
+    let option = option.help(first_sentence(&help).to_owned());
+    let Some(common) = common.filter(|_| !option.is_positional()) else { return option };
+
+    // A few options need no headings.
+    let is_rare = option.get_long().is_none_or(|long| !common.contains(&long));
+    option.hide_short_help(is_rare).help_heading(None)
 }
 
 /// A heading in the style of clap's own.

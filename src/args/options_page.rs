@@ -12,9 +12,10 @@ const PAGE: &str = "docs/options.md";
 const MIN_SHARED: usize = 3;
 
 /// The order of the sections.
-const SUBCOMMANDS: [&str; 13] = [
+const SUBCOMMANDS: [&str; 14] = [
     "slow",
     "explain",
+    "cause",
     "diff",
     "draw",
     "view",
@@ -31,7 +32,7 @@ const SUBCOMMANDS: [&str; 13] = [
 /// Phrases of the help texts, with the pages that they link to.
 const LINKS: [(&str, &str); 6] = [
     ("ClickHouse", "clickhouse.md"),
-    ("Raft convention", "own-store.md#map-existing-spans"),
+    ("Raft convention", "spans.md"),
     ("this format", "formats.md"),
     ("TOML mapping", "mappings.md"),
     ("REDACTED", "sharing.md"),
@@ -107,7 +108,7 @@ fn page() -> String {
     format!(
         "# All options\n\n\
          A subcommand has the shared options that name it, and those of its own table. \
-         `raftlens COMMAND --help` has the first sentence of each row.\n\n\
+         `raftlens COMMAND -h` lists the common options, and `--help` all of them.\n\n\
          Earlier names remain as hidden aliases: {}. `slow`, `draw` and `convert` also take their input as `--from INPUT`.\n\n\
          ## Shared options\n\n| option | meaning | subcommands |\n|---|---|---|\n{}{own}",
         aliases(&cli),

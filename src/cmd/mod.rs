@@ -1,5 +1,6 @@
 //! The subcommands, one module each, and what several of them share.
 
+pub(crate) mod cause;
 #[cfg(feature = "source")]
 pub(crate) mod check;
 pub(crate) mod completions;

@@ -28,21 +28,35 @@ fn text_style(color: ColorChoice) -> Style {
     Style::Text { width, has_color }
 }
 
+/// The option of every subcommand that prints colored text.
+#[derive(Debug, Args)]
+pub(crate) struct ColorArgs {
+    /// When to use color. `auto` uses it on a terminal, unless NO_COLOR is set.
+    #[arg(long, value_name = "WHEN", default_value = "auto", help_heading = help::OUTPUT)]
+    color: ColorChoice,
+}
+
+impl ColorArgs {
+    /// Returns the options of a text for standard output.
+    pub(crate) fn options(&self) -> DocumentOptions {
+        DocumentOptions { style: text_style(self.color), is_verbose: false }
+    }
+}
+
 /// The options of every subcommand that prints a report.
 #[derive(Debug, Args)]
 pub(crate) struct ReportArgs {
     /// Print all details and evidence.
     #[arg(short, long, help_heading = help::OUTPUT)]
     pub(crate) verbose: bool,
-    /// When to use color. `auto` uses it on a terminal, unless NO_COLOR is set.
-    #[arg(long, value_name = "WHEN", default_value = "auto", help_heading = help::OUTPUT)]
-    color: ColorChoice,
+    #[command(flatten)]
+    color: ColorArgs,
 }
 
 impl ReportArgs {
     /// Returns the options of a report in Markdown, or else as text for standard output.
     pub(crate) fn options(&self, is_markdown: bool) -> DocumentOptions {
-        let style = if is_markdown { Style::Markdown } else { text_style(self.color) };
+        let style = if is_markdown { Style::Markdown } else { self.color.options().style };
         DocumentOptions { style, is_verbose: self.verbose }
     }
 }

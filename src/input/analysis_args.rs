@@ -116,7 +116,7 @@ pub(crate) fn check_selection(analysis: &Analysis) -> Result<()> {
         && !analysis.options().filter.is_empty()
     {
         bail!(
-            "no request matches --service, --operation and --where; `raftlens slow --verbose` lists the operations"
+            "no request matches --service, --operation and --where; without these options, `raftlens slow --verbose` lists the operations"
         );
     }
     Ok(())

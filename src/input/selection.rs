@@ -17,7 +17,8 @@ pub(crate) fn why_empty(selection: &Selection, traces: &TraceSet) -> String {
     let mut names: Vec<&str> = names.into_iter().collect();
     names.order();
     match selection.services.is_empty() {
-        true => "no request was slow; set a threshold with --slow=TIME".to_owned(),
+        true if traces.spans.is_empty() => "the input has no requests".to_owned(),
+        true => "no request was slow; --slow=TIME sets a lower threshold".to_owned(),
         false => format!("no trace matches; services in the input: {}", names.join(", ")),
     }
 }

@@ -232,8 +232,12 @@ impl PictureArgs {
 
     /// Like [`PictureArgs::check`], for a sequence diagram.
     pub(crate) fn check_sequence(&self) -> Result<()> {
-        if matches!(self.format_of(&self.output)?, FormatArg::Dot | FormatArg::LayoutJson) {
-            bail!(Usage("a sequence diagram is written as .svg, .png, .pdf or .mmd".into()));
+        let format = self.format_of(&self.output);
+        if matches!(format, Err(_) | Ok(FormatArg::Dot | FormatArg::LayoutJson)) {
+            let output = &self.output;
+            bail!(Usage(format!(
+                "-o {output}: a sequence diagram is written as .svg, .png, .pdf or .mmd"
+            )));
         }
         self.check(false)
     }
@@ -317,7 +321,7 @@ impl PictureArgs {
             (None, _) if output == "-" => FormatArg::Svg,
             (None, _) => {
                 let message = format!(
-                    "-o {output}: unknown file extension: use .svg, .png, .pdf, .dot or .mmd, or pass -f"
+                    "-o {output}: unknown file extension: use .svg, .png, .pdf, .dot or .mmd, or pass -f with a picture format"
                 );
                 return Err(Usage(message).into());
             }

@@ -104,9 +104,9 @@ fn zipkin_becomes_jaeger() {
 #[test]
 fn conversion_losses_are_reported() {
     let directory = directory();
-    let output = convert(directory.path(), &["in.json", "-o", "out.jaeger.json", "--json"]);
+    let output = convert(directory.path(), &["in.json", "-o", "out.jaeger.json", "--json", "-v"]);
     let printed = text(&output.stderr);
-    let losses = "kept in tags that only raftlens reads: 2 times finer than a microsecond, \
+    let losses = "kept in tags that only raftlens reads: 2 timestamps with nanosecond precision, \
                   1 link with attributes or flags, 1 attribute that is a list or map";
     assert!(printed.contains(losses), "{printed}");
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
@@ -190,7 +190,7 @@ fn generic_spans_in_a_directory_are_used_only_without_other_traces() {
     fs::write(inner.join("in.json"), TRACE).unwrap();
     let (count, printed) = spans();
     assert_eq!(count, read(TRACE.as_bytes()).unwrap().traces.spans.len());
-    assert!(printed.contains("skipped 1 files that are not traces"), "{printed}");
+    assert!(printed.contains("skipped 1 file that is not a trace"), "{printed}");
 }
 
 #[test]

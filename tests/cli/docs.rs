@@ -87,7 +87,7 @@ fn console_blocks_show_the_real_output() {
             }
         }
     }
-    for page in ["README.md", "docs/reads.md"] {
+    for page in ["README.md", "docs/reads.md", "docs/report.md", "docs/tutorial.md"] {
         assert!(checked.contains(&PathBuf::from(page)), "no example of {page} was run");
     }
 }

@@ -32,8 +32,22 @@ fn help_is_short_and_has_an_example_for_each_subcommand() {
     for subcommand in subcommands {
         let help = raftlens(&[&subcommand, "--help"]);
         assert!(help.contains(&format!("\n  raftlens {subcommand} ")), "no example: {help}");
-        assert!(help.lines().count() < 70, "{help}");
-        assert_eq!(help, raftlens(&[&subcommand, "-h"]));
+        assert!(help.lines().count() < 90, "{help}");
+
+        let short = raftlens(&[&subcommand, "-h"]);
+        assert!(short.contains(&format!("\n  raftlens {subcommand} ")), "no example: {short}");
+        assert!(short.lines().count() <= 30, "{short}");
+    }
+}
+
+#[test]
+fn only_the_long_help_has_rare_options() {
+    for (subcommand, common, rare) in
+        [("slow", "--baseline", "--mask-sql"), ("draw", "--root", "--aspect")]
+    {
+        let [short, long] = ["-h", "--help"].map(|flag| raftlens(&[subcommand, flag]));
+        assert!(short.contains(common) && !short.contains(rare), "{short}");
+        assert!(long.contains(common) && long.contains(rare), "{long}");
     }
 }
 

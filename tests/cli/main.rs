@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod bundles;
+mod cause;
 mod changes;
 mod chart_pictures;
 mod check;

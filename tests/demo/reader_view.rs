@@ -168,9 +168,10 @@ fn convert_filters_traces() {
         let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
         (summary["traces"].as_u64().unwrap(), said(&output))
     };
-    let (all, told) = convert(&["-o", "a.jaeger.json"]);
+    let (all, told) = convert(&["-o", "a.jaeger.json", "-v"]);
     assert!(told.contains("embedded for raftlens") && told.contains("--full-record"), "{told}");
-    let (slow, _) = convert(&["-o", "b.jaeger.json", "--slow=100us"]);
+    let (slow, told) = convert(&["-o", "b.jaeger.json", "--slow=100us"]);
+    assert!(!told.contains("embedded") && !told.contains("only raftlens"), "{told}");
     let (slower, _) = convert(&["-o", "b.jaeger.json", "--slow=5ms"]);
     assert!(0 < slower && slower <= slow && slow < all, "{slower} {slow} {all}");
     // Which reads count as slow depends on how fast the others were.
@@ -183,7 +184,7 @@ fn convert_filters_traces() {
     let read = shown(&folder.join("b.jaeger.json")).spans[0].trace_id.to_string();
     let (one, _) = convert(&["-o", "d.jaeger.json", "--trace-id", &read]);
     assert_eq!(one, 1);
-    let (_, told) = convert(&["-o", "e.jaeger.json", "--full-record"]);
+    let (_, told) = convert(&["-o", "e.jaeger.json", "--full-record", "-v"]);
     assert!(!told.contains("embedded for raftlens"), "{told}");
     let full = shown(&folder.join("e.jaeger.json"));
     assert!(full.spans.iter().any(|span| &*span.name == "async_snapshot"));

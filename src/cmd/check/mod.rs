@@ -183,7 +183,9 @@ fn files(args: &CheckArgs) -> Result<(Vec<PathBuf>, Vec<Page>)> {
 
     let needs_source = !dot_files.is_empty() || args.deny_cycles.is_some();
     let fault = match needs_source {
-        true if args.source.is_empty() => "--source is required to check DOT charts or cycles",
+        true if args.source.is_empty() => {
+            "--source is required to check DOT charts or cycles; to check a trace file, use --trace FILE alone"
+        }
         false if !args.source.is_empty() || args.trace.is_some() || args.precise.is_some() => {
             "a recipe names its own source; omit --source, --precise and --trace"
         }

@@ -86,7 +86,7 @@ fn print_text(
         for row in supported {
             table.row([row.name.to_owned(), row.found.to_string(), causes(row).join(", ")]);
         }
-        report.heading("supported").table(table);
+        report.heading("supported: this input has the evidence for these causes").table(table);
     }
     // A service that is no Raft store lacks all of it.
     if !missing.is_empty() && (coverage.reads > 0 || defects.is_empty()) {

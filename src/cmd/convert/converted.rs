@@ -2,7 +2,7 @@
 
 use raftlens_tracer::analysis::inputs::TraceIds;
 use raftlens_tracer::document::figures;
-use raftlens_tracer::format::{self, Format, Loss, Losses};
+use raftlens_tracer::format::{self, Detail, Format, Loss, Losses};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::viewer::{self, DisplayError, Fault};
@@ -61,16 +61,6 @@ impl Converted {
             let traces = figures::count(self.waited_with, "more trace");
             note!("kept {traces} that slow reads were batched with");
         }
-        if let Some((reads, requests)) = self.in_view {
-            let (spans, shown) = (self.recorded_spans, self.shown_spans);
-            note!(
-                "{output}: {} and {} are shown as {}; the {spans} recorded spans are \
-                 embedded for raftlens (--full-record shows them)",
-                figures::count(reads, "read"),
-                figures::count(requests, "other request"),
-                figures::count(shown, "span")
-            );
-        }
         for fault in Fault::ALL {
             let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);
             let Some(first) = found.next() else { continue };
@@ -82,10 +72,35 @@ impl Converted {
             let (message, trace) = (fault.describe(1 + found.count()), first.trace_id);
             note!("{output}: {message}; see trace {trace}");
         }
+
+        // A service without spans is no loss to a reader of the traces.
+        let mut lost = self.losses.lost.clone();
+        lost.retain(|loss| loss.detail != Detail::UnusedResources);
+        if !lost.is_empty() {
+            note!("{output}: this format cannot hold {}", list(&lost));
+        }
+    }
+
+    /// Reports on stderr how the output stores what its viewers do not show.
+    pub(crate) fn print_details(&self, output: &str) {
+        if let Some((reads, requests)) = self.in_view {
+            note!(
+                "{output}: Jaeger shows {} and {} as {}; the {} original spans are embedded for \
+                 raftlens, and --full-record shows those instead",
+                figures::count(reads, "read"),
+                figures::count(requests, "other request"),
+                figures::count(self.shown_spans, "span"),
+                self.recorded_spans
+            );
+        }
         if !self.losses.is_none() {
             note!("{output}: {}", self.losses);
         }
     }
+}
+
+fn list(losses: &[Loss]) -> String {
+    losses.iter().map(Loss::to_string).collect::<Vec<_>>().join(", ")
 }
 
 fn add_losses(all: &mut Vec<Loss>, more: Vec<Loss>) {

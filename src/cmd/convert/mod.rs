@@ -80,6 +80,9 @@ pub(crate) struct ConvertArgs {
     /// Print a summary as JSON on standard output.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
+    /// Also report what only raftlens can read back from the output.
+    #[arg(short, long, help_heading = help::OUTPUT)]
+    verbose: bool,
     #[command(flatten)]
     parse: ParseArgs,
 }
@@ -192,6 +195,9 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     };
 
     converted.print_diagnostics(&args.output, target);
+    if args.verbose {
+        converted.print_details(&args.output);
+    }
     if args.json {
         crate::output::json(summary(args, target, &report, &converted));
     }

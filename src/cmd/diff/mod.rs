@@ -267,7 +267,8 @@ impl Runs {
 
         let after = Analysis::from_traces(after, &options);
         for line in after.refused_options() {
-            note!("warning: {line}");
+            // The library calls the first input the baseline, but `diff` has no such option.
+            note!("warning: {}", line.replace("--baseline", "the comparison"));
         }
         Runs { before, after }
     }
@@ -297,7 +298,7 @@ fn read(args: &DiffArgs, input_options: &InputOptions) -> Result<Read> {
         let (chart, traces) = if are_charts[0] { (before, after) } else { (after, before) };
         let message = format!(
             "cannot compare a DOT chart with traces; `raftlens draw --chart {chart} --trace {traces}` \
-             overlays them, and `raftlens check` lists what differs"
+             overlays them, and `raftlens check {chart} --trace {traces} --source SRC` lists what differs"
         );
         return Err(Usage(message).into());
     }

@@ -281,7 +281,7 @@ fn draw_call_flow(args: &DrawArgs, mut analysis: Analysis, spans: Options) -> Re
     ensure!(
         !traces.spans.is_empty() || analysis.is_streamed(),
         "{}: only events and metrics of nodes, and no request to draw; `raftlens slow {}` analyzes them \
-         (a `tracing` log needs FmtSpan::CLOSE)",
+         (a log of Rust's `tracing` has requests only with FmtSpan::CLOSE)",
         source_names(args.inputs()),
         to_paste(args.inputs())
     );

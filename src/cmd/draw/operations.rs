@@ -49,7 +49,7 @@ pub(super) fn call_flow(
         Drawn::Reads => {
             let all = flow.full_node_count.max(flow.graph.node_count() + 1);
             note!(
-                "drew the stages, waits and messages of the reads (--max-nodes {all} draws every span)"
+                "the chart shows the stages, waits and messages of the reads; --max-nodes {all} draws every span"
             );
             return Ok(flow.graph);
         }

@@ -83,7 +83,7 @@ fn shared(report: &mut Document, finding: &Finding, id: TraceId) {
     }
     let example = finding.examples.iter().position(|example| *example == id);
     if let Some(culprit) = example.and_then(|at| finding.culprits.get(at)) {
-        report.example("blocked by", *culprit);
+        report.example("the request that blocked it", *culprit);
     }
 }
 

@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use others::Choice;
+use raftlens_tracer::analysis::catalog::{self, Entry};
 use raftlens_tracer::analysis::spans::{MainRequest, critical_path, is_store_span};
 use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
 use raftlens_tracer::assemble::Assembly;
@@ -27,6 +28,7 @@ use request::Requests;
 use serde_json::{Value, json};
 
 use crate::args::help;
+use crate::cmd::Usage;
 use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::backend::is_live;
@@ -191,6 +193,16 @@ fn records(analysis: &Analysis, assembly: &Assembly<'_>, id: TraceId) -> Vec<Tra
 pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode> {
     let picture = args.picture()?;
     let (digits, inputs) = args.parse();
+    // As with `rustc --explain`, users try this subcommand on a label.
+    if let [name] = inputs
+        && !Path::new(name).exists()
+        && let Some(Entry { label, .. }) = catalog::find(name)
+    {
+        let message =
+            format!("{name}: no such file; to look up that label, run `raftlens cause {label}`");
+        return Err(Usage(message).into());
+    }
+
     let analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
     let Analyzed { analysis, selected, context } = read(inputs, digits, analysis_options, options)?;
     check_selection(&analysis)?;
@@ -246,6 +258,7 @@ pub(crate) fn run(args: &ExplainArgs, options: &InputOptions) -> Result<ExitCode
     gaps.retain(|gap| matches!(gap.kind, GapKind::NotFetched | GapKind::Damaged));
     caveats::gaps(&mut document, &gaps);
     caveats::clock_skew(&mut document, &analysis.breakdown().input.clocks);
+    document.point_to_catalog();
     choice.render_others(&mut document);
     output::document(&document);
     Ok(ExitCode::SUCCESS)

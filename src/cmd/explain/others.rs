@@ -46,7 +46,7 @@ impl Choice {
             return Ok(Choice { trace: None, others: Vec::new(), is_slowest: false });
         }
         if others.is_empty() && analysis.logs().is_some() {
-            bail!("no requests and no findings; `raftlens slow` lists its events");
+            bail!("no requests and no findings; `raftlens slow` shows what the input has");
         }
         if others.is_empty() {
             bail!("no requests found");
@@ -62,15 +62,15 @@ impl Choice {
         let Choice { others, is_slowest, .. } = self;
         let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
         for TraceSummary { id, name, total_ns, .. } in others.iter().take(LISTED) {
-            table.row([&short_id(*id), &duration(*total_ns), &name.to_string()]);
+            table.row([&*short_id(*id), &duration(*total_ns), operation(name)]);
         }
         if !others.is_empty() {
             let traces = others.len() + 1;
             report.heading(match is_slowest {
-                true => format!("this was the slowest of {traces} traces; next:"),
+                true => format!("above is the slowest of {traces} traces; the next slowest are:"),
                 false => {
                     format!(
-                        "this was an example of the first finding; the slowest of {traces} traces:"
+                        "above is an example of the first finding; the slowest of the {traces} traces are:"
                     )
                 }
             });
@@ -82,5 +82,14 @@ impl Choice {
     pub(super) fn others_as_json(&self) -> Vec<Value> {
         let other = |listed: &TraceSummary| json!({"trace_id": listed.id.to_string(), "operation": &*listed.name, "duration_ns": listed.total_ns});
         self.others.iter().map(other).collect()
+    }
+}
+
+/// Returns the name of a root span, or what it stands for in a Raft store.
+fn operation(name: &str) -> &str {
+    match name {
+        "async_snapshot" | "raft.read" => "read",
+        "async_write" | "raft.write" => "write",
+        _ => name,
     }
 }

@@ -227,7 +227,7 @@ impl<'a> Tree<'a> {
             suffix += &format!(" ×{}", node.spans.len());
         }
         if node.wrappers > 0 {
-            suffix += &format!(" (+{})", count(node.wrappers, "wrapper"));
+            suffix += &format!(" (+{})", count(node.wrappers, "wrapper span"));
         }
         suffix += &match node.spans.iter().filter(|at| self.span(**at).has_failed()).count() {
             0 => String::new(),

@@ -250,7 +250,12 @@ fn inject(what: &str, args: &SimArgs) -> Result<ExitCode> {
         );
     } else {
         let runs = count(ran, "run");
-        say!("{runs} in {shown}; compare: raftlens slow {shown} --score {shown}/truth.json");
+        say!(
+            "wrote the traces of {runs} to {shown}/, and the injected faults to {shown}/truth.json"
+        );
+        say!(
+            "to see whether raftlens finds them: raftlens slow {shown} --score {shown}/truth.json"
+        );
     }
     Ok(if ran < total { ExitCode::from(130) } else { ExitCode::SUCCESS })
 }

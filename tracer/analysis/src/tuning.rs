@@ -1,10 +1,28 @@
-//! Every threshold of the request analysis. `docs/method.md` explains them.
+//! The thresholds that decide what is a finding on services.
+//!
+//! A finding needs three requests that lose 1 ms each, significance at a family-wise level of 0.001,
+//! and the size below.
+//!
+//! | finding | least size |
+//! |---|---|
+//! | regression against a baseline | component 3 times as slow and its requests 10% slower, or 1.5 times and 30% |
+//! | regression in a window | its requests 30% slower; 12 requests on each side |
+//! | burst (10 to 30 s), outliers | their requests twice as slow |
+//! | attribute | calls twice as slow (1.5 times with AUC ≥ 0.9), their requests 10% slower |
+//! | attributes, outliers and patterns | 2% of all request time, or requests 20 times as slow |
+//! | pattern without a comparison | a third of its requests' time, and 20 ms for a wait; a fifth for an N+1 or a concurrency limit |
+//! | extra call | its requests 3 times as slow; 10% of all request time |
+//! | component without a pattern | 35% of the excess time and twice its typical share; 10% of all request time |
+//! | changed mix, higher load, everything slower | mean latency 30% higher |
+//!
+//! A request is slow from three times the median of the unaffected requests of its root operation, and
+//! from 1 ms at least. If the first finding slows requests by less, the threshold is halfway to those.
 //!
 //! Values marked "generator" were set by judgement, not by a parameter sweep, and checked on seeds
 //! 0 to 399 of `tracer/analysis/tests/analysis/incidents`.
 //! The first groups and `agreement` are shared by several detectors on purpose; the other fields have
-//! one purpose each. Bounds on memory and work are not thresholds;
-//! they stand beside the code that they bound.
+//! one purpose each. The thresholds of other stages, and the bounds on memory and work, stand beside
+//! the code that uses them.
 
 const MS: f64 = 1e6;
 

@@ -52,8 +52,8 @@ function Components({ budget, among }: { budget: Budget; among: number }) {
         return (
           <li key={name} title={`${percent(share)} of the time of ${budget.population}`}>
             <span>
-              {among > 1 && <small>{budget.population}: </small>}
               {plain(name, 80)}
+              {among > 1 && <small> (in {budget.population})</small>}
             </span>
             <span>{duration(time_ns / Math.max(budget.requests, 1))}</span>
             <svg class="pair" viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">

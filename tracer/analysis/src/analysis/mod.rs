@@ -11,6 +11,8 @@
 #[doc(hidden)]
 pub mod backend;
 pub(crate) mod breakdown;
+#[doc(hidden)]
+pub mod catalog;
 mod excerpt;
 #[doc(hidden)]
 pub mod figures;

@@ -152,7 +152,7 @@ impl Options {
         Inputs::open(inputs, reading)
     }
 
-    pub(super) fn period(&self) -> Option<Period> {
+    pub(crate) fn period(&self) -> Option<Period> {
         self.since.or(self.until).map(|_| Period { since: self.since, until: self.until })
     }
 }

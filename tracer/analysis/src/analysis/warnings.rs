@@ -115,7 +115,7 @@ fn data_quality(totals: &Totals) -> Vec<String> {
     let (requests, async_ns) = totals.paths.outlasted();
     if u128::from(async_ns) * ASYNC_WORK_DIVISOR >= totals.paths.durations().sum_ns() {
         let rest = format!(
-            " with async work after the response ({} total, not counted); `raftlens explain` shows it",
+            " with async work after the response ({} total, not counted); `raftlens explain TRACE_ID` shows it for one of them",
             duration(async_ns)
         );
         add(requests, "request", &rest);

@@ -1,6 +1,6 @@
 //! The span convention for Raft reads and writes: the role that a span name stands for.
 //!
-//! `docs/own-store.md` documents it. Besides the neutral `raft.*` names, the stage names of TiKV's
+//! `docs/spans.md` documents it. Besides the neutral `raft.*` names, the stage names of TiKV's
 //! read path, which `raftlens-core` records, are valid.
 
 use raftlens_model::view::{Key, SpanView};

@@ -6,6 +6,7 @@
 //! Every source of evidence adds to the report, and none replaces another. Choosing the "best" source
 //! would be simpler, but one healthy log line could then hide the fault in a million spans.
 
+pub(crate) mod catalog;
 pub(crate) mod exports;
 mod rank;
 

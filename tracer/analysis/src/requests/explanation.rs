@@ -14,6 +14,9 @@ use crate::results::verdict::Verdict;
 
 /// The label of a request whose client went away before it was slow.
 pub(crate) const CANCELLED_LABEL: &str = "cancelled";
+/// The advice for such a request.
+pub(crate) const CANCELLED_ADVICE: &str =
+    "check the client: it disconnected or dropped the request";
 
 /// The cause of one slow or failed request of a store, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]

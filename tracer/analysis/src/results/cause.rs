@@ -43,7 +43,7 @@ causes! {
     /// The lease had expired, so the read needed a quorum.
     LeaseExpired = "lease_expired", "renew the lease in advance";
     /// The lease was suspect.
-    LeaseSuspect = "lease_suspect", "check for a leader transfer, split or merge at that time";
+    LeaseSuspect = "lease_suspect", "check for a leader transfer or a merge at that time";
     /// A new leader had not applied an entry of its term.
     NewLeader = "new_leader", "find out why the leader changed; the read can be retried at once";
     /// The leader or term changed during the read.

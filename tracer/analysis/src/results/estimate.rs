@@ -24,7 +24,7 @@ impl fmt::Display for Estimate {
         let of = if self.population == Population::Writes { "write " } else { "" };
         let [with, without] = [self.p99_ns, self.p99_without_ns].map(duration);
         if with == without {
-            return write!(f, "{of}p99 stays at {with}");
+            return write!(f, "{of}p99 would still be {with}");
         }
         write!(f, "{of}p99 {with} -> about {without}")
     }
@@ -40,7 +40,7 @@ mod tests {
             Estimate { population: Population::Reads, p99_ns: 40_600_000, p99_without_ns }
                 .to_string()
         };
-        assert_eq!(text(40_599_000), "p99 stays at 40.6 ms");
+        assert_eq!(text(40_599_000), "p99 would still be 40.6 ms");
         assert_eq!(text(1_500_000), "p99 40.6 ms -> about 1.50 ms");
     }
 }

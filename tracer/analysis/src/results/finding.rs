@@ -545,6 +545,23 @@ pub enum Pattern {
 }
 
 impl Pattern {
+    /// Every pattern.
+    pub(crate) const ALL: [Pattern; 13] = [
+        Pattern::RepeatedCalls,
+        Pattern::Retries,
+        Pattern::OneSlowOfMany,
+        Pattern::CallsInSequence,
+        Pattern::OnTheWay,
+        Pattern::Queue,
+        Pattern::FirstCall,
+        Pattern::BetweenMessages,
+        Pattern::BeforeFirstCall,
+        Pattern::Standstill,
+        Pattern::HeldLock,
+        Pattern::DelayedAcknowledgement,
+        Pattern::ConcurrencyLimit,
+    ];
+
     /// Returns the name used in JSON.
     pub fn as_str(self) -> &'static str {
         match self {

@@ -40,7 +40,7 @@ pub enum FormatError {
     /// The input is truncated.
     #[error(
         "{} ends at {position} before it is complete; {whole_spans} spans before it are intact \
-         (a partial read yields them); copy the file again, or wait until it is written",
+         (`raftlens convert --partial` extracts them); copy the file again, or wait until it is written",
         subject(.format)
     )]
     Cut {

@@ -225,6 +225,9 @@ impl fmt::Display for Loss {
             Detail::LinkDetails => {
                 ("link with attributes or flags", "links with attributes or flags")
             }
+            Detail::Nanoseconds => {
+                ("timestamp with nanosecond precision", "timestamps with nanosecond precision")
+            }
             detail => detail.names(),
         };
         write!(f, "{} {}", self.count, if self.count == 1 { one } else { many })

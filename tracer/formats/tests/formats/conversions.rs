@@ -196,7 +196,7 @@ fn losses_display_as_one_line() {
     let reported = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
     assert_eq!(
         reported.to_string(),
-        "kept in tags that only raftlens reads: 1 time finer than a microsecond"
+        "kept in tags that only raftlens reads: 1 timestamp with nanosecond precision"
     );
     let plain = read(&include_bytes!("plain.json")[..]).unwrap().traces;
     for format in WRITTEN {

@@ -1,6 +1,6 @@
 //! Attributes each nanosecond of a read or write to exactly one wait state.
 //!
-//! A read is a span `raft.read` or `async_snapshot`; `docs/own-store.md` has the span convention.
+//! A read is a span `raft.read` or `async_snapshot`; `docs/spans.md` has the span convention.
 //! The spans that it caused, through children and links on any node, give the timestamps at which it
 //! passed from one wait to the next. Each timestamp is clamped to the time that earlier ones left, so
 //! the shares always sum to the read's latency. Time that no span or `wait.*_ns` attribute covers is

@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer};
 
 use crate::account::logs::Logged;
 use crate::account::raft::facts::Facts;
+use crate::requests::explanation::CANCELLED_ADVICE;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
@@ -168,11 +169,22 @@ struct Advice {
     server_errors: Vec<String>,
 }
 
-fn advice_files(store: &str) -> impl Iterator<Item = &'static Advice> {
+fn all_advice_files() -> &'static [Advice] {
     static FILES: OnceLock<Vec<Advice>> = OnceLock::new();
-    let files =
-        FILES.get_or_init(|| ADVICE.iter().filter_map(|text| toml::from_str(text).ok()).collect());
-    files.iter().filter(move |file| file.stores.iter().any(|name| name == store))
+    FILES.get_or_init(|| ADVICE.iter().filter_map(|text| toml::from_str(text).ok()).collect())
+}
+
+fn advice_files(store: &str) -> impl Iterator<Item = &'static Advice> {
+    all_advice_files().iter().filter(move |file| file.stores.iter().any(|name| name == store))
+}
+
+/// Returns the help lines of all stores for a cause or topic, each after the first store of its file.
+pub(crate) fn advice_by_store(name: &str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    all_advice_files().iter().flat_map(move |file| {
+        let store = file.stores.first().map_or("", String::as_str);
+        let lines = file.advice.get(name).into_iter().flat_map(|help| &help.lines);
+        lines.map(move |line| (store, line.as_str()))
+    })
 }
 
 /// Returns a store's help for a cause or topic. `version` is `3.5.16`, `3.6 to 3.7` or empty.
@@ -212,7 +224,7 @@ impl Facts {
     /// Returns the advice for `cause`. For a read from a log, it is specific to the store and its version.
     pub fn next_step(&self, cause: Cause) -> &'static str {
         if cause == Cause::Refused && self.is_cancelled() {
-            return "check the client: it disconnected or dropped the request";
+            return CANCELLED_ADVICE;
         }
         let version = self.version.as_deref().unwrap_or_default();
         let logged = self.logged.as_deref();

@@ -150,7 +150,7 @@ pub(super) fn explain_snapshot(dump: &Dump, store: &str, wait_ns: u64) -> Option
             let reason = &rejections(metrics).first()?.label;
             let (_, cause) = REJECTIONS.iter().find(|(known, _)| known == reason)?;
             let summary =
-                format!("slow snapshots on {store}: local reads were rejected ({reason})");
+                format!("slow read snapshots on {store}: local reads were rejected ({reason})");
             Diagnosis::likely(*cause, summary).or([Cause::PollerBusy, Cause::QuorumSlow])
         }
     };
@@ -171,7 +171,7 @@ pub(super) fn diagnose(dump: &Dump) -> Option<(Diagnosis, u64)> {
     let snapshot = BRANCHES.iter().filter_map(|(label, ..)| slow("async", label));
     if let Some(ns) = snapshot.map(|p99| p99.at_most_ns).max() {
         let diagnosis = explain_snapshot(dump, store, ns).unwrap_or_else(|| {
-            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow snapshots on {store}"))
+            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow read snapshots on {store}"))
                 .cite(cite_read_path(dump))
         });
         return Some((diagnosis, ns));

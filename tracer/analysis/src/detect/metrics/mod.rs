@@ -35,6 +35,9 @@ use crate::stats::periods::{Period, intersection, overlap};
 use curve::Curves;
 use episodes::Episode;
 use member::Cluster;
+pub(crate) use signals::advice;
+#[cfg(test)]
+pub(crate) use signals::labels;
 
 /// Maximum number of episodes per cluster that are explained; the largest are kept.
 const EPISODES_MAX: usize = 20;

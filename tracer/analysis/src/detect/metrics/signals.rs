@@ -236,6 +236,36 @@ fn tables() -> &'static [Table] {
     })
 }
 
+impl Rule {
+    /// Returns the label of the findings of this rule.
+    fn finding_label(&self) -> Option<&'static str> {
+        self.kind.map(MetricCause::as_str).or(self.cause.map(Cause::as_str))
+    }
+}
+
+/// Returns the help lines of the rules for a label, each after its store, unless all stores have it.
+pub(crate) fn advice(label: &str) -> Vec<(Option<&'static str>, &'static str)> {
+    let lines = |table: &'static Table| {
+        let rules = table.causes.iter().filter(|rule| rule.finding_label() == Some(label));
+        rules.flat_map(|rule| &rule.help).map(String::as_str)
+    };
+
+    let mut advice = Vec::new();
+    for table in tables() {
+        for line in lines(table) {
+            let is_common = tables().iter().all(|other| lines(other).any(|known| known == line));
+            advice.push(((!is_common).then_some(table.store.as_str()), line));
+        }
+    }
+    advice
+}
+
+/// Returns the label of each rule.
+#[cfg(test)]
+pub(crate) fn labels() -> impl Iterator<Item = &'static str> {
+    tables().iter().flat_map(|table| &table.causes).filter_map(Rule::finding_label)
+}
+
 /// Returns the table of a store, or else that of series without a name.
 pub(super) fn table(store: &str) -> &'static Table {
     static EMPTY: OnceLock<Table> = OnceLock::new();

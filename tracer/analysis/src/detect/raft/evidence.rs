@@ -62,7 +62,7 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
         evidence.push(match facts.mode.as_deref() {
             Some(RETRIED) => format!("a ReadIndex attempt failed ({reason})"),
             Some(WRITE) => format!("a proposal failed ({reason})"),
-            _ => format!("local read rejected ({reason}), forwarded to raftstore"),
+            _ => format!("not a local lease read ({reason}), so it went to the Raft thread"),
         });
     }
     if let Some(lease) = &facts.lease {
@@ -109,7 +109,7 @@ fn mailbox_waits(facts: &Facts) -> Vec<String> {
     }
     let lines = longest.into_iter().map(|(_, line, count)| match count {
         1 => line,
-        _ => format!("{line} (longest of {count})"),
+        _ => format!("{line} (the longest of {count} such waits)"),
     });
     lines.collect()
 }

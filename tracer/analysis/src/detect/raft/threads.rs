@@ -94,8 +94,9 @@ fn describe(wait: &Wait<'_>, activity: &Activity) -> Blame {
     let facts = &wait.request.facts;
 
     match &activity.kind {
-        ActivityKind::Persist => Blame::slow_fsync(store)
-            .citing(format!("raft.persist on store {store} took {length} during the wait")),
+        ActivityKind::Persist => Blame::slow_fsync(store).citing(format!(
+            "an fsync (raft.persist) on store {store} took {length} during the wait"
+        )),
         ActivityKind::Apply => {
             let cause = if facts.store == Some(store) {
                 Blame::apply_lag(facts).cause

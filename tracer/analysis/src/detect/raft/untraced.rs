@@ -237,7 +237,7 @@ impl Wait<'_> {
             (false, None) if facts.asked_leader() => {
                 format!("slow ReadIndex on {follower} (link or quorum)")
             }
-            (false, None) => format!("slow quorum{on} (voter not recorded)"),
+            (false, None) => format!("slow quorum{on} (the slow voter is unknown)"),
         };
         Blame::new(Cause::QuorumSlow, sentence)
             .naming(voter.filter(|_| !facts.is_write()).or(facts.store))

@@ -1,5 +1,4 @@
-//! Explains the slow and failed requests of any service, in five stages. `docs/method.md` describes
-//! the method.
+//! Explains the slow and failed requests of any service, in five stages.
 //!
 //! | stage | directory | result |
 //! |---|---|---|
@@ -9,7 +8,11 @@
 //! | compare | `compare/` | candidates, scored by excess time and merged |
 //! | render | `render/` | a [`Finding`] for each |
 //!
-//! All thresholds are in `tuning.rs`. `single.rs` explains one request, `one_run.rs` a profile, and
+//! A period is found with a scan statistic, and an attribute with a regression tree. The excess time of
+//! a split is the difference of the 95% winsorized means of its groups, times the number of calls. It
+//! must pass the Mann-Whitney U test or Fisher's exact test, with a Bonferroni correction.
+//!
+//! The thresholds are in `tuning.rs`. `single.rs` explains one request, `one_run.rs` a profile, and
 //! `diff.rs` compares two requests.
 
 pub(crate) mod analyzer;

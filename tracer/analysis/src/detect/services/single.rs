@@ -16,6 +16,7 @@ use super::extract::busy_time::SelfTime;
 use super::extract::row::{Detail, Label, Pauses, Row};
 use super::extract::tree::Request;
 use super::one_run::name_largest_steps;
+use super::render::advice;
 use super::render::patterns::{Callee, pattern_help, pattern_sentence, timeout_help};
 use crate::account::critical_path::{
     CriticalPath, StepKind, recorded_path, request_path, whole_path,
@@ -31,9 +32,6 @@ use crate::tuning::TUNING;
 
 /// Most reasons for one request.
 const REASONS_MAX: usize = 6;
-/// The advice for a pause between spans.
-const PAUSE_HELP: &str =
-    "look for a timer, a poll interval, a queue or a user's action between the two";
 
 impl TimeReason {
     /// Returns a short term for reports, as [`Finding::label`] is.
@@ -141,7 +139,7 @@ fn pause<S: SpanSet>(
         share,
         sentence,
         evidence: Vec::new(),
-        help: Some(PAUSE_HELP),
+        help: Some(advice::PAUSE),
     })
 }
 
@@ -493,7 +491,7 @@ fn async_work(assembly: &Assembly<'_>, request: &CriticalPath) -> Option<TimeRea
         sentence,
         evidence: vec![format!("async work: {root} ended after {duration} without waiting for it")],
         help: match kind {
-            ReasonKind::Pause => Some(PAUSE_HELP),
+            ReasonKind::Pause => Some(advice::PAUSE),
             ReasonKind::Pattern(pattern) => Some(pattern_help(pattern, Callee::Other)),
             _ => None,
         },

@@ -261,7 +261,7 @@ fn estimate(cause: Cause, totals: &ReadTotals) -> Option<Estimate> {
 }
 
 fn with_count(place: &PlaceTotals, all: u64) -> String {
-    format!("{} ({} of {all})", place.explanation.headline, place.count)
+    format!("{}, in {} of {all} requests", place.explanation.headline, place.count)
 }
 
 fn count(count: u64, noun: &str) -> String {

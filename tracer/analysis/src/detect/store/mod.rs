@@ -8,7 +8,7 @@ mod gains;
 mod history;
 pub(crate) mod judge;
 mod norms;
-mod placement;
+pub(crate) mod placement;
 pub mod read_totals;
 pub(crate) mod tail;
 pub(crate) mod wait_totals;

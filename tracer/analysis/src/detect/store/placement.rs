@@ -18,6 +18,11 @@ use crate::results::figures::{count, duration};
 use crate::results::finding::{Finding, Novelty, ShareOf};
 use crate::results::place::{Place, list_stores};
 
+/// The label of the finding.
+pub(crate) const LABEL: &str = "leader_placement";
+/// The advice of the finding; a report names the store.
+pub(crate) const ADVICE: &str = "transfer the leadership to the store that serves most reads; if these stores should be close, check their link";
+
 /// Minimum number of reads that show where the clients are.
 const MIN_READS: u64 = 30;
 
@@ -69,7 +74,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let rtt = duration(main.rtt_ns);
     let headline = format!("the leader, store {leader}, is far from its clients (RTT {rtt})");
     let mut finding = Finding::from_cause(Cause::QuorumNetwork, headline, Confidence::Likely);
-    finding.label = "leader_placement";
+    finding.label = LABEL;
     finding.at_fault = vec![Place::Store(*leader)];
     finding.place = Some(format!("store {leader}"));
     finding.wait_state = Some(WaitState::AskLeader);
@@ -96,8 +101,7 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
         format!("{} on {}", count(reads, "read"), list_stores(&followers)),
         "each of them waits one more round trip for its ReadIndex".to_owned(),
     ];
-    finding.help = vec![format!(
-        "transfer the leadership to store {busiest}; if these stores should be close, check their link"
-    )];
+    finding.help =
+        vec![ADVICE.replace("the store that serves most reads", &format!("store {busiest}"))];
     Some(finding)
 }

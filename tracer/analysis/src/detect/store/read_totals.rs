@@ -505,7 +505,7 @@ impl ReadTotals {
 
 impl Group {
     /// Whether its reads are more than the ordinary latency tail that CPU scheduling produces
-    /// (`docs/reads.md` has the tests). Always true with an explicit threshold or another grouping
+    /// (`tail.rs` has the tests). Always true with an explicit threshold or another grouping
     /// than by cause.
     pub fn stands_out(&self) -> bool {
         !self.is_tail

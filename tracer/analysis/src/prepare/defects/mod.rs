@@ -62,6 +62,18 @@ pub enum DefectKind {
 }
 
 impl DefectKind {
+    /// Every kind.
+    pub(crate) const ALL: [DefectKind; 8] = [
+        DefectKind::InvalidDuration,
+        DefectKind::IdlePoll,
+        DefectKind::LeakedContext,
+        DefectKind::FlatHierarchy,
+        DefectKind::OpenParent,
+        DefectKind::DuplicateRoot,
+        DefectKind::Stream,
+        DefectKind::WorkerThread,
+    ];
+
     /// Returns the term used in reports.
     pub fn label(self) -> &'static str {
         match self {

@@ -56,8 +56,10 @@ impl Directory {
 
         files.order_by(|one, other| one.as_os_str().cmp(other.as_os_str()));
         let skipped = total - files.len();
-        let note = (skipped > 0)
-            .then(|| format!("{input}: skipped {skipped} files that are not traces or logs"));
+        let note = (skipped > 0).then(|| match skipped {
+            1 => format!("{input}: skipped 1 file that is not a trace or log"),
+            _ => format!("{input}: skipped {skipped} files that are not traces or logs"),
+        });
         Ok(Directory { files, note })
     }
 }

@@ -198,6 +198,21 @@ impl Document {
         self.remark(Level::Help, text.into())
     }
 
+    /// Adds the command that explains the label of the first finding, if the report has one.
+    pub fn point_to_catalog(&mut self) -> &mut Self {
+        let label = self.blocks.iter().find_map(|block| match block {
+            Block::Finding { label, .. } => Some(label.as_str()),
+            _ => None,
+        });
+        let Some(label) = label else { return self };
+
+        let label =
+            label.strip_prefix("cause[").and_then(|rest| rest.strip_suffix(']')).unwrap_or(label);
+        let text =
+            format!("`raftlens cause {label}` explains this finding, and how to confirm a fix");
+        self.help(text)
+    }
+
     /// Adds a `note:` line, unless the report already has it.
     pub fn note(&mut self, text: impl Into<String>) -> &mut Self {
         self.remark(Level::Note, text.into())

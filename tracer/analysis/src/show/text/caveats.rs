@@ -6,6 +6,7 @@ use crate::prepare::clocks::{ClockPair, Clocks};
 use crate::prepare::defects::Defect;
 use crate::results::figures::{count, duration};
 use crate::results::gap::Gap;
+use crate::results::report::Scope;
 use crate::show::document::Document;
 
 /// Maximum number of clock pairs listed.
@@ -16,6 +17,20 @@ pub fn gaps(document: &mut Document, gaps: &[Gap]) {
     for gap in gaps {
         document.note(format!("{}; {}", gap.description, gap.help));
     }
+}
+
+/// Adds a note if the figures are not those of all requests in the input's period.
+pub(super) fn scope(document: &mut Document, scope: Scope) {
+    document.note(match scope {
+        Scope::Source => {
+            "the input is an export of slow requests; the figures are those of its source"
+        }
+        Scope::Selection => {
+            "the input is a sample that is biased towards slow requests; counts, percentiles and \
+             shares of time describe this selection, not all traffic"
+        }
+        Scope::All => return,
+    });
 }
 
 /// Adds a note for each pair of skewed clocks; pairs that may be in sync are omitted.

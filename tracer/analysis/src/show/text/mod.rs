@@ -17,7 +17,6 @@ use crate::analysis::breakdown::{Breakdown, StoreBreakdown};
 use crate::results::budget::{Budget, BudgetRow, Population};
 use crate::results::figures::{count, duration};
 use crate::results::finding::Finding;
-use crate::results::report::Scope;
 use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
 
@@ -89,16 +88,8 @@ impl Text<'_> {
         self.repairs(document);
         caveats::gaps(document, &report.gaps);
         caveats::clock_skew(document, &self.analysis.breakdown().input.clocks);
-        document.note(match report.scope {
-            Scope::Source => {
-                "the input is an export of slow requests; the figures are those of its source"
-            }
-            Scope::Selection => {
-                "the input favours slow requests; counts, percentiles and shares of time describe \
-                 this selection, not all traffic"
-            }
-            Scope::All => return,
-        });
+        caveats::scope(document, report.scope);
+        document.point_to_catalog();
     }
 
     fn budget(&self, document: &mut Document, budget: &Budget) {
@@ -158,7 +149,7 @@ impl Text<'_> {
         for budget in &budgets {
             if budget.rows.len() > 1 || document.is_verbose() {
                 document.heading(format!(
-                    "time of the {} in the input:",
+                    "where the time of {} went:",
                     count(budget.requests, budget::noun(budget.population))
                 ));
                 self.budget(document, budget);
@@ -237,7 +228,7 @@ impl Text<'_> {
                 let slow: usize = tail.map(|group| group.count).sum();
                 let (slow, max) = (count(slow, &format!("slow {noun}")), duration(max_ns));
                 document.note(format!(
-                    "ordinary latency tail: {slow}, max {max}; --verbose lists their causes"
+                    "ordinary latency tail: {slow} without a common cause, max {max}; see --verbose"
                 ));
             }
         }
@@ -287,7 +278,9 @@ impl Text<'_> {
         if budget.slow > 0 {
             document.help("`raftlens explain` on the same input shows the slowest request");
         }
-        if options.baseline.is_none() {
+        if budget.requests == 0 && options.period().is_some() {
+            document.help("no request is in the range of --since and --until, which are in UTC");
+        } else if options.baseline.is_none() {
             document
                 .help("if all requests are slow, compare with a healthy period: --baseline FILE");
         }

@@ -169,7 +169,7 @@ fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() 
             _ => {}
         }
     }
-    cluster.assert_verdict(Cause::QuorumSlow, "slow quorum on store 1 (voter not recorded)");
+    cluster.assert_verdict(Cause::QuorumSlow, "slow quorum on store 1 (the slow voter is unknown)");
     let attempt = cluster.spans.iter_mut().rfind(|span| &*span.name == "raft.read_index").unwrap();
     attempt.attributes.push(Attribute { key: "message.from_store".into(), value: Value::Int(2) });
     cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);

@@ -190,7 +190,7 @@ const UNSUPPORTED: &[Unsupported] = &[
     },
     Unsupported {
         dialect: "a web page",
-        advice: "the URL may require a login; save the response of its API",
+        advice: "pass traces, logs or metrics; if this is a download, the URL may require a login, so save the response of its API",
         recognizes: |input| input.text.first() == Some(&b'<'),
     },
     Unsupported {

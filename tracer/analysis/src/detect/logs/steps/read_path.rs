@@ -50,8 +50,8 @@ impl Case<'_> {
         }
         let by_metrics = || tikv_metrics::explain_snapshot(self.dump()?, store, self.wait.ns);
         self.follower_read().or_else(by_metrics).unwrap_or_else(|| {
-            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow snapshot of {region} on {store}"))
-                .note("the log does not say which branch: a ReadIndex after the lease expired, a new leader, or a busy raft thread")
+            Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow read snapshot of {region} on {store}"))
+                .note("the log does not show why. It may be a ReadIndex after the lease expired, a new leader, or a busy raft thread")
                 .cite(self.dump().into_iter().flat_map(tikv_metrics::cite_read_path))
         })
     }

@@ -1,5 +1,6 @@
 //! Stage 5: turns candidates into findings, with counts, examples and text.
 
+pub(crate) mod advice;
 mod details;
 pub(super) mod patterns;
 pub(super) mod text;

@@ -29,7 +29,7 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
                 (slots, None) => format!("about {slots}"),
             };
             format!(
-                "{calls} run {slots} at a time; a request queues {took}, and a call works {peers}"
+                "{calls} run {slots} at a time; a request waits {took} in the queue, and a call takes {peers}"
             )
         }
         (Pattern::HeldLock | Pattern::Standstill | Pattern::ConcurrencyLimit, _) => {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use raftlens_model::duration::write_duration;
 
+use super::advice;
 use super::details::Details;
 use super::patterns::{Callee, label_help, pattern_help, pattern_sentence, timeout_help};
 use crate::detect::services::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
@@ -87,22 +88,12 @@ pub(super) fn describe(
         _ if details.blocking.is_some() => Some(
             "look for a blocking call on an async worker (tokio-console), and check CPU throttling",
         ),
-        Basis::Global => {
-            Some("look for a shared cause: the host, the network, a proxy, or the load")
-        }
-        Basis::Mix(_) => Some("no operation got slower; compare latency per operation"),
-        Basis::MissingCalls(_) => {
-            Some("look for an unreported exception or an early return, or for lost spans")
-        }
-        Basis::ExtraCall if pattern.is_none() => Some(
-            "if this is a cache miss, check the hit rate and the TTL; otherwise make the call cheaper",
-        ),
-        Basis::LostParallelism(_) if pattern.is_none() => {
-            Some("look for a smaller pool, a new lock, or calls that are now awaited one by one")
-        }
-        Basis::Excess if pattern.is_none() => {
-            Some("no pattern, attribute or period explains it; add spans or attributes there")
-        }
+        Basis::Global => Some(advice::SHARED_CAUSE),
+        Basis::Mix(_) => Some(advice::TRAFFIC_MIX),
+        Basis::MissingCalls(_) => Some(advice::EARLY_RETURN),
+        Basis::ExtraCall if pattern.is_none() => Some(advice::EXTRA_CALL),
+        Basis::LostParallelism(_) if pattern.is_none() => Some(advice::LOST_PARALLELISM),
+        Basis::Excess if pattern.is_none() => Some(advice::UNEXPLAINED),
         Basis::Threshold => {
             Some("this may be the ordinary tail; --baseline FILE shows whether it changed")
         }

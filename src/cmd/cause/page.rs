@@ -1,0 +1,68 @@
+//! Generates `docs/causes.md` from the catalog, and tests that the page is current.
+//!
+//! `UPDATE_GOLDENFILES=1 cargo test --bin raftlens cause::page` rewrites it.
+
+use raftlens_tracer::analysis::catalog::{self, Entry};
+
+const PAGE: &str = "docs/causes.md";
+
+const INTRODUCTION: &str = "\
+# Causes
+
+This page has an entry for each label in a report. `raftlens cause LABEL` prints the same entry in a terminal.
+A report can give more specific advice, because it knows the store and its version.
+";
+
+/// Escapes the characters that Markdown would interpret, except in code spans.
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    let mut is_code = false;
+    for character in text.chars() {
+        is_code ^= character == '`';
+        if !is_code && "<*[\\".contains(character) {
+            escaped.push('\\');
+        }
+        escaped.push(character);
+    }
+    escaped
+}
+
+fn section(entry: &'static Entry) -> String {
+    let mut text = format!("\n### {}\n\n{}\n", entry.label, escape(&entry.meaning));
+    text += &format!("\n**Evidence.** {}\n\n**What to do.**\n\n", escape(&entry.evidence));
+    for step in entry.advice() {
+        text += &format!("- {}\n", escape(&super::describe(step)));
+    }
+    text + &format!("\n**It is fixed when:** {}\n", escape(&entry.confirm))
+}
+
+/// Returns the anchor that GitHub and mdBook give to a heading.
+fn anchor(label: &str) -> String {
+    label.to_lowercase().replace(' ', "-").replace('+', "")
+}
+
+fn page() -> String {
+    let mut text = INTRODUCTION.to_owned();
+    for group in catalog::groups() {
+        text += &format!("\n## {}\n\n| label | meaning |\n|---|---|\n", group.title);
+        for Entry { label, summary, .. } in &group.entries {
+            text += &format!("| [`{label}`](#{}) | {summary} |\n", anchor(label));
+        }
+        text.extend(group.entries.iter().map(section));
+    }
+    text
+}
+
+#[test]
+fn the_page_matches_the_catalog() {
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        std::fs::write(PAGE, page()).unwrap();
+    }
+    let is_current = std::fs::read_to_string(PAGE).unwrap() == page();
+    assert!(is_current, "{PAGE} is out of date: run this test with UPDATE_GOLDENFILES=1");
+}
+
+#[test]
+fn code_spans_are_not_escaped() {
+    assert_eq!(escape("p99 < 10 ms, `a<b*`"), "p99 \\< 10 ms, `a<b*`");
+}

@@ -1,0 +1,35 @@
+//! The advice for findings on services that are not a pattern. `patterns.rs` has that for patterns.
+
+use super::patterns::{Callee, pattern_help};
+use crate::results::finding::Pattern;
+
+pub(super) const SHARED_CAUSE: &str =
+    "look for a shared cause: the host, the network, a proxy, or the load";
+pub(super) const TRAFFIC_MIX: &str = "no operation got slower; compare latency per operation";
+pub(super) const EARLY_RETURN: &str =
+    "look for an unreported exception or an early return, or for lost spans";
+pub(super) const EXTRA_CALL: &str =
+    "if this is a cache miss, check the hit rate and the TTL; otherwise make the call cheaper";
+pub(super) const LOST_PARALLELISM: &str =
+    "look for a smaller pool, a new lock, or calls that are now awaited one by one";
+pub(super) const UNEXPLAINED: &str =
+    "no pattern, attribute or period explains it; add spans or attributes there";
+pub(crate) const PAUSE: &str =
+    "look for a timer, a poll interval, a queue or a user's action between the two";
+
+/// Returns the usual advice for a label. A report may be more specific, for example about a database.
+pub(crate) fn for_label(label: &str) -> Option<&'static str> {
+    if let Some(pattern) = Pattern::ALL.iter().find(|pattern| pattern.label() == label) {
+        return Some(pattern_help(*pattern, Callee::Other));
+    }
+    match label {
+        "higher load" => Some(SHARED_CAUSE),
+        "traffic mix" => Some(TRAFFIC_MIX),
+        "early return" => Some(EARLY_RETURN),
+        "extra call" => Some(EXTRA_CALL),
+        "lost parallelism" => Some(LOST_PARALLELISM),
+        "slow requests" => Some(UNEXPLAINED),
+        "pause" => Some(PAUSE),
+        _ => None,
+    }
+}

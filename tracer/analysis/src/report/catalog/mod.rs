@@ -1,0 +1,191 @@
+//! The catalog of causes: one entry for each label that a report can print.
+//!
+//! The TOML files here say what a label means, what its evidence is, and how to confirm a fix. The
+//! advice is not repeated there: it is read from the tables of the detectors, so an entry and a report
+//! always agree. Only a label that reports print without advice has its own.
+
+use std::sync::OnceLock;
+
+use raftlens_model::sorting::Order as _;
+use serde::Deserialize;
+
+use crate::detect::logs::tables;
+use crate::detect::metrics;
+use crate::detect::services::render::advice;
+use crate::detect::store::placement;
+use crate::prepare::defects::DefectKind;
+use crate::requests::explanation::{CANCELLED_ADVICE, CANCELLED_LABEL};
+use crate::results::cause::Cause;
+use crate::results::finding::Pattern;
+
+const FILES: [&str; 3] =
+    [include_str!("stores.toml"), include_str!("services.toml"), include_str!("defects.toml")];
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    groups: Vec<Group>,
+}
+
+/// The entries on one subject.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Group {
+    /// The subject, as a heading.
+    pub title: String,
+    /// The entries, the most common first.
+    pub entries: Vec<Entry>,
+}
+
+/// The description of one label.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Entry {
+    /// The label as reports print it.
+    pub label: String,
+    /// The meaning in a few words.
+    pub summary: String,
+    /// What happened, in full sentences.
+    pub meaning: String,
+    /// What shows it in traces, logs or metrics.
+    pub evidence: String,
+    /// What to do, if reports have no advice for this label.
+    advice: Option<String>,
+    /// What is true once it is fixed.
+    pub confirm: String,
+}
+
+/// One step to take.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Advice {
+    /// The store that it applies to; `None` for any.
+    pub store: Option<&'static str>,
+    /// The step, as in the `help:` line of a report.
+    pub text: &'static str,
+}
+
+/// Returns the whole catalog. A unit test ensures that its files are valid.
+pub fn groups() -> &'static [Group] {
+    static GROUPS: OnceLock<Vec<Group>> = OnceLock::new();
+    GROUPS.get_or_init(|| {
+        let files = FILES.iter().map(|text| toml::from_str::<File>(text).unwrap_or_default());
+        files.flat_map(|file| file.groups).collect()
+    })
+}
+
+/// Returns every entry, in the order of the catalog.
+pub fn entries() -> impl Iterator<Item = &'static Entry> {
+    groups().iter().flat_map(|group| &group.entries)
+}
+
+/// Returns the entry for a label, as a user may have copied or typed it: `cause[disk_sync]:`,
+/// `Disk-Sync`, or the name of a pattern in JSON.
+pub fn find(name: &str) -> Option<&'static Entry> {
+    let name = name.trim().trim_end_matches(':');
+    let name = name.strip_prefix("cause[").and_then(|rest| rest.strip_suffix(']')).unwrap_or(name);
+    // `explain` labels one failed request `error`.
+    let name = if name == "error" { "errors" } else { name };
+    let pattern = Pattern::ALL.iter().find(|pattern| pattern.as_str() == name);
+    let name = pattern.map_or(name, |pattern| pattern.label());
+
+    // `lock wait` and `lock_wait` are different entries, so the exact spelling comes first.
+    let exact = entries().find(|entry| entry.label == name);
+    exact.or_else(|| entries().find(|entry| normalize(&entry.label) == normalize(name)))
+}
+
+/// Returns the entries whose label or summary contains a text.
+pub fn search(text: &str) -> Vec<&'static Entry> {
+    let text = normalize(text);
+    let has_text = |entry: &&Entry| {
+        normalize(&entry.label).contains(&text) || normalize(&entry.summary).contains(&text)
+    };
+    entries().filter(has_text).collect()
+}
+
+fn normalize(text: &str) -> String {
+    text.to_lowercase().replace(['_', '-'], " ")
+}
+
+impl Entry {
+    /// Returns what to do: first for any store or service, then for particular stores.
+    pub fn advice(&'static self) -> Vec<Advice> {
+        let general = general_advice(&self.label).or(self.advice.as_deref());
+        let general = general.map(|text| (None, text));
+        let of_logs = tables::advice_by_store(&self.label).map(|(store, text)| (Some(store), text));
+
+        let mut steps: Vec<Advice> = Vec::new();
+        for (store, text) in general.into_iter().chain(of_logs).chain(metrics::advice(&self.label))
+        {
+            if steps.iter().all(|step| step.text != text) {
+                steps.push(Advice { store, text });
+            }
+        }
+
+        // The sort is stable, so the steps of one store keep their order.
+        steps.order_by_key(|step| step.store.map(str::to_lowercase));
+        steps
+    }
+}
+
+/// Returns the advice that a report gives for a label, if it knows nothing about the store.
+fn general_advice(label: &str) -> Option<&'static str> {
+    if let Some(cause) = Cause::ALL.iter().find(|cause| cause.as_str() == label) {
+        return Some(cause.next_step());
+    }
+    if let Some(defect) = DefectKind::ALL.iter().find(|defect| defect.label() == label) {
+        return Some(defect.help());
+    }
+    match label {
+        CANCELLED_LABEL => Some(CANCELLED_ADVICE),
+        placement::LABEL => Some(placement::ADVICE),
+        _ => advice::for_label(label),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_are_valid() {
+        for text in FILES {
+            toml::from_str::<File>(text).unwrap();
+        }
+    }
+
+    #[test]
+    fn every_label_of_the_analysis_has_one_entry() {
+        let causes = Cause::ALL.iter().map(|cause| cause.as_str());
+        let patterns = Pattern::ALL.iter().map(|pattern| pattern.label());
+        let defects = DefectKind::ALL.iter().map(|defect| defect.label());
+        let others = [CANCELLED_LABEL, placement::LABEL];
+
+        for label in causes.chain(patterns).chain(defects).chain(metrics::labels()).chain(others) {
+            assert_eq!(entries().filter(|entry| entry.label == label).count(), 1, "{label}");
+        }
+    }
+
+    #[test]
+    fn advice_has_exactly_one_source() {
+        for entry in entries() {
+            let steps = entry.advice();
+            assert!(!steps.is_empty(), "{} has no advice", entry.label);
+            assert!(steps.iter().all(|step| !step.text.contains("{label}")), "{steps:?}");
+
+            let is_repeated = entry.advice.is_some() && general_advice(&entry.label).is_some();
+            assert!(!is_repeated, "{} repeats the advice of a detector", entry.label);
+        }
+    }
+
+    #[test]
+    fn a_label_is_found_as_it_is_copied_or_typed() {
+        let label = |name| find(name).map(|entry| entry.label.as_str());
+
+        assert_eq!(label("cause[disk_sync]:"), Some("disk_sync"));
+        assert_eq!(label("Concurrency-Limit"), Some("concurrency limit"));
+        assert_eq!(label("repeated_calls"), Some("N+1"));
+        assert_eq!(label("lock wait"), Some("lock wait"));
+        assert_eq!(label("lock_wait"), Some("lock_wait"));
+        assert_eq!(label("disk"), None);
+    }
+}
