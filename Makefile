@@ -52,7 +52,7 @@ LONG_TESTS += stores_that_are_killed_at_random injected_real::runs_follow_one_an
 	traces_are_drawn_when_the_collector_is_unreachable a_tempo_without_metrics \
 	tests::blocked_ tests::slow_apply tests::slow_disk tests::slow_leader_disk tests::stall
 
-.PHONY: bench bench-reads charts check demo dist env fuzz loom mutants pictures questions setup soak
+.PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-clickhouse test-etcd test-full test-go test-jaeger test-openraft test-page
 .PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 
@@ -123,6 +123,11 @@ charts: test-cli
 	"$(RAFTLENS)" demo
 	"$(RAFTLENS)" check dot/ --source core/src --trace out/traces.otlp.jsonl
 	"$(RAFTLENS)" check README.md docs/
+
+## Build the manual into book/, and check the links in it and in all Markdown files. Installs mdBook and
+## lychee with micromamba where possible, and otherwise prints SKIPPED. The charts need the demo's trace.
+book: charts
+	RAFTLENS="$(abspath $(RAFTLENS))" sh .ci/book
 
 ## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores.
 manual-charts:

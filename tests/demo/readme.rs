@@ -1,10 +1,10 @@
-//! Runs each `sh` block of the README as a script in a new directory.
-//!
-//! The input traces are Jaeger exports, as a reader of the README would have them.
+//! Runs each `sh` block of the README as a script, in a directory that is like a clone after the demo.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
+
+use crate::shared_run::copy_demo_output;
 
 /// Returns the contents of the `sh` blocks of `text`, in order.
 fn scripts(text: &str) -> Vec<&str> {
@@ -23,19 +23,22 @@ fn run(script: &str, folder: &Path) {
     assert!(output.status.success(), "{script}\n{}\n{said}", output.status);
 }
 
+#[cfg(unix)]
 #[test]
 fn readme_commands_work() {
     let scripts = scripts(include_str!("../../README.md"));
-    let [first, own] = scripts[..] else { panic!("the README has {} scripts", scripts.len()) };
     let folder = tempfile::tempdir().unwrap();
-    run(first, folder.path());
-    for name in ["trace.json", "now.json", "yesterday.json"] {
-        fs::copy(folder.path().join("out/traces.jaeger.json"), folder.path().join(name)).unwrap();
+    copy_demo_output(&folder.path().join("out"));
+    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("core");
+    std::os::unix::fs::symlink(core, folder.path().join("core")).unwrap();
+
+    for script in scripts {
+        run(script, folder.path());
     }
-    run(own, folder.path());
-    for picture in ["reads.svg", "trace.svg"] {
-        let svg = fs::read_to_string(folder.path().join(picture)).unwrap();
-        assert!(svg.contains("<svg") && svg.contains("async_snapshot"), "{picture}");
+
+    for (file, expected) in [("slow.jaeger.json", "read: "), ("propose.svg", "read_index")] {
+        let text = fs::read_to_string(folder.path().join(file)).unwrap();
+        assert!(text.contains(expected), "{file}");
     }
 }
 

@@ -79,7 +79,7 @@ fn seeds(count: u64) -> Range<u64> {
 fn detection(rule: RuleId) -> Option<String> {
     if BY_SCENARIO.contains(&rule) {
         let script = rules::scripts::for_rule(rule).pop()?;
-        return Some(format!("[a scenario](../core/tests/sim/scenarios/{script}) | |"));
+        return Some(format!("the scenario `{script}` | |"));
     }
 
     let (search, violation) = match BY_OPERATORS.contains(&rule) {

@@ -79,7 +79,7 @@ fn a_file_without_an_opening_is_noticed() {
 // --- A document that is named is there. ---
 
 /// Directories with third-party text or without documents.
-const NO_DOCUMENTS: [&str; 5] = [".git", "target", "out", "node_modules", "data"];
+const NO_DOCUMENTS: [&str; 6] = [".git", "target", "out", "book", "node_modules", "data"];
 
 /// The documents of the repository, as paths from the root, with their texts.
 fn documents() -> Vec<(String, String)> {
