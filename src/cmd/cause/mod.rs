@@ -76,6 +76,7 @@ fn render_entry(document: &mut Document, entry: &'static Entry) {
     }
 
     document.heading("It is fixed when").paragraph(&entry.confirm);
+    document.blank().help("after a fix, run the same command on new data from the same load");
 }
 
 /// Returns a step, after the store that it applies to.

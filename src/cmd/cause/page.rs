@@ -11,6 +11,7 @@ const INTRODUCTION: &str = "\
 
 This page has an entry for each label in a report. `raftlens cause LABEL` prints the same entry in a terminal.
 A report can give more specific advice, because it knows the store and its version.
+To confirm a fix, run the same command on new data from the same load.
 ";
 
 /// Escapes the characters that Markdown would interpret, except in code spans.

@@ -82,7 +82,7 @@ fn print_text(
     let (supported, missing): (Vec<_>, Vec<_>) =
         coverage.capabilities.iter().partition(|capability| capability.found > 0);
     if !supported.is_empty() {
-        let mut table = Table::new([("evidence", Left), ("found", Right), ("causes", Left)]);
+        let mut table = Table::new([("evidence on", Left), ("count", Right), ("can reveal", Left)]);
         for row in supported {
             table.row([row.name.to_owned(), row.found.to_string(), causes(row).join(", ")]);
         }

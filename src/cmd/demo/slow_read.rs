@@ -14,7 +14,7 @@ const STAGES: [&str; 5] = ["async_snapshot", "route", "propose", "inspect", "app
 
 /// Returns the diagram of a slow read that names every stage, or else the default one.
 ///
-/// A read that failed, or that was served under the lease, skips some stages.
+/// A read that failed, or that the local reader served, skips some stages.
 pub(super) fn diagram(analysis: &Analysis, faults: &[Fault]) -> Option<Sequence> {
     let is_slow_read = |request: &&Request| {
         request.population == Population::Reads && request.is_slow() && !request.findings.is_empty()

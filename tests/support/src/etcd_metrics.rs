@@ -51,6 +51,8 @@ pub enum Fault {
     PacketLoss,
     /// Its links have a delay.
     Delay,
+    /// It leads, and is paused again and again, each time for less than an election timeout.
+    Pauses,
     /// It is down, and then starts again.
     MemberDown,
     /// The database reaches its quota.
@@ -267,10 +269,13 @@ impl<W: Write> Scrape<'_, W> {
         self.histogram("etcd_disk_wal_fsync_duration_seconds", "", [30.0; 2], fsync)?;
         self.histogram("etcd_disk_backend_commit_duration_seconds", "", [10.0; 2], fsync)?;
 
+        let late = self.here(0.0, &[(Fault::Pauses, 2.0)]);
+        self.counter("etcd_server_heartbeat_send_failures_total", "", late)?;
+
         let member = self.member;
         for peer in MEMBERS.into_iter().filter(|peer| *peer != member) {
-            let slow =
-                [Fault::Delay, Fault::PacketLoss, Fault::Throttling].map(|fault| (fault, 0.04));
+            let slow = [Fault::Delay, Fault::PacketLoss, Fault::Throttling, Fault::Pauses]
+                .map(|fault| (fault, 0.04));
             let rtt =
                 self.anywhere(0.001, if [member, peer].contains(&FAULTY) { &slow } else { &[] });
             let id = self.run.id(peer);

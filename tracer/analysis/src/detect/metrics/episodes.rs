@@ -3,7 +3,8 @@
 //! The baseline of a curve is the lower quartile of its values, which a fault does not move unless it
 //! lasts for three quarters of the time. An interval is abnormal if it differs from that by the ratio
 //! and the floor of its signal, or exceeds its limit. Abnormal intervals that are close together form
-//! a run, and the runs of all members that are long or large enough form an episode.
+//! a run, and the runs of all members that are long or large enough form an episode. Noise just
+//! before or after an incident would join it in this way, so it is trimmed off again.
 
 use raftlens_model::sorting::Order as _;
 
@@ -21,6 +22,9 @@ const LONG_NS: u64 = 10 * SECOND_NS;
 /// A shorter run is large if it is as much as the floor for this many seconds. For request latency
 /// that is a stall of about a second, in which etcd elects another leader.
 const LARGE_S: f64 = 125.0;
+/// The bursts at one end of an episode are noise if they have less than this share of the area of its
+/// largest burst. It was chosen by judgement, and checked on recordings of etcd beside a compiler.
+const NOISE_SHARE: f64 = 0.1;
 /// A mean needs this many observations.
 const OBSERVATIONS_MIN: f64 = 3.0;
 /// A new cluster has its leader within this many nanoseconds.
@@ -36,6 +40,16 @@ pub(super) struct Episode {
     pub(super) excess_s: f64,
     /// Whether it has more than a rise in latency, such as failures or an election.
     pub(super) has_events: bool,
+    /// Its abnormal intervals of latency, and the whole runs of other signals.
+    pub(super) parts: Vec<Burst>,
+}
+
+/// An unbroken period in which some signal was abnormal.
+#[derive(Clone, Debug)]
+pub(super) struct Burst {
+    period_ns: Period,
+    /// The rise in latency times its duration, in square seconds; `None` if it has more than latency.
+    area: Option<f64>,
 }
 
 impl Episode {
@@ -54,7 +68,44 @@ impl Episode {
         self.period_ns = hull(self.period_ns.clone(), other.period_ns.clone());
         self.excess_s += other.excess_s;
         self.has_events |= other.has_events;
+        self.parts.extend(other.parts.iter().cloned());
     }
+
+    /// Removes the small bursts of latency at both ends from its period.
+    fn trim(&mut self) {
+        let mut bursts = self.parts.clone();
+        bursts.order_by_key(|burst| burst.period_ns.start);
+        bursts.dedup_by(|next, last| {
+            let is_joined = next.period_ns.start <= last.period_ns.end;
+            if is_joined {
+                last.period_ns.end = last.period_ns.end.max(next.period_ns.end);
+                last.area = last.area.zip(next.area).map(|(one, other)| one + other);
+            }
+            is_joined
+        });
+
+        // Of many equal bursts, each has a small share of the sum, so the largest one is the measure.
+        let largest = bursts.iter().filter_map(|burst| burst.area).fold(0.0, f64::max);
+        let noise = largest * NOISE_SHARE;
+        let first = first_beyond(bursts.iter(), noise);
+        let last = first_beyond(bursts.iter().rev(), noise);
+        if let Some((first, last)) = first.zip(last) {
+            self.period_ns = first.period_ns.start..last.period_ns.end;
+        }
+    }
+}
+
+/// Returns the first burst that has more than latency, or that brings the sum of the areas to `noise`.
+fn first_beyond<'a>(bursts: impl Iterator<Item = &'a Burst>, noise: f64) -> Option<&'a Burst> {
+    let mut sum = 0.0;
+    for burst in bursts {
+        let Some(area) = burst.area else { return Some(burst) };
+        sum += area;
+        if sum >= noise {
+            return Some(burst);
+        }
+    }
+    None
 }
 
 /// Returns the episodes of a cluster. `waits_ns` are the periods in which its callers waited for it.
@@ -72,6 +123,7 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
     all.extend(waits.map(|wait| Episode {
         period_ns: wait.clone(),
         has_events: true,
+        parts: vec![Burst { period_ns: wait.clone(), area: None }],
         ..Episode::default()
     }));
 
@@ -87,6 +139,7 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
     });
 
     all.retain(|episode| !is_start_up(curves, episode));
+    all.iter_mut().filter(|episode| !episode.is_standing).for_each(Episode::trim);
     all
 }
 
@@ -129,6 +182,7 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
     runs.filter_map(|run| {
         let period_ns = run.first()?.period_ns.start..run.last()?.period_ns.end;
         let rise = |interval: &Interval| (interval.sum.value().unwrap_or(0.0) - normal).max(0.0);
+        let area = |interval: &Interval| rise(interval) * length(&interval.period_ns) as f64 / 1e9;
         let sum = |term: &dyn Fn(&Interval) -> f64| {
             run.iter().map(|interval| term(interval)).sum::<f64>()
         };
@@ -136,9 +190,7 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
         let is_enough = match signal.events {
             Some(least) => sum(&|interval| interval.sum.amount) >= least,
             None => {
-                let area =
-                    sum(&|interval| rise(interval) * length(&interval.period_ns) as f64 / 1e9);
-                let is_large = signal.floor > 0.0 && area >= signal.floor * LARGE_S;
+                let is_large = signal.floor > 0.0 && sum(&area) >= signal.floor * LARGE_S;
                 is_large || sum(&|interval| length(&interval.period_ns) as f64) >= LONG_NS as f64
             }
         };
@@ -146,7 +198,16 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
         let is_latency = signal.trigger == Trigger::Latency;
         let has_no_baseline =
             signal.is_over_limit(normal) || counts_events && normal > 0.0 && run.len() > 3;
+        let burst = |interval: &&Interval| Burst {
+            period_ns: interval.period_ns.clone(),
+            area: Some(area(interval)),
+        };
+        let parts = match is_latency {
+            true => run.iter().map(burst).collect(),
+            false => vec![Burst { period_ns: period_ns.clone(), area: None }],
+        };
         is_enough.then(|| Episode {
+            parts,
             is_standing: has_no_baseline && length(&period_ns) >= length(sampled_ns) / 10 * 9,
             period_ns,
             excess_s: if is_latency {
@@ -169,4 +230,32 @@ fn is_start_up(curves: &Curves<'_>, episode: &Episode) -> bool {
         started_ns.is_some_and(|ns| episode.period_ns.end <= ns.saturating_add(START_UP_NS))
     };
     cluster.is_timed && cluster.members.iter().all(has_just_started)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn trimmed(parts: &[(Period, Option<f64>)]) -> Period {
+        let burst =
+            |(period_ns, area): &(Period, _)| Burst { period_ns: period_ns.clone(), area: *area };
+        let mut episode =
+            Episode { parts: parts.iter().map(burst).collect(), ..Episode::default() };
+        episode.trim();
+        episode.period_ns
+    }
+
+    #[test]
+    fn separate_noise_at_either_end_is_trimmed() {
+        let parts =
+            [(0..2, Some(1.0)), (9..11, Some(1.0)), (20..60, Some(99.0)), (70..72, Some(1.0))];
+        assert_eq!(trimmed(&parts), 20..60);
+    }
+
+    #[test]
+    fn a_gradual_start_an_event_and_equal_bursts_stay() {
+        assert_eq!(trimmed(&[(18..20, Some(1.0)), (20..60, Some(99.0))]), 18..60);
+        assert_eq!(trimmed(&[(0..2, None), (20..60, Some(99.0))]), 0..60);
+        assert_eq!(trimmed(&[(0..2, Some(5.0)), (9..11, Some(5.0)), (18..20, Some(5.0))]), 0..20);
+    }
 }

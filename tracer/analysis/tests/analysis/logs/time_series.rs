@@ -11,7 +11,7 @@ use serde_json::json;
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// Each fault with the kind and the places of its finding.
-const EXPECTED: [(Fault, &str, &str); 10] = [
+const EXPECTED: [(Fault, &str, &str); 11] = [
     (Fault::Throttling, "runtime_stall", "cp2"),
     (Fault::SlowDisk, "disk_sync", "cp2"),
     (Fault::DiskContention, "disk_contention", "cp2"),
@@ -19,6 +19,7 @@ const EXPECTED: [(Fault, &str, &str); 10] = [
     (Fault::WriteFlood, "request_rate", "cp2"),
     (Fault::PacketLoss, "packet_loss", "cp2"),
     (Fault::Delay, "quorum_network", "cp2"),
+    (Fault::Pauses, "runtime_stall", "cp2"),
     (Fault::MemberDown, "member_down", "cp2"),
     (Fault::Quota, "out_of_space", ""),
     (Fault::Unexplained, "unknown", "cp2"),
