@@ -16,7 +16,7 @@ pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<S
     let files: Vec<_> = counts.files.iter().map(|file| file.display().to_string()).collect();
     let into = if files.is_empty() { String::new() } else { format!(": {}", files.join(", ")) };
     let Counts { spans, requests, bytes, .. } = counts;
-    let mut lines = vec![format!("{spans} spans in {requests} requests, {bytes} bytes{into}")];
+    let mut lines = vec![format!("{spans} spans in {requests} OTLP exports, {bytes} bytes{into}")];
     if counts.rejected_spans > 0 {
         lines.push(format!("{} spans without valid IDs were dropped", counts.rejected_spans));
     }

@@ -1,7 +1,7 @@
 //! For the tests: runs a cluster, and compares the verdicts with the latencies that its client
 //! measured. With `--nocapture`, the tests print the score of each run.
 
-#![allow(clippy::print_stdout, reason = "the scores are the figures of BENCHMARKS.md")]
+#![allow(clippy::print_stdout, reason = "the scores are the output of this example")]
 
 use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
