@@ -11,6 +11,14 @@ import { rowsOf, slowFirst } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { count, duration, plain } from "./units.ts";
 
+/** What the root spans of a Raft store stand for. */
+const RAFT_REQUESTS = new Map([
+  ["async_snapshot", "read"],
+  ["raft.read", "read"],
+  ["async_write", "write"],
+  ["raft.write", "write"],
+]);
+
 export function FindingOverview({ store, data }: { store: Store; data: Overview }) {
   const finding = store.finding();
   const incident = useLoaded(store, finding, () => store.source.incident(finding));
@@ -71,7 +79,8 @@ function Example({ store, data, id, ids, onShow }: ExampleProps) {
     <figure class="example">
       <figcaption>
         <h2>
-          One request: {plain(name, 60)}, {duration(data.rows.took[row] ?? 0)}
+          One request: {RAFT_REQUESTS.get(name) ?? plain(name, 60)},{" "}
+          {duration(data.rows.took[row] ?? 0)}
         </h2>
         <span class="detail">trace {id}</span>
         <button type="button" aria-label="Previous example" onClick={() => step(-1)}>
