@@ -23,7 +23,7 @@ const LONG_NS: u64 = 10 * SECOND_NS;
 /// that is a stall of about a second, in which etcd elects another leader.
 const LARGE_S: f64 = 125.0;
 /// The bursts at one end of an episode are noise if they have less than this share of the area of its
-/// largest burst. It was chosen by judgement, and checked on recordings of etcd beside a compiler.
+/// largest burst. It was chosen by judgement, and checked on two recordings of etcd on a busy host.
 const NOISE_SHARE: f64 = 0.1;
 /// A mean needs this many observations.
 const OBSERVATIONS_MIN: f64 = 3.0;

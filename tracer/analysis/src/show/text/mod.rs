@@ -228,7 +228,7 @@ impl Text<'_> {
                 let slow: usize = tail.map(|group| group.count).sum();
                 let (slow, max) = (count(slow, &format!("slow {noun}")), duration(max_ns));
                 document.note(format!(
-                    "ordinary latency tail: {slow} without a common cause, max {max}; see --verbose"
+                    "ordinary latency tail: {slow} outside any finding, max {max}; see --verbose"
                 ));
             }
         }
