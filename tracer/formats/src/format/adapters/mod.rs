@@ -9,6 +9,7 @@ pub(crate) mod graphql_tracing;
 pub(crate) mod har;
 pub(crate) mod logfmt;
 pub(crate) mod normalized_log;
+pub(super) mod panel_table;
 pub(crate) mod playwright;
 pub(crate) mod printed_spans;
 pub(crate) mod ruby_spans;

@@ -1,5 +1,6 @@
-//! Reads saved metrics that are not lines of text: a response of Prometheus, or a panel of Grafana.
+//! Reads saved metrics that are not lines of text: a result of Prometheus, or a panel of Grafana.
 
+use super::panel_table;
 use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
@@ -11,6 +12,7 @@ use raftlens_model::TraceSet;
 /// Reader for saved metrics. A target's series may be anywhere, so it needs the whole input.
 pub(crate) enum SavedMetrics {
     Response,
+    Console,
     Panel,
 }
 
@@ -26,7 +28,11 @@ impl Reader for SavedMetrics {
                 .add_responses(rest.bytes, None)
                 .map_err(|error| Fault::invalid(0, error.to_string()))?,
             SavedMetrics::Panel => {
-                let skipped = samples.add_panel(&String::from_utf8_lossy(rest.bytes));
+                let text = String::from_utf8_lossy(rest.bytes);
+                panel_table::read(&text, &mut samples, &mut builder.notices);
+            }
+            SavedMetrics::Console => {
+                let skipped = samples.add_console(&String::from_utf8_lossy(rest.bytes));
                 builder.notices.add_skipped(SkipCounts { skipped, ..SkipCounts::default() });
             }
         }

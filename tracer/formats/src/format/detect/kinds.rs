@@ -18,6 +18,7 @@ use crate::format::adapters::graphql_tracing::GraphQlTracing;
 use crate::format::adapters::har::HarFile;
 use crate::format::adapters::logfmt::Logfmt;
 use crate::format::adapters::normalized_log::NormalizedLog;
+use crate::format::adapters::panel_table::is_panel;
 use crate::format::adapters::playwright::PlaywrightTrace;
 use crate::format::adapters::printed_spans::PrintedSpans;
 use crate::format::adapters::ruby_spans::RubySpans;
@@ -50,7 +51,7 @@ use crate::format::zipkin::read::ZipkinJson;
 use crate::format::{mapped, table};
 use crate::logs::envelope::is_cluster_dump;
 use crate::logs::is_log;
-use crate::logs::metrics::{is_panel, is_response};
+use crate::logs::metrics::{is_console, is_response};
 use crate::logs::normalize::normalized;
 use crate::logs::tidb::{PlanReader, RowsReader, SlowLogReader, are_rows, is_plan, is_slow_log};
 
@@ -84,6 +85,13 @@ pub(crate) static KINDS: &[Kind] = &[
         format: Format::OtlpJson,
         recognizes: |input| input.has("data") && input.lists == 0 && is_response(input.text),
         reader: |_| Box::new(SavedMetrics::Response),
+    },
+    Kind {
+        id: "prometheus",
+        name: "a query of Prometheus with its result",
+        format: Format::OtlpJson,
+        recognizes: |input| is_console(input.text),
+        reader: |_| Box::new(SavedMetrics::Console),
     },
     Kind {
         id: "grafana-panel",

@@ -100,6 +100,14 @@ impl<'a> Search<'a> {
                 describe(&mut metadata, "", key, value, LABEL_DEPTH);
             }
         }
+
+        // A report of etcd-diagnosis has the metrics of each member beside its address.
+        let endpoint = named(object).find(|(key, _)| *key == "endpoint");
+        if let Some((_, url)) = endpoint
+            && named(object).any(|(key, _)| key == "metrics")
+        {
+            metadata.add("", "instance", url.raw().rsplit("://").next().unwrap_or_default());
+        }
         let context = metadata.within(outer);
 
         // A message that is no record may be the status of a response, beside its results.

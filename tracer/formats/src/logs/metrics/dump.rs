@@ -8,7 +8,7 @@ use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::labels::Target;
 use super::samples::RawSeries;
-use super::table::{CONTAINER, HOST, PANEL, PROCESS};
+use super::table::{CONTAINER, HOST, PROCESS};
 use super::target::{SERIES, TargetSeries};
 use crate::logs::attributes::{EVENT, INSTANCE, resource, text};
 use crate::logs::matcher::KUBERNETES;
@@ -39,7 +39,7 @@ pub(super) fn add_spans(
     for series in series {
         let Target { job, instance, pod, .. } = &series.target;
         let store = match &*series.metric.store {
-            HOST | PANEL => continue,
+            HOST => continue,
             CONTAINER if !pod.is_empty() && !pod.starts_with("etcd") => continue,
             CONTAINER => Some("etcd"),
             PROCESS => None,

@@ -4,24 +4,32 @@
 //! |---|---|
 //! | the text exposition format and OpenMetrics | `exposition.rs` |
 //! | a response of the query API | `response.rs` |
-//! | the CSV export of a Grafana panel | `panel.rs` |
+//! | the columns of a Grafana panel | `panel.rs` |
+//! | a query and its result, copied from Prometheus' table | `console.rs` |
 //!
 //! All of them fill [`Samples`]. Each target becomes one span: its totals are in the attribute
 //! `log.metrics` (`dump.rs`) and, if its samples have several times, its [`TargetSeries`] is in
 //! `log.series` (`target.rs`). The analysis decides which targets belong to one member.
 
+mod console;
 mod dump;
 mod exposition;
 mod labels;
 mod panel;
+mod replicas;
 mod response;
 mod samples;
 mod table;
 mod target;
 
+pub(crate) use console::is_console;
 pub(super) use exposition::{is_dump, may_start_dump};
 pub use labels::{Labels, Target, identifying_labels};
-pub(crate) use panel::is_panel;
+pub(crate) use panel::{Row, is_value};
+#[doc(hidden)]
+pub use replicas::REPLICA_LABELS;
+#[doc(hidden)]
+pub use response::NAME_LABEL;
 pub(crate) use response::is_response;
 pub use samples::{Samples, SamplesError};
 pub use table::{

@@ -1,86 +1,78 @@
-//! Reads the CSV export of a Grafana panel: a column of times, and one for each series.
+//! Reads the columns of a Grafana panel: the member that each title names, and values with units.
+//!
+//! Grafana formats each value by itself, so `900 kB/s` may be followed by `45 MB/s`. The prefixes are
+//! those of `valueFormats` in its package `grafana-data`.
+
+use std::collections::BTreeSet;
 
 use super::labels::{self, Labels};
 use super::samples::Samples;
 use super::table::{computed, named};
-use crate::delimited;
-use crate::logs::time::parse_timestamp;
 
-/// The units of Grafana's formatted values, with their factors and whether they are of time.
-const UNITS: [(&str, f64, bool); 9] = [
-    ("", 1.0, false),
-    ("%", 0.01, false),
-    ("K", 1e3, false),
-    ("ns", 1e-9, true),
-    ("µs", 1e-6, true),
-    ("us", 1e-6, true),
-    ("ms", 1e-3, true),
-    ("s", 1.0, true),
-    ("min", 60.0, true),
+/// The units of time, in seconds.
+const DURATIONS: [(&str, f64); 12] = [
+    ("ns", 1e-9),
+    ("µs", 1e-6),
+    ("μs", 1e-6),
+    ("us", 1e-6),
+    ("ms", 1e-3),
+    ("s", 1.0),
+    ("min", 60.0),
+    ("mins", 60.0),
+    ("hour", 3_600.0),
+    ("hours", 3_600.0),
+    ("day", 86_400.0),
+    ("days", 86_400.0),
 ];
+/// The prefixes of other units, each before those that it begins with.
+const PREFIXES: [(&str, f64); 12] = [
+    ("Mil", 1e6),
+    ("Bil", 1e9),
+    ("Tri", 1e12),
+    ("Ki", 1_024.0),
+    ("Mi", 1_048_576.0),
+    ("Gi", 1_073_741_824.0),
+    ("Ti", 1_099_511_627_776.0),
+    ("k", 1e3),
+    ("K", 1e3),
+    ("M", 1e6),
+    ("G", 1e9),
+    ("T", 1e12),
+];
+/// The unit that all durations are converted to.
+const SECONDS: &str = "s";
 
-/// A column with one of these words is a field of spans.
-const SPAN_WORDS: [&str; 5] = ["duration", "elapsed", "latency", "span", "trace"];
-
-/// The rows of a table after its header, which must begin with the time.
-fn table(text: &str) -> Option<(Vec<String>, impl Iterator<Item = Vec<String>>)> {
-    // "Download for Excel" adds a line that names the separator.
-    let is_row = |line: &&str| !line.trim().is_empty() && !line.starts_with("sep=");
-    let mut lines = text.lines().filter(is_row).peekable();
-
-    let after_time = lines.peek()?.trim_start_matches('"').strip_prefix("Time")?;
-    let separator =
-        after_time.trim_start_matches('"').bytes().next().filter(|byte| b",;\t".contains(byte))?;
-    let mut rows = lines.map(move |line| delimited::cells(line.as_bytes(), separator));
-    Some((rows.next()?, rows))
+/// One row of a panel.
+pub(crate) struct Row {
+    /// Its time in milliseconds since the Unix epoch.
+    pub(crate) time_ms: u64,
+    /// One cell for each series.
+    pub(crate) cells: Vec<String>,
 }
 
-/// Returns whether the input is a table of times and numbers.
-pub(crate) fn is_panel(prefix: &[u8]) -> bool {
-    /// The number of rows that are tested.
-    const ROWS: usize = 3;
+/// Returns whether a cell is a number with any unit, or is blank.
+pub(crate) fn is_value(cell: &str) -> bool {
+    ["", "null", "undefined", "NaN"].contains(&cell.trim()) || parse_value(cell).is_some()
+}
 
-    if !["Time", "\"Time", "sep="].iter().any(|start| prefix.starts_with(start.as_bytes())) {
-        return false;
+/// Parses a value such as `4.1 ms` or `45 MB/s`, and returns it in its unit without the prefix.
+fn parse_value(cell: &str) -> Option<(f64, &str)> {
+    let digits = cell.trim_end_matches(|character: char| !character.is_ascii_digit());
+    let unit = cell[digits.len()..].trim();
+    let number: f64 = digits.trim().parse().ok()?;
+
+    if unit == "%" {
+        return Some((number / 100.0, unit));
     }
-    let text = String::from_utf8_lossy(prefix);
-    let Some((header, rows)) = table(&text) else { return false };
-
-    let is_of_spans = |title: &String| {
-        let title = title.to_lowercase();
-        !title.contains(['{', ':']) && SPAN_WORDS.iter().any(|word| title.starts_with(word))
-    };
-    let is_numeric = |row: &Vec<String>| {
-        let mut values = row.iter().skip(1).filter(|cell| !is_blank(cell));
-        time_ms(row).is_some() && values.all(|cell| parse_value(cell).is_some())
-    };
-
-    let rows: Vec<_> = rows.take(ROWS).collect();
-    !header.iter().any(is_of_spans) && rows.len() == ROWS && rows.iter().all(is_numeric)
-}
-
-fn is_blank(cell: &str) -> bool {
-    ["", "null", "undefined", "NaN"].contains(&cell.trim())
-}
-
-/// Returns the time of a row in milliseconds since the Unix epoch. One without a zone is UTC.
-fn time_ms(row: &[String]) -> Option<u64> {
-    let cell = row.first()?.trim();
-    match cell.parse::<u64>() {
-        Ok(ms) if cell.len() == "1700000000000".len() => Some(ms),
-        _ => Some(parse_timestamp(cell.as_bytes(), 1970)?.ns / 1_000_000),
+    let of_time = unit.strip_suffix("/s").unwrap_or(unit);
+    if let Some((_, factor)) = DURATIONS.iter().find(|(name, _)| *name == of_time) {
+        return Some((number * factor, SECONDS));
     }
-}
 
-/// Parses a value such as `4.1 ms`, and returns it with whether it is a duration, in seconds.
-fn parse_value(cell: &str) -> Option<(f64, bool)> {
-    let number = cell.trim_end_matches(|character: char| !character.is_ascii_digit());
-    let unit = cell[number.len()..].trim().trim_end_matches("/s");
-    let number: f64 = number.trim().parse().ok()?;
-
-    // Other units, such as `ops` or `MiB`, are kept as they are shown.
-    let known = UNITS.iter().find(|(name, ..)| *name == unit);
-    Some(known.map_or((number, false), |(_, factor, is_duration)| (number * factor, *is_duration)))
+    let scaled =
+        |(prefix, factor): &(&str, f64)| Some((number * factor, unit.strip_prefix(prefix)?));
+    let (value, unit) = PREFIXES.iter().find_map(scaled).unwrap_or((number, unit));
+    Some((value, unit.trim_start()))
 }
 
 /// Splits a column's title into the labels of its target and the rest, such as `WAL fsync`.
@@ -107,26 +99,35 @@ fn parse_title(title: &str) -> (Labels, String) {
 }
 
 impl Samples {
-    /// Adds the columns of a panel. Returns the number of rows without a time.
-    pub(crate) fn add_panel(&mut self, text: &str) -> usize {
-        let Some((header, rows)) = table(text) else { return 0 };
-        let mut columns: Vec<Option<usize>> = vec![None; header.len()];
-        let mut skipped = 0;
-
-        for row in rows {
-            let Some(time_ms) = time_ms(&row) else {
-                skipped += 1;
-                continue;
-            };
-            for ((cell, title), series) in row.iter().zip(&header).zip(&mut columns).skip(1) {
-                let Some((value, is_duration)) = parse_value(cell) else { continue };
-                *series = series.or_else(|| self.series_of_column(title, is_duration));
-                if let Some(series) = *series {
-                    self.push(series, (time_ms, value));
-                }
-            }
+    /// Adds the columns of a panel, which have these titles.
+    pub(crate) fn add_panel(&mut self, titles: &[String], rows: &[Row]) {
+        for (column, title) in titles.iter().enumerate() {
+            let values: Vec<(u64, (f64, &str))> = rows
+                .iter()
+                .filter_map(|row| Some((row.time_ms, parse_value(row.cells.get(column)?)?)))
+                .collect();
+            self.add_column(title, &values);
         }
-        skipped
+    }
+
+    /// Adds a column's times in milliseconds, each with its value and unit.
+    fn add_column(&mut self, title: &str, values: &[(u64, (f64, &str))]) {
+        // Zero is often written without a unit.
+        let nonzero = values.iter().filter(|(_, (value, _))| *value != 0.0);
+        let units: BTreeSet<&str> = nonzero.map(|(_, (_, unit))| *unit).collect();
+        if units.len() > 1 {
+            let units: Vec<String> = units.iter().take(3).map(|unit| format!("{unit:?}")).collect();
+            self.warn(format!(
+                "the column {title:?} mixes the units {}, so its values may not be comparable; \
+                 export it without \"Formatted data\"",
+                units.join(", ")
+            ));
+        }
+
+        let Some(series) = self.series_of_column(title, units.contains(SECONDS)) else { return };
+        for (time_ms, (value, _)) in values {
+            self.push(series, (*time_ms, *value));
+        }
     }
 
     fn series_of_column(&mut self, title: &str, is_duration: bool) -> Option<usize> {
@@ -137,5 +138,25 @@ impl Samples {
 
         labels.insert("__name__".to_owned(), title.to_owned());
         self.series_of(computed(is_duration), legend, labels)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prefix_scales_the_value_and_leaves_the_unit() {
+        for (cell, expected) in [
+            ("900 kB/s", (9e5, "B/s")),
+            ("45 MB/s", (4.5e7, "B/s")),
+            ("2 KiB", (2_048.0, "B")),
+            ("4.5 Mil", (4.5e6, "")),
+            ("1.5K ops/s", (1_500.0, "ops/s")),
+            ("250 ms", (0.25, "s")),
+            ("2 mins", (120.0, "s")),
+        ] {
+            assert_eq!(parse_value(cell), Some(expected), "{cell}");
+        }
     }
 }

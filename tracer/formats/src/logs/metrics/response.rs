@@ -13,12 +13,18 @@ use super::table::computed;
 /// Maximum number of buckets of a native histogram; Prometheus' clients default to 160.
 const NATIVE_BUCKETS_MAX: usize = 1_000;
 
+/// The label in which a query keeps the name of a metric, which PromQL's functions and `or` drop.
+pub const NAME_LABEL: &str = "raftlens_name";
+
 #[derive(Deserialize)]
 struct Response<'a> {
     #[serde(borrow)]
     data: Data<'a>,
     #[serde(default)]
     warnings: Vec<String>,
+    /// A VictoriaMetrics cluster sets this instead of a warning.
+    #[serde(default, rename = "isPartial")]
+    is_partial: bool,
 }
 
 #[derive(Deserialize)]
@@ -88,12 +94,21 @@ impl Samples {
             for warning in response.warnings {
                 self.warn_of_partial_answer(&warning);
             }
+            if response.is_partial {
+                self.warn_of_partial_answer("some storage nodes did not respond");
+            }
             self.add_result(response.data.result, name);
         }
         Ok(())
     }
 
-    fn add_result(&mut self, result: Vec<ResultSeries<'_>>, default_name: Option<&str>) {
+    fn add_result(&mut self, mut result: Vec<ResultSeries<'_>>, default_name: Option<&str>) {
+        for series in &mut result {
+            if let Some(name) = series.metric.remove(NAME_LABEL) {
+                series.metric.insert("__name__".to_owned(), name);
+            }
+        }
+
         // A histogram that is stored in both forms counts once.
         let classic: BTreeSet<Labels> = result.iter().map(|series| series.metric.clone()).collect();
 

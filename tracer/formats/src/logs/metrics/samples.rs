@@ -8,6 +8,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::dump::{self, Totals};
 use super::labels::{Labels, Target};
+use super::replicas;
 use super::table::{CONTAINER, Metric, OWN_ID, PANEL, known_containers, named};
 use super::target::TargetSeries;
 
@@ -33,6 +34,8 @@ pub(super) struct RawSeries {
     pub(super) label: String,
     /// The upper bound of a histogram's bucket, as it was first written.
     pub(super) bound: Option<String>,
+    /// Its labels without those of a replica, if it has any of these.
+    pub(super) replica_of: Option<Labels>,
     /// Times in milliseconds since the Unix epoch, which are 0 if unknown, with their values.
     pub(super) points: Vec<(u64, f64)>,
 }
@@ -75,7 +78,7 @@ impl Samples {
     }
 
     /// Notes why the samples are incomplete.
-    fn warn(&mut self, warning: String) {
+    pub(super) fn warn(&mut self, warning: String) {
         /// A server may repeat one problem in many words.
         const WARNINGS_MAX: usize = 5;
 
@@ -138,7 +141,15 @@ impl Samples {
         }
 
         let target = Target::from_labels(&key.1);
-        self.series.push(RawSeries { metric, target, label, bound, points: Vec::new() });
+        let replica_of = replicas::without_replica(&key.1);
+        self.series.push(RawSeries {
+            metric,
+            target,
+            label,
+            bound,
+            replica_of,
+            points: Vec::new(),
+        });
         self.index.insert(key, self.series.len() - 1);
         Some(self.series.len() - 1)
     }
@@ -159,27 +170,53 @@ impl Samples {
         self.series.get_mut(series).map(|series| series.points.push((time_ms, value))).is_some()
     }
 
-    /// Adds a span for each target. `range_ns` is the period that was asked for, if the samples
-    /// include a baseline around it.
-    pub fn finish(mut self, range_ns: Option<Range<u64>>, traces: &mut TraceSet) {
-        self.series.retain(|series| !series.points.is_empty());
-        self.series.iter_mut().for_each(|series| series.points.order_by_key(|(ms, _)| *ms));
-        if !self.series.iter().any(RawSeries::has_several_times) {
-            return dump::add_spans(&self.series, &self.member_ids, traces);
+    /// Removes the samples of a period, so that it can be read again at a shorter step.
+    #[doc(hidden)]
+    pub fn remove(&mut self, period_ms: &Range<u64>) {
+        for series in &mut self.series {
+            series.points.retain(|(ms, _)| !period_ms.contains(ms));
         }
+        self.count = self.series.iter().map(|series| series.points.len()).sum();
+    }
+
+    /// Returns the series of each target. `range_ns` is as for [`finish`](Self::finish).
+    #[doc(hidden)]
+    pub fn by_target(
+        &mut self,
+        range_ns: Option<Range<u64>>,
+    ) -> impl Iterator<Item = TargetSeries> {
+        self.series.iter_mut().for_each(|series| series.points.order_by_key(|(ms, _)| *ms));
+        replicas::deduplicate(&mut self.series);
 
         let mut by_target: BTreeMap<(&Target, &str), Vec<&RawSeries>> = BTreeMap::new();
-        for series in &self.series {
+        let is_used =
+            |series: &&RawSeries| !series.points.is_empty() && !series.metric.is_for_dumps;
+        for series in self.series.iter().filter(is_used) {
             by_target.entry((&series.target, &series.metric.store)).or_default().push(series);
         }
 
-        for ((target, kind), series) in by_target {
-            let mut timed = TargetSeries::new(kind, target, &series);
-            timed.member_id = self.member_ids.get(target).cloned().unwrap_or_default();
-            timed.range_ns.clone_from(&range_ns);
-            timed.warnings.extend(self.warnings.iter().cloned());
-            Totals::from_series(&timed).add_timed_span(&timed, traces);
+        let (member_ids, warnings) = (&self.member_ids, &self.warnings);
+        by_target.into_iter().map(move |((target, kind), series)| TargetSeries {
+            member_id: member_ids.get(target).cloned().unwrap_or_default(),
+            range_ns: range_ns.clone(),
+            warnings: warnings.iter().cloned().collect(),
+            ..TargetSeries::new(kind, target, &series)
+        })
+    }
+
+    /// Adds a span for each target. `range_ns` is the period that was asked for, if the samples
+    /// include a baseline around it.
+    pub fn finish(mut self, range_ns: Option<Range<u64>>, traces: &mut TraceSet) {
+        if self.series.iter().any(RawSeries::has_several_times) {
+            for timed in self.by_target(range_ns) {
+                Totals::from_series(&timed).add_timed_span(&timed, traces);
+            }
+            return;
         }
+
+        replicas::deduplicate(&mut self.series);
+        self.series.retain(|series| !series.points.is_empty());
+        dump::add_spans(&self.series, &self.member_ids, traces);
     }
 }
 
@@ -190,8 +227,9 @@ impl RawSeries {
     }
 
     fn has_several_times(&self) -> bool {
-        let ends = self.points.first().zip(self.points.last());
-        ends.is_some_and(|((first_ms, _), (last_ms, _))| 0 < *first_ms && first_ms < last_ms)
+        let times_ms = || self.points.iter().map(|(ms, _)| *ms);
+        let ends = times_ms().min().zip(times_ms().max());
+        ends.is_some_and(|(first_ms, last_ms)| 0 < first_ms && first_ms < last_ms)
     }
 }
 

@@ -42,6 +42,10 @@ pub struct Metric {
     pub by: Option<String>,
     /// A label, and the start of the values that are kept.
     pub only: Option<(String, String)>,
+    /// Whether it is kept only from a dump, because it has too many series to read over time.
+    #[serde(default)]
+    #[doc(hidden)]
+    pub is_for_dumps: bool,
     scale: Option<f64>,
 }
 

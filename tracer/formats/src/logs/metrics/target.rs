@@ -12,8 +12,8 @@ use super::table::{Metric, Worst};
 /// The span attribute that has a [`TargetSeries`] as JSON.
 pub const SERIES: &str = "log.series";
 
-/// Maximum number of times per target; a day of scrapes is merged to one per minute.
-const TIMES_MAX: usize = 1_500;
+/// Maximum number of times per target, beyond which samples are merged: a day of scrapes every 15 s.
+const TIMES_MAX: usize = 6_000;
 
 /// The series of one store in one process, or of one container or host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
