@@ -1,11 +1,11 @@
 //! `slow` on a real Prometheus.
 
 use std::fmt::Write as _;
-use std::io::Write as _;
+use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::process::{Command, Output};
 
-use raftlens_test_support::etcd_metrics::{Fault, Recording, START_S};
+use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use raftlens_test_support::prometheus::Prometheus;
 use serde_json::Value;
 
@@ -100,6 +100,73 @@ fn clusters_in_one_job_are_reported_apart_with_valid_promql() {
         let answer = command.output().unwrap();
         assert!(String::from_utf8_lossy(&answer.stdout).contains("=>"), "{query}: {answer:?}");
     }
+}
+
+#[test]
+#[ignore = "needs prometheus: make test-prometheus"]
+fn a_long_range_keeps_short_incidents_apart() {
+    let event = |(index, fault): (u64, Fault)| {
+        let start_s = 1_200 + 240 * index;
+        Event { fault, member: 3, period_s: start_s..start_s + 90 }
+    };
+    let faults = [Fault::SlowDisk, Fault::Throttling, Fault::LargeWrites];
+    let run = Recording {
+        others: (0..).zip(faults).map(event).collect(),
+        seconds: 2_400,
+        ..Recording::new(Fault::None)
+    };
+    let directory = tempfile::tempdir().unwrap();
+    let server = Prometheus::start(directory.path(), "{}", |out| run.write(out));
+
+    // One step of this week is longer than the time from one incident to the next.
+    let report = report(
+        &server.url(),
+        &["--since", "2026-02-25T00:00:00Z", "--until", "2026-03-04T00:00:00Z"],
+    );
+    let mut found = findings(&report);
+    found.sort_unstable();
+    assert_eq!(found, [("disk_sync", "cp3"), ("large_write", "cp3"), ("runtime_stall", "cp3")]);
+}
+
+#[test]
+#[ignore = "needs prometheus: make test-prometheus"]
+fn replicas_count_once_and_other_grpc_servers_are_no_members() {
+    let text = Recording::new(Fault::Quota).text();
+    let directory = tempfile::tempdir().unwrap();
+    let server = Prometheus::start(directory.path(), "{}", |out| {
+        for replica in 0..2 {
+            out.write_all(
+                text.replace("{job=", &format!("{{prometheus_replica=\"{replica}\",job="))
+                    .as_bytes(),
+            )?;
+        }
+        (0..250).try_for_each(|pod| {
+            let labels =
+                format!(r#"job="shop",instance="10.1.0.{pod}:90",grpc_service="shop.Cart""#);
+            writeln!(out, "grpc_server_msg_received_total{{{labels}}} 1 {}", START_S + 900)
+        })
+    });
+
+    let report = report(&server.url(), &RANGE);
+    assert_eq!(findings(&report), [("out_of_space", "")]);
+    assert_eq!(report["measured"].as_array().unwrap().len(), 3);
+}
+
+#[test]
+fn a_server_that_demands_a_token_gets_the_variable_to_set() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/prometheus", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let _ = stream.read(&mut [0; 1 << 16]);
+            let _ = stream.write_all(
+                b"HTTP/1.1 401 Unauthorized\r\nConnection: close\r\nContent-Length: 0\r\n\r\n",
+            );
+        }
+    });
+
+    let stderr = String::from_utf8(slow(&url, &[]).stderr).unwrap();
+    assert!(stderr.contains("RAFTLENS_PROMETHEUS_HEADERS"), "{stderr}");
 }
 
 #[test]

@@ -40,8 +40,8 @@ fn tikv_line(time: &str, rest: &str) -> String {
 fn the_metrics_of_the_api_server_name_the_slow_layer() {
     for (metric, label, expected) in [
         ("flowcontrol_request_wait", "priority_level", "in priority level low"),
-        ("admission_webhook_admission", "name", "admission: slow admission webhook low"),
-        ("authorization_webhook", "name", "authorization: slow authorization webhook low"),
+        ("admission_webhook_admission", "name", "admission: slow admission webhook low: 400 ms"),
+        ("authorization_webhook", "name", "authorization: slow authorization webhook low: 400 ms"),
     ] {
         let dump = |seconds: f64| {
             let name = format!("apiserver_{metric}_duration_seconds");

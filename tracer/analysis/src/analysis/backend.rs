@@ -6,6 +6,7 @@ use raftlens_model::TraceSet;
 use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
 
+pub use crate::detect::metrics::suspects::suspect_periods;
 pub use crate::detect::services::census::{
     Census, CountedFinding, MatchCounts, SLOW_MIN, SLOW_RATIO_MIN, is_mostly_slow,
 };

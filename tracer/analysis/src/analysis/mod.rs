@@ -138,7 +138,7 @@ impl Analysis {
     }
 
     fn new(mut totals: Totals, index: Option<Index>, options: &Options) -> Analysis {
-        let logs = totals.log_report();
+        let logs = report::merge::Merged::of(&totals);
         let (mut report, mut requests) = (Report::default(), Vec::new());
 
         if !options.is_baseline {
@@ -167,6 +167,7 @@ impl Analysis {
             }
         }
 
+        let logs = logs.map(|merged| merged.details);
         Analysis {
             report,
             requests,

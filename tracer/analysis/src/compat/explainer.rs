@@ -171,6 +171,6 @@ impl Explained {
 
     /// Returns the report: where the time went, and the causes of slow and failed requests.
     pub fn report(&self) -> Report {
-        crate::report::build(self, self.log_report().as_ref())
+        crate::report::build(self, crate::report::merge::Merged::of(self).as_ref())
     }
 }

@@ -7,12 +7,13 @@
 //! |---|---|---|
 //! | `raft/` | the spans of all stores | follows the dominant wait to what blocked it |
 //! | `logs/` | slow requests and events of nodes | weighs the events around each request |
-//! | `metrics/` | time series of members and their hosts | finds the most upstream change; `logs/` asks it first |
+//! | `metrics/` | time series and dumps of members and their hosts | finds the most upstream change that passes the tests in `causality.rs` |
 //! | `services/` | many requests of any service | compares slow requests with the others |
 //!
 //! `store/` classifies and adds up the reads and writes for the first two. No detector replaces the
 //! result of another: all findings go to the ranking of the next stage.
 
+pub(crate) mod causality;
 pub(crate) mod logs;
 pub(crate) mod metrics;
 pub(crate) mod raft;

@@ -7,7 +7,6 @@ use crate::detect::services::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::window::open_traces::Overflow;
-use crate::results::logs::LogReport;
 use crate::stats::regression_gate::WorseThan;
 
 /// The totals and findings of the detectors, before they are ranked.
@@ -35,12 +34,6 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Collects the findings in logs and metrics; `None` if the input has neither.
-    pub(crate) fn log_report(&self) -> Option<LogReport> {
-        let has_logs = !self.reads.logs().is_empty() || self.reads.logged + self.writes.logged > 0;
-        has_logs.then(|| LogReport::new(self.reads.logs(), self.writes.logs()))
-    }
-
     /// Compares the requests with the baseline `baseline`, and includes what changed in the
     /// [report](Self::report). Raft reads keep the thresholds that they were judged by.
     pub fn compare_with(&mut self, baseline: &Totals) {

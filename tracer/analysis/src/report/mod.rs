@@ -1,6 +1,6 @@
 //! Stage 4: makes one report of what the detectors propose.
 //!
-//! It gets their totals and findings. It decides the order of the findings (`rank.rs`), which budget
+//! It gets their totals and findings. It decides the order of the findings (`merge.rs`, `rank.rs`), which budget
 //! rows and requests each one belongs to, and what an export can still claim (`exports.rs`).
 //!
 //! Every source of evidence adds to the report, and none replaces another. Choosing the "best" source
@@ -8,25 +8,26 @@
 
 pub(crate) mod catalog;
 pub(crate) mod exports;
+pub(crate) mod merge;
 mod rank;
 
 use std::collections::BTreeSet;
 
 use raftlens_model::TraceId;
 
+use crate::detect::store;
 use crate::detect::totals::Totals;
-use crate::detect::{logs, store};
+use crate::report::merge::Merged;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;
 use crate::results::confidence::Confidence;
-use crate::results::finding::Basis;
+use crate::results::finding::{Basis, Finding};
 use crate::results::gap::GapKind;
-use crate::results::logs::LogReport;
 use crate::results::report::{Report, Scope};
 use crate::stats::bursts::period_ns;
 
 /// Builds the report. `logged` has the findings in the logs and metrics of `totals`, if it has any.
-pub(crate) fn build(totals: &Totals, logged: Option<&LogReport>) -> Report {
+pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
     let Totals { reads, writes, paths, .. } = totals;
     if let Some(report) = &paths.source_report {
         return report.clone();
@@ -34,7 +35,7 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LogReport>) -> Report {
 
     let mut findings = rank::rank([
         store::findings::findings(reads, writes),
-        logged.map(logs::findings::findings).unwrap_or_default(),
+        logged.map(|merged| merged.findings.clone()).unwrap_or_default(),
         paths.reasons().findings.clone(),
     ]);
 
@@ -72,9 +73,19 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
     for request in requests.iter_mut().filter(|request| request.class >= Class::Slow) {
         let Some(explanation) = request.explanation() else { continue };
         let basis = if request.is_logged() { Basis::LoggedRequests } else { Basis::Traces };
-        let own = report.findings.iter().position(|finding| {
+        let has_cause = |finding: &Finding| {
             finding.cause.is_some() && finding.label == explanation.label && finding.basis == basis
-        });
+        };
+
+        // Metrics tell two faults with one cause apart.
+        let is_same_place = |finding: &Finding| {
+            has_cause(finding)
+                && finding.measured.is_some()
+                && finding.at_fault == explanation.at_fault
+        };
+        let findings = &report.findings;
+        let own =
+            findings.iter().position(is_same_place).or_else(|| findings.iter().position(has_cause));
         let Some(index) = own else { continue };
 
         request.findings.push(index);

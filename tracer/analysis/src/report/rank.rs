@@ -94,7 +94,7 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
     else {
         return;
     };
-    if !named.is_guideline() {
+    if !named.is_of_dumps() {
         weighted[at].0 = weighted[at].0.max(weighted[traced].0);
         return;
     }
@@ -111,7 +111,7 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
 fn is_same_time(named: &Finding, traced: &Finding) -> bool {
     let is_concurrent = match named.basis {
         Basis::LoggedRequests => overlap(named, traced),
-        Basis::Metrics if !named.is_guideline() => overlap(named, traced),
+        Basis::Metrics if !named.is_of_dumps() => overlap(named, traced),
         Basis::Metrics => {
             matches!(
                 named.cause,

@@ -102,6 +102,12 @@ pub enum MetricCause {
     LeaseExpiry,
     /// A client downloaded a snapshot of the database.
     Backup,
+    /// A member lacked memory, and read its data from disk again and again.
+    MemoryPressure,
+    /// The members restarted one at a time.
+    RollingRestart,
+    /// Clients sent many more transactions, most of which wrote nothing.
+    TxnConflicts,
 }
 
 impl MetricCause {
@@ -116,6 +122,9 @@ impl MetricCause {
             MetricCause::WatchLoad => "watch_load",
             MetricCause::LeaseExpiry => "lease_expiry",
             MetricCause::Backup => "backup",
+            MetricCause::MemoryPressure => "memory_pressure",
+            MetricCause::RollingRestart => "rolling_restart",
+            MetricCause::TxnConflicts => "txn_conflicts",
         }
     }
 }

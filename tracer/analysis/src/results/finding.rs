@@ -210,8 +210,15 @@ impl Finding {
         Finding { kind, label, cause: Some(cause), headline, confidence, ..Finding::empty() }
     }
 
-    /// Whether it rests on metrics without time, and so shows no slow request.
+    /// Whether it rests only on a metric above its guideline, and so shows no slow request.
     pub(crate) fn is_guideline(&self) -> bool {
+        let is_guideline = |incident: &Arc<MeasuredIncident>| incident.is_guideline;
+        self.basis == Basis::Metrics
+            && self.measured.as_ref().map_or(self.is_of_dumps(), is_guideline)
+    }
+
+    /// Whether it rests only on metrics without time.
+    pub(crate) fn is_of_dumps(&self) -> bool {
         self.basis == Basis::Metrics && self.windows_ns.is_empty()
     }
 

@@ -44,6 +44,8 @@ pub struct LogReport {
     pub warnings: Vec<WarningGroup>,
     /// The clusters whose metrics have time.
     pub(crate) clusters: Vec<MeasuredCluster>,
+    /// Whether a dump counts slow or failed operations.
+    pub(crate) has_troubled_dump: bool,
 }
 
 /// One cause, with the requests or events that it explains.
@@ -66,8 +68,6 @@ pub struct LogFinding {
     pub(crate) waits: Vec<(WaitState, ArcStr)>,
     /// The times of its requests or, without any, of its events.
     pub(crate) bursts: Bursts,
-    /// The incident in metrics that it is, or that it explains.
-    pub(crate) measured: Option<Arc<MeasuredIncident>>,
 }
 
 /// Warnings or errors of one template that no message table has.

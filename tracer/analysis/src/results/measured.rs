@@ -1,14 +1,16 @@
-//! What the time series of a cluster show: its incidents, and the curves that a timeline draws.
+//! What the metrics of a cluster show: its incidents, and the curves that a timeline draws.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use raftlens_model::ArcStr;
 
+use crate::results::causality::{Outcomes, Rejected};
 use crate::results::cause::Cause;
 use crate::results::changes::{Change, MetricCause, Unit};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::logs::Alternative;
 use crate::results::place::Place;
 
 /// The metrics of one cluster. All values are finite, so equality is total.
@@ -17,16 +19,16 @@ pub(crate) struct MeasuredCluster {
     pub(crate) store: ArcStr,
     /// What tells it from other clusters of the store; empty if there are none.
     pub(crate) name: String,
-    pub(crate) members: Vec<ArcStr>,
+    pub(crate) members: Vec<MeasuredMember>,
     /// The analyzed period that has samples; `None` for dumps, which have no time.
     pub(crate) period_ns: Option<Range<u64>>,
-    /// The latency of requests, during the largest incident if there is one.
+    /// The latency of requests, during the first incident if there is one.
     pub(crate) latency: Option<LatencyChange>,
     /// The number of failed requests in the period, if failures are counted.
     pub(crate) failed: Option<u64>,
     /// Whether the latency of the members' disks is measured.
     pub(crate) has_devices: bool,
-    /// The incidents, the largest first.
+    /// The incidents, the most [urgent](MeasuredIncident::urgency) first.
     pub(crate) incidents: Vec<Arc<MeasuredIncident>>,
     /// What the metrics lack, and changes that are too small for a finding.
     pub(crate) notes: Vec<String>,
@@ -43,6 +45,18 @@ impl MeasuredCluster {
     }
 }
 
+/// The figures of one member in the analyzed period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MeasuredMember {
+    pub(crate) name: ArcStr,
+    /// Its latencies, their tails and its counters of trouble, each as text.
+    pub(crate) facts: Vec<String>,
+    /// Whether any of these shows slow or failed requests.
+    pub(crate) has_trouble: bool,
+    /// Whether a latency of its disk exceeds a guideline; `None` if its fsyncs were not measured.
+    pub(crate) has_slow_disk: Option<bool>,
+}
+
 /// A statistic of request latency, in seconds.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct LatencyChange {
@@ -52,26 +66,67 @@ pub(crate) struct LatencyChange {
     pub(crate) during: f64,
 }
 
-/// One cause in metrics, with the episodes in which it acted.
+/// When an incident ended, relative to the end of the analyzed period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Recency {
+    Past,
+    JustEnded,
+    Ongoing,
+}
+
+/// One period in which requests suffered from one cause.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct MeasuredIncident {
+    /// The number of its finding, which the incidents of one cluster, cause and place share.
+    pub(crate) finding: usize,
     pub(crate) store: ArcStr,
+
+    // What.
     pub(crate) cause: Cause,
     pub(crate) kind: Option<MetricCause>,
-    pub(crate) confidence: Confidence,
+    pub(crate) label: &'static str,
     pub(crate) headline: String,
-    pub(crate) at_fault: Vec<Place>,
     /// Whether the cause is itself a symptom of something that the metrics do not show.
     pub(crate) is_symptom: bool,
-    /// The episodes in time order; none for dumps.
-    pub(crate) windows_ns: Vec<Range<u64>>,
+    /// Whether it rests on a value that is too high for any cluster, and on no change.
+    pub(crate) is_guideline: bool,
+
+    // Where and when.
+    pub(crate) at_fault: Vec<Place>,
+    /// The members in those places, the most suspect first.
+    pub(crate) members: Vec<ArcStr>,
+    /// `None` for dumps.
+    pub(crate) period_ns: Option<Range<u64>>,
+    pub(crate) recency: Recency,
+
+    // How much.
     /// The latency above the baseline, summed over all requests, in nanoseconds.
     pub(crate) excess_ns: u64,
-    /// The changes in the largest episode, the most upstream first.
+    /// The same, with a timeout for each failed request.
+    pub(crate) harm_ns: u64,
+    /// The longest request that it can explain, in nanoseconds.
+    pub(crate) reach_ns: u64,
+    pub(crate) latency: Option<LatencyChange>,
+    /// The number of failed requests, if failures are counted.
+    pub(crate) failed: Option<u64>,
+
+    // How sure.
+    pub(crate) confidence: Confidence,
+    /// The tests of its cause; `None` without one.
+    pub(crate) outcomes: Option<Outcomes>,
+    /// The more upstream candidates that failed a test.
+    pub(crate) rejected: Vec<Rejected>,
+    /// Other causes that look the same in these metrics.
+    pub(crate) alternatives: Vec<Alternative>,
+
+    // Evidence and advice.
+    /// The changes, the most upstream first.
     pub(crate) changes: Vec<Change>,
     /// The changes that show the cause, as text.
     pub(crate) evidence: Vec<Evidence>,
     pub(crate) notes: Vec<String>,
+    /// The key of the store's advice, which applies if `help` is empty.
+    pub(crate) topic: &'static str,
     pub(crate) help: Vec<String>,
     pub(crate) plot: Option<Plot>,
 }
@@ -79,11 +134,29 @@ pub(crate) struct MeasuredIncident {
 impl Eq for MeasuredIncident {}
 
 impl MeasuredIncident {
-    /// Returns whether both are one incident, without comparing their curves.
-    pub(crate) fn is_same(&self, other: &MeasuredIncident) -> bool {
-        (&self.headline, &self.windows_ns, &self.evidence)
-            == (&other.headline, &other.windows_ns, &other.evidence)
+    /// Returns its rank: what is going on comes first, and then what did the most harm.
+    pub(crate) fn urgency(&self) -> (Recency, u64) {
+        (self.recency, self.harm_ns)
     }
+
+    /// Returns whether it names what changed, so that logged requests and events are its symptoms.
+    pub(crate) fn is_root_cause(&self) -> bool {
+        !self.is_symptom && !self.is_guideline
+    }
+
+    /// Returns whether a period is in or near it. Dumps may cover any time.
+    pub(crate) fn is_near(&self, period_ns: &Range<u64>) -> bool {
+        self.period_ns.as_ref().is_none_or(|own_ns| is_near(own_ns, period_ns))
+    }
+}
+
+/// Returns whether something that was logged in `logged_ns` belongs to an incident in `incident_ns`.
+pub(crate) fn is_near(incident_ns: &Range<u64>, logged_ns: &Range<u64>) -> bool {
+    /// A request is counted when it ends, and etcd gives up on it after this many nanoseconds.
+    const NEAR_NS: u64 = 7_000_000_000;
+
+    incident_ns.start.saturating_sub(NEAR_NS) <= logged_ns.end
+        && logged_ns.start <= incident_ns.end.saturating_add(NEAR_NS)
 }
 
 /// The curves of a timeline: a symptom on top, and one signal in each member's lane.

@@ -4,6 +4,7 @@
 
 pub(crate) mod backend_finding;
 pub(crate) mod budget;
+pub(crate) mod causality;
 pub(crate) mod cause;
 pub(crate) mod changes;
 pub(crate) mod confidence;

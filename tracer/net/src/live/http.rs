@@ -4,7 +4,7 @@ use std::env;
 use std::io::Read;
 use std::time::Duration;
 
-use raftlens_http::header::{ACCEPT, HeaderMap, HeaderValue};
+use raftlens_http::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue};
 use raftlens_http::{
     BlockingClient, Body, Bytes, Certificates, Error, InvalidHeader, Method, Options, Request,
     Response, Url, parse_headers,
@@ -46,6 +46,18 @@ impl Http {
     pub(super) fn post(&self, url: &Url, body: String) -> Result<Response<Body>, Error> {
         let mut request = self.request(url, body.into())?;
         *request.method_mut() = Method::POST;
+        self.client.send_with_retries(request)
+    }
+
+    /// Sends the query string of a URL as a form, for a query that changes nothing on the server.
+    pub(super) fn post_form(&self, url: &Url) -> Result<Response<Body>, Error> {
+        let (form, mut url) = (url.query().unwrap_or_default().to_owned(), url.clone());
+        url.set_query(None);
+
+        let mut request = self.request(&url, form.into())?;
+        *request.method_mut() = Method::POST;
+        let kind = HeaderValue::from_static("application/x-www-form-urlencoded");
+        request.headers_mut().insert(CONTENT_TYPE, kind);
         self.client.send_with_retries(request)
     }
 

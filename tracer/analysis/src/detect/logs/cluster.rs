@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_formats::logs::metrics::TargetSeries;
+use raftlens_formats::logs::metrics::{PANEL, TargetSeries};
 use raftlens_formats::logs::{EventKind, rank};
 use raftlens_model::duration::write_duration;
 use raftlens_model::sketch::Sketch;
@@ -15,7 +15,6 @@ use super::events::{Event, Window};
 use super::hashicorp::{self, Problem};
 use super::members::Members;
 use super::memo::Memo;
-use super::metrics::Metrics;
 use super::node_log::NodeLog;
 use super::nodes::Nodes;
 use super::summary::Summary;
@@ -23,9 +22,11 @@ use super::tables;
 use super::verdict::only_heartbeat_sender;
 use super::waits_of_node::WaitsOfNodes;
 use crate::account::logs::details::{Detail, Details};
-use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, TIKV};
+use crate::account::logs::{HASHICORP, KUBERNETES, LIBRARIES};
 use crate::detect::metrics::join::Scraped;
 use crate::detect::metrics::member::Cluster;
+use crate::detect::metrics::snapshots::Snapshots;
+use crate::detect::metrics::store_of_panel;
 use crate::results::evidence::{NodeName, resource_text};
 use crate::results::measured::MeasuredCluster;
 
@@ -36,7 +37,7 @@ const MIN_CLOCK_OFFSET_NS: u64 = 1_500_000_000;
 pub struct Logs {
     nodes: Nodes,
     pub(super) dumps: Dumps,
-    /// The time series of each target, and the clusters that they were joined to.
+    /// The time series of each target, and the clusters that they and the dumps were joined to.
     pub(super) scraped: Vec<Scraped>,
     pub(super) clusters: Vec<Cluster>,
     pub(super) measured: Memo<Vec<MeasuredCluster>>,
@@ -103,7 +104,9 @@ impl Logs {
             return self.scraped.push(Scraped { file: name.file, series });
         }
         if kind == Happening::Measured {
-            let metrics = Metrics::parse(span.text(Key::LogMetrics).map_or("", |text| text));
+            let snapshots = Snapshots::parse(span.text(Key::LogMetrics).map_or("", |text| text));
+            let store =
+                if *store == *PANEL { store_of_panel(snapshots.legends()).into() } else { store };
             let stem = dump_stem(&name.name);
             let name =
                 NodeName { name: if stem.is_empty() { name.name } else { stem.clone() }, ..name };
@@ -112,8 +115,8 @@ impl Logs {
                 store,
                 member: member(),
                 stem,
-                metrics,
-                is_timed: false,
+                snapshots: Some(snapshots),
+                position: None,
             });
         }
         let event = Event {
@@ -147,27 +150,8 @@ impl Logs {
         logs.any(|log| log.start_ns <= to_ns && log.end_ns >= from_ns)
     }
 
-    /// Returns whether the input has a log or metrics of etcd.
-    pub(super) fn has_etcd(&self) -> bool {
-        self.all().any(NodeLog::is_etcd) || self.dumps.find(By::Store, ETCD).next().is_some()
-    }
-
     pub(super) fn dumps(&self) -> &[Dump] {
         self.dumps.all()
-    }
-
-    /// Returns the dumps whose guidelines can be findings by themselves. An incident in the metrics
-    /// says more. etcd logs every slow request, so its log overrules them too; TiKV and the API server
-    /// do not log every wait.
-    pub(super) fn undisputed_dumps(&self) -> impl Iterator<Item = &Dump> {
-        let has_etcd_log = self.all().any(NodeLog::is_etcd);
-        self.dumps().iter().filter(move |dump| {
-            let is_etcd = ![TIKV, KUBERNETES].contains(&&*dump.store);
-            let is_overruled = |cluster: &MeasuredCluster| {
-                !cluster.incidents.is_empty() || is_etcd && cluster.has_more_than_guidelines()
-            };
-            !(is_etcd && has_etcd_log || self.measured_cluster(dump).is_some_and(is_overruled))
-        })
     }
 
     /// Returns a node's metrics: the dump has its member ID, or its name in the file name.
@@ -192,25 +176,6 @@ impl Logs {
             .find(|(_, dump)| dump.member.is_empty() && dump.store == node.store)?;
         let mut neighbours = self.all().filter(|other| directory(&other.name.name) == Some(own));
         neighbours.nth(1).is_none().then_some(beside)
-    }
-
-    /// Returns the dump with this name.
-    pub(super) fn dump_named(&self, name: &NodeName) -> Option<&Dump> {
-        self.dumps.find(By::Name, &name.name).map(|(_, dump)| dump).find(|dump| dump.name == *name)
-    }
-
-    /// Summarizes each metrics dump in a line.
-    pub fn measured_lines(&self) -> Vec<String> {
-        let line = |dump: &Dump| {
-            let parts = dump.describe(self);
-            let text = match (dump.metrics.is_empty(), parts.is_empty()) {
-                (true, _) => "has none of the Raft metrics that raftlens uses".to_owned(),
-                (false, true) => "no disk, network or read path latencies".to_owned(),
-                (false, false) => parts.join("; "),
-            };
-            format!("{}: {text}", dump.name.name)
-        };
-        self.dumps().iter().map(line).collect()
     }
 
     /// Returns whether neither a log nor metrics were read.
@@ -256,7 +221,7 @@ impl Logs {
             // Vault's dump has the id by which its peers call it.
             let by_id = (*dump.store == *HASHICORP && !dump.member.is_empty())
                 .then(|| self.members.name(&dump.member));
-            if let Some(name) = node.or(by_id).filter(|_| !dump.is_timed) {
+            if let Some(name) = node.or(by_id).filter(|_| dump.snapshots.is_some()) {
                 self.dumps.rename(at, name);
             }
         }
@@ -283,6 +248,7 @@ impl Logs {
         self.nodes.reindex();
         self.join_series();
         self.name_dumps();
+        self.join_dumps();
         self.measured = Memo::default();
         self.problems = Memo::default();
         let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };

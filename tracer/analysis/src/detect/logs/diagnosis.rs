@@ -70,8 +70,8 @@ impl Diagnosis {
 
     /// Returns the term in reports. `Cause` is exhaustive, and has one variant for both access checks.
     pub(crate) fn label(&self) -> &'static str {
-        if let Some(kind) = self.incident.as_ref().and_then(|incident| incident.kind) {
-            return kind.as_str();
+        if let Some(incident) = &self.incident {
+            return incident.label;
         }
         self.topic.filter(|topic| *topic == AUTHORIZATION).unwrap_or(self.cause.as_str())
     }
@@ -197,19 +197,13 @@ impl Diagnosis {
 ///
 /// The most direct evidence wins, and of equals the earliest candidate, so callers list causes before
 /// their symptoms. Equally supported causes become alternatives, and then none counts as confirmed.
-/// The winner also cites the metrics of other rules for the same cause on the same member.
 pub(super) fn weigh(mut candidates: Vec<Diagnosis>) -> Option<Diagnosis> {
     let confidence = candidates.iter().map(|candidate| candidate.confidence).max()?;
-    let mut best = candidates
+    let best = candidates
         .remove(candidates.iter().position(|candidate| candidate.confidence == confidence)?);
-    let mut rivals = Vec::new();
-    for other in candidates {
-        if other.cause != best.cause {
-            rivals.extend((other.confidence == confidence).then_some(other.cause));
-        } else if other.members == best.members {
-            best = best.cite(other.evidence.into_iter().filter(|cited| cited.line == 0));
-        }
-    }
+    let equals = candidates.iter().filter(|other| other.confidence == confidence);
+    let rivals: Vec<Cause> =
+        equals.map(|other| other.cause).filter(|cause| *cause != best.cause).collect();
     Some(if rivals.is_empty() { best } else { best.at_most(Confidence::Likely).or(rivals) })
 }
 

@@ -1,17 +1,11 @@
-//! The metrics of each node, indexed so that thousands of dumps take linear time.
+//! The nodes that have metrics, indexed so that thousands of dumps take linear time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::ArcStr;
 
-use super::cluster::Logs;
-use super::metrics::Metrics;
-use super::{etcd_metrics, hashicorp, kube_metrics, tikv_metrics};
-use crate::account::logs::{HASHICORP, KUBERNETES, TIKV};
-use crate::results::cause::Cause;
-use crate::results::confidence::Confidence;
+use crate::detect::metrics::snapshots::Snapshots;
 use crate::results::evidence::{Evidence, NodeName};
-use crate::results::logs::Diagnosis;
 
 /// The words in file names that tell two dumps of one node apart.
 const DUMP_WORDS: [&str; 10] =
@@ -25,41 +19,15 @@ pub(super) struct Dump {
     pub(super) member: ArcStr,
     /// The name that its file or its `instance` label gives to the node.
     pub(super) stem: ArcStr,
-    pub(super) metrics: Metrics,
-    /// Whether these are the totals of time series in the selected period.
-    pub(super) is_timed: bool,
+    /// `None` if it has time series.
+    pub(super) snapshots: Option<Snapshots>,
+    /// The indices of its cluster and of itself among the members; `None` if it is in no cluster.
+    pub(super) position: Option<(usize, usize)>,
 }
 
 impl Dump {
     pub(super) fn cite(&self, text: String) -> Evidence {
         Evidence::from_metrics(&self.name, text)
-    }
-
-    /// Returns what the metrics alone show, with the latency in nanoseconds that it causes.
-    pub(super) fn diagnose(&self, logs: &Logs) -> Option<(Diagnosis, u64)> {
-        let (diagnosis, ns) = match &*self.store {
-            TIKV => tikv_metrics::diagnose(self),
-            KUBERNETES => kube_metrics::diagnose(self, logs.has_etcd()),
-            _ => etcd_metrics::diagnose(self, logs),
-        }?;
-
-        // The time series have shown no change, so a slow percentile is weak evidence.
-        let limit = if self.is_timed && diagnosis.cause == Cause::DiskSync {
-            Confidence::Possible
-        } else {
-            Confidence::Confirmed
-        };
-        Some((diagnosis.at_most(limit).on(&self.name.name), ns))
-    }
-
-    /// Summarizes the metrics, one part per latency.
-    pub(super) fn describe(&self, logs: &Logs) -> Vec<String> {
-        match &*self.store {
-            TIKV => tikv_metrics::describe(&self.metrics),
-            HASHICORP => hashicorp::describe(logs, self),
-            KUBERNETES => kube_metrics::describe(&self.metrics),
-            _ => etcd_metrics::describe(&self.metrics),
-        }
     }
 
     fn is_same_node(&self, other: &Dump) -> bool {
@@ -119,20 +87,18 @@ impl Dumps {
     pub(super) fn add(&mut self, new: Dump) {
         let candidates = self.find(By::Member, &new.member).chain(self.find(By::Stem, &new.stem));
         let known = candidates
-            .filter(|(_, dump)| !dump.is_timed && dump.is_same_node(&new))
+            .filter(|(_, dump)| dump.snapshots.is_some() && dump.is_same_node(&new))
             .map(|(at, _)| at)
             .min();
-        if let Some(at) = known {
-            let metrics = &mut self.all[at].metrics;
-            *metrics = std::mem::take(metrics).between(new.metrics);
-            return;
+        match known.and_then(|at| self.all[at].snapshots.as_mut()) {
+            Some(snapshots) => snapshots.add(new.snapshots.unwrap_or_default()),
+            None => self.push(new),
         }
-        self.push(new);
     }
 
-    /// Replaces the totals of time series.
+    /// Replaces the nodes that have time series.
     pub(super) fn replace_timed(&mut self, timed: Vec<Dump>) {
-        let untimed = std::mem::take(self).all.into_iter().filter(|dump| !dump.is_timed);
+        let untimed = std::mem::take(self).all.into_iter().filter(|dump| dump.snapshots.is_some());
         untimed.chain(timed).for_each(|dump| self.push(dump));
     }
 
@@ -156,6 +122,11 @@ impl Dumps {
     pub(super) fn rename(&mut self, at: usize, name: ArcStr) {
         self.add_key(By::Name, &name, at);
         self.all[at].name.name = name;
+    }
+
+    /// Notes where a dump is among the members of the clusters.
+    pub(super) fn place(&mut self, at: usize, position: (usize, usize)) {
+        self.all[at].position = Some(position);
     }
 
     fn add_key(&mut self, by: By, key: &str, at: usize) {

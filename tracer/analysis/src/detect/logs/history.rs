@@ -26,7 +26,7 @@ impl Logs {
         for dump in self.dumps() {
             if let Some(member) = history.place(&Place::Node(dump.name.name.to_string())) {
                 member.product = dump.store.clone();
-                member.metrics = dump.describe(self);
+                member.metrics = self.facts_of(dump).to_vec();
             }
         }
 

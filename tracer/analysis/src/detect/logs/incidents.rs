@@ -111,17 +111,13 @@ pub(crate) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
                 &event,
             ))
         }));
-        found.extend(logs.undisputed_dumps().filter_map(|dump| {
-            let event = Event { end_ns: dump.diagnose(logs)?.1, ..Event::default() };
-            Some(stand_in(&dump.name, &dump.store, Happening::Measured.into(), &event))
-        }));
     }
     found
 }
 
 /// Returns the period of the stand-in of an incident in metrics.
 fn period_of(incident: &MeasuredIncident) -> Range<u64> {
-    incident.windows_ns.first().cloned().unwrap_or(0..incident.excess_ns)
+    incident.period_ns.clone().unwrap_or(0..incident.excess_ns)
 }
 
 /// Diagnoses the stand-in of metrics; `None` for any other request.
@@ -138,10 +134,7 @@ pub(super) fn diagnose_metrics(
         period_of(incident) == (request.start_ns..request.end_ns())
             && incident.evidence.first().is_some_and(|first| first.node == logged.node)
     };
-    match logs.measured_incidents().find(is_own) {
-        Some(incident) => Some(logs.diagnosis_of(incident)),
-        None => Some(logs.dump_named(&logged.node)?.diagnose(logs)?.0),
-    }
+    logs.measured_incidents().find(is_own).map(Diagnosis::of_incident)
 }
 
 fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Attribution {

@@ -7,10 +7,9 @@ use raftlens_model::{Happening, WaitState};
 
 use super::cluster::Logs;
 use super::events::Window;
-use super::kube_metrics::{self, Layer, MAX_MEAN_RATIO};
 use super::{event_findings, verdict};
-use crate::account::logs::Logged;
 use crate::account::logs::details::Detail;
+use crate::account::logs::{KUBERNETES, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -22,6 +21,12 @@ const LARGE_OBJECTS: i64 = 1_000;
 const LARGE_BYTES: i64 = 10 << 20;
 /// A webhook failure is logged at most this many nanoseconds after its request has ended.
 const LOG_DELAY_NS: u64 = 100_000_000;
+/// The causes of a wait in the API server itself, and not in etcd.
+const OWN_LAYERS: [Cause; 3] = [Cause::StoreQueue, Cause::Admission, Cause::Authentication];
+/// etcd is fast with a mean below this many nanoseconds, which is several times a healthy request.
+const FAST_STORAGE_NS: u64 = 50_000_000;
+/// A request takes at most this multiple of a mean, which includes calm periods.
+const MAX_MEAN_RATIO: u64 = 20;
 
 pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if event_findings::has_event_near(request, logs) {
@@ -69,7 +74,7 @@ fn find_cause(
             Some(name) => {
                 Diagnosis::confirmed(Cause::Admission, format!("slow admission webhook {name}"))
             }
-            None => measured(request, logs, &[Layer::Admission]).unwrap_or_else(|| {
+            None => measured(request, logs, &[Cause::Admission]).unwrap_or_else(|| {
                 Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook")
             }),
         };
@@ -94,7 +99,7 @@ fn find_cause(
             || Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
         return Diagnosis {
             confidence: Confidence::Confirmed,
-            ..measured(request, logs, &[Layer::Queue]).unwrap_or_else(unnamed)
+            ..measured(request, logs, &[Cause::StoreQueue]).unwrap_or_else(unnamed)
         };
     }
     let tag = logs.details.get(request.trace_id).and_then(|detail| detail.tag.as_deref());
@@ -107,10 +112,10 @@ fn find_cause(
             Diagnosis::confirmed(Cause::Authentication, "slow authorization, usually a webhook")
                 .with_topic(AUTHORIZATION)
         };
-        return measured(request, logs, &[Layer::Authorization]).unwrap_or_else(unnamed);
+        return measured(request, logs, &[Cause::Authentication]).unwrap_or_else(unnamed);
     }
     if state.is_none_or(|state| state == WaitState::Unattributed)
-        && let Some(diagnosis) = measured(request, logs, &Layer::OWN)
+        && let Some(diagnosis) = measured(request, logs, &OWN_LAYERS)
     {
         return diagnosis;
     }
@@ -141,14 +146,11 @@ fn find_cause(
 }
 
 /// Returns the slow layer in the API server's metrics, if it is slow enough to explain a request.
-fn measured(request: &Attribution, logs: &Logs, layers: &[Layer]) -> Option<Diagnosis> {
-    let all = logs
-        .dumps()
-        .iter()
-        .filter_map(|dump| Some((dump, kube_metrics::slowest(&dump.metrics, layers)?)));
-    let (dump, spent) = all.max_by_key(|(_, spent)| spent.total_ns)?;
-    (spent.mean_ns() >= request.duration_ns / MAX_MEAN_RATIO)
-        .then(|| spent.diagnosis(dump).on(&dump.name.name))
+fn measured(request: &Attribution, logs: &Logs, layers: &[Cause]) -> Option<Diagnosis> {
+    let mut incidents = logs.incidents_during(request);
+    let incident =
+        incidents.find(|own| *own.store == *KUBERNETES && layers.contains(&own.cause))?;
+    Some(Diagnosis::of_incident(incident))
 }
 
 /// Blames a LIST of all namespaces for its own time, if the metrics show that etcd was fast for others.
@@ -161,7 +163,10 @@ fn cluster_wide_list(request: &Attribution, logs: &Logs) -> Option<Diagnosis> {
 
     let mut dumps = logs.dumps().iter();
     let line = dumps.find_map(|dump| {
-        Some(dump.cite(kube_metrics::fast_storage(&dump.metrics, request.duration_ns)?))
+        let mean_ns = logs.mean_ns(dump, "storage")?;
+        let is_fast = mean_ns < FAST_STORAGE_NS.min(request.duration_ns / MAX_MEAN_RATIO);
+        is_fast
+            .then(|| dump.cite(format!("etcd request latency, mean {}", write_duration(mean_ns))))
     })?;
     Some(Diagnosis::likely(Cause::LargeRange, "large list: all namespaces").cite([line]))
 }

@@ -11,15 +11,13 @@
 //! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
 //! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
 //! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
-//! | metrics with a baseline | `series.rs` asks [`metrics`](super::metrics), whose cause comes before those above |
-//! | metrics without one | the guidelines in `etcd_metrics.rs`, `kube_metrics.rs` and `tikv_metrics.rs` |
+//! | any of these with metrics | `measured.rs` asks [`metrics`](super::metrics), whose cause comes before those above |
 //!
 //! The advice is in `stores/`, one file per store.
 
 pub(crate) mod cluster;
 pub(crate) mod diagnosis;
 mod dumps;
-pub(crate) mod etcd_metrics;
 pub(crate) mod event_findings;
 pub(crate) mod events;
 pub(crate) mod findings;
@@ -27,10 +25,9 @@ pub(crate) mod hashicorp;
 mod history;
 pub(crate) mod incidents;
 pub(crate) mod kube;
-mod kube_metrics;
+mod measured;
 pub(crate) mod members;
 pub(crate) mod memo;
-pub(crate) mod metrics;
 pub(crate) mod node_log;
 pub(crate) mod nodes;
 pub(crate) mod occurrences;
@@ -39,7 +36,6 @@ mod series;
 pub(crate) mod steps;
 pub(crate) mod summary;
 pub(crate) mod tables;
-pub(crate) mod tikv_metrics;
 pub(crate) mod verdict;
 pub(crate) mod waits_of_node;
 
@@ -60,11 +56,11 @@ fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis 
 fn apply_rules(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
     if let Some(waits) = &request.facts.waits {
         steps::find_cause(request, logged, waits, logs)
+    } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
+        diagnosis
     } else if *logged.store == *HASHICORP
         && let Some(diagnosis) = hashicorp::diagnose(request, logged, logs)
     {
-        diagnosis
-    } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
         diagnosis
     } else if event_findings::applies(request, logged) {
         event_findings::diagnose(request, logged, logs)
@@ -103,7 +99,7 @@ impl Logs {
         let logged = request.facts.logged.as_deref()?;
         let mut diagnosis = find_cause(request, logged, self);
 
-        if self.summary.is_slowest(request, diagnosis.cause) || is_kept(diagnosis.cause) {
+        if self.summary.is_slowest(request, &diagnosis) || is_kept(diagnosis.cause) {
             diagnosis = complete(diagnosis, request, logged);
         }
         let explanation = diagnosis.to_explanation(&request.facts);

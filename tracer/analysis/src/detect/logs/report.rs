@@ -1,27 +1,25 @@
-//! The findings of a whole input of logs and metrics, ranked by the time that they account for.
+//! The findings in the logs of a whole input, ranked by the time that they account for.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use raftlens_formats::logs::details::{ERROR_LEVEL, UNIDENTIFIED_MEMBER};
 use raftlens_formats::logs::{EventKind, UNKNOWN_PROGRAM, rank};
 use raftlens_model::ArcStr;
+use raftlens_model::sketch::Sketch;
 use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::Window;
-use super::series::is_near;
-use super::summary::CauseTotals;
+use super::summary::{CauseKey, CauseTotals, key_of};
 use super::{event_findings, hashicorp, tables};
-use crate::account::logs::{ETCD, HASHICORP};
+use crate::account::logs::HASHICORP;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
 };
-use crate::results::measured::MeasuredCluster;
 use crate::stats::bursts::BURST_GAP_NS;
 
 /// Slow requests that are more than this many seconds apart are in different bursts.
@@ -30,8 +28,9 @@ const BURST_GAP_S: u64 = BURST_GAP_NS / 1_000_000_000;
 const EVIDENCE_MAX: usize = 8;
 
 impl LogReport {
-    /// Builds the report from the [`Logs`] of an analysis's reads and of its writes.
-    pub fn new(reads: &Logs, writes: &Logs) -> LogReport {
+    /// Builds the report from the [`Logs`] of an analysis's reads and of its writes. The findings of
+    /// the metrics are still missing.
+    pub(crate) fn of_logs(reads: &Logs, writes: &Logs) -> LogReport {
         let mut report = LogReport { dumps: reads.dumps().len(), ..LogReport::default() };
         let summaries = [&reads.summary, &writes.summary];
         report.add_members(reads, summaries.iter().flat_map(|summary| &summary.nodes));
@@ -58,9 +57,8 @@ impl LogReport {
         let of_logs = of_logs.filter(|(from_ns, to_ns)| from_ns <= to_ns);
         let of_requests = summaries.iter().filter_map(|summary| summary.period_ns);
         report.period_ns = of_requests.reduce(hull).or_else(|| of_logs.reduce(hull));
-        report.add_events_and_metrics(reads);
+        report.add_events(reads);
         report.warnings = warnings(reads);
-        report.limits = report.input_limits();
         report.limits.extend(mixed_members(reads));
         report.add_clusters(reads);
         report
@@ -93,13 +91,13 @@ impl LogReport {
     }
 
     fn add_requests<'a>(&mut self, causes: impl Iterator<Item = &'a CauseTotals>) {
-        let mut findings: BTreeMap<Cause, LogFinding> = BTreeMap::new();
+        let mut findings: BTreeMap<CauseKey, LogFinding> = BTreeMap::new();
         let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
         let mut surest = Vec::new();
         for totals in causes.filter(|totals| !totals.is_stand_in) {
             surest.push(&totals.surest);
             let finding = findings
-                .entry(totals.diagnosis.cause)
+                .entry(key_of(&totals.diagnosis))
                 .or_insert_with(|| LogFinding::new(totals.diagnosis.clone(), 0, 0));
             if finding
                 .example
@@ -128,7 +126,7 @@ impl LogReport {
 
         // A guess about the slowest request also cites the events that were logged during another one.
         for other in surest {
-            let Some(LogFinding { diagnosis, .. }) = findings.get_mut(&other.cause) else {
+            let Some(LogFinding { diagnosis, .. }) = findings.get_mut(&key_of(other)) else {
                 continue;
             };
             if diagnosis.confidence == Confidence::Possible
@@ -145,35 +143,21 @@ impl LogReport {
     }
 
     /// Adds the findings that need no request. One whose cause is known already adds only its evidence.
-    fn add_events_and_metrics(&mut self, logs: &Logs) {
+    fn add_events(&mut self, logs: &Logs) {
         let has_requests = !self.findings.is_empty();
-        let has_incidents = self.add_measured_causes(logs);
-
-        // Metrics cover a long time, and so do not stand beside what the logged requests show.
-        let is_explained = self.findings.iter().any(|old| old.diagnosis.cause != Cause::Unknown);
-        let is_wanted =
-            |cause| !is_explained || self.findings.iter().any(|old| old.diagnosis.cause == cause);
-        let dumps = logs.undisputed_dumps().filter_map(|dump| {
-            let (diagnosis, ns) =
-                dump.diagnose(logs).filter(|(diagnosis, _)| is_wanted(diagnosis.cause))?;
-            Some(LogFinding::new(diagnosis.with_advice(&dump.store, ""), 0, ns))
-        });
-        let mut of_metrics: Vec<LogFinding> = dumps.collect();
-        of_metrics.order_by_key(|finding| Reverse(finding.time_ns));
         let of_problems = hashicorp::selected_problems(logs).map(|problem| {
-            let count = u64::from(problem.window.is_some());
             LogFinding::new(
                 problem.diagnosis.clone().with_advice(HASHICORP, ""),
-                count,
+                1,
                 problem.time_ns,
             )
-            .during(problem.window)
+            .during([problem.window])
         });
         let mut of_problems: Vec<LogFinding> = of_problems.collect();
         of_problems.order_by_key(|finding| Reverse(finding.time_ns));
         let has_problems = !of_problems.is_empty();
         let of_events = event_findings::findings(logs, has_requests);
-        for new in of_problems.into_iter().chain(of_events).chain(of_metrics) {
+        for new in of_problems.into_iter().chain(of_events) {
             let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
             let cites = |old: &Evidence| {
                 line.is_some_and(|line| {
@@ -181,9 +165,7 @@ impl LogReport {
                 })
             };
             let is_cited = self.findings.iter().any(|old| old.diagnosis.evidence.iter().any(cites));
-            let is_same_fault =
-                |old: &&mut LogFinding| old.diagnosis.cause == cause || old.has_as_symptom(&new);
-            match self.findings.iter_mut().find(is_same_fault) {
+            match self.findings.iter_mut().find(|old| old.diagnosis.cause == cause) {
                 Some(old) => old.merge(new),
                 None if is_cited => {}
                 None => self.findings.push(new),
@@ -195,73 +177,18 @@ impl LogReport {
         }
 
         // Otherwise the order is that of the events, in which causes come before their symptoms.
-        if has_requests || has_problems || has_incidents {
+        if has_requests || has_problems {
             self.findings.order_by_key(|finding| {
                 Reverse(finding.diagnosis.confidence.discount(finding.time_ns))
             });
         }
-        self.add_measured_symptoms(logs);
     }
 
-    /// Adds the causes that metrics measured, unless logged requests have them already. Returns
-    /// whether there are any.
-    fn add_measured_causes(&mut self, logs: &Logs) -> bool {
-        let has_requests = !self.findings.is_empty();
-        for finding in &mut self.findings {
-            finding.measured.clone_from(&finding.diagnosis.incident);
-        }
-
-        let mut causes =
-            logs.measured_incidents().filter(|incident| !incident.is_symptom).peekable();
-        let has_causes = causes.peek().is_some();
-        for incident in causes {
-            // Dumps do not say which of the logged requests they explain, so those come first.
-            let is_timed = !incident.windows_ns.is_empty();
-            let time_ns = if has_requests && !is_timed { 0 } else { incident.excess_ns };
-            let new = LogFinding {
-                measured: Some(Arc::clone(incident)),
-                ..LogFinding::new(logs.diagnosis_of(incident), 0, time_ns)
-            };
-
-            let is_same = |old: &&mut LogFinding| match &old.measured {
-                Some(known) => known.is_same(incident),
-                None => !is_timed && old.diagnosis.cause == incident.cause,
-            };
-            match self.findings.iter_mut().find(is_same) {
-                Some(old) => (old.time_ns, old.measured) = (old.time_ns.max(time_ns), new.measured),
-                None => self.findings.push(new),
-            }
-        }
-        has_causes
-    }
-
-    /// Adds the incidents whose cause the metrics do not show. Each joins the first finding of its time.
-    fn add_measured_symptoms(&mut self, logs: &Logs) {
-        for incident in logs.measured_incidents().filter(|incident| incident.is_symptom) {
-            let is_concurrent = |old: &&mut LogFinding| match &old.measured {
-                Some(known) => known.is_same(incident),
-                None => {
-                    incident.windows_ns.is_empty()
-                        || old.bursts.windows_ns().iter().any(|window| is_near(incident, window))
-                }
-            };
-
-            let measured = Some(Arc::clone(incident));
-            match self.findings.iter_mut().find(is_concurrent) {
-                Some(old) => old.measured = measured,
-                None => {
-                    let at = self.findings.partition_point(|old| old.time_ns >= incident.excess_ns);
-                    let new = LogFinding::new(logs.diagnosis_of(incident), 0, incident.excess_ns);
-                    self.findings.insert(at, LogFinding { measured, ..new });
-                }
-            }
-        }
-    }
-
-    /// Adds the clusters whose metrics have time, with their notes.
+    /// Adds the clusters whose metrics have time, and the notes on all.
     fn add_clusters(&mut self, logs: &Logs) {
+        let measured = logs.measured();
         self.clusters
-            .extend(logs.measured().iter().filter(|cluster| cluster.period_ns.is_some()).cloned());
+            .extend(measured.iter().filter(|cluster| cluster.period_ns.is_some()).cloned());
         if self.clusters.is_empty() && !logs.scraped.is_empty() {
             self.limits.push(
                 "the metrics are of hosts or containers only; add those of the store".to_owned(),
@@ -269,25 +196,16 @@ impl LogReport {
         }
 
         let mut seen = BTreeSet::new();
-        let notes = self.clusters.iter().flat_map(|cluster| &cluster.notes);
+        let notes = measured.iter().flat_map(|cluster| &cluster.notes);
         self.limits.extend(notes.filter(|note| seen.insert(*note)).cloned());
 
-        // Where requests or disks were measured and were fast, a guideline is only worth a note.
-        let is_fast = |cluster: &MeasuredCluster| {
-            cluster.incidents.is_empty() && cluster.has_more_than_guidelines()
-        };
-        let of_etcd = logs.dumps().iter().filter(|dump| dump.is_timed && *dump.store == *ETCD);
-        let fast = of_etcd.filter(|dump| logs.measured_cluster(dump).is_some_and(is_fast));
-        let guideline = fast
-            .filter_map(|dump| dump.diagnose(logs))
-            .find_map(|(mut diagnosis, _)| diagnosis.evidence.pop());
-        self.limits.extend(guideline.map(|cited| {
-            format!("{} exceeds a guideline, without an incident: {}", cited.node.name, cited.text)
-        }));
+        let of_dumps = measured.iter().filter(|cluster| cluster.period_ns.is_none());
+        self.has_troubled_dump =
+            of_dumps.flat_map(|cluster| &cluster.members).any(|member| member.has_trouble);
     }
 
     /// Says what would show more than the input does.
-    fn input_limits(&self) -> Vec<String> {
+    pub(crate) fn input_limits(&self) -> Vec<String> {
         let mut limits = Vec::new();
         for store in self.nodes.keys().filter(|_| self.findings.is_empty()) {
             let has_requests = self.durations.keys().any(|kind| *kind != RecordKind::Event);
@@ -305,28 +223,14 @@ impl LogReport {
 }
 
 impl LogFinding {
-    pub(super) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
+    pub(crate) fn new(diagnosis: Diagnosis, count: u64, time_ns: u64) -> LogFinding {
         let (durations, digests, waits, bursts) = Default::default();
-        LogFinding {
-            diagnosis,
-            durations,
-            count,
-            time_ns,
-            example: None,
-            digests,
-            waits,
-            bursts,
-            measured: None,
-        }
+        LogFinding { diagnosis, durations, count, time_ns, example: None, digests, waits, bursts }
     }
 
-    /// Returns whether metrics measured its cause at the time of all events of `other`.
-    fn has_as_symptom(&self, other: &LogFinding) -> bool {
-        let windows = other.bursts.windows_ns();
-        let incident = self.diagnosis.incident.as_ref().filter(|incident| !incident.is_symptom);
-        incident.is_some_and(|incident| {
-            !windows.is_empty() && windows.iter().all(|window| is_near(incident, window))
-        })
+    /// Returns the total duration of its requests, in nanoseconds.
+    pub(crate) fn requests_ns(&self) -> u64 {
+        u64::try_from(self.durations.values().map(Sketch::sum_ns).sum::<u128>()).unwrap_or(u64::MAX)
     }
 
     /// Adds the times of its events.
@@ -337,8 +241,18 @@ impl LogFinding {
         self
     }
 
-    /// Adds the evidence of events or metrics for the same cause.
-    fn merge(&mut self, other: LogFinding) {
+    /// Adds the requests of a finding that has only a symptom of its cause.
+    pub(crate) fn absorb(&mut self, other: &LogFinding) {
+        for (kind, durations) in &other.durations {
+            self.durations.entry(*kind).or_default().merge(durations);
+        }
+        self.count = self.count.saturating_add(other.count);
+        self.time_ns = self.time_ns.saturating_add(other.time_ns);
+        self.bursts.merge(&other.bursts);
+    }
+
+    /// Adds the evidence of events for the same cause.
+    pub(crate) fn merge(&mut self, other: LogFinding) {
         let is_outage = self.example.is_none() && self.count > 0 && other.count > 0;
         if is_outage {
             self.count = self.count.saturating_add(other.count);
@@ -357,7 +271,8 @@ impl LogFinding {
 impl Logs {
     /// Returns the diagnosis of the slowest request with this cause.
     pub fn diagnosis(&self, cause: Cause) -> Option<&Diagnosis> {
-        self.summary.causes.get(&cause).map(|totals| &totals.diagnosis)
+        let totals = self.summary.causes.values().filter(|totals| totals.diagnosis.cause == cause);
+        totals.max_by_key(|totals| totals.example.duration_ns).map(|totals| &totals.diagnosis)
     }
 }
 

@@ -40,10 +40,17 @@ pub(super) struct CauseTotals {
     pub(super) is_stand_in: bool,
 }
 
+/// A cause, with the number of its finding in the metrics if it is from there.
+pub(super) type CauseKey = (Cause, Option<usize>);
+
+pub(super) fn key_of(diagnosis: &Diagnosis) -> CauseKey {
+    (diagnosis.cause, diagnosis.incident.as_ref().map(|incident| incident.finding))
+}
+
 /// The slow requests of a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Summary {
-    pub(super) causes: BTreeMap<Cause, CauseTotals>,
+    pub(super) causes: BTreeMap<CauseKey, CauseTotals>,
     /// When the store's own requests had each cause, and its surest diagnosis.
     of_store: BTreeMap<Cause, (Bursts, Diagnosis)>,
     pub(super) failed: u64,
@@ -87,10 +94,10 @@ impl Summary {
     }
 
     /// Returns whether a request would become the example of its cause.
-    pub(super) fn is_slowest(&self, request: &Attribution, cause: Cause) -> bool {
+    pub(super) fn is_slowest(&self, request: &Attribution, diagnosis: &Diagnosis) -> bool {
         // Of equally slow requests the earlier one wins, in whatever order they are read.
         let key = |duration_ns, start_ns| (duration_ns, Reverse(start_ns));
-        self.causes.get(&cause).is_none_or(|CauseTotals { example, .. }| {
+        self.causes.get(&key_of(diagnosis)).is_none_or(|CauseTotals { example, .. }| {
             key(example.duration_ns, example.start_ns) < key(request.duration_ns, request.start_ns)
         })
     }
@@ -124,7 +131,7 @@ impl Summary {
         if diagnosis.is_ordinary() {
             return self.ordinary.entry(kind).or_default().add(duration_ns);
         }
-        let (cause, wait_ns) = (diagnosis.cause, diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
+        let (cause, wait_ns) = (key_of(&diagnosis), diagnosis.longest_wait.map_or(0, |(_, ns)| ns));
         let wait = diagnosis.longest_wait.map(|(state, _)| (state, logged.node.name.clone()));
         let Detail { operation, request: text, digest, .. } = detail;
         if let Some(totals) =
@@ -133,7 +140,7 @@ impl Summary {
             totals.surest.clone_from(&diagnosis);
         }
 
-        if self.is_slowest(request, cause) {
+        if self.is_slowest(request, &diagnosis) {
             let trace_id = request.trace_id;
             let example =
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };

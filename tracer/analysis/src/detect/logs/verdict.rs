@@ -7,7 +7,6 @@
 
 mod disk;
 mod leaders;
-mod measured;
 mod network;
 mod sparse_logs;
 mod stalled;
@@ -127,7 +126,7 @@ impl Case<'_> {
         }
         // Time in the storage engine has nothing to do with the other members.
         let rules: &[fn(&Self) -> Option<Diagnosis>] = match self.own_work() {
-            Some(_) => &[Self::own_work, Self::own_slow_fsync, Self::measured_throttling],
+            Some(_) => &[Self::own_work, Self::own_slow_fsync],
             None => &[
                 Self::new_voter,
                 Self::own_timer,
@@ -136,10 +135,7 @@ impl Case<'_> {
                 Self::slow_fsync,
                 Self::isolated,
                 Self::leader_change,
-                Self::measured_throttling,
-                Self::measured_disk,
                 Self::late_heartbeat,
-                Self::measured_rtt,
                 Self::large_response,
                 Self::lost_peer,
                 Self::slow_apply,
@@ -291,7 +287,7 @@ impl Case<'_> {
     /// Says where the request waited, and which causes remain.
     fn by_wait(&self) -> Diagnosis {
         let node = self.name(self.node);
-        let has_fast_disk = self.has_fast_disk(self.node);
+        let has_fast_disk = self.logs.has_fast_disk(self.node);
         let others = [Cause::QuorumNetwork, Cause::RuntimeStall];
         if self.request.facts.error.is_some() && self.request.duration_ns >= NO_DISK_NS {
             let summary = format!("{node} got no response from the leader or a quorum");

@@ -1,15 +1,18 @@
-//! Compares every signal before and during an episode.
+//! Compares every signal before an episode and during it, or during some parts of it.
 
-use std::ptr;
+use std::{ptr, slice};
 
-use super::curve::{Curve, Curves, Sum, total};
-use super::episodes::Episode;
+use super::curve::{Curve, Curves, Interval, Sum, median_length, total};
+use super::episodes::{self, Episode};
+use super::guidelines;
+use super::histogram::Histogram;
 use super::member::Member;
 use super::signals::{Measure, Trigger};
-use crate::stats::periods::{Period, length, overlap};
+use crate::stats::periods::{Period, hull, length, overlap};
 
-/// The baseline has at most this many intervals: an hour, at the usual 15 s.
-const BASELINE_INTERVALS: usize = 240;
+/// The baseline is the last calm time of this many nanoseconds, whatever range was asked for. It has
+/// three of Kubernetes' compactions.
+const BASELINE_NS: u64 = 15 * 60 * 1_000_000_000;
 
 /// The values of one curve.
 #[derive(Clone, Copy, Debug)]
@@ -31,12 +34,19 @@ impl Compared<'_> {
     }
 }
 
-/// All curves of a cluster that have a value during one episode, the most upstream first.
+/// All curves of a cluster that have a value in some periods of one episode, the most upstream first.
+#[derive(Clone)]
 pub(super) struct Comparison<'a> {
     pub(super) curves: &'a Curves<'a>,
     pub(super) episode: &'a Episode,
-    /// The periods of all episodes that have an end, and so are no baseline.
-    abnormal_ns: Vec<Period>,
+    /// All episodes of the cluster. Those that have an end are no baseline.
+    episodes: &'a [Episode],
+    /// The compared periods, which are disjoint and in time order.
+    pub(super) periods_ns: Vec<Period>,
+    /// The typical time between samples in them, in nanoseconds.
+    pub(super) step_ns: u64,
+    /// The ids of the signals whose change another cause has explained.
+    explained: Vec<&'static str>,
     pub(super) all: Vec<Compared<'a>>,
 }
 
@@ -44,35 +54,88 @@ impl<'a> Comparison<'a> {
     pub(super) fn new(
         curves: &'a Curves<'a>,
         episode: &'a Episode,
-        episodes: &[Episode],
+        episodes: &'a [Episode],
     ) -> Comparison<'a> {
-        let passing = episodes.iter().filter(|other| !other.is_standing);
-        let abnormal_ns = passing.map(|other| other.period_ns.clone()).collect();
-        let mut comparison = Comparison { curves, episode, abnormal_ns, all: Vec::new() };
+        let intervals =
+            episodes::triggers(curves).flat_map(|curve| curve.touching(&episode.period_ns));
+        let (periods_ns, step_ns) = (Vec::new(), median_length(intervals));
 
-        comparison.all = curves.all.iter().filter_map(|curve| comparison.compare(curve)).collect();
+        let empty = Comparison {
+            curves,
+            episode,
+            episodes,
+            periods_ns,
+            step_ns,
+            explained: Vec::new(),
+            all: Vec::new(),
+        };
+        empty.during(vec![episode.period_ns.clone()])
+    }
+
+    /// Compares other periods of the same episode with its baseline.
+    pub(super) fn during(&self, periods_ns: Vec<Period>) -> Comparison<'a> {
+        let mut comparison =
+            Comparison { periods_ns, explained: self.explained.clone(), all: Vec::new(), ..*self };
+        comparison.all =
+            self.curves.all.iter().filter_map(|curve| comparison.compare(curve)).collect();
         comparison
     }
 
-    /// Returns whether an interval is part of the baseline before the episode.
-    pub(super) fn is_before(&self, period_ns: &Period) -> bool {
-        period_ns.start < self.episode.period_ns.start && self.is_calm(period_ns)
+    /// Returns the same comparison, in which some signals count as unchanged.
+    pub(super) fn without(&self, ids: impl Iterator<Item = &'static str>) -> Comparison<'a> {
+        let mut comparison = self.clone();
+        comparison.explained.extend(ids);
+        comparison.during(self.periods_ns.clone())
     }
 
-    /// Members are scraped at different times, so the edge of an episode may cut an interval a little.
-    fn is_calm(&self, period_ns: &Period) -> bool {
-        let is_apart = |abnormal: &Period| overlap(abnormal, period_ns) <= length(period_ns) / 5;
-        self.abnormal_ns.iter().all(is_apart) && is_apart(&self.episode.period_ns)
+    /// Returns the shortest period that contains the compared ones.
+    pub(super) fn period_ns(&self) -> Period {
+        self.periods_ns.iter().cloned().reduce(hull).unwrap_or_default()
+    }
+
+    /// Returns whether an interval shares time with the compared periods.
+    pub(super) fn is_during(&self, interval_ns: &Period) -> bool {
+        self.periods_ns.iter().any(|period_ns| overlap(period_ns, interval_ns) > 0)
+    }
+
+    /// Returns whether a period is outside of all episodes. Members are scraped at different times, so
+    /// the edge of an episode may cut it a little.
+    pub(super) fn is_calm(&self, period_ns: &Period) -> bool {
+        let is_apart =
+            |episode: &Episode| overlap(&episode.period_ns, period_ns) <= length(period_ns) / 5;
+        is_apart(self.episode)
+            && self.episodes.iter().all(|other| other.is_standing || is_apart(other))
+    }
+
+    /// Returns the calm intervals of a curve before the episode, the latest first.
+    pub(super) fn baseline(&self, curve: &'a Curve<'a>) -> Vec<&'a Interval> {
+        let earlier = curve.touching(&(0..self.episode.period_ns.start));
+        let role = |ns: u64| curve.member.is_leader_at(ns).filter(|_| curve.signal.depends_on_role);
+        let own_role = role(self.episode.period_ns.start);
+
+        let in_role = self
+            .first_calm(earlier.iter().rev().filter(|own| role(own.period_ns.start) == own_role));
+        if in_role.is_empty() { self.first_calm(earlier.iter().rev()) } else { in_role }
+    }
+
+    /// Returns the first calm intervals that last as long as a baseline.
+    fn first_calm(&self, intervals: impl Iterator<Item = &'a Interval>) -> Vec<&'a Interval> {
+        let (mut calm, mut length_ns) = (Vec::new(), 0);
+        for interval in intervals.filter(|interval| self.is_calm(&interval.period_ns)) {
+            calm.push(interval);
+            length_ns = length(&interval.period_ns).saturating_add(length_ns);
+            if length_ns >= BASELINE_NS {
+                break;
+            }
+        }
+        calm
     }
 
     /// Returns the value of a curve before the episode or, without such a time, the best substitute.
-    fn before(&self, curve: &Curve<'_>) -> Option<f64> {
+    fn before(&self, curve: &'a Curve<'a>) -> Option<f64> {
         let period_ns = &self.episode.period_ns;
-        let value = |sum: Sum| curve.scaled(sum, period_ns);
-
-        let earlier =
-            curve.intervals.iter().rev().filter(|interval| self.is_before(&interval.period_ns));
-        if let Some(before) = value(total(earlier.take(BASELINE_INTERVALS))) {
+        let value = |sum: Sum| curve.scaled(sum, &self.periods_ns);
+        if let Some(before) = value(total(self.baseline(curve))) {
             return Some(before);
         }
 
@@ -87,23 +150,20 @@ impl<'a> Comparison<'a> {
             across.map(|interval| interval.sum).into_iter().chain(curve.lifetime).filter_map(value);
         let substitute = substitutes.reduce(if curve.signal.falls { f64::max } else { f64::min });
 
-        let later = curve.intervals.iter().filter(|interval| {
-            interval.period_ns.end > period_ns.end && self.is_calm(&interval.period_ns)
-        });
-        substitute.or_else(|| value(total(later.take(BASELINE_INTERVALS))))
+        let later = curve.touching(&(period_ns.end..u64::MAX));
+        substitute.or_else(|| value(total(self.first_calm(later.iter()))))
     }
 
     fn compare(&self, curve: &'a Curve<'a>) -> Option<Compared<'a>> {
         let signal = curve.signal;
-        let during = curve.value_in(&self.episode.period_ns)?;
+        let during = curve.value_in(&self.periods_ns)?;
 
         // Events are rare, so that none are expected where the input has no baseline.
-        let is_rare = matches!(
-            signal.measure,
-            Measure::Total | Measure::Changes | Measure::Zero | Measure::Gaps
-        );
-        let before = self.before(curve);
-        let expected = before.or(is_rare.then_some(0.0));
+        let is_rare = signal.measure.counts_events()
+            || matches!(signal.measure, Measure::Zero | Measure::Gaps);
+        let can_change = !self.episode.is_guideline && !curve.member.is_one_dump;
+        let before = can_change.then(|| self.before(curve)).flatten();
+        let expected = before.or((is_rare && can_change).then_some(0.0));
 
         let has_no_baseline = self.episode.is_standing || before.is_none();
         let is_abnormal = |value: f64| match signal.is_hard_limit {
@@ -115,12 +175,16 @@ impl<'a> Comparison<'a> {
         };
 
         // What came and went cannot explain a problem that was there all the time.
-        let Period { start, end } = self.episode.period_ns;
-        let quarter_ns = (end - start) / 4;
-        let ends =
-            [start..start + quarter_ns, end - quarter_ns..end].map(|end| curve.value_in(&end));
-        let is_lasting = ends.into_iter().flatten().all(is_abnormal);
-        let has_changed = is_abnormal(during) && (is_lasting || !self.episode.is_standing);
+        let is_lasting = || {
+            let Period { start, end } = self.episode.period_ns;
+            let quarter_ns = (end - start) / 4;
+            let ends = [start..start + quarter_ns, end - quarter_ns..end];
+            ends.iter().filter_map(|end| curve.value_in(slice::from_ref(end))).all(is_abnormal)
+        };
+        let must_last = self.episode.is_standing && self.curves.cluster.is_timed;
+        let has_changed = is_abnormal(during)
+            && (!must_last || is_lasting())
+            && !self.explained.contains(&&*signal.id);
 
         // A first sample that is already abnormal is no baseline.
         let before = before.filter(|before| {
@@ -132,26 +196,53 @@ impl<'a> Comparison<'a> {
     /// Returns whether a value is a problem in any cluster, or differs from that of another member.
     fn stands_out(&self, curve: &Curve<'_>, during: f64) -> bool {
         let signal = curve.signal;
-        let peers = self.curves.of(&signal.id).filter(|peer| !ptr::eq(peer.member, curve.member));
-        let is_comparable = |peer: &&Curve<'_>| signal.is_link || peer.label == curve.label;
-        let mut values =
-            peers.filter(is_comparable).filter_map(|peer| peer.value_in(&self.episode.period_ns));
+        if !curve.is_reliable(curve.sum_in(&self.periods_ns)) {
+            return false;
+        }
+        if signal.is_over_limit(during) || self.exceeded_histogram(curve).is_some() {
+            return true;
+        }
 
-        // Signals without a limit, such as the load, differ between healthy members too.
-        signal.is_over_limit(during)
-            || signal.limit.is_some() && values.any(|value| signal.is_change(value, during))
+        // Healthy members differ too: in signals without a limit, such as the load, and by their zones.
+        if signal.limit.is_none() || self.episode.is_guideline {
+            return false;
+        }
+        let peers = self.curves.of(&signal.id).filter(|peer| !ptr::eq(peer.member, curve.member));
+        let mut comparable = peers.filter(|peer| signal.is_link || peer.label == curve.label);
+        comparable.any(|peer| {
+            peer.value_in(&self.periods_ns).is_some_and(|value| signal.is_change(value, during))
+        })
+    }
+
+    /// Returns the histogram of a curve, if it exceeds a guideline and nothing better can be known.
+    pub(super) fn exceeded_histogram(&self, curve: &Curve<'_>) -> Option<Histogram> {
+        let has_guideline = curve.signal.p99.is_some() || curve.signal.tail.is_some();
+        if !has_guideline || !(self.episode.is_guideline || curve.member.is_one_dump) {
+            return None;
+        }
+
+        let histogram = curve.histogram(&|interval| self.is_during(interval));
+        guidelines::is_exceeded(curve.signal, &histogram).then_some(histogram)
     }
 
     pub(super) fn changed(&self) -> impl Iterator<Item = &Compared<'a>> + Clone {
         self.all.iter().filter(|compared| compared.has_changed)
     }
 
+    /// Returns the values of one signal, whether they changed or not.
+    pub(super) fn of(&self, id: &str) -> slice::Iter<'_, Compared<'a>> {
+        // Both lists are in the same order, and so are the addresses of the curves.
+        let curves = self.curves.of(id).as_slice().as_ptr_range();
+        let index = |curve| self.all.partition_point(|own| ptr::from_ref(own.curve) < curve);
+        self.all[index(curves.start)..index(curves.end)].iter()
+    }
+
     /// Returns the changes of one signal.
-    pub(super) fn changes_of<'s>(
-        &'s self,
-        id: &'s str,
-    ) -> impl Iterator<Item = &'s Compared<'a>> + Clone {
-        self.changed().filter(move |compared| compared.curve.signal.id == id)
+    pub(super) fn changes_of(
+        &self,
+        id: &str,
+    ) -> impl Iterator<Item = &Compared<'a>> + Clone + use<'_, 'a> {
+        self.of(id).filter(|compared| compared.has_changed)
     }
 
     pub(super) fn has_changed(&self, id: &str) -> bool {

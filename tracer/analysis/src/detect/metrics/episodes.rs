@@ -10,13 +10,13 @@ use raftlens_model::sorting::Order as _;
 
 use super::curve::{Curve, Curves, Interval};
 use super::member::Member;
-use super::signals::{DOWN, Measure, Trigger};
+use super::signals::{DOWN, Trigger};
 use crate::stats::periods::{Period, hull, length};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// Abnormal intervals that are at most this far apart belong together, in nanoseconds. Bursts of one
 /// fault, such as a defragmentation of one member after another, are often seconds apart.
-const GAP_NS: u64 = 20 * SECOND_NS;
+pub(super) const GAP_NS: u64 = 20 * SECOND_NS;
 /// A run is long from this many nanoseconds of abnormal intervals on.
 const LONG_NS: u64 = 10 * SECOND_NS;
 /// A shorter run is large if it is as much as the floor for this many seconds. For request latency
@@ -25,8 +25,6 @@ const LARGE_S: f64 = 125.0;
 /// The bursts at one end of an episode are noise if they have less than this share of the area of its
 /// largest burst. It was chosen by judgement, and checked on two recordings of etcd on a busy host.
 const NOISE_SHARE: f64 = 0.1;
-/// A mean needs this many observations.
-const OBSERVATIONS_MIN: f64 = 3.0;
 /// A new cluster has its leader within this many nanoseconds.
 const START_UP_NS: u64 = 30 * SECOND_NS;
 
@@ -36,6 +34,8 @@ pub(super) struct Episode {
     pub(super) period_ns: Period,
     /// Whether it lasts for all of the input, which then has no baseline.
     pub(super) is_standing: bool,
+    /// Whether it is the whole period, in which only values above their guidelines count.
+    pub(super) is_guideline: bool,
     /// The latency above the baseline, summed over all requests, in seconds.
     pub(super) excess_s: f64,
     /// Whether it has more than a rise in latency, such as failures or an election.
@@ -108,17 +108,21 @@ fn first_beyond<'a>(bursts: impl Iterator<Item = &'a Burst>, noise: f64) -> Opti
     None
 }
 
-/// Returns the episodes of a cluster. `waits_ns` are the periods in which its callers waited for it.
-pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
+/// Returns the curves whose change is an incident.
+pub(super) fn triggers<'a>(curves: &'a Curves<'a>) -> impl Iterator<Item = &'a Curve<'a>> {
     let has_latency = curves.has_latency();
-    let triggers = curves.all.iter().filter(|curve| match curve.signal.trigger {
+    curves.all.iter().filter(move |curve| match curve.signal.trigger {
         Trigger::Never => false,
         Trigger::Fallback => !has_latency,
         Trigger::Latency | Trigger::Always => true,
-    });
+    })
+}
 
+/// Returns the episodes of a cluster. `waits_ns` are the periods in which its callers waited for it.
+pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
+    let has_latency = curves.has_latency();
     let mut all: Vec<Episode> =
-        triggers.flat_map(|curve| runs(curve, &curves.cluster.sampled_ns)).collect();
+        triggers(curves).flat_map(|curve| runs(curve, &curves.cluster.sampled_ns)).collect();
     let waits = waits_ns.iter().filter(|_| !has_latency);
     all.extend(waits.map(|wait| Episode {
         period_ns: wait.clone(),
@@ -144,12 +148,12 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
 }
 
 /// Returns the value of an interval, unless it has too few observations.
-fn value(curve: &Curve<'_>, interval: &Interval) -> Option<f64> {
-    let is_mean = curve.signal.measure == Measure::Mean && !curve.is_computed;
-    interval.sum.value().filter(|_| !is_mean || interval.sum.weight >= OBSERVATIONS_MIN)
+pub(super) fn value(curve: &Curve<'_>, interval: &Interval) -> Option<f64> {
+    interval.sum.value().filter(|_| curve.is_reliable(interval.sum))
 }
 
-fn baseline(curve: &Curve<'_>) -> Option<f64> {
+/// Returns the lower quartile of a curve's values.
+pub(super) fn baseline(curve: &Curve<'_>) -> Option<f64> {
     // With a few scrapes, each interval may have a part of the fault.
     let lifetime = curve.lifetime.and_then(|sum| sum.value());
     let mut values: Vec<f64> = curve
@@ -166,7 +170,12 @@ fn baseline(curve: &Curve<'_>) -> Option<f64> {
 /// Returns the runs of one curve that are long or large enough.
 fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
     let signal = curve.signal;
-    let counts_events = matches!(signal.measure, Measure::Total | Measure::Changes);
+    let counts_events = signal.measure.counts_events();
+
+    // One dump counts the events of a whole life, which may be months.
+    if counts_events && curve.member.is_one_dump {
+        return Vec::new();
+    }
     let Some(normal) = baseline(curve) else { return Vec::new() };
 
     let is_abnormal = |interval: &&Interval| {
@@ -177,8 +186,10 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
     };
     let abnormal: Vec<&Interval> = curve.intervals.iter().filter(is_abnormal).collect();
 
-    let gap_ns = GAP_NS.max(curve.step_ns());
-    let runs = abnormal.chunk_by(|last, next| next.period_ns.start - last.period_ns.end <= gap_ns);
+    let runs = abnormal.chunk_by(|last, next| {
+        let step_ns = length(&last.period_ns).min(length(&next.period_ns));
+        next.period_ns.start - last.period_ns.end <= GAP_NS.max(step_ns)
+    });
     runs.filter_map(|run| {
         let period_ns = run.first()?.period_ns.start..run.last()?.period_ns.end;
         let rise = |interval: &Interval| (interval.sum.value().unwrap_or(0.0) - normal).max(0.0);
@@ -208,6 +219,7 @@ fn runs(curve: &Curve<'_>, sampled_ns: &Period) -> Vec<Episode> {
         };
         is_enough.then(|| Episode {
             parts,
+            is_guideline: false,
             is_standing: has_no_baseline && length(&period_ns) >= length(sampled_ns) / 10 * 9,
             period_ns,
             excess_s: if is_latency {

@@ -1,142 +1,297 @@
-//! Puts an episode, its changes and its cause into the words of a finding.
+//! Puts the changes of some periods and their cause into the words and figures of an incident.
 
 use std::collections::BTreeSet;
-use std::ptr;
+use std::{ptr, slice};
 
+use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
-use super::causes::{self, Explanation};
+use super::causes::Candidate;
 use super::compare::{Compared, Comparison};
-use super::signals::{ELECTIONS, FAILURES, NO_LEADER, Rule, Tier, Trigger};
-use super::{plot, promql, summary};
+use super::signals::{DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger};
+use super::trial::Trial;
+use super::{guidelines, harm, plot, promql, summary};
+use crate::results::causality::Rejected;
 use crate::results::cause::Cause;
-use crate::results::changes::{Change, MetricCause};
+use crate::results::changes::{Change, MetricCause, Unit};
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
-use crate::results::measured::MeasuredIncident;
+use crate::results::figures::duration;
+use crate::results::logs::Alternative;
+use crate::results::measured::{MeasuredIncident, Recency};
 use crate::results::place::Place;
+use crate::stats::periods::{Period, hull, intersection, length, overlap};
 
 /// A rise in mean latency that nothing explains is a finding from this many seconds on. Members on a
 /// busy host without a fault stayed below it.
 const UNEXPLAINED_RISE_S: f64 = 0.025;
 /// Maximum number of members that a headline names.
 const NAMED_MAX: usize = 5;
+/// A single request may take this many times a mean between two dumps, which includes calm periods.
+/// Vault's slowest took 31 times its log write. A guideline gets a fifth of that.
+const REQUEST_RATIO: f64 = 100.0;
+const GUIDELINE_REQUEST_RATIO: f64 = 20.0;
+/// An incident has only just ended within this many nanoseconds: an alert needs as long to reach someone.
+const JUST_ENDED_NS: u64 = 120_000_000_000;
+/// An incident goes on until it has been calm for this many nanoseconds, and for one step.
+const CALM_MIN_NS: u64 = 10_000_000_000;
 
-/// Returns the incident of an episode, unless it is slight and has no cause.
-pub(super) fn explain(comparison: &Comparison<'_>) -> Option<MeasuredIncident> {
-    let explanation = causes::find(comparison);
-    let mut incident = match &explanation {
-        Some(explanation) => explained(comparison, explanation)?,
-        None => unexplained(comparison)?,
+/// Returns the incident of a cause.
+pub(super) fn explained(
+    comparison: &Comparison<'_>,
+    trial: &Trial<'_>,
+    rejected: Vec<Rejected>,
+) -> MeasuredIncident {
+    let Trial { candidate, acting_ns, outcomes } = trial;
+    let (rule, cause) = (candidate.rule, candidate.rule.cause.unwrap_or(Cause::Unknown));
+
+    // The incident goes on while a worse one hides it.
+    let compared_ns = comparison.period_ns();
+    let continued = acting_ns.iter().filter(|period_ns| overlap(period_ns, &compared_ns) > 0);
+    let period_ns = continued.cloned().fold(compared_ns.clone(), hull);
+    let period_ns = intersection(&period_ns, &comparison.episode.period_ns);
+
+    let mut incident = MeasuredIncident {
+        cause,
+        kind: rule.kind,
+        label: rule.finding_label().unwrap_or_default(),
+        headline: headline(comparison, candidate),
+        is_symptom: rule.is_symptom,
+        at_fault: candidate.at_fault.clone(),
+        members: suspects(comparison, candidate),
+        confidence: outcomes.confidence(),
+        outcomes: Some(outcomes.clone()),
+        topic: rule.topic.as_deref().unwrap_or(cause.as_str()),
+        help: rule.help.clone(),
+        ..outline(comparison, &period_ns, rejected)
     };
 
-    let cluster = comparison.curves.cluster;
-    if !cluster.name.is_empty() {
-        incident.headline += &format!(", in the cluster {}", cluster.name);
+    // Events between two dumps are a change too, although they have no earlier value.
+    let is_new_event = |change: &Compared<'_>| {
+        change.curve.signal.measure.counts_events()
+            && !change.curve.member.is_one_dump
+            && !comparison.episode.is_guideline
+    };
+    let has_changed =
+        candidate.changes.iter().any(|change| change.before.is_some() || is_new_event(change));
+    let is_undated = comparison.episode.is_guideline || !comparison.curves.cluster.is_timed;
+    incident.is_guideline = is_undated && !has_changed && !rule.needs_no_test();
+    if incident.confidence < Confidence::Confirmed {
+        incident.notes = summary::missing_sources(comparison.curves);
+        let causes =
+            Cause::ALL.iter().filter(|cause| rule.or.iter().any(|name| name == cause.as_str()));
+        incident.alternatives =
+            causes.map(|cause| Alternative { cause: *cause, check: None }).collect();
     }
-    if comparison.episode.is_standing {
-        incident.notes.push(
-            "this lasts for the whole range; an earlier --since may show when it began".to_owned(),
-        );
+    if rule.kind == Some(MetricCause::MemberDown) {
+        add_consequence(&mut incident, comparison);
+    }
+    if is_undated {
+        add_own_time(&mut incident, comparison, candidate);
     }
 
-    let is_cause = |change: &Compared<'_>| {
-        explanation.as_ref().is_some_and(|found| shows_cause(found, change))
-    };
-    let mut changes: Vec<&Compared<'_>> = comparison.changed().collect();
-    let is_own = |change: &Compared<'_>| {
-        explanation.as_ref().is_some_and(|found| found.rule.signal == change.curve.signal.id)
-    };
-    changes.retain(|change| is_cause(change) || !change.curve.signal.is_auxiliary);
-    changes.order_by_key(|change| (!is_cause(change), !is_own(change)));
-    incident.changes =
-        changes.iter().map(|change| to_change(comparison, change, is_cause(change))).collect();
+    add_evidence(&mut incident, comparison, Some(candidate));
+    incident
+}
 
-    let deciding = explanation.as_ref().map(|found| found.changes.clone());
-    let deciding = deciding.unwrap_or_else(|| symptom(comparison).into_iter().copied().collect());
-    incident.evidence =
-        deciding.iter().take(NAMED_MAX).map(|change| cite(comparison, change)).collect();
+/// Returns the incident of periods without a cause, unless it is slight.
+pub(super) fn unexplained(
+    comparison: &Comparison<'_>,
+    rejected: Vec<Rejected>,
+) -> Option<MeasuredIncident> {
+    let symptom = symptom(comparison).filter(|_| !comparison.episode.is_guideline)?;
+    let is_slight =
+        comparison.curves.has_latency() && comparison.latency_rise_s() < UNEXPLAINED_RISE_S;
+    if is_slight && !has_events(comparison) {
+        return None;
+    }
 
-    let drawn = explanation.as_ref().and_then(|found| found.rule.plot.as_deref());
-    incident.plot = cluster.is_timed.then(|| plot::of_episode(comparison, &deciding, drawn));
+    let member = &symptom.curve.member.name.name;
+    let mut incident = outline(comparison, &comparison.period_ns(), rejected);
+    incident.headline = format!(
+        "{} on {member}; no other metric explains it",
+        describe_change(comparison, symptom)
+    );
+    incident.notes = summary::missing_sources(comparison.curves);
+
+    // One member is the place only if the others were not affected.
+    if comparison
+        .changes_of(&symptom.curve.signal.id)
+        .all(|other| other.is_on(symptom.curve.member))
+    {
+        incident.at_fault.push(Place::Node(member.to_string()));
+        incident.members.push(member.clone());
+    }
+
+    add_evidence(&mut incident, comparison, None);
     Some(incident)
 }
 
-/// Returns an incident without changes or a place.
+/// Returns whether there was more than a rise in latency, such as failures or an election.
+fn has_events(comparison: &Comparison<'_>) -> bool {
+    let is_event = |change: &Compared<'_>| {
+        change.curve.signal.trigger == Trigger::Always && change.curve.signal.id != DOWN
+    };
+    comparison.episode.has_events && comparison.changed().any(is_event)
+}
+
+/// Returns the time and the harm of an incident, without a cause.
 fn outline(
     comparison: &Comparison<'_>,
-    cause: Cause,
-    confidence: Confidence,
-    headline: String,
+    period_ns: &Period,
+    rejected: Vec<Rejected>,
 ) -> MeasuredIncident {
-    let Comparison { curves, episode, .. } = comparison;
+    let cluster = comparison.curves.cluster;
+    let nanoseconds = |seconds: f64| (seconds * 1e9) as u64;
+
+    // An outage loses no time that was measured, and counts with its length.
+    let excess_ns = nanoseconds(comparison.excess_s(&comparison.periods_ns));
+    let is_outage = cluster.is_timed && (excess_ns == 0 || has_events(comparison));
+    let excess_ns = if is_outage { excess_ns.max(length(period_ns)) } else { excess_ns };
+
     MeasuredIncident {
-        store: curves.cluster.store.clone(),
-        cause,
+        finding: 0,
+        store: cluster.store.clone(),
+        cause: Cause::Unknown,
         kind: None,
-        confidence,
-        headline,
-        at_fault: Vec::new(),
+        label: Cause::Unknown.as_str(),
+        headline: String::new(),
         is_symptom: true,
-        windows_ns: curves
-            .cluster
-            .is_timed
-            .then(|| episode.period_ns.clone())
-            .into_iter()
-            .collect(),
-        excess_ns: episode.weight_ns(),
+        is_guideline: false,
+        at_fault: Vec::new(),
+        members: Vec::new(),
+        period_ns: (cluster.is_timed && !comparison.episode.is_guideline)
+            .then(|| period_ns.clone()),
+        recency: recency(comparison, period_ns),
+        excess_ns,
+        harm_ns: excess_ns.max(nanoseconds(comparison.harm_s(slice::from_ref(period_ns)))),
+        reach_ns: u64::MAX,
+        latency: summary::latency_change(comparison),
+        failed: comparison.failed(),
+        confidence: Confidence::Possible,
+        outcomes: None,
+        rejected,
+        alternatives: Vec::new(),
         changes: Vec::new(),
         evidence: Vec::new(),
         notes: Vec::new(),
+        topic: Cause::Unknown.as_str(),
         help: Vec::new(),
         plot: None,
     }
 }
 
-fn explained(
-    comparison: &Comparison<'_>,
-    explanation: &Explanation<'_>,
-) -> Option<MeasuredIncident> {
-    let Explanation { rule, changes, at_fault } = explanation;
-    let largest = changes.first()?;
-    let unit = largest.curve.signal.unit;
-
-    // Without a baseline, "from A to B" is only "B".
-    let during = unit.format(largest.during);
-    let change = largest
-        .before
-        .map_or(during.clone(), |before| format!("{} -> {during}", unit.format(before)));
-    let headline = rule
-        .headline
-        .replace("{change}", &change)
-        .replace("{during}", &during)
-        .replace("{label}", largest.curve.label)
-        .replace("{members}", &describe(comparison, at_fault));
-
-    let confidence =
-        rule.confidence.unwrap_or(Confidence::Confirmed).min(confidence_limit(comparison, rule));
-
-    let mut incident = outline(comparison, rule.cause?, confidence, headline);
-    (incident.kind, incident.is_symptom) = (rule.kind, rule.is_symptom);
-    incident.at_fault.clone_from(at_fault);
-    incident.help.clone_from(&rule.help);
-    if confidence < Confidence::Confirmed {
-        incident.notes = summary::missing_sources(comparison.curves);
+fn recency(comparison: &Comparison<'_>, period_ns: &Period) -> Recency {
+    let cluster = comparison.curves.cluster;
+    if !cluster.is_timed || comparison.episode.is_guideline {
+        return Recency::Past;
     }
 
-    if rule.kind == Some(MetricCause::MemberDown) {
-        add_consequence(&mut incident, comparison);
+    // The samples of a cluster that was removed end before the range does.
+    let calm_ns = cluster.sampled_ns.end.saturating_sub(period_ns.end);
+    let age_ns = cluster.range_ns.end.saturating_sub(period_ns.end);
+    match age_ns <= JUST_ENDED_NS.max(comparison.step_ns.saturating_mul(2)) {
+        true if calm_ns < comparison.step_ns.max(CALM_MIN_NS) => Recency::Ongoing,
+        true => Recency::JustEnded,
+        false => Recency::Past,
     }
-    Some(incident)
 }
 
-/// Returns how sure a cause can be, by what shows that requests suffered from it.
-fn confidence_limit(comparison: &Comparison<'_>, rule: &Rule) -> Confidence {
-    if comparison.curves.has_latency() || rule.tier == Tier::Availability {
-        return Confidence::Confirmed;
+/// Sizes an incident without a time by its cause, since no period ties it to requests.
+fn add_own_time(
+    incident: &mut MeasuredIncident,
+    comparison: &Comparison<'_>,
+    candidate: &Candidate<'_>,
+) {
+    let Some(largest) = candidate.changes.first() else { return };
+    if largest.curve.signal.unit != Unit::Seconds {
+        return;
     }
-    let has_effect = comparison.changed().any(|change| change.curve.signal.tier >= Tier::Stage);
-    if has_effect { Confidence::Likely } else { Confidence::Possible }
+
+    let own_ns = (harm::excess(largest, &comparison.periods_ns).amount * 1e9) as u64;
+    incident.excess_ns = incident.excess_ns.max(own_ns);
+    incident.harm_ns = incident.harm_ns.max(own_ns);
+    let ratio = if incident.is_guideline { GUIDELINE_REQUEST_RATIO } else { REQUEST_RATIO };
+    incident.reach_ns = (largest.during * ratio * 1e9) as u64;
+}
+
+/// Adds the table of changes, the cited ones and the plot.
+fn add_evidence(
+    incident: &mut MeasuredIncident,
+    comparison: &Comparison<'_>,
+    candidate: Option<&Candidate<'_>>,
+) {
+    let cluster = comparison.curves.cluster;
+    if !cluster.name.is_empty() {
+        incident.headline += &format!(", in the cluster {}", cluster.name);
+    }
+    if comparison.episode.is_standing && incident.period_ns.is_some() {
+        let note = "this lasts for the whole range; an earlier --since may show when it began";
+        incident.notes.push(note.to_owned());
+    }
+
+    let deciding = candidate.map(|found| found.changes.clone());
+    let deciding = deciding.unwrap_or_else(|| symptom(comparison).into_iter().copied().collect());
+    incident.evidence =
+        deciding.iter().take(NAMED_MAX).map(|change| cite(comparison, change)).collect();
+
+    let drawn = candidate.and_then(|found| found.rule.plot.as_deref());
+    let period_ns = incident.period_ns.clone().unwrap_or(comparison.period_ns());
+    incident.plot =
+        cluster.is_timed.then(|| plot::of_incident(comparison, &period_ns, &deciding, drawn));
+
+    // Without a baseline, nothing has changed.
+    if incident.is_guideline || cluster.members.iter().all(|member| member.is_one_dump) {
+        return;
+    }
+    let is_cause =
+        |change: &Compared<'_>| candidate.is_some_and(|found| shows_cause(found, change));
+    let is_own = |change: &Compared<'_>| {
+        candidate.is_some_and(|found| found.rule.signal == change.curve.signal.id)
+    };
+    let mut changes: Vec<&Compared<'_>> = comparison.changed().collect();
+    changes.retain(|change| is_cause(change) || !change.curve.signal.is_auxiliary);
+    changes.order_by_key(|change| (!is_cause(change), !is_own(change)));
+    incident.changes =
+        changes.iter().map(|change| to_change(comparison, change, is_cause(change))).collect();
+}
+
+fn headline(comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> String {
+    let Some(largest) = candidate.changes.first() else { return String::new() };
+    let signal = largest.curve.signal;
+
+    // Without a baseline, "from A to B" is only "B", or the p99 that exceeds its guideline.
+    let during = signal.unit.format(largest.during);
+    let histogram = comparison.exceeded_histogram(largest.curve);
+    let change =
+        match (largest.before, histogram.and_then(|own| guidelines::slow_p99(signal, &own))) {
+            (Some(before), _) => format!("{} -> {during}", signal.unit.format(before)),
+            (None, Some(p99)) => format!("p99 over {}", duration(p99.above_ns)),
+            (None, None) => during.clone(),
+        };
+
+    // Labels and names are the user's text, and may have braces themselves.
+    let mut headline = String::new();
+    for part in candidate.rule.headline.split(['{', '}']) {
+        match part {
+            "change" => headline += &change,
+            "during" => headline += &during,
+            "label" => headline += largest.curve.label,
+            "members" => headline += &describe(comparison, &candidate.at_fault),
+            text => headline += text,
+        }
+    }
+    headline
+}
+
+/// Returns the members at fault. Of a link, the peer comes before the member that measured it.
+fn suspects(comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> Vec<ArcStr> {
+    let link = candidate.changes.first().filter(|change| change.curve.signal.is_link);
+    let peer = link.map(|change| change.curve.label_in(comparison.curves.cluster));
+
+    let mut members: Vec<&str> = candidate.members().into_iter().collect();
+    members.order_by_key(|name| Some(*name) != peer);
+    members.into_iter().map(ArcStr::from).collect()
 }
 
 /// Says what the loss of a member did to the cluster.
@@ -152,7 +307,7 @@ fn add_consequence(incident: &mut MeasuredIncident, comparison: &Comparison<'_>)
     // A member that has started counts the leader that it finds as a change.
     let found = consequences.into_iter().find(|(id, ..)| comparison.changes_of(id).any(is_running));
     if let Some((_, cause, text)) = found {
-        incident.cause = cause;
+        (incident.cause, incident.topic) = (cause, cause.as_str());
         incident.headline += text;
     }
 }
@@ -172,37 +327,12 @@ fn symptom<'a, 'b>(comparison: &'a Comparison<'b>) -> Option<&'a Compared<'b>> {
     })
 }
 
-fn unexplained(comparison: &Comparison<'_>) -> Option<MeasuredIncident> {
-    let symptom = symptom(comparison)?;
-    let is_slight =
-        comparison.curves.has_latency() && comparison.latency_rise_s() < UNEXPLAINED_RISE_S;
-    if is_slight && !comparison.episode.has_events {
-        return None;
-    }
-
-    let member = &symptom.curve.member.name.name;
-    let headline = format!(
-        "{} on {member}; no other metric explains it",
-        describe_change(comparison, symptom)
-    );
-    let mut incident = outline(comparison, Cause::Unknown, Confidence::Possible, headline);
-
-    // One member is the place only if the others were not affected.
-    if comparison
-        .changes_of(&symptom.curve.signal.id)
-        .all(|other| other.is_on(symptom.curve.member))
-    {
-        incident.at_fault.push(Place::Node(member.to_string()));
-    }
-    incident.notes = summary::missing_sources(comparison.curves);
-    Some(incident)
-}
-
 /// Returns whether a change is that of the rule's signal, or one that it needs on the same member.
-fn shows_cause(explanation: &Explanation<'_>, change: &Compared<'_>) -> bool {
-    let is_needed = explanation.rule.needs.contains(&change.curve.signal.id)
-        && change.curve.signal.tier < Tier::Stage;
-    explanation
+fn shows_cause(candidate: &Candidate<'_>, change: &Compared<'_>) -> bool {
+    let (rule, signal) = (candidate.rule, change.curve.signal);
+    let is_needed = (rule.needs.contains(&signal.id) || rule.uses.contains(&signal.id))
+        && signal.tier < Tier::Stage;
+    candidate
         .changes
         .iter()
         .any(|own| ptr::eq(own.curve, change.curve) || is_needed && change.is_on(own.curve.member))
@@ -225,10 +355,7 @@ fn to_change(comparison: &Comparison<'_>, change: &Compared<'_>, is_cause: bool)
 /// Says that a stage is only a symptom, if the signal that would confirm it was measured and stayed.
 fn remark(comparison: &Comparison<'_>, change: &Compared<'_>) -> Option<String> {
     let id = change.curve.signal.checked_by.as_ref()?;
-    let checks = comparison
-        .all
-        .iter()
-        .filter(|other| other.curve.signal.id == *id && other.is_on(change.curve.member));
+    let checks = comparison.of(id).filter(|other| other.is_on(change.curve.member));
 
     let highest = checks
         .max_by(|one, other| one.during.total_cmp(&other.during))
@@ -237,6 +364,11 @@ fn remark(comparison: &Comparison<'_>, change: &Compared<'_>) -> Option<String> 
 }
 
 fn describe_change(comparison: &Comparison<'_>, change: &Compared<'_>) -> String {
+    let histogram = comparison.exceeded_histogram(change.curve);
+    if let Some(text) = histogram.and_then(|own| guidelines::describe(change.curve.signal, &own)) {
+        return format!("{} {text}", change.curve.subject(comparison.curves.cluster));
+    }
+
     let (name, unit) = (change.curve.name(comparison.curves.cluster), change.curve.signal.unit);
     let before =
         change.before.map(|before| format!("{} -> ", unit.format(before))).unwrap_or_default();
@@ -256,7 +388,7 @@ fn describe(comparison: &Comparison<'_>, places: &[Place]) -> String {
 
     let leader = members
         .iter()
-        .find(|member| member.is_leader_at(comparison.episode.period_ns.start) == Some(true));
+        .find(|member| member.is_leader_at(comparison.period_ns().start) == Some(true));
     match &names[..] {
         [] => "a member".to_owned(),
         [only] if leader.is_some_and(|leader| *leader.name.name == **only) => {

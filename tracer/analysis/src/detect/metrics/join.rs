@@ -6,17 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::metrics::{
-    CONTAINER, HOST, PANEL, PROCESS, Target, TargetSeries, known_containers,
+    CONTAINER, HOST, PANEL, PROCESS, Target, TargetSeries, known_containers, known_metrics,
 };
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
-use super::member::{Cluster, Member};
-use super::signals;
-use crate::stats::periods::{Period, hull};
-
-/// The metrics whose label is the id of a peer.
-const PEER_KEYS: [&str; 4] = ["active_peer", "way", "way_count", "heartbeat"];
+use super::member::{Cluster, Member, PEER_KEYS};
+use super::{restarts, signals};
+use crate::stats::periods::{Period, hull, intersection};
 
 /// The series of one target, with the file that has them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,9 +34,10 @@ struct Joined<'a> {
     warnings: BTreeSet<String>,
 }
 
-/// Returns the clusters. `logged_name` gives the name of the member with an id, if its log was read.
+/// Returns the clusters, without their samples after `selected_ns`. `logged_name` gives the name of the member with an id, if its log was read.
 pub(crate) fn clusters(
     scraped: &[Scraped],
+    selected_ns: &Period,
     logged_name: &dyn Fn(&str) -> Option<ArcStr>,
 ) -> Vec<Cluster> {
     let mut scraped: Vec<&Scraped> = scraped.iter().collect();
@@ -52,13 +50,22 @@ pub(crate) fn clusters(
     let (processes, containers, hosts) = (of_kind(PROCESS), of_kind(CONTAINER), of_kind(HOST));
     for joined in &mut members {
         joined.add_process(&processes);
+        joined.separate_processes();
         joined.add_container(&containers);
         joined.add_host(&hosts);
+        joined.end_with(selected_ns);
     }
 
     let mut by_store: BTreeMap<&str, Vec<Joined<'_>>> = BTreeMap::new();
     for joined in members {
-        by_store.entry(joined.store).or_default().push(joined);
+        let others = by_store.entry(joined.store).or_default();
+        match others.iter_mut().find(|other| other.is_same_process(&joined)) {
+            Some(other) if other.member.series.len() < joined.member.series.len() => {
+                *other = joined
+            }
+            Some(_) => {}
+            None => others.push(joined),
+        }
     }
     let mut clusters = Vec::new();
     for mut members in by_store.into_values() {
@@ -76,7 +83,7 @@ fn members<'a>(scraped: &[&'a Scraped]) -> Vec<Joined<'a>> {
     for Scraped { file, series } in scraped {
         let store = match &*series.kind {
             PROCESS | CONTAINER | HOST => continue,
-            PANEL => signals::store_of_panel(series),
+            PANEL => signals::store_of_panel(series.series.iter().map(|series| &*series.label)),
             store => store,
         };
         let sampled_ns = series.sampled_ns();
@@ -136,6 +143,61 @@ impl<'a> Joined<'a> {
                 self.sampled_ns = self.member.sampled_ns().unwrap_or(self.sampled_ns.clone());
             }
         }
+    }
+
+    /// Discards the increases between samples of different processes behind one address.
+    fn separate_processes(&mut self) {
+        let switches_ns = restarts::switches_ns(&self.member);
+        if switches_ns.is_empty() {
+            return;
+        }
+
+        let is_counter =
+            |key: &str| known_metrics().iter().any(|metric| metric.key == key && !metric.is_gauge);
+        for (_, points) in
+            self.member.series.iter_mut().filter(|(series, _)| is_counter(&series.key))
+        {
+            let switched =
+                points.iter_mut().filter(|(ns, _)| switches_ns.binary_search(ns).is_ok());
+            switched.for_each(|(_, increase)| *increase = 0);
+        }
+
+        self.member.is_load_balanced = true;
+        let address = self.member.targets.first().map_or("", |target| &target.instance);
+        self.warnings.insert(format!(
+            "several servers answer at {address}, so its rates are unknown and its counts are too low; \
+             scrape each server at its own address"
+        ));
+    }
+
+    /// Returns whether two jobs scrape one process, as on the two ports of k3s. Members of a test
+    /// cluster share a host and a start time too, so a store's must have the same id.
+    fn is_same_process(&self, other: &Joined<'_>) -> bool {
+        let Some(target) = other.member.targets.first() else { return false };
+        let [own_start, start] =
+            [self, other].map(|joined| joined.member.gauge_at("start_time", u64::MAX));
+        let is_identified =
+            !self.member.id.is_empty() || signals::table(self.store).calls.is_some();
+
+        is_identified
+            && self.member.id == other.member.id
+            && own_start.is_some()
+            && own_start == start
+            && self.is_on_host_of(target)
+            && !self.any_target(|own| own.job == target.job)
+    }
+
+    /// Forgets what came after the range, so that the answer is the one that its end would have had.
+    fn end_with(&mut self, selected_ns: &Period) {
+        let period_ns = intersection(&self.range_ns, selected_ns);
+        if period_ns.is_empty() {
+            return;
+        }
+
+        self.range_ns.end = period_ns.end;
+        self.member.end_with(&period_ns);
+        let last_ns = self.member.sampled_ns().map_or(0, |sampled_ns| sampled_ns.end);
+        self.sampled_ns.end = last_ns.min(self.sampled_ns.end).max(self.sampled_ns.start);
     }
 
     /// Adds the container that runs the store, and not its sidecars.
@@ -290,6 +352,10 @@ fn to_cluster(mut members: Vec<Joined<'_>>) -> Option<Cluster> {
     Some(Cluster {
         store: members.first()?.store.into(),
         name: String::new(),
+        names: members
+            .iter()
+            .map(|joined| (joined.member.id.clone(), joined.member.name.name.clone()))
+            .collect(),
         is_timed: true,
         range_ns: members.iter().map(|joined| joined.range_ns.clone()).reduce(hull)?,
         sampled_ns: members.iter().map(|joined| joined.sampled_ns.clone()).reduce(hull)?,

@@ -1,28 +1,42 @@
-//! Finds incidents in the time series of a store, and names their most upstream cause.
+//! Finds incidents in the metrics of a store, and names their most upstream causes.
 //!
 //! | step | decides | file |
 //! |---|---|---|
-//! | join | which series belong to one member, and which members to one cluster | `join.rs` |
-//! | measure | the value of each signal in each interval between scrapes | `curve.rs` |
+//! | join | which series belong to one member, and which members to one cluster | `join.rs`, `snapshots.rs` |
+//! | measure | the value of each signal in each interval between scrapes | `measure.rs` |
 //! | find | when requests were slow or failed | `episodes.rs` |
 //! | compare | which signals changed then, on which member | `compare.rs` |
-//! | explain | the first rule whose signal changed enough, and has nothing upstream | `causes.rs` |
+//! | propose | which rules have their conditions met | `causes.rs` |
+//! | test | whether such a candidate came first, is large enough, is in the right place, and is unusual | `trial.rs` |
+//! | divide | which part of an episode belongs to which cause | `divide.rs` |
 //!
-//! Signals and rules are data, one table per store in `stores/`. A threshold alone is never a cause:
-//! a stage that a process times itself includes its wait for CPU, and grows with the bytes written.
-//! Two dumps of a member are a series of two points without time, and so without rates.
+//! Signals, guidelines and rules are data, one table per store in `stores/`. Dumps are series of two
+//! points without time, and so without rates or an order. A guideline is consulted only where nothing
+//! changed, and is at most a possible cause.
 
 mod causes;
 mod compare;
 mod curve;
+mod divide;
 mod episodes;
+mod facts;
+mod findings;
+mod guidelines;
+mod harm;
+mod histogram;
 mod incident;
 pub(crate) mod join;
+mod measure;
 pub(crate) mod member;
 mod plot;
 mod promql;
+mod read_branches;
+mod restarts;
 mod signals;
+pub(crate) mod snapshots;
 mod summary;
+pub(crate) mod suspects;
+mod trial;
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -31,104 +45,146 @@ use raftlens_model::sorting::Order as _;
 
 use crate::results::cause::Cause;
 use crate::results::measured::{MeasuredCluster, MeasuredIncident};
-use crate::stats::periods::{Period, intersection, overlap};
+use crate::stats::periods::{Period, overlap};
+use compare::Comparison;
 use curve::Curves;
 use episodes::Episode;
+pub(crate) use findings::findings;
 use member::Cluster;
-pub(crate) use signals::advice;
+pub(crate) use read_branches::read_branches;
 #[cfg(test)]
 pub(crate) use signals::labels;
+pub(crate) use signals::{advice, store_of_panel};
 
-/// Maximum number of episodes per cluster that are explained; the largest are kept.
-const EPISODES_MAX: usize = 20;
+/// Maximum number of episodes per cluster that are explained; the last and the largest are kept.
+const EPISODES_MAX: usize = 100;
 
-/// Judges each cluster. Only incidents that touch `selected_ns` are reported.
+/// Judges each cluster, and returns them in the same order. Only incidents that touch `selected_ns`
+/// are reported.
 pub(crate) fn judge(clusters: &[Cluster], selected_ns: &Period) -> Vec<MeasuredCluster> {
     // A store's callers come first: their waits show when it was slow, if its own metrics do not.
-    let (callers, stores): (Vec<_>, Vec<_>) =
-        clusters.iter().map(Curves::new).partition(|curves| curves.table.calls.is_some());
-    let judge_caller = |curves| judge_cluster(curves, selected_ns, &[]);
-    let mut of_callers: Vec<MeasuredCluster> = callers.iter().map(judge_caller).collect();
+    let calls = |cluster: &Cluster| signals::table(&cluster.store).calls.as_deref();
+    let judge_caller = |cluster| calls(cluster).map(|_| judge_cluster(cluster, selected_ns, &[]));
+    let mut judged: Vec<Option<MeasuredCluster>> = clusters.iter().map(judge_caller).collect();
 
-    let mut judged = Vec::new();
-    for curves in &stores {
-        let store = &*curves.cluster.store;
-        let is_caller = |caller: &Curves<'_>| caller.table.calls.as_deref() == Some(store);
-        let of_callers =
-            callers.iter().zip(&mut of_callers).filter(|(caller, _)| is_caller(caller));
-        let mut of_callers: Vec<&mut MeasuredCluster> =
-            of_callers.map(|(_, found)| found).collect();
-
+    for (index, cluster) in clusters.iter().enumerate().filter(|(_, own)| calls(own).is_none()) {
         // With several clusters of a store, nothing says which one a caller uses.
-        if !curves.cluster.name.is_empty() {
-            of_callers.clear();
-        }
-        let incidents = of_callers.iter().flat_map(|caller| &caller.incidents);
-        let waits = incidents.filter(|incident| is_wait_for_store(incident));
-        let waits: Vec<Period> = waits.flat_map(|incident| incident.windows_ns.clone()).collect();
-        let found = judge_cluster(curves, selected_ns, &waits);
+        let is_caller =
+            |other: &Cluster| calls(other) == Some(&cluster.store) && cluster.name.is_empty();
+        let callers = clusters.iter().zip(&mut judged).filter(|(other, _)| is_caller(other));
+        let callers: Vec<&mut MeasuredCluster> =
+            callers.filter_map(|(_, found)| found.as_mut()).collect();
 
-        // One fault is one finding.
-        let windows = || found.incidents.iter().flat_map(|incident| &incident.windows_ns);
-        let is_explained = |wait: &Period| windows().any(|window| overlap(window, wait) > 0);
-        for caller in of_callers {
-            caller
-                .incidents
-                .retain(|own| !is_wait_for_store(own) || !own.windows_ns.iter().any(is_explained));
-        }
-        judged.push(found);
+        judged[index] = Some(judge_with_callers(cluster, selected_ns, callers));
     }
 
-    judged.append(&mut of_callers);
+    let mut judged: Vec<MeasuredCluster> = judged.into_iter().flatten().collect();
+    number_findings(&mut judged);
     judged
 }
 
-fn is_wait_for_store(incident: &MeasuredIncident) -> bool {
-    incident.cause == Cause::QuorumSlow
+/// Judges a store, and removes the waits that it explains from its callers: one fault is one finding.
+fn judge_with_callers(
+    cluster: &Cluster,
+    selected_ns: &Period,
+    callers: Vec<&mut MeasuredCluster>,
+) -> MeasuredCluster {
+    let is_wait = |incident: &MeasuredIncident| incident.cause == Cause::QuorumSlow;
+    let incidents = callers.iter().flat_map(|caller| &caller.incidents);
+    let waits = incidents.filter(|incident| is_wait(incident) && cluster.is_timed);
+    let waits_ns: Vec<Period> = waits.filter_map(|incident| incident.period_ns.clone()).collect();
+    let found = judge_cluster(cluster, selected_ns, &waits_ns);
+
+    let is_explained = |wait: &MeasuredIncident| {
+        found.incidents.iter().any(|own| match (&own.period_ns, &wait.period_ns) {
+            (Some(own_ns), Some(wait_ns)) => overlap(own_ns, wait_ns) > 0,
+            (_, wait_ns) => wait_ns.is_none(),
+        })
+    };
+    for caller in callers {
+        caller.incidents.retain(|own| !is_wait(own) || !is_explained(own));
+    }
+    found
 }
 
 /// Judges one cluster. `waits_ns` are the periods in which its callers waited for it.
-fn judge_cluster(
-    curves: &Curves<'_>,
-    selected_ns: &Period,
-    waits_ns: &[Period],
-) -> MeasuredCluster {
-    let cluster = curves.cluster;
-    let period_ns = match cluster.is_timed {
-        true => intersection(&cluster.range_ns, selected_ns),
-        false => cluster.sampled_ns.clone(),
-    };
-
+fn judge_cluster(cluster: &Cluster, selected_ns: &Period, waits_ns: &[Period]) -> MeasuredCluster {
+    let (curves, period_ns) = (&measure::curves(cluster), cluster.period_in(selected_ns));
     let all = episodes::find(curves, waits_ns);
+
     let mut selected: Vec<&Episode> = all.iter().collect();
     selected.retain(|episode| overlap(&episode.period_ns, &period_ns) > 0);
-    selected.order_by_key(|episode| Reverse(episode.weight_ns()));
-    selected.truncate(EPISODES_MAX);
+    let last_ns = selected.iter().map(|episode| episode.period_ns.end).max();
+    selected.order_by_key(|episode| {
+        Reverse((Some(episode.period_ns.end) == last_ns, episode.weight_ns()))
+    });
+    let left_out = selected.split_off(selected.len().min(EPISODES_MAX)).len();
 
-    let (mut incidents, mut largest, mut slight) =
-        (Vec::<MeasuredIncident>::new(), None, Vec::new());
+    let (mut incidents, mut slight) = (Vec::new(), Vec::new());
     for episode in selected {
-        let comparison = compare::Comparison::new(curves, episode, &all);
-        let Some(new) = incident::explain(&comparison) else {
-            slight.push(episode);
-            continue;
-        };
+        let found = divide::incidents(&Comparison::new(curves, episode, &all));
+        slight.extend(found.is_empty().then_some(episode));
+        incidents.extend(found);
+    }
+    slight.order_by_key(|episode| Reverse(episode.weight_ns()));
+    incidents
+        .retain(|own| own.period_ns.as_ref().is_none_or(|own_ns| overlap(own_ns, &period_ns) > 0));
 
-        largest.get_or_insert(comparison);
-        let is_same = |old: &&mut MeasuredIncident| {
-            (old.cause, old.kind, &old.at_fault) == (new.cause, new.kind, &new.at_fault)
-        };
-        match incidents.iter_mut().find(is_same) {
-            Some(old) => {
-                old.excess_ns = old.excess_ns.saturating_add(new.excess_ns);
-                old.windows_ns.extend(new.windows_ns);
-                old.windows_ns.order_by_key(|window| window.start);
-            }
-            None => incidents.push(new),
-        }
+    let mut notes = Vec::new();
+    if left_out > 0 {
+        notes
+            .push(format!("{left_out} smaller incidents were not examined; query a shorter range"));
+    }
+    if incidents.is_empty() && !period_ns.is_empty() {
+        incidents = by_guidelines(curves, &period_ns, &mut notes);
+    }
+    incidents.order_by_key(|incident| Reverse(incident.urgency()));
+
+    let mut found = summary::summarize(curves, &period_ns, incidents, &slight);
+    found.notes.append(&mut notes);
+    found
+}
+
+/// Returns what exceeds a guideline. Where requests or disks were seen to stay as they were, that
+/// fails the test of contrast, and is only added to `notes`.
+fn by_guidelines(
+    curves: &Curves<'_>,
+    period_ns: &Period,
+    notes: &mut Vec<String>,
+) -> Vec<MeasuredIncident> {
+    let episode = Episode {
+        period_ns: period_ns.clone(),
+        is_standing: true,
+        is_guideline: true,
+        ..Episode::default()
+    };
+    let found = divide::incidents(&Comparison::new(curves, &episode, &[]));
+
+    let has_baseline = curves.cluster.members.iter().any(|member| !member.is_one_dump);
+    let is_measured = curves.has_latency() || curves.of(signals::DEVICE).next().is_some();
+    if !(has_baseline && is_measured) {
+        return found;
     }
 
-    let mut found = summary::summarize(curves, &period_ns, largest.as_ref(), &slight);
-    found.incidents = incidents.into_iter().map(Arc::new).collect();
-    found
+    let cited = found.first().and_then(|incident| incident.evidence.first());
+    notes.extend(cited.map(|cited| {
+        format!("{} exceeds a guideline, without an incident: {}", cited.node.name, cited.text)
+    }));
+    Vec::new()
+}
+
+/// Gives the same number to the incidents of one cluster, cause and place.
+fn number_findings(clusters: &mut [MeasuredCluster]) {
+    let mut first = 0;
+    for MeasuredCluster { incidents, .. } in clusters {
+        for index in 0..incidents.len() {
+            let own = &incidents[index];
+            let is_same = |other: &Arc<MeasuredIncident>| {
+                (other.cause, other.label, &other.at_fault) == (own.cause, own.label, &own.at_fault)
+            };
+            let number = first + incidents.iter().position(is_same).unwrap_or(index);
+            Arc::make_mut(&mut incidents[index]).finding = number;
+        }
+        first += incidents.len();
+    }
 }

@@ -1,6 +1,6 @@
 //! Selects the curves that the timeline of an incident draws.
 
-use std::ptr;
+use std::{ptr, slice};
 
 use super::compare::{Compared, Comparison};
 use super::curve::{Curve, Curves};
@@ -10,25 +10,24 @@ use crate::results::changes::Unit;
 use crate::results::measured::{MemberCurve, MemberEvents, Plot, SignalPlot};
 use crate::stats::periods::{Period, intersection, length, widened};
 
-/// At least this much time is drawn on both sides of an episode, in nanoseconds.
+/// At least this much time is drawn on both sides of an incident, in nanoseconds.
 const CONTEXT_NS: u64 = 60_000_000_000;
 
-/// Returns the plot of an episode. The lanes show the signal `drawn`, or else that of `deciding`.
-pub(super) fn of_episode(
+/// Returns the plot of an incident. The lanes show the signal `drawn`, or else that of `deciding`.
+pub(super) fn of_incident(
     comparison: &Comparison<'_>,
+    period_ns: &Period,
     deciding: &[Compared<'_>],
     drawn: Option<&str>,
 ) -> Plot {
-    let Comparison { curves, episode, .. } = comparison;
-    let context_ns = CONTEXT_NS.max(length(&episode.period_ns));
-    let time_ns =
-        intersection(&widened(&episode.period_ns, context_ns), &curves.cluster.sampled_ns);
+    let curves = comparison.curves;
+    let context_ns = CONTEXT_NS.max(length(period_ns));
+    let time_ns = intersection(&widened(period_ns, context_ns), &curves.cluster.sampled_ns);
 
     // Each member is drawn with its curve that changed most.
     let plot = |id: &str, label: Option<&str>| {
         let of_member = |member: &Member| {
-            let own =
-                comparison.all.iter().filter(|own| own.curve.signal.id == id && own.is_on(member));
+            let own = comparison.of(id).filter(|own| own.is_on(member));
             let own = own.filter(|own| label.is_none_or(|label| own.curve.label == label));
             let largest = own.max_by(|one, other| one.size().total_cmp(&other.size()))?;
             Some((largest.curve, largest.before, Some(largest.during)))
@@ -47,13 +46,14 @@ pub(super) fn of_episode(
         plot(&signal.id, (signal.measure == Measure::Rate).then_some(*label))
     };
     let signal = drawn.and_then(|id| plot(id, None)).or_else(own);
-    Plot { members: events(curves, &time_ns, episode.period_ns.start), time_ns, latency, signal }
+    Plot { members: events(curves, &time_ns, period_ns.start), time_ns, latency, signal }
 }
 
 /// Returns the plot of a period without an incident.
 pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
     let plot = |id: &str| {
-        let with_values = curves.of(id).map(|curve| (curve, None, curve.value_in(period_ns)));
+        let with_values =
+            curves.of(id).map(|curve| (curve, None, curve.value_in(slice::from_ref(period_ns))));
         signal_plot(with_values.collect(), period_ns)
     };
     let any = || {
@@ -74,7 +74,7 @@ fn signal_plot(
     time_ns: &Period,
 ) -> Option<SignalPlot> {
     let (first, ..) = *curves.first()?;
-    let is_count = matches!(first.signal.measure, Measure::Total | Measure::Changes);
+    let is_count = first.signal.measure.counts_events();
     let has_one_label = curves.iter().all(|(curve, ..)| curve.label == first.label);
     let label = match first.signal.is_link {
         true => "a peer",

@@ -48,9 +48,11 @@ pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
 
     let query = match signal.measure {
         Measure::Mean => quotient(of("rate", &["_sum_us"]), of("rate", &["_count", ""])),
-        Measure::Ratio => quotient(of("rate", &[""]), term("rate", &signal.per, per, &[])),
+        Measure::Ratio | Measure::Share => {
+            quotient(of("rate", &[""]), term("rate", &signal.per, per, &[]))
+        }
         Measure::Total => of("increase", &[""]),
-        Measure::Changes => of("changes", &[""]),
+        Measure::Restarts | Measure::RestartsInTurn => of("changes", &[""]),
         Measure::Rate | Measure::Level | Measure::Zero | Measure::Gaps => of("rate", &[""]),
     };
     query.unwrap_or_default()

@@ -2,13 +2,12 @@
 
 use std::sync::OnceLock;
 
-use raftlens_formats::logs::metrics::TargetSeries;
 use raftlens_model::sorting::Order as _;
 use serde::Deserialize;
 
+use crate::results::causality::CauseTest;
 use crate::results::cause::Cause;
 use crate::results::changes::{MetricCause, Unit};
-use crate::results::confidence::Confidence;
 use crate::results::finding_json::by_name;
 
 const TABLES: [&str; 5] = [
@@ -71,6 +70,8 @@ pub(super) enum Measure {
     Rate,
     /// The increase of a counter, or the value of a gauge, divided by that of another.
     Ratio,
+    /// The increase of a counter, divided by that of all its series and of another counter.
+    Share,
     /// The increase of a counter.
     Total,
     /// The mean of a gauge.
@@ -78,10 +79,19 @@ pub(super) enum Measure {
     Level,
     /// The share of time in which a gauge is zero.
     Zero,
-    /// The number of times that a gauge changed.
-    Changes,
+    /// The number of times that the process started.
+    Restarts,
+    /// The same, while the members restart one at a time.
+    RestartsInTurn,
     /// The share of time without samples.
     Gaps,
+}
+
+impl Measure {
+    /// Returns whether its value is a number of events, which grows with the length of a period.
+    pub(super) fn counts_events(self) -> bool {
+        matches!(self, Measure::Total | Measure::Restarts | Measure::RestartsInTurn)
+    }
 }
 
 /// Whether a change of a signal is an incident.
@@ -126,11 +136,25 @@ pub(super) struct Signal {
     pub(super) falls: bool,
     /// The value that is a problem in any cluster.
     pub(super) limit: Option<f64>,
+    /// The guideline for the p99 of its histogram, in seconds.
+    pub(super) p99: Option<f64>,
+    /// The time in seconds that more than a few observations should not exceed.
+    pub(super) tail: Option<f64>,
+    /// The key of its buckets, if that is not in `of`.
+    pub(super) buckets: Option<String>,
     /// Whether reaching `limit` once is a problem, whatever came before.
     pub(super) is_hard_limit: bool,
     /// The least number of events of an incident, if the signal counts events.
     pub(super) events: Option<f64>,
     pub(super) trigger: Trigger,
+    /// The most by which it follows what it measures, in seconds.
+    pub(super) lag: f64,
+    /// Whether it is higher on a leader, so that its baseline is the time in the same role.
+    pub(super) depends_on_role: bool,
+    /// Whether it is for dumps only, where it replaces any other signal with its id.
+    pub(super) is_for_dumps: bool,
+    /// Whether the summary of a member states it.
+    pub(super) is_stated: bool,
     /// Whether it is listed only where it shows the cause.
     pub(super) is_auxiliary: bool,
     /// The words in the legend of a panel that shows it.
@@ -168,6 +192,10 @@ pub(super) struct Rule {
     /// One of these must have changed on the same member, or on any.
     pub(super) needs: Vec<String>,
     pub(super) needs_anywhere: Vec<String>,
+    /// The resources that it takes, of which one must have changed on the same member, or on any. If
+    /// none is measured, the size test stays unchecked.
+    pub(super) uses: Vec<String>,
+    pub(super) uses_anywhere: Vec<String>,
     /// None of these may have changed on the same member, or on any.
     pub(super) unless: Vec<String>,
     pub(super) unless_anywhere: Vec<String>,
@@ -178,8 +206,17 @@ pub(super) struct Rule {
     #[serde(with = "by_name")]
     pub(super) cause: Option<Cause>,
     pub(super) kind: Option<MetricCause>,
-    /// `confirmed` by default.
-    pub(super) confidence: Option<Confidence>,
+    /// The label of its findings, if it is neither the kind nor the cause.
+    pub(super) label: Option<String>,
+    /// The tests that its signal can fail but not pass. A stage that a process times itself cannot
+    /// show the place, and a volume of work cannot show how much time it takes.
+    pub(super) unchecked: Vec<CauseTest>,
+    /// Other causes that look the same, by name.
+    pub(super) or: Vec<String>,
+    /// Whether it explains only failures, and leaves any latency to another cause.
+    pub(super) is_rejection: bool,
+    /// Whether its signal is the incident itself, which then needs no test. So is any in the first tier.
+    pub(super) is_self_evident: bool,
     /// Whether the cause is itself the symptom of something that logs may show.
     pub(super) is_symptom: bool,
     pub(super) blame: Blame,
@@ -189,6 +226,8 @@ pub(super) struct Rule {
     pub(super) headline: String,
     /// The advice; by default that of the store for the cause.
     pub(super) help: Vec<String>,
+    /// The key of the store's advice, if it is not the cause.
+    pub(super) topic: Option<String>,
 }
 
 impl Signal {
@@ -238,8 +277,20 @@ fn tables() -> &'static [Table] {
 
 impl Rule {
     /// Returns the label of the findings of this rule.
-    fn finding_label(&self) -> Option<&'static str> {
-        self.kind.map(MetricCause::as_str).or(self.cause.map(Cause::as_str))
+    pub(super) fn finding_label(&'static self) -> Option<&'static str> {
+        self.label
+            .as_deref()
+            .or(self.kind.map(MetricCause::as_str))
+            .or(self.cause.map(Cause::as_str))
+    }
+
+    pub(super) fn needs_no_test(&self) -> bool {
+        self.is_self_evident || self.tier == Tier::Availability
+    }
+
+    /// Returns whether nothing in the cluster itself is upstream of it.
+    pub(super) fn is_root(&self) -> bool {
+        self.tier <= Tier::Workload && self.cause != Some(Cause::SnapshotInstall)
     }
 }
 
@@ -274,9 +325,8 @@ pub(super) fn table(store: &str) -> &'static Table {
 }
 
 /// Returns the store whose signals the legends of a panel name.
-pub(super) fn store_of_panel(panel: &TargetSeries) -> &'static str {
-    let is_shown =
-        |signal: &Signal| panel.series.iter().any(|series| signal.has_legend(&series.label));
+pub(crate) fn store_of_panel<'a>(legends: impl Iterator<Item = &'a str> + Clone) -> &'static str {
+    let is_shown = |signal: &Signal| legends.clone().any(|legend| signal.has_legend(legend));
     let known = tables().iter().find(|table| table.signals.iter().any(is_shown));
     &known.unwrap_or(table("")).store
 }
@@ -302,19 +352,30 @@ mod tests {
 
         for table in tables() {
             for signal in &table.signals {
-                let suffix = if signal.measure == Measure::Mean { "_sum_us" } else { "" };
+                let has_sum = signal.measure == Measure::Mean && !signal.is_for_dumps;
+                let suffix = if has_sum { "_sum_us" } else { "" };
                 assert!(
                     signal.of.iter().all(|key| is_metric(&format!("{key}{suffix}"))),
                     "{signal:?}"
                 );
-                assert_eq!(signal.measure == Measure::Ratio, is_metric(&signal.per), "{signal:?}");
+                let is_quotient = matches!(signal.measure, Measure::Ratio | Measure::Share);
+                assert_eq!(is_quotient, is_metric(&signal.per), "{signal:?}");
             }
             for rule in &table.causes {
-                let lists =
-                    [&rule.needs, &rule.needs_anywhere, &rule.unless, &rule.unless_anywhere];
+                let lists = [
+                    &rule.needs,
+                    &rule.needs_anywhere,
+                    &rule.uses,
+                    &rule.uses_anywhere,
+                    &rule.unless,
+                    &rule.unless_anywhere,
+                ];
                 let mut ids = lists.into_iter().flatten().chain(&rule.without).chain(&rule.plot);
                 assert!(ids.all(is_signal) && is_signal(&rule.signal), "{rule:?}");
                 assert!(rule.cause.is_some(), "{rule:?}");
+                let is_cause =
+                    |name: &String| Cause::ALL.iter().any(|cause| cause.as_str() == name);
+                assert!(rule.or.iter().all(is_cause), "{rule:?}");
             }
         }
     }

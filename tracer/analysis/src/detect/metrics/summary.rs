@@ -1,156 +1,173 @@
 //! Summarizes the metrics of a cluster: its latency, its failures, and what is missing.
 
-use std::collections::BTreeMap;
+use std::slice;
+use std::sync::Arc;
 
 use super::compare::Comparison;
-use super::curve::{Curve, Curves, Sum, total};
-use super::episodes::Episode;
-use super::plot;
-use super::signals::{DEVICE, FAILURES, Trigger};
+use super::curve::{Curve, Curves, Interval, median_length, total};
+use super::episodes::{self, Episode};
+use super::histogram::Histogram;
+use super::member::SCRAPE_MAX_NS;
+use super::signals::{DEVICE, FAILURES, FSYNC, Signal, Trigger};
+use super::{facts, plot};
 use crate::results::figures::{count, duration, time_range};
-use crate::results::measured::{LatencyChange, MeasuredCluster};
-use crate::stats::periods::{Period, intersection, length, overlap};
+use crate::results::measured::{LatencyChange, MeasuredCluster, MeasuredIncident};
+use crate::stats::periods::{self, Period, intersection, overlap};
 
-/// Prometheus' default scrape interval, with a little jitter, in nanoseconds. A longer one is a query's step.
-const MAX_SCRAPE_INTERVAL_NS: u64 = 62_000_000_000;
-
-/// Returns the figures of a period, or of its largest episode. `slight` are episodes without a finding.
+/// Returns the figures of a period with its incidents. `slight` are episodes without an incident.
 pub(super) fn summarize(
     curves: &Curves<'_>,
     period_ns: &Period,
-    largest: Option<&Comparison<'_>>,
+    incidents: Vec<MeasuredIncident>,
     slight: &[&Episode],
 ) -> MeasuredCluster {
     let cluster = curves.cluster;
     let period_ns = intersection(period_ns, &cluster.sampled_ns);
     let failed = curves
         .of(FAILURES)
-        .map(|curve| curve.sum_in(&period_ns).amount)
+        .map(|curve| curve.sum_in(slice::from_ref(&period_ns)).amount)
         .reduce(|sum, amount| sum + amount);
 
+    let members = facts::of_members(curves, &period_ns);
     let mut notes: Vec<String> = cluster.warnings.iter().cloned().collect();
-    if period_ns.is_empty() {
-        notes.push(format!(
-            "the metrics of {} have no samples in the selected period",
-            cluster.store
-        ));
-    }
-    if let Some(Episode { period_ns, .. }) = slight.first().filter(|_| cluster.is_timed) {
-        let (times, when) =
-            (count(slight.len(), "time"), time_range(period_ns.start, period_ns.end));
-        notes.push(format!("latency rose slightly {times}, most at {when}, and no other metric changed enough to explain it"));
-    }
-    if let Some(step_ns) =
-        step_ns(curves).filter(|ns| cluster.is_timed && *ns > MAX_SCRAPE_INTERVAL_NS)
-    {
-        notes.push(format!(
-            "samples are {} apart, so short faults are merged or missed, and their cause may be wrong; \
-             query a shorter range around the incident",
-            duration(step_ns)
-        ));
-    }
-    if largest.is_none() && cluster.is_timed && !curves.has_latency() {
-        let latencies =
-            curves.table.signals.iter().filter(|signal| signal.trigger == Trigger::Latency);
-        notes.extend(latencies.filter_map(|signal| signal.source.clone()));
+    if cluster.is_timed {
+        notes.extend(notes_on_series(curves, &period_ns, &incidents, slight));
+    } else if incidents.is_empty() && members.iter().any(|member| member.has_trouble) {
+        notes.extend(sources(curves, |signal| signal.id == FSYNC));
     }
 
+    let of_first = incidents.first().and_then(|first| first.latency.clone());
     MeasuredCluster {
         store: cluster.store.clone(),
         name: cluster.name.clone(),
-        members: cluster.members.iter().map(|member| member.name.name.clone()).collect(),
-        latency: latency(curves, &period_ns, largest),
+        members,
+        latency: of_first.or_else(|| latency_in(curves, &period_ns)),
         failed: failed.map(|failed| failed.round() as u64),
         has_devices: curves.of(DEVICE).next().is_some(),
-        incidents: Vec::new(),
+        incidents: incidents.into_iter().map(Arc::new).collect(),
         notes,
         plot: cluster.is_timed.then(|| plot::of_period(curves, &period_ns)),
         period_ns: cluster.is_timed.then_some(period_ns),
     }
 }
 
-/// Returns the median time between the samples of the longest curve, in nanoseconds.
-fn step_ns(curves: &Curves<'_>) -> Option<u64> {
-    let longest = curves.all.iter().max_by_key(|curve| curve.intervals.len())?;
-    let mut lengths_ns: Vec<u64> =
-        longest.intervals.iter().map(|interval| length(&interval.period_ns)).collect();
-    lengths_ns.sort_unstable();
-    lengths_ns.get(lengths_ns.len() / 2).copied()
+/// Says what time series do not show, or show too faintly for an incident.
+fn notes_on_series(
+    curves: &Curves<'_>,
+    period_ns: &Period,
+    incidents: &[MeasuredIncident],
+    slight: &[&Episode],
+) -> Vec<String> {
+    let mut notes = Vec::new();
+    if period_ns.is_empty() {
+        let store = &curves.cluster.store;
+        notes.push(format!("the metrics of {store} have no samples in the selected period"));
+    }
+    if let Some(Episode { period_ns, .. }) = slight.first() {
+        let (times, when) =
+            (count(slight.len(), "time"), time_range(period_ns.start, period_ns.end));
+        notes.push(format!(
+            "latency was slightly higher {times}, without a cause; the largest rise was at {when}"
+        ));
+    }
+
+    // A long range is read finely only around its incidents.
+    let mut judged_ns: Vec<&Period> =
+        incidents.iter().filter_map(|own| own.period_ns.as_ref()).collect();
+    judged_ns.extend(incidents.is_empty().then_some(period_ns));
+    let step_ns = |period_ns| {
+        median_length(episodes::triggers(curves).flat_map(|curve| curve.touching(period_ns)))
+    };
+    if let Some(step_ns) = judged_ns.into_iter().map(step_ns).max().filter(|ns| *ns > SCRAPE_MAX_NS)
+    {
+        notes.push(format!(
+            "samples are up to {} apart, so short faults may be merged or missed; \
+             query a shorter range to be sure",
+            duration(step_ns)
+        ));
+    }
+
+    if incidents.is_empty() && !curves.has_latency() {
+        notes.extend(sources(curves, |signal| signal.trigger == Trigger::Latency));
+    }
+    notes
 }
 
 /// Says how to get each signal that would tell more, and that no member has.
 pub(super) fn missing_sources(curves: &Curves<'_>) -> Vec<String> {
+    // A panel is one query, and one note covers all that it lacks.
+    if curves.all.iter().all(|curve| curve.is_computed) {
+        return vec!["the input has only the values of a query; pass the URL of Prometheus to compare the other metrics".to_owned()];
+    }
+    if curves.cluster.members.iter().all(|member| member.is_one_dump) {
+        return vec!["one dump covers the whole life of a process; add a second one, or pass the URL of Prometheus, to see what changed".to_owned()];
+    }
     if !curves.cluster.is_timed {
         return vec![
             "dumps have no time and no host metrics; the URL of Prometheus shows more".to_owned(),
         ];
     }
-
-    // A panel is one query, and one note covers all that it lacks.
-    if curves.all.iter().all(|curve| curve.is_computed) {
-        return vec!["the input has only the values of a query; pass the URL of Prometheus to compare the other metrics".to_owned()];
-    }
-
-    let missing =
-        curves.table.signals.iter().filter(|signal| curves.of(&signal.id).next().is_none());
-    missing.filter_map(|signal| signal.source.clone()).collect()
+    sources(curves, |_| true)
 }
 
-/// Returns the p99 of the kind of request that slowed most or, without buckets, its mean.
-fn latency(
-    curves: &Curves<'_>,
-    period_ns: &Period,
-    largest: Option<&Comparison<'_>>,
-) -> Option<LatencyChange> {
-    let is_latency =
-        |curve: &&Curve<'_>| curve.signal.trigger == Trigger::Latency && !curve.is_computed;
-    let changed = largest.into_iter().flat_map(Comparison::changed).map(|change| change.curve);
+/// Says how to get those of some signals that no member has.
+fn sources(curves: &Curves<'_>, is_wanted: fn(&Signal) -> bool) -> Vec<String> {
+    let is_missing = |signal: &&Signal| is_wanted(signal) && curves.of(&signal.id).next().is_none();
+    curves
+        .table
+        .signals
+        .iter()
+        .filter(is_missing)
+        .filter_map(|signal| signal.source.clone())
+        .collect()
+}
+
+fn is_latency(curve: &&Curve<'_>) -> bool {
+    curve.signal.trigger == Trigger::Latency && !curve.is_computed
+}
+
+/// Returns the latency of the first kind of request in a period.
+fn latency_in(curves: &Curves<'_>, period_ns: &Period) -> Option<LatencyChange> {
+    let signal = curves.all.iter().find(is_latency)?.signal;
+    let (name, during) =
+        statistic(curves, signal, &|curve| curve.touching(period_ns).iter().collect())?;
+    Some(LatencyChange { name, before: None, during })
+}
+
+/// Returns the latency of the first kind of request that slowed, before and during an incident.
+pub(super) fn latency_change(comparison: &Comparison<'_>) -> Option<LatencyChange> {
+    let curves = comparison.curves;
+    let changed = comparison.changed().map(|change| change.curve);
     let signal = changed.chain(&curves.all).find(is_latency)?.signal;
 
-    let during_ns = largest.map_or(period_ns, |comparison| &comparison.episode.period_ns);
-    let statistic = |is_within: &dyn Fn(&Period) -> bool| {
-        let intervals = || curves.of(&signal.id).flat_map(|curve| &curve.intervals);
-        let mean = total(intervals().filter(|interval| is_within(&interval.period_ns)));
-        let p99 = p99(curves.of(&signal.id), is_within).map(|p99| ("p99", p99));
-        p99.or(Sum::value(mean).map(|mean| ("mean", mean)))
-    };
-
-    let (name, during) = statistic(&|interval| overlap(interval, during_ns) > 0)?;
-    let before =
-        largest.and_then(|comparison| statistic(&|interval| comparison.is_before(interval)));
-    let requests = signal.name.trim_end_matches(" latency");
-    Some(LatencyChange {
-        name: format!("{requests} {name}"),
-        before: before.map(|(_, before)| before),
-        during,
-    })
+    let (name, during) = statistic(curves, signal, &|curve| {
+        let intervals = curve.touching(&comparison.period_ns()).iter();
+        intervals.filter(|interval| comparison.is_during(&interval.period_ns)).collect()
+    })?;
+    let before = statistic(curves, signal, &|curve| comparison.baseline(curve));
+    Some(LatencyChange { name, before: before.map(|(_, before)| before), during })
 }
 
-/// Returns the 99th percentile in seconds, interpolated within its bucket as `histogram_quantile` does.
-fn p99<'a>(
-    curves: impl Iterator<Item = &'a Curve<'a>>,
-    is_within: &dyn Fn(&Period) -> bool,
-) -> Option<f64> {
-    let mut buckets: BTreeMap<u64, f64> = BTreeMap::new();
-    for Curve { signal, member, .. } in curves {
-        for (series, points) in signal.of.iter().flat_map(|key| member.all(key)) {
-            let Some(bound_ns) = series.bound_ns.filter(|_| signal.has_label(&series.label)) else {
-                continue;
-            };
-            let pairs = points.windows(2).filter(|pair| is_within(&(pair[0].0..pair[1].0)));
-            *buckets.entry(bound_ns).or_default() +=
-                pairs.map(|pair| pair[1].1 as f64).sum::<f64>();
-        }
+/// Returns the p99 of a signal in some intervals of each member or, without buckets, its mean, with its name.
+fn statistic<'a>(
+    curves: &'a Curves<'a>,
+    signal: &Signal,
+    intervals_of: &dyn Fn(&'a Curve<'a>) -> Vec<&'a Interval>,
+) -> Option<(String, f64)> {
+    let (mut histogram, mut all) = (Histogram::default(), Vec::new());
+    for curve in curves.of(&signal.id) {
+        let intervals = intervals_of(curve);
+        let mut periods_ns: Vec<Period> =
+            intervals.iter().map(|own| own.period_ns.clone()).collect();
+        periods::merge(&mut periods_ns);
+
+        let is_within =
+            |own_ns: &Period| periods_ns.iter().any(|period_ns| overlap(period_ns, own_ns) > 0);
+        histogram = histogram.merge(curve.histogram(&is_within));
+        all.extend(intervals);
     }
 
-    let rank = buckets.values().next_back().filter(|count| **count > 0.0)? * 0.99;
-    let (mut lower_s, mut below) = (0.0, 0.0);
-    for (bound_ns, count) in buckets.into_iter().filter(|(bound_ns, _)| *bound_ns < u64::MAX) {
-        let upper_s = bound_ns as f64 / 1e9;
-        if count >= rank {
-            return Some(lower_s + (upper_s - lower_s) * (rank - below) / (count - below));
-        }
-        (lower_s, below) = (upper_s, count);
-    }
-    Some(lower_s)
+    let requests = signal.name.trim_end_matches(" latency");
+    let p99 = histogram.p99_s().map(|p99| (format!("{requests} p99"), p99));
+    p99.or_else(|| Some((format!("{requests} mean"), total(all).value()?)))
 }

@@ -2,7 +2,7 @@
 
 use crate::results::changes::{Change, Unit};
 use crate::results::figures::{count, dated_time_range};
-use crate::results::measured::MeasuredCluster;
+use crate::results::measured::{MeasuredCluster, MeasuredIncident};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 
@@ -15,9 +15,12 @@ pub(super) fn summary(cluster: &MeasuredCluster) -> Vec<String> {
     let mut fields =
         vec![format!("{}, {}", name.trim_end(), count(cluster.members.len(), "member"))];
 
-    let windows = cluster.incidents.first().map_or(&[][..], |incident| &incident.windows_ns);
+    let first = cluster.incidents.first().map(|incident| incident.finding);
+    let own = cluster.incidents.iter().filter(|incident| Some(incident.finding) == first);
+    let mut windows: Vec<_> = own.filter_map(|incident| incident.period_ns.as_ref()).collect();
+    windows.sort_unstable_by_key(|window| window.start);
     let period = cluster.period_ns.as_ref().filter(|period| !period.is_empty());
-    fields.extend(match windows {
+    fields.extend(match &windows[..] {
         [] => period.map(|period| dated_time_range(period.start, period.end)),
         [only] => Some(format!("incident {}", dated_time_range(only.start, only.end))),
         [first, .., last] => Some(format!(
@@ -84,6 +87,16 @@ pub(super) fn add_table(document: &mut Document, changes: &[Change]) {
     }
     if let Some(change) = changes.first().filter(|change| !change.query.is_empty()) {
         document.blank().command("PromQL", &change.query);
+    }
+}
+
+/// Adds how the cause fared in its tests, and why each more upstream candidate was rejected.
+pub(super) fn add_tests(document: &mut Document, incident: &MeasuredIncident) {
+    if let Some(outcomes) = &incident.outcomes {
+        document.note(format!("tests of {}: {outcomes}", incident.label));
+    }
+    for rejected in &incident.rejected {
+        document.note(rejected.to_string());
     }
 }
 

@@ -84,10 +84,8 @@ pub(super) fn render(
     document.blank();
     sources::add_members(document, found, sources);
 
-    // The finding of a single dump has quoted it already, and time series have their summary.
-    let is_quoted =
-        found.nodes.is_empty() && found.dumps == found.findings.len() || !found.clusters.is_empty();
-    if !is_quoted || document.is_verbose() {
+    // Time series have their summary.
+    if found.clusters.is_empty() || document.is_verbose() {
         for line in &nodes.measurements {
             document.paragraph(format!("metrics of {line}"));
         }
@@ -155,15 +153,16 @@ fn add_summaries(document: &mut Document, found: &LogReport) {
     document.blank();
 }
 
-/// An input with failed requests is never given the all-clear.
+/// An input with failed or very slow requests is never given the all-clear.
 fn no_findings(has_failed: bool) -> &'static str {
     if has_failed { "no cause found" } else { "no findings" }
 }
 
 /// Returns the fields of the line on logs and dumps.
 fn summary(found: &LogReport) -> Vec<String> {
-    let has_failed =
-        found.failed > 0 || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
+    let has_failed = found.failed > 0
+        || found.has_troubled_dump
+        || found.clusters.iter().any(|cluster| cluster.failed > Some(0));
     let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
     let mut fields = vec![
         sources::counts(found),
@@ -350,7 +349,8 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
 
     // The table of changes has what an incident cites.
     let is_in_table = |cited: &&Evidence| {
-        diagnosis.incident.iter().any(|incident| incident.evidence.contains(cited))
+        !finding.changes.is_empty()
+            && diagnosis.incident.iter().any(|incident| incident.evidence.contains(cited))
     };
     let lines: Vec<Evidence> =
         diagnosis.evidence.iter().filter(|cited| !is_in_table(cited)).cloned().collect();
@@ -362,6 +362,9 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
     let alternatives = diagnosis.alternatives.iter().map(ToString::to_string);
     for text in diagnosis.notes.iter().cloned().chain(alternatives) {
         document.note(text);
+    }
+    if let Some(incident) = finding.measured.as_ref().filter(|_| document.is_verbose()) {
+        changes::add_tests(document, incident);
     }
     for text in &finding.help {
         document.help(text);

@@ -189,8 +189,14 @@ fn a_follower_has_one_name_and_its_own_log_gives_the_cause() {
 #[test]
 fn timers_separate_a_slow_disk_from_a_slow_link() {
     for (samples, means_ms, expected) in [
-        (50, [120, 3], Some("disk_sync: slow disk on the leader, a")),
-        (50, [2, 140], Some("quorum_network: network delay between the leader, a, and b")),
+        (50, [120, 3], Some("disk_sync: slow disk on a")),
+        (
+            50,
+            [2, 140],
+            Some(
+                "quorum_network: network delay on the links of a and b: heartbeat 2.00 ms -> 140 ms",
+            ),
+        ),
         (50, [30, 20], None),
         (2, [900, 900], None),
     ] {

@@ -177,13 +177,18 @@ fn only_the_right_store_explains_a_snapshot_wait() {
         r#"[raft.rs:9] ["leader has not yet committed in its term; dropping read index msg"] [region_id=55]"#,
     );
     let metrics = "tikv_storage_engine_async_request_duration_seconds_bucket{type=\"snapshot_read_index_propose_wait\",le=\"5.2\"} 9\n".to_owned();
+
+    // Only a lower bucket shows that the waits were long.
+    let slow = metrics.replace("5.2\"} 9", "1.3\"} 0") + &metrics;
     for (name, text, expected) in [
         ("tikv-10.2.0.5.log", &busy, "likely poller_busy"),
         ("tikv-10.2.0.51.log", &busy, "confirmed async_snapshot"),
         ("tikv.log", &transfer, "likely leader_change"),
         ("tikv.log", &rejected, "confirmed async_snapshot"),
         ("tikv.log", &dropped, "likely new_leader"),
-        ("metrics.txt", &metrics, "likely poller_busy or disk_sync"),
+        ("metrics.txt", &metrics, "confirmed async_snapshot"),
+        ("metrics.txt", &slow, "possible poller_busy or disk_sync"),
+        ("tikv-10.2.0.51.txt", &slow, "confirmed async_snapshot"),
         ("tikv-10.2.0.51.txt", &metrics, "confirmed async_snapshot"),
     ] {
         assert_eq!(first(&[("slow.log", &slow_log), (name, text)]), expected, "{name}: {text}");
@@ -200,7 +205,7 @@ fn two_dumps_of_a_store_give_the_increase() {
     assert_eq!(first(&[("kv1-after.txt", &after)]), "none");
     assert_eq!(
         first(&[("kv1-after.txt", &after), ("kv1-before.txt", &before)]),
-        "confirmed disk_sync"
+        "possible disk_sync or runtime_stall"
     );
     assert_eq!(first(&[("kv1-after.txt", &after), ("kv2-before.txt", &before)]), "none");
 }
@@ -216,7 +221,7 @@ fn a_few_very_slow_fsyncs_are_a_finding() {
             .concat()
     };
     assert_eq!(first(&[("m.txt", &dump(50_000))]), "none");
-    assert_eq!(first(&[("m.txt", &dump(49_998))]), "likely disk_sync or runtime_stall");
+    assert_eq!(first(&[("m.txt", &dump(49_998))]), "possible disk_sync or runtime_stall");
 }
 
 #[test]

@@ -9,9 +9,9 @@ use raftlens_analysis::analysis::{
 use raftlens_test_support::etcd_metrics::{Fault, Recording, START_S};
 use serde_json::json;
 
-const SECOND_NS: u64 = 1_000_000_000;
+pub(super) const SECOND_NS: u64 = 1_000_000_000;
 /// Each fault with the kind and the places of its finding.
-const EXPECTED: [(Fault, &str, &str); 11] = [
+pub(super) const EXPECTED: [(Fault, &str, &str); 13] = [
     (Fault::Throttling, "runtime_stall", "cp2"),
     (Fault::SlowDisk, "disk_sync", "cp2"),
     (Fault::DiskContention, "disk_contention", "cp2"),
@@ -22,22 +22,24 @@ const EXPECTED: [(Fault, &str, &str); 11] = [
     (Fault::Pauses, "runtime_stall", "cp2"),
     (Fault::MemberDown, "member_down", "cp2"),
     (Fault::Quota, "out_of_space", ""),
+    (Fault::MemoryLimit, "memory_pressure", "cp2"),
+    (Fault::TxnConflicts, "txn_conflicts", "cp2"),
     (Fault::Unexplained, "unknown", "cp2"),
 ];
 
-fn analyzed_with(files: &[&str], options: &Options) -> Analysis {
+pub(super) fn analyzed_with(files: &[&str], options: &Options) -> Analysis {
     let input = |(at, text): (usize, &&str)| {
         Input::Reader(format!("file{at}"), Box::new(Cursor::new(text.to_string())))
     };
     analyze(files.iter().enumerate().map(input).collect::<Vec<_>>(), options).unwrap()
 }
 
-fn analyzed(files: &[&str]) -> Analysis {
+pub(super) fn analyzed(files: &[&str]) -> Analysis {
     analyzed_with(files, &Options::default())
 }
 
 /// Returns the kind and the places of each finding.
-fn findings(analysis: &Analysis) -> Vec<(&str, String)> {
+pub(super) fn findings(analysis: &Analysis) -> Vec<(&str, String)> {
     let places = |finding: &Finding| {
         finding.at_fault.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     };
@@ -49,7 +51,7 @@ fn findings(analysis: &Analysis) -> Vec<(&str, String)> {
         .collect()
 }
 
-fn keep(text: &str, is_kept: impl Fn(&str) -> bool) -> String {
+pub(super) fn keep(text: &str, is_kept: impl Fn(&str) -> bool) -> String {
     text.split_inclusive('\n').filter(|line| is_kept(line)).collect()
 }
 

@@ -1,10 +1,10 @@
 //! Finds the members of stores in Prometheus, and fetches their series and those of their hosts.
 
 use std::collections::BTreeSet;
-use std::io::Read as _;
 use std::ops::Range;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use raftlens_analysis::analysis::backend::suspect_periods;
 use raftlens_formats::format::ReadReport;
 use raftlens_formats::logs::metrics::{
     CONTAINER, HOST, PROCESS, Samples, Target, known_containers,
@@ -12,30 +12,28 @@ use raftlens_formats::logs::metrics::{
 use raftlens_model::TraceSet;
 use serde_json::Value;
 
-use super::promql::{self, Query, one_of};
+use super::api::{Api, failed};
+use super::promql::{self, Sampling, one_of};
+use super::steps::Grid;
 use super::{PrometheusError, PrometheusQuery};
-use crate::live::http::{Http, headers};
 
-/// Prefix of the environment variables for headers and certificates.
-const VARIABLES: &str = "RAFTLENS_PROMETHEUS_";
-/// Maximum size of a response in bytes: about five million samples.
-const RESPONSE_BYTES_MAX: u64 = 128 << 20;
-/// Maximum number of members; the queries name each of them, and must fit into a URL.
+/// Maximum number of members; the queries name each of them.
 const MEMBERS_MAX: usize = 200;
-/// The number of samples that all series together should have at most, which takes 100 MB.
-const SAMPLES_MAX: u64 = 6_000_000;
-/// The least and the greatest number of steps; Prometheus allows 11,000.
-const STEPS: [u64; 2] = [60, 1_440];
-/// The baseline is as long as the range, within these limits in seconds.
-const BASELINE_S: [u64; 2] = [15 * 60, 6 * 3_600];
-/// The time that is fetched after the range, in seconds: the longest usual scrape interval.
+/// The number of samples that one response should have at most, which takes about 10 MB.
+const RESPONSE_SAMPLES: u64 = 400_000;
+/// The baseline is as long as the range, within these limits in seconds. The analysis looks half an
+/// hour back for harmless repetitions of a cause.
+const BASELINE_S: [u64; 2] = [30 * 60, 6 * 3_600];
+/// The time that is fetched after the range, in seconds, for a range between two scrapes.
 const MARGIN_S: u64 = 60;
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// The queries of one fetch.
 struct Session<'a> {
     query: &'a PrometheusQuery,
-    http: Http,
+    api: Api<'a>,
+    /// The range that was asked for, in nanoseconds since the Unix epoch.
+    range_ns: Range<u64>,
     /// The range with its baseline, in seconds since the Unix epoch.
     period_s: Range<u64>,
     samples: Samples,
@@ -76,7 +74,8 @@ impl PrometheusQuery {
 
         let mut session = Session {
             query: self,
-            http: self.connect(true)?,
+            api: Api::connect(self, true)?,
+            range_ns: range_ns.clone(),
             period_s: start_s.saturating_sub(baseline_s)..last_s,
             samples: Samples::default(),
             sent: 0,
@@ -93,23 +92,6 @@ impl PrometheusQuery {
         Ok(ReadReport { traces, format: None, warnings: Vec::new(), error: None })
     }
 
-    /// Asks the server whether it has Prometheus' API. Credentials are sent only if it demands some.
-    #[doc(hidden)]
-    pub fn is_served(&self) -> bool {
-        let ask = |has_credentials| {
-            let url = self.endpoint("query", &[("query", "1")]);
-            self.connect(has_credentials).ok()?.get(&url).ok()
-        };
-        let response = ask(false).and_then(|response| match response.status().as_u16() {
-            401 | 403 => ask(true),
-            _ => Some(response),
-        });
-
-        let body = response.map(|response| response.into_body().take(1 << 16));
-        let json = body.and_then(|body| serde_json::from_reader::<_, Value>(body).ok());
-        json.is_some_and(|json| json["data"]["resultType"].is_string())
-    }
-
     /// Returns the range in nanoseconds since the Unix epoch.
     fn range_ns(&self, now: SystemTime) -> Result<Range<u64>, PrometheusError> {
         let nanoseconds =
@@ -123,21 +105,6 @@ impl PrometheusQuery {
         }
         Ok(start_ns..end_ns)
     }
-
-    fn connect(&self, has_credentials: bool) -> Result<Http, PrometheusError> {
-        let invalid =
-            |_| PrometheusError::Address(format!("{VARIABLES}HEADERS is not a list of name=value"));
-        let headers =
-            if has_credentials { headers(VARIABLES).map_err(invalid)? } else { Default::default() };
-        Http::new(&self.base, VARIABLES, headers, self.timeout).map_err(failed)
-    }
-
-    fn endpoint(&self, name: &str, parameters: &[(&str, &str)]) -> raftlens_http::Url {
-        let mut url = self.base.clone();
-        url.set_path(&format!("{}/api/v1/{name}", self.base.path().trim_end_matches('/')));
-        url.query_pairs_mut().extend_pairs(parameters);
-        url
-    }
 }
 
 impl Session<'_> {
@@ -146,44 +113,88 @@ impl Session<'_> {
         if members.targets.is_empty() {
             return Ok(());
         }
-        let steps = (SAMPLES_MAX / members.series.max(1)).clamp(STEPS[0], STEPS[1]);
-        let step_s = (self.period_s.end - self.period_s.start).div_ceil(steps);
 
+        // The containers name the hosts, so they come first.
+        let grid = Grid::over(&self.period_s, members.series);
+        self.fetch(&self.of_members(&members, grid.step_s), &grid, &members)?;
+        self.fetch(&self.of_hosts(&members, grid.step_s), &grid, &members)?;
+        if !grid.is_coarse() {
+            return Ok(());
+        }
+
+        for fine in grid.around(&self.suspects_s(), members.series) {
+            let Range { start, end } = fine.period_s;
+            self.samples.remove(&(start * 1_000..end * 1_000 + 1));
+
+            let mut expressions = self.of_members(&members, fine.step_s);
+            expressions.extend(self.of_hosts(&members, fine.step_s));
+            self.fetch(&expressions, &fine, &members)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the periods that are worth a second pass, in seconds since the Unix epoch.
+    fn suspects_s(&mut self) -> Vec<Range<u64>> {
+        // What has only just begun is too short for a coarse step, and matters most.
+        let end_s = self.range_ns.end / SECOND_NS;
+        let mut suspects_s = Vec::from([end_s.saturating_sub(MARGIN_S)..self.period_s.end]);
+
+        let suspects_ns = suspect_periods(self.samples.by_target(Some(self.range_ns.clone())));
+        suspects_s.extend(
+            suspects_ns.iter().map(|ns| ns.start / SECOND_NS..ns.end / SECOND_NS + MARGIN_S),
+        );
+        suspects_s
+    }
+
+    /// Returns the expressions for the members, their processes and their containers.
+    fn of_members(&self, members: &Members, window_s: u64) -> Vec<String> {
         // The user's matchers select the members, and so apply only to their own series.
         let own = [self.query.matchers.clone()];
-        for store in &members.stores {
-            self.fetch(promql::queries(store, &own, step_s), step_s)?;
-        }
-        self.fetch([promql::member_ids(&own, step_s)], step_s)?;
+        let sampling = Sampling { selection: &own, window_s };
+        let mut all: Vec<String> =
+            members.stores.iter().flat_map(|store| sampling.expressions(store)).collect();
+        all.push(sampling.member_ids());
 
         let labels = |label: fn(&Target) -> &str| members.targets.iter().map(label);
         let mut processes = own[0].clone();
         processes.push(one_of("job", labels(|target| &target.job), ""));
         processes.push(one_of("instance", labels(|target| &target.instance), ""));
-        self.fetch(promql::queries(PROCESS, &[processes], step_s), step_s)?;
+        all.extend(Sampling { selection: &[processes], window_s }.expressions(PROCESS));
 
         // A member without a pod label is found by its container, which also names its node.
         let names = known_containers().iter().map(String::as_str);
         let pods: Vec<&str> = labels(|target| &target.pod).filter(|pod| !pod.is_empty()).collect();
         let mut containers = vec![vec![one_of("container", names, "")]];
         containers.extend((!pods.is_empty()).then(|| vec![one_of("pod", pods, "")]));
-        self.fetch(promql::queries(CONTAINER, &containers, step_s), step_s)?;
+        all.extend(Sampling { selection: &containers, window_s }.expressions(CONTAINER));
+        all
+    }
 
-        let hosts = self.hosts(&members);
-        if hosts.is_empty() {
-            return Ok(());
+    /// Returns the expressions for the machines, by each name that a member or its container has for one.
+    fn of_hosts(&self, members: &Members, window_s: u64) -> Vec<String> {
+        let targets = members.targets.iter().chain(self.samples.targets(CONTAINER));
+        let names: BTreeSet<&str> = targets.flat_map(Target::hosts).collect();
+
+        // Without a name, the matchers would select every host that lacks the label.
+        if names.is_empty() {
+            return Vec::new();
         }
-        self.fetch(promql::queries(HOST, &hosts, step_s), step_s)
+        let matcher = |label, suffix| {
+            vec![one_of(label, names.iter().copied().take(2 * MEMBERS_MAX), suffix)]
+        };
+        let selection = [matcher("instance", "(:[0-9]+)?"), matcher("node", "")];
+        Sampling { selection: &selection, window_s }.expressions(HOST)
     }
 
     /// Finds the targets of each store.
     fn discover(&mut self) -> Result<Members, PrometheusError> {
         let mut members = Members::default();
-        let (seconds, time) =
-            (self.period_s.end - self.period_s.start, self.period_s.end.to_string());
+        let (selection, time) = ([self.query.matchers.clone()], self.period_s.end.to_string());
+        let sampling =
+            Sampling { selection: &selection, window_s: self.period_s.end - self.period_s.start };
 
         for store in promql::stores() {
-            let expression = promql::discovery(store, &self.query.matchers, seconds);
+            let expression = sampling.discovery(store);
             let body = self.send("query", &[("query", &expression), ("time", &time)])?;
             let json: Value = serde_json::from_slice(&body).unwrap_or_default();
             let rows = json["data"]["result"].as_array().ok_or_else(|| {
@@ -210,42 +221,28 @@ impl Session<'_> {
         Ok(members)
     }
 
-    /// Selects the machines of the members by each name that they or their containers have for them.
-    fn hosts(&self, members: &Members) -> Vec<Vec<String>> {
-        let targets = members.targets.iter().chain(self.samples.targets(CONTAINER));
-        let names: BTreeSet<&str> = targets.flat_map(Target::hosts).collect();
-        let matcher = |label, suffix| {
-            vec![one_of(label, names.iter().copied().take(2 * MEMBERS_MAX), suffix)]
-        };
-
-        // Without a name, the matchers would select every host that lacks the label.
-        if names.is_empty() {
-            Vec::new()
-        } else {
-            vec![matcher("instance", "(:[0-9]+)?"), matcher("node", "")]
-        }
-    }
-
+    /// Fetches expressions in as few queries as the size of a response allows.
     fn fetch(
         &mut self,
-        queries: impl IntoIterator<Item = Query>,
-        step_s: u64,
+        expressions: &[String],
+        grid: &Grid,
+        members: &Members,
     ) -> Result<(), PrometheusError> {
-        // The last step is at the end of the period.
-        let Range { start, end } = self.period_s;
-        let start = end.saturating_sub((end - start).next_multiple_of(step_s));
-        let [start, end, step] = [start, end, step_s].map(|seconds| seconds.to_string());
+        let queries = members.series.saturating_mul(grid.steps()).div_ceil(RESPONSE_SAMPLES).max(1);
+        let per_query = (expressions.len() as u64).div_ceil(queries).max(1);
+        let [start, end, step] = [grid.period_s.start, grid.period_s.end, grid.step_s]
+            .map(|seconds| seconds.to_string());
 
-        for Query { expression, name } in queries {
+        for chunk in expressions.chunks(per_query as usize) {
+            let query = promql::union(chunk);
             let parameters =
-                [("query", &*expression), ("start", &start), ("end", &end), ("step", &step)];
+                [("query", &*query), ("start", &start), ("end", &end), ("step", &step)];
             let body = self.send("query_range", &parameters)?;
-            self.samples.add_responses(&body, name).map_err(failed)?;
+            self.samples.add_responses(&body, None).map_err(failed)?;
         }
         Ok(())
     }
 
-    /// Sends one query, and returns the body of the response.
     fn send(
         &mut self,
         endpoint: &str,
@@ -253,27 +250,7 @@ impl Session<'_> {
     ) -> Result<Vec<u8>, PrometheusError> {
         self.sent += 1;
         (self.progress)(self.sent);
-
-        let response = self.http.get(&self.query.endpoint(endpoint, parameters)).map_err(failed)?;
-        let status = response.status();
-        if !status.is_success() {
-            let text = self.http.error_text(response.into_body());
-            let json: Value = serde_json::from_str(&text).unwrap_or_default();
-            return Err(failed(format!(
-                "HTTP {status}: {}",
-                json["error"].as_str().unwrap_or(text.trim())
-            )));
-        }
-
-        let mut body = Vec::new();
-        response.into_body().take(RESPONSE_BYTES_MAX + 1).read_to_end(&mut body).map_err(failed)?;
-        if body.len() as u64 > RESPONSE_BYTES_MAX {
-            let megabytes = RESPONSE_BYTES_MAX >> 20;
-            return Err(failed(format!(
-                "a response exceeds {megabytes} MiB; select fewer members with match="
-            )));
-        }
-        Ok(body)
+        self.api.send(endpoint, parameters)
     }
 }
 
@@ -295,8 +272,4 @@ fn too_many(members: &Members) -> PrometheusError {
         members.targets.len(),
         clusters.into_iter().take(EXAMPLES).collect::<Vec<_>>().join("; ")
     ))
-}
-
-fn failed(error: impl ToString) -> PrometheusError {
-    PrometheusError::Request(error.to_string())
 }

@@ -1,10 +1,12 @@
 //! Reads the metrics of stores for a time range from Prometheus' HTTP API.
 //!
-//! This file parses the URL. `fetch.rs` finds the members and sends the queries, which `promql.rs`
-//! writes.
+//! This file parses the URL. `fetch.rs` finds the members and fetches their series. `steps.rs` chooses
+//! the periods and steps of its queries, `promql.rs` writes them, and `api.rs` sends them.
 
+mod api;
 mod fetch;
 mod promql;
+mod steps;
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -15,8 +17,9 @@ use raftlens_model::duration::parse_duration;
 
 /// Prefix that marks an input as a Prometheus URL instead of a file.
 pub const PROMETHEUS_SCHEME: &str = "prometheus:";
-/// The pages of the web interfaces of Prometheus and Thanos, whose API is beside them.
-const PAGES: [&str; 6] = ["/classic/graph", "/graph", "/query", "/alerts", "/targets", "/api/v1"];
+/// The pages of the web interfaces of Prometheus, Thanos and VictoriaMetrics, whose API is beside them.
+const PAGES: [&str; 7] =
+    ["/classic/graph", "/graph", "/query", "/alerts", "/targets", "/vmui", "/api/v1"];
 /// The parameters of the URL, apart from those of a graph page.
 const PARAMETERS: [&str; 5] = ["start", "end", "lookback", "timeout", "match"];
 

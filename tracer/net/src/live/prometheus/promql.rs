@@ -3,31 +3,33 @@
 //! A query takes the last sample of each step, and sums over the labels that the analysis does not
 //! need. Unlike `rate` and `increase`, that neither extrapolates nor loses the first value of a new
 //! series. Unlike a plain selector, it does not repeat the last sample of a member that is down.
+//!
+//! Each metric has a selector of its own, because Google's and Azure's managed services refuse a
+//! regular expression for a name. Its name is copied to a label, so any expressions can be joined by `or`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_formats::logs::metrics::{
-    HOST, Metric, OWN_ID, Worst, identifying_labels, known_metrics,
+    HOST, Metric, NAME_LABEL, OWN_ID, REPLICA_LABELS, Worst, identifying_labels, known_metrics,
 };
-
-/// A range query.
-pub(super) struct Query {
-    pub(super) expression: String,
-    /// The name of the metric, if the query has only one.
-    pub(super) name: Option<&'static str>,
-}
 
 /// Label matchers, of which a series must satisfy at least one list.
 pub(super) type Selection = [Vec<String>];
 
-/// What the metrics of one query have in common.
+/// What the metrics of one expression have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Group {
-    /// The histogram or gauge that needs a query of its own.
-    name: Option<&'static str>,
+    /// The histogram whose buckets are kept; they make a large response.
+    histogram: Option<&'static str>,
     by: Option<&'static str>,
-    only: Option<&'static (String, String)>,
-    worst: Option<Worst>,
+    is_gauge: bool,
+}
+
+/// The series of some targets, sampled once in each window.
+#[derive(Clone, Copy)]
+pub(super) struct Sampling<'a> {
+    pub(super) selection: &'a Selection,
+    pub(super) window_s: u64,
 }
 
 /// Returns the stores that have known metrics.
@@ -36,93 +38,103 @@ pub(super) fn stores() -> BTreeSet<&'static str> {
     metrics.map(|metric| &*metric.store).collect()
 }
 
-/// Returns the instant query that counts the series of each target of a store in the last `seconds`.
-pub(super) fn discovery(store: &str, matchers: &[String], seconds: u64) -> String {
-    let metrics = || metrics_of(store);
-    let names = metrics().map(|metric| &*metric.name).chain(metrics().filter_map(native_name));
-    let selector = selector(&one_of("__name__", names, ""), matchers);
-
-    format!("count by ({}) (last_over_time({selector}[{seconds}s]))", grouping([]))
+/// Joins expressions whose series have different names.
+pub(super) fn union(expressions: &[String]) -> String {
+    let parts: Vec<String> = expressions.iter().map(|part| format!("({part})")).collect();
+    parts.join(" or ")
 }
 
-/// Returns the queries for all metrics of a store, or of a kind of target.
-pub(super) fn queries(kind: &str, selection: &Selection, step_s: u64) -> Vec<Query> {
-    let mut groups: BTreeMap<Group, Vec<&'static Metric>> = BTreeMap::new();
-    for metric in metrics_of(kind) {
-        // `min_over_time` drops the name, and buckets make a large response.
-        let own_name = metric.worst.map(|_| &*metric.name).or_else(|| histogram_name(metric));
-        let (by, only, worst) = (metric.by.as_deref(), metric.only.as_ref(), metric.worst);
-        groups.entry(Group { name: own_name, by, only, worst }).or_default().push(metric);
+impl Sampling<'_> {
+    /// Returns the instant query that counts the series of each target of a store.
+    pub(super) fn discovery(self, store: &str) -> String {
+        let metrics: Vec<&Metric> = metrics_of(store).collect();
+        let mut terms = self.classic(&metrics, None);
+        terms.extend(self.native(&metrics));
+
+        format!("count by ({}) ({})", grouping([]), terms.join(" or "))
     }
 
-    let query = |(group, metrics): (Group, Vec<&'static Metric>)| Query {
-        expression: expression(&group, &metrics, selection, step_s),
-        name: group.name,
-    };
-    groups.into_iter().map(query).collect()
-}
-
-/// Returns the query for the ids by which members know each other.
-pub(super) fn member_ids(selection: &Selection, step_s: u64) -> Query {
-    let names = one_of("__name__", OWN_ID.map(|(name, _)| name), "");
-    let samples = sampled("last_over_time", &names, selection, step_s);
-
-    let labels = grouping(["__name__"].into_iter().chain(OWN_ID.map(|(_, label)| label)));
-    Query { expression: format!("count by ({labels}) ({samples})"), name: None }
-}
-
-fn expression(
-    group: &Group,
-    metrics: &[&'static Metric],
-    selection: &Selection,
-    step_s: u64,
-) -> String {
-    let function = match group.worst {
-        Some(Worst::Min) => "min_over_time",
-        Some(Worst::Max) => "max_over_time",
-        None => "last_over_time",
-    };
-    let samples = |names: &BTreeSet<&str>, more: Option<&str>| {
-        let only = group.only.map(|(label, start)| one_of(label, [&**start], ".*"));
-        let mut matchers = vec![one_of("__name__", names.iter().copied(), "")];
-        matchers.extend(only.into_iter().chain(more.map(str::to_owned)));
-        sampled(function, &matchers.join(","), selection, step_s)
-    };
-
-    let labels = grouping(["__name__", "le"].into_iter().chain(group.by));
-    let names = metrics.iter().map(|metric| &*metric.name).collect();
-    let mut classic = format!("sum by ({labels}) ({})", samples(&names, None));
-
-    // gRPC exports a counter for every method and code, and most of them stay at zero.
-    let are_counters = metrics.iter().all(|metric| !metric.is_gauge && metric.store != HOST);
-    if let Some(by) = group.by.filter(|_| are_counters) {
-        let (keys, totals) =
-            (format!("job, instance, {by}"), samples(&names, Some(r#"le=~"\\+Inf|""#)));
-        classic += &format!(" and on ({keys}) (sum by ({keys}) ({totals}) > 0)");
+    /// Returns the expressions for all metrics of a store, or of a kind of target.
+    pub(super) fn expressions(self, kind: &str) -> Vec<String> {
+        let mut groups: BTreeMap<Group, Vec<&'static Metric>> = BTreeMap::new();
+        for metric in metrics_of(kind) {
+            let (histogram, by) = (histogram_name(metric), metric.by.as_deref());
+            groups
+                .entry(Group { histogram, by, is_gauge: metric.is_gauge })
+                .or_default()
+                .push(metric);
+        }
+        groups.iter().map(|(group, metrics)| self.expression(group, metrics)).collect()
     }
 
-    let native: BTreeSet<&str> = metrics.iter().copied().filter_map(native_name).collect();
-    if native.is_empty() {
-        return classic;
+    /// Returns the expression for the ids by which members know each other.
+    pub(super) fn member_ids(self) -> String {
+        let terms = OWN_ID.map(|(name, _)| self.term("last_over_time", name, &[]));
+        let labels = grouping([NAME_LABEL].into_iter().chain(OWN_ID.map(|(_, label)| label)));
+        format!("count by ({labels}) ({})", terms.join(" or "))
     }
-    format!("({classic}) or sum by ({labels}) ({})", samples(&native, None))
+
+    fn expression(self, group: &Group, metrics: &[&'static Metric]) -> String {
+        // Replicas stay apart, and are deduplicated by the reader. Should their label be unknown, the
+        // maximum of a gauge is still right.
+        let labels = grouping([NAME_LABEL, "le"].into_iter().chain(group.by).chain(REPLICA_LABELS));
+        let operator = if group.is_gauge { "max" } else { "sum" };
+        let aggregated =
+            |terms: Vec<String>| format!("{operator} by ({labels}) ({})", terms.join(" or "));
+        let mut classic = aggregated(self.classic(metrics, None));
+
+        // gRPC exports a counter for every method and code, and most of them stay at zero.
+        let are_counters = !group.is_gauge && metrics.iter().all(|metric| metric.store != HOST);
+        if let Some(by) = group.by.filter(|_| are_counters) {
+            let keys = format!("job, instance, {by}");
+            let totals = self.classic(metrics, Some(r#"le=~"\\+Inf|""#)).join(" or ");
+            classic += &format!(" and on ({keys}) (sum by ({keys}) ({totals}) > 0)");
+        }
+
+        let native = self.native(metrics);
+        if native.is_empty() { classic } else { union(&[classic, aggregated(native)]) }
+    }
+
+    /// Returns a term for each metric, with one `more` matcher.
+    fn classic(self, metrics: &[&'static Metric], more: Option<&str>) -> Vec<String> {
+        let term = |metric: &&Metric| {
+            let function = match metric.worst {
+                Some(Worst::Min) => "min_over_time",
+                Some(Worst::Max) => "max_over_time",
+                None => "last_over_time",
+            };
+            let matchers: Vec<String> =
+                only(metric).into_iter().chain(more.map(str::to_owned)).collect();
+            self.term(function, &metric.name, &matchers)
+        };
+        metrics.iter().map(term).collect()
+    }
+
+    /// Returns a term for each native histogram that one of the metrics may be a part of.
+    fn native(self, metrics: &[&'static Metric]) -> Vec<String> {
+        let histograms: BTreeMap<&str, &Metric> =
+            metrics.iter().filter_map(|metric| Some((native_name(metric)?, *metric))).collect();
+        let term = |(name, metric)| self.term("last_over_time", name, only(metric).as_slice());
+        histograms.into_iter().map(term).collect()
+    }
+
+    /// Applies a function to each window of one metric, and labels the result with its name.
+    fn term(self, function: &str, name: &str, matchers: &[String]) -> String {
+        // Up to Prometheus 2, a range includes both its ends.
+        let window_ms = self.window_s * 1_000 - 1;
+
+        let call = |selected: &Vec<String>| {
+            let all: Vec<&str> = matchers.iter().chain(selected).map(String::as_str).collect();
+            format!("{function}({name}{{{}}}[{window_ms}ms])", all.join(","))
+        };
+        let calls: Vec<String> = self.selection.iter().map(call).collect();
+        format!(r#"label_replace({}, "{NAME_LABEL}", "{name}", "", "")"#, calls.join(" or "))
+    }
 }
 
-/// Applies a function to each step of the selected series.
-fn sampled(function: &str, matcher: &str, selection: &Selection, step_s: u64) -> String {
-    // Up to Prometheus 2, a range includes both its ends.
-    let window_ms = step_s * 1_000 - 1;
-
-    let call = |matchers: &Vec<String>| {
-        format!("{function}({}[{window_ms}ms])", selector(matcher, matchers))
-    };
-    selection.iter().map(call).collect::<Vec<_>>().join(" or ")
-}
-
-fn selector(first: &str, others: &[String]) -> String {
-    let matchers: Vec<&str> =
-        [first].into_iter().chain(others.iter().map(String::as_str)).collect();
-    format!("{{{}}}", matchers.join(","))
+/// Returns the matcher for the series of a metric that are kept, if not all are.
+fn only(metric: &Metric) -> Option<String> {
+    metric.only.as_ref().map(|(label, start)| one_of(label, [&**start], ".*"))
 }
 
 /// Returns a matcher for any of some values, followed by the regular expression `suffix`.
@@ -153,7 +165,7 @@ fn grouping<'a>(labels: impl IntoIterator<Item = &'a str>) -> String {
 }
 
 fn metrics_of(kind: &str) -> impl Iterator<Item = &'static Metric> {
-    known_metrics().iter().filter(move |metric| metric.store == kind)
+    known_metrics().iter().filter(move |metric| metric.store == kind && !metric.is_for_dumps)
 }
 
 /// Returns the name of the histogram that a series belongs to, which is that of its native form.
@@ -168,7 +180,25 @@ fn native_name(metric: &'static Metric) -> Option<&'static str> {
 /// Like [`native_name`], for a histogram whose buckets are kept.
 fn histogram_name(metric: &'static Metric) -> Option<&'static str> {
     let has_buckets = |name: &&str| {
-        known_metrics().iter().any(|other| other.name.strip_suffix("_bucket") == Some(name))
+        metrics_of(&metric.store).any(|other| other.name.strip_suffix("_bucket") == Some(name))
     };
     native_name(metric).filter(has_buckets)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_query_selects_a_name_by_a_regular_expression() {
+        let sampling = Sampling { selection: &[Vec::new()], window_s: 15 };
+        for store in stores() {
+            let all = [
+                sampling.discovery(store),
+                sampling.member_ids(),
+                union(&sampling.expressions(store)),
+            ];
+            assert!(all.iter().all(|query| !query.contains("__name__")), "{all:?}");
+        }
+    }
 }

@@ -1,15 +1,13 @@
-//! Explains the logs and metrics of hashicorp/raft (Vault, Nomad, Consul).
+//! Explains the logs of hashicorp/raft (Vault, Nomad, Consul).
 //!
 //! These log neither the steps of a request nor a slow disk, so the rules start from the cluster:
-//! `outages.rs` finds the times at which a member did not respond, and `timers.rs` a slow disk or
-//! link in the metrics. A slow request gets the cause of the [`Problem`] that it overlaps.
+//! `outages.rs` finds the times at which a member did not respond. A slow request gets the cause of the
+//! [`Problem`] that it overlaps.
 
 mod outages;
 mod startup;
-mod timers;
 
 pub(super) use crate::detect::logs::hashicorp::startup::drop_startup_events;
-pub(super) use crate::detect::logs::hashicorp::timers::describe;
 
 use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
@@ -41,38 +39,34 @@ const SYMPTOMS: [Happening; 5] = [
     Happening::Election,
 ];
 
-/// An outage of a member, or a latency that the metrics show.
+/// An outage of a member.
 #[derive(Clone, Debug)]
 pub(super) struct Problem {
     pub(super) diagnosis: Diagnosis,
-    /// The time in which it can delay requests; `None` for metrics.
-    pub(super) window: Option<Window>,
-    /// The duration of the outage, or the total time of the slow operations, in nanoseconds.
+    /// The time in which it can delay requests.
+    pub(super) window: Window,
+    /// The duration of the outage in nanoseconds.
     pub(super) time_ns: u64,
 }
 
 impl Problem {
     pub(super) fn start_ns(&self) -> u64 {
-        self.window.map_or(0, |window| window.from_ns)
+        self.window.from_ns
     }
 }
 
-/// Returns the problems by their start; those of the metrics come first, the smallest first.
+/// Returns the problems by their start.
 fn problems(logs: &Logs) -> &[Problem] {
     logs.problems.get(|| {
         let mut problems = outages::find(logs);
-        let measured = timers::find(logs, &problems);
-        problems.extend(measured);
         problems.order_by_key(|problem| (problem.start_ns(), problem.time_ns));
         problems
     })
 }
 
-/// Returns the problems in the period to report on. Metrics have no time.
+/// Returns the problems in the period to report on.
 pub(super) fn selected_problems(logs: &Logs) -> impl Iterator<Item = &Problem> {
-    let is_selected = |problem: &&Problem| {
-        problem.window.is_none_or(|window| logs.is_selected(window, Some(problem.time_ns)))
-    };
+    let is_selected = |problem: &&Problem| logs.is_selected(problem.window, Some(problem.time_ns));
     problems(logs).iter().filter(is_selected)
 }
 
@@ -85,7 +79,7 @@ fn outage_during(logs: &Logs, window: Window) -> Option<&Problem> {
     let all = problems(logs);
     let begun = &all[..all.partition_point(|problem| problem.start_ns() <= window.to_ns)];
     let mut latest = begun.iter().rev().take(OVERLAPS_MAX);
-    latest.find(|problem| problem.window.is_some_and(|own| own.to_ns >= window.from_ns))
+    latest.find(|problem| problem.window.to_ns >= window.from_ns)
 }
 
 /// Returns whether these rules have judged an event, which then is no finding by itself.
@@ -115,8 +109,7 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> O
     let window = Window::new(request.start_ns, request.duration_ns);
     let is_starting =
         logs.node(&logged.node).is_some_and(|node| startup::includes(logs, node, window));
-    let measured = all.iter().take_while(|problem| problem.window.is_none()).last();
-    let mut diagnosis = match outage_during(logs, window).or(measured.filter(|_| !is_starting)) {
+    let mut diagnosis = match outage_during(logs, window) {
         Some(problem) => problem.diagnosis.clone(),
         None if is_starting => Diagnosis::ordinary("the server was starting"),
         None => return Some(without_problem(request, logged, logs)),
@@ -139,7 +132,8 @@ fn without_problem(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagn
     if diagnosis.confidence > Confidence::Possible && diagnosis.evidence.iter().all(is_current) {
         return diagnosis;
     }
-    let is_measured = timers::has_measured_leader(logs);
+    let is_measured = logs.dumps().iter().any(|dump| logs.mean_ns(dump, "dispatch").is_some())
+        && logs.measured_incidents().all(|incident| *incident.store != *HASHICORP);
     let is_tail = request.duration_ns < if is_measured { 2 * TAIL_NS } else { TAIL_NS };
     let node = &logged.node.name;
     let found = if is_tail && request.facts.error.is_none() && logs.threshold_ns.is_none() {

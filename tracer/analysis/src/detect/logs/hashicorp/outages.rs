@@ -42,7 +42,7 @@ pub(super) fn find(logs: &Logs) -> Vec<Problem> {
     let losses = episodes(logs, LostLeader, TIMEOUT_NS);
     let mut found: Vec<Problem> =
         losses.iter().filter_map(|(leader, lines)| leader_outage(logs, leader, lines)).collect();
-    let mut windows: Vec<Window> = found.iter().filter_map(|problem| problem.window).collect();
+    let mut windows: Vec<Window> = found.iter().map(|problem| problem.window).collect();
     windows.order_by_key(|window| window.from_ns);
     let is_new = |event: &Event| {
         let earlier = windows.partition_point(|window| window.from_ns <= event.logged_ns());
@@ -134,7 +134,7 @@ fn leader_outage(logs: &Logs, name: &str, timeouts: &[Line<'_>]) -> Option<Probl
             .cite(lines)
             .cite(elected.map(|(node, event)| node.cite(event, "new leader")))
             .on(name),
-        window: Some(Window { from_ns: lost_ns, to_ns: until_ns }.wider(TIMEOUT_NS, 2 * SECOND_NS)),
+        window: Window { from_ns: lost_ns, to_ns: until_ns }.wider(TIMEOUT_NS, 2 * SECOND_NS),
         time_ns: (until_ns - began_ns).max(SECOND_NS),
     })
 }
@@ -234,7 +234,7 @@ fn late_lease_outage(leader: &NodeLog, stepped_down: &Event) -> Option<Problem> 
     .note("a leader that keeps running first warns `failed to contact` for each follower");
     Some(Problem {
         diagnosis: diagnosis.on(name),
-        window: Some(before.wider(0, TIMEOUT_NS)),
+        window: before.wider(0, TIMEOUT_NS),
         time_ns: took_ns.unwrap_or(SECOND_NS),
     })
 }
@@ -317,7 +317,7 @@ fn follower_outage(logs: &Logs, name: &str, failures: &[Line<'_>]) -> Option<Pro
     let lines = [&first_failure].into_iter().chain(closed).map(|line| cite_failure(*line));
     Some(Problem {
         diagnosis: diagnosis.cite(lines).on(name),
-        window: Some(window.wider(0, TIMEOUT_NS)),
+        window: window.wider(0, TIMEOUT_NS),
         time_ns,
     })
 }

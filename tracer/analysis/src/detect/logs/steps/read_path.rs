@@ -8,13 +8,22 @@ use super::Case;
 use super::nearby::NEAR_NS;
 use crate::detect::logs::event_findings::region_name;
 use crate::detect::logs::events::{Event, Window};
-use crate::detect::logs::tikv_metrics;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
 /// TiKV retries a lost ReadIndex after an election timeout, 10 s by default; a wait of twice that
 /// was not retried.
 const UNRETRIED_NS: u64 = 20_000_000_000;
+/// The causes in a store's metrics that delay a snapshot.
+const SNAPSHOT_CAUSES: [Cause; 7] = [
+    Cause::EngineSnapshot,
+    Cause::PollerBusy,
+    Cause::QuorumSlow,
+    Cause::LeaseExpired,
+    Cause::LeaderChange,
+    Cause::EpochChange,
+    Cause::ApplyLagReplica,
+];
 
 impl Case<'_> {
     /// Explains `async_snapshot` by the store's log, or else by its metrics.
@@ -48,12 +57,23 @@ impl Case<'_> {
                 .cite([line])
                 .with_topic("async_snapshot");
         }
-        let by_metrics = || tikv_metrics::explain_snapshot(self.dump()?, store, self.wait.ns);
-        self.follower_read().or_else(by_metrics).unwrap_or_else(|| {
+        self.follower_read().or_else(|| self.measured_snapshot_wait()).unwrap_or_else(|| {
             Diagnosis::confirmed(Cause::AsyncSnapshot, format!("slow read snapshot of {region} on {store}"))
                 .note("the log does not show why. It may be a ReadIndex after the lease expired, a new leader, or a busy raft thread")
-                .cite(self.dump().into_iter().flat_map(tikv_metrics::cite_read_path))
+                .cite(self.dump().and_then(|dump| {
+                    let facts = self.logs.facts_of(dump);
+                    (!facts.is_empty()).then(|| dump.cite(facts.join("; ")))
+                }))
         })
+    }
+
+    /// Returns an incident of the store on the read path.
+    fn measured_snapshot_wait(&self) -> Option<Diagnosis> {
+        let store = &self.dump()?.name.name;
+        let mut incidents = self.logs.incidents_during(self.request);
+        let incident = incidents
+            .find(|own| own.members.contains(store) && SNAPSHOT_CAUSES.contains(&own.cause))?;
+        Some(Diagnosis::of_incident(incident))
     }
 
     /// Explains the snapshot wait of a replica that was a follower when the read arrived.

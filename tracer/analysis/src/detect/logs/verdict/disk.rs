@@ -6,7 +6,6 @@ use raftlens_formats::logs::EventKind;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
-use crate::detect::logs::etcd_metrics;
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
 use crate::results::cause::Cause;
@@ -114,7 +113,7 @@ impl Case<'_> {
         }
         let gaps = self.heartbeat_gaps(leader);
         if let Some(dump) = self.logs.dump_of(leader)
-            && let Some(fsyncs) = etcd_metrics::fsyncs_over(&dump.metrics, MOMENT_NS)
+            && let Some(fsyncs) = self.logs.fsyncs_over(dump, MOMENT_NS)
             && fsyncs.saturating_mul(2) < gaps.len() as u64
         {
             let text =
@@ -174,7 +173,7 @@ impl Case<'_> {
     /// The read waited long for so few entries that apply must have been blocked.
     pub(super) fn few_entries_behind(&self) -> Option<Diagnosis> {
         let behind = self.entries_behind();
-        let has_other_cause = self.has_fast_disk(self.node) || self.reconnected().is_some();
+        let has_other_cause = self.logs.has_fast_disk(self.node) || self.reconnected().is_some();
         if !(1..=FEW_ENTRIES).contains(&behind) || has_other_cause {
             return None;
         }

@@ -161,7 +161,8 @@ impl Case<'_> {
             return Some(diagnosis);
         }
         let is_variable = self.logs.waits.classify(&self.node.name) == Waits::Variable;
-        if (self.request.duration_ns < SILENT_DISK_NS || is_variable) && !self.has_fast_disk(leader)
+        if (self.request.duration_ns < SILENT_DISK_NS || is_variable)
+            && !self.logs.has_fast_disk(leader)
         {
             return Some(self.unlogged_cause());
         }

@@ -1,0 +1,91 @@
+//! States the latencies, the tails and the counters of trouble of each member, without judging them.
+
+use std::{ptr, slice};
+
+use super::curve::{Curve, Curves};
+use super::guidelines::{self, OBSERVATIONS_MIN};
+use super::member::Member;
+use super::signals::{DEVICE, ELECTIONS, FSYNC, Measure, Signal};
+use crate::results::measured::MeasuredMember;
+use crate::stats::periods::{Period, overlap};
+
+/// One figure of a member.
+struct Fact {
+    signal: &'static Signal,
+    text: String,
+    is_trouble: bool,
+}
+
+/// Returns the facts of each member in a period.
+pub(super) fn of_members(curves: &Curves<'_>, period_ns: &Period) -> Vec<MeasuredMember> {
+    let of_member = |member: &Member| {
+        let stated = curves
+            .all
+            .iter()
+            .filter(|curve| ptr::eq(curve.member, member) && curve.signal.is_stated);
+        let stated: Vec<&Curve<'_>> = stated.collect();
+
+        // Of a signal's peers or methods, only the highest is stated.
+        let value = |curve: &Curve<'_>| curve.value_in(slice::from_ref(period_ns)).unwrap_or(0.0);
+        let signals = stated.chunk_by(|one, next| ptr::eq(one.signal, next.signal));
+        let highest = signals.filter_map(|same| {
+            same.iter().max_by(|one, other| value(one).total_cmp(&value(other)))
+        });
+        let facts: Vec<Fact> = highest.filter_map(|curve| fact(curves, curve, period_ns)).collect();
+
+        let is_slow_disk =
+            |fact: &Fact| fact.is_trouble && fact.signal.checked_by.as_deref() == Some(DEVICE);
+        let has_fsyncs = facts.iter().any(|fact| fact.signal.id == FSYNC);
+        MeasuredMember {
+            has_slow_disk: has_fsyncs.then(|| facts.iter().any(is_slow_disk)),
+            name: member.name.name.clone(),
+            has_trouble: facts.iter().any(|fact| fact.is_trouble),
+            facts: facts.into_iter().map(|fact| fact.text).collect(),
+        }
+    };
+    curves.cluster.members.iter().map(of_member).collect()
+}
+
+fn fact(curves: &Curves<'_>, curve: &Curve<'_>, period_ns: &Period) -> Option<Fact> {
+    let (signal, periods_ns) = (curve.signal, slice::from_ref(period_ns));
+    let value = curve.value_in(periods_ns)?;
+    let (name, figure) = (curve.subject(curves.cluster), signal.unit.format(value));
+    let is_over_limit = signal.is_over_limit(value);
+
+    if curve.is_computed {
+        return Some(Fact { signal, text: format!("{name}: {figure}"), is_trouble: is_over_limit });
+    }
+    if signal.measure.counts_events() {
+        // Every member has seen one election.
+        let is_trouble = value >= OBSERVATIONS_MIN as f64 && signal.id != ELECTIONS;
+        return (value >= 0.5).then(|| Fact {
+            signal,
+            text: format!("{name}: {figure}"),
+            is_trouble,
+        });
+    }
+    if signal.measure != Measure::Mean {
+        return is_over_limit.then(|| Fact {
+            signal,
+            text: format!("{name}: {figure}"),
+            is_trouble: true,
+        });
+    }
+
+    let histogram = curve.histogram(&|interval| overlap(interval, period_ns) > 0);
+    if let Some(text) = guidelines::describe(signal, &histogram) {
+        let is_trouble = guidelines::is_exceeded(signal, &histogram)
+            || guidelines::has_long_tail(signal, &histogram);
+        return Some(Fact { signal, text: format!("{name} {text}"), is_trouble });
+    }
+
+    let earlier = curve.lifetime.and_then(|sum| sum.value()).filter(|_| !curves.cluster.is_timed);
+    let earlier =
+        earlier.map(|mean| format!("{} -> ", signal.unit.format(mean))).unwrap_or_default();
+    let sum = curve.sum_in(periods_ns);
+    Some(Fact {
+        signal,
+        text: format!("{name} mean {earlier}{figure} (n={:.0})", sum.weight),
+        is_trouble: is_over_limit && curve.is_reliable(sum),
+    })
+}

@@ -1,0 +1,87 @@
+//! The four tests of a cause, and how a claim fared in them.
+
+use std::fmt;
+
+use serde::Deserialize;
+
+/// A test that a claim must pass to be called a cause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CauseTest {
+    /// It does not begin after the symptom.
+    Order,
+    /// It accounts for much of the excess time.
+    Size,
+    /// The slow requests depend on the member that has it.
+    Place,
+    /// It does not occur as well where it does no harm.
+    Contrast,
+}
+
+/// The result of one test.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Passed,
+    /// The input cannot show it.
+    Unchecked,
+    /// With the facts that contradict the claim.
+    Failed(String),
+}
+
+/// The results of all four tests.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Outcomes {
+    pub(crate) order: Outcome,
+    pub(crate) size: Outcome,
+    pub(crate) place: Outcome,
+    pub(crate) contrast: Outcome,
+}
+
+/// A claim that failed a test.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Rejected {
+    /// The label that its finding would have had.
+    pub(crate) label: &'static str,
+    pub(crate) test: CauseTest,
+    pub(crate) reason: String,
+}
+
+impl Outcomes {
+    pub(crate) fn each(&self) -> [(CauseTest, &Outcome); 4] {
+        [
+            (CauseTest::Order, &self.order),
+            (CauseTest::Size, &self.size),
+            (CauseTest::Place, &self.place),
+            (CauseTest::Contrast, &self.contrast),
+        ]
+    }
+}
+
+impl fmt::Display for CauseTest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            CauseTest::Order => "order",
+            CauseTest::Size => "size",
+            CauseTest::Place => "place",
+            CauseTest::Contrast => "contrast",
+        })
+    }
+}
+
+impl fmt::Display for Outcomes {
+    /// Writes `order passed, size not checked, ...`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = self.each().map(|(test, outcome)| match outcome {
+            Outcome::Passed => format!("{test} passed"),
+            Outcome::Unchecked => format!("{test} not checked"),
+            Outcome::Failed(_) => format!("{test} failed"),
+        });
+        f.write_str(&parts.join(", "))
+    }
+}
+
+impl fmt::Display for Rejected {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} failed the {} test: {}", self.label, self.test, self.reason)
+    }
+}
