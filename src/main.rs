@@ -3,7 +3,8 @@
 //! The subcommands read through `input/` and write through `output/`, and `args/` has the parts of the
 //! command line that they share. Each directory imports only those after it in this description.
 //!
-//! Exit status: 0 for success, 1 for a failure, 2 for a usage error, 3 for a latency regression.
+//! Exit status: 0 for success, 1 for a failure, 2 for a usage error, 3 for a latency regression,
+//! 4 for an ongoing incident.
 
 // A CLI has to print.
 #![allow(clippy::print_stdout, clippy::print_stderr)]

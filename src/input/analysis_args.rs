@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 use raftlens_tracer::analysis::inputs::parse_moment;
 use raftlens_tracer::analysis::{Analysis, Filter, Moment, Options};
+use raftlens_tracer::live::parse_lookback;
 use raftlens_tracer::parse_duration;
 
 use crate::args::usage::Usage;
@@ -21,13 +22,16 @@ pub(crate) struct AnalysisArgs {
     /// change point within the input.
     #[arg(long, value_name = "INPUT")]
     baseline: Vec<String>,
-    /// Analyze requests from this time on (UTC), e.g. 14:02. Also 2026-03-01T14:02:10Z. Earlier
-    /// requests are the baseline, unless --baseline is given.
+    /// Analyze requests from this time on, e.g. 30m (ago) or 14:02 (UTC). Also 15:02+01:00 and
+    /// "2026-03-01 14:02". Earlier requests are the baseline, unless --baseline is given.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     since: Option<Time>,
     /// Analyze requests before this time.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     until: Option<Time>,
+    /// In time series, tell the incident at this time. By default it is the ongoing or the worst one.
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    at: Option<Time>,
     /// Latency from which a request is slow, e.g. 5ms. By default it is chosen for each operation;
     /// for Raft reads it is 3 times the p50 of the read mode, and at least 1 ms.
     #[arg(long, value_name = "TIME", value_parser = parse_threshold)]
@@ -57,6 +61,7 @@ impl AnalysisArgs {
             self.threshold.map(|threshold| u64::try_from(threshold.as_nanos()).unwrap_or(u64::MAX));
         options.since = self.since.as_ref().map(|time| time.moment);
         options.until = self.until.as_ref().map(|time| time.moment);
+        options.at = self.at.as_ref().map(|time| time.moment);
         options.filter = self.filter()?;
 
         let inputs = [&self.baseline, more_baseline].concat();
@@ -123,7 +128,18 @@ pub(crate) fn check_selection(analysis: &Analysis) -> Result<()> {
 }
 
 fn parse_time(text: &str) -> Result<Time, String> {
-    Ok(Time { moment: parse_moment(text)?, text: text.to_owned() })
+    // `30m`, and `now-30m` as in Grafana.
+    let length =
+        text.trim_start_matches("now").trim_start_matches('-').trim_end_matches("ago").trim();
+    let ago = if text == "now" { Some(Duration::ZERO) } else { parse_lookback(length) };
+
+    let moment = match ago.and_then(|ago| u64::try_from(ago.as_nanos()).ok()) {
+        Some(ago_ns) => Moment::At(input::prometheus::now_ns().saturating_sub(ago_ns)),
+        None => {
+            parse_moment(text).map_err(|expected| format!("a length such as 30m, or {expected}"))?
+        }
+    };
+    Ok(Time { moment, text: text.to_owned() })
 }
 
 fn parse_condition(text: &str) -> Result<(String, String), String> {

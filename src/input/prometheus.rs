@@ -1,22 +1,52 @@
-//! Reads an input that is the URL of a Prometheus.
+//! Reads an input that is the URL of a Prometheus, or of a member's `/metrics`.
 
+use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 
 use raftlens_tracer::analysis::{Moment, Options};
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::live::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
+use raftlens_tracer::live::{self, PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
 
 use crate::args::usage::Usage;
 use crate::output::input_names::answers;
 use crate::output::{note, progress};
 
 const DAY_NS: u64 = 86_400_000_000_000;
+/// The time that is read before and after that of `--at`, in nanoseconds: an hour, as by default.
+const AROUND_NS: u64 = 30 * 60 * 1_000_000_000;
 
-/// Returns whether an input is a Prometheus. A plain URL that could be one is asked, once.
+/// Adds `http://` to an input such as `prometheus:9090` or `10.0.0.1:2381/metrics`, unless it is a file.
+pub(crate) fn with_scheme(input: &str) -> Result<String, std::convert::Infallible> {
+    let authority = input.split(['/', '?']).next().unwrap_or_default();
+    let has_port = authority
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok());
+    Ok(if has_port && !Path::new(input).exists() {
+        format!("http://{input}")
+    } else {
+        input.to_owned()
+    })
+}
+
+/// Returns the current time in nanoseconds since the Unix epoch.
+pub(crate) fn now_ns() -> u64 {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
+}
+
+/// Returns whether the answer for an input changes as time passes.
+#[cfg(feature = "net")]
+pub(crate) fn is_open_ended(input: &str, options: &Options) -> bool {
+    let query = input.parse::<PrometheusQuery>().ok().filter(|_| is_prometheus(input));
+    options.until.or(options.at).is_none()
+        && query.is_some_and(|query| query.end_ns().or(query.at_ns()).is_none())
+}
+
+/// Returns whether an input is a Prometheus or a `/metrics` page. A plain URL that could be one is asked, once.
 pub(crate) fn is_prometheus(input: &str) -> bool {
-    if input.starts_with(PROMETHEUS_SCHEME) {
+    if input.starts_with(PROMETHEUS_SCHEME) || live::is_dump_url(input) {
         return true;
     }
     if !input.starts_with("http") || !PrometheusQuery::fits(input) {
@@ -29,15 +59,26 @@ pub(crate) fn is_prometheus(input: &str) -> bool {
 
 /// Fetches the period of `options`, in which times of day get their date.
 pub(crate) fn read(input: &str, options: &mut Options) -> Result<ReadReport> {
+    if live::is_dump_url(input) {
+        return Ok(live::fetch_dump(input)?);
+    }
     let query: PrometheusQuery = input.parse().map_err(with_exit_status)?;
-    let now = SystemTime::now();
-    let now_ns = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
-    let latest_ns = query.end_ns().unwrap_or(u64::try_from(now_ns).unwrap_or(u64::MAX));
+    let latest_ns = query.end_ns().unwrap_or_else(now_ns);
+
+    // A time alone selects the hour around it.
+    options.at = options.at.or(query.at_ns().map(Moment::At));
+    if let Some(at) =
+        options.at.filter(|_| options.since.or(options.until).is_none() && !query.has_range())
+    {
+        let at_ns = at.last_until(latest_ns);
+        options.since = Some(Moment::At(at_ns.saturating_sub(AROUND_NS)));
+        options.until = Some(Moment::At(at_ns.saturating_add(AROUND_NS)));
+    }
 
     // The period is the most recent one that has begun.
-    let since_ns = options.since.map(|since| latest(since, latest_ns));
+    let since_ns = options.since.map(|since| since.last_until(latest_ns));
     let until_limit_ns = since_ns.map_or(latest_ns, |ns| ns.saturating_add(DAY_NS));
-    let until_ns = options.until.map(|until| latest(until, until_limit_ns));
+    let until_ns = options.until.map(|until| until.last_until(until_limit_ns));
     if let (Some(Moment::OfDay(_)), Some(ns)) = (options.since, since_ns)
         && ns / DAY_NS < latest_ns / DAY_NS
     {
@@ -45,21 +86,12 @@ pub(crate) fn read(input: &str, options: &mut Options) -> Result<ReadReport> {
     }
     (options.since, options.until) = (since_ns.map(Moment::At), until_ns.map(Moment::At));
 
-    let fetched = query.within(since_ns, until_ns).fetch_with_progress(now, &mut |number| {
-        progress::set_activity(Some(format!("Prometheus, query {number}")));
-    });
+    let fetched =
+        query.within(since_ns, until_ns).fetch_with_progress(SystemTime::now(), &mut |number| {
+            progress::set_activity(Some(format!("Prometheus, query {number}")));
+        });
     progress::set_activity(None);
     fetched.map_err(with_exit_status)
-}
-
-/// Returns a moment in nanoseconds since the Unix epoch; a time of day is the last up to `limit_ns`.
-fn latest(moment: Moment, limit_ns: u64) -> u64 {
-    match moment {
-        Moment::At(ns) => ns,
-        Moment::OfDay(ns) => {
-            limit_ns.saturating_sub((limit_ns % DAY_NS + DAY_NS - ns % DAY_NS) % DAY_NS)
-        }
-    }
 }
 
 /// Maps an invalid URL to a usage error, which has its own exit status.

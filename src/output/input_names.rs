@@ -31,6 +31,9 @@ pub(crate) fn backend(input: &str) -> Option<&'static str> {
     if answers().get(input) == Some(&true) {
         return Some("Prometheus");
     }
+    if live::is_dump_url(input) {
+        return Some("/metrics");
+    }
     BACKENDS.iter().find(|(scheme, _)| input.starts_with(scheme)).map(|(_, name)| *name)
 }
 

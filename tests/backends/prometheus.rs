@@ -200,3 +200,32 @@ fn a_partial_answer_is_reported_with_the_finding_on_tikv() {
     assert_eq!(report["log_findings"][0]["evidence"][0]["node"], "kv1:20180");
     assert!(report["input_limits"].to_string().contains("partial"), "{}", report["input_limits"]);
 }
+
+#[test]
+fn the_newest_values_of_victoriametrics_are_not_asked_for() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("prometheus:http://{}", listener.local_addr().unwrap());
+    let (sender, requests) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let member = r#"{"metric":{"job":"etcd","instance":"cp1"},"value":[1,"1"]}"#;
+        let body = format!(r#"{{"status":"success","data":{{"result":[{member}]}}}}"#);
+        for mut stream in listener.incoming().flatten() {
+            let mut request = [0; 1 << 16];
+            let length = stream.read(&mut request).unwrap();
+            sender.send(String::from_utf8_lossy(&request[..length]).into_owned()).unwrap();
+
+            let headers = "HTTP/1.1 200 OK\r\nConnection: close\r\nX-Server-Hostname: vm";
+            let _ = write!(stream, "{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        }
+    });
+
+    slow(&url, &[]);
+
+    // The search for members ends at the present.
+    let requests: Vec<String> = requests.try_iter().collect();
+    let first = |key: &str| -> u64 {
+        let (_, rest) = requests.iter().find_map(|request| request.split_once(key)).unwrap();
+        rest[..10].parse().unwrap()
+    };
+    assert_eq!(first("&time=") - first("&end="), 30);
+}

@@ -47,11 +47,27 @@ fn every_listed_label_can_be_looked_up_without_quotes() {
 }
 
 #[test]
-fn an_unknown_label_is_a_usage_error_that_names_related_ones() {
-    let output = raftlens(Path::new("."), "cause fsync");
+fn a_word_finds_its_entry_and_one_that_no_entry_has_is_a_usage_error() {
+    let here = Path::new(".");
+    for (word, label) in [
+        ("fsync", "disk_sync"),
+        ("memory", "memory_pressure"),
+        ("NOSPACE", "out_of_space"),
+        ("throttling", "runtime_stall"),
+    ] {
+        let entry = stdout(here, &format!("cause {word}"));
+        assert!(entry.starts_with(&format!("{label}: ")), "{word}: {entry}");
+    }
+    assert_eq!(raftlens(here, "cause gremlins").status.code(), Some(2));
+}
 
-    assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("related labels: disk_sync"));
+#[test]
+fn the_entry_for_a_store_has_only_its_advice() {
+    let here = Path::new(".");
+    assert!(stdout(here, "cause runtime_stall").contains("spawn_blocking"));
+
+    let entry = stdout(here, "cause runtime_stall --store etcd");
+    assert!(entry.contains("CPU limit") && !entry.contains("spawn_blocking"), "{entry}");
 }
 
 #[test]

@@ -19,6 +19,7 @@ mod json_fields;
 mod large_inputs;
 mod ledger;
 mod log_reports;
+mod on_call;
 mod operators;
 mod pictures;
 mod pipes;

@@ -1,13 +1,19 @@
-// Builds dist/page.html: one file with the program, its style and a policy that lets nothing else run.
+// Builds the pages in dist/: each is one file with its program, its style and a policy that lets nothing else run.
 // `--check` compares with what is committed; `--test` builds the tests into built/.
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { build } from "esbuild";
 
-const TARGET = "dist/page.html";
 const SHARED = { bundle: true, charset: "utf8", logLevel: "warning", target: "es2022" };
-/** What the page contains of others; their licences ask to be named. */
-const LIBRARIES = ["preact", "uplot", "@tanstack/virtual-core"];
+/** Each page with its sources, and what it contains of others; their licences ask to be named. */
+const PAGES = [
+  {
+    target: "dist/page.html",
+    folder: "src",
+    libraries: ["preact", "uplot", "@tanstack/virtual-core"],
+  },
+  { target: "dist/metrics.html", folder: "src/dashboard", libraries: ["preact"] },
+];
 
 /** Beside the tests: what draws the README's picture, and what measures. */
 const PROGRAMS = ["picture.ts", "measure.ts", "flood.ts"];
@@ -31,8 +37,8 @@ function hash(text) {
   return `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
 }
 
-function licences() {
-  const texts = LIBRARIES.map((name) => {
+function licences(libraries) {
+  const texts = libraries.map((name) => {
     const { version, license } = JSON.parse(readFileSync(`node_modules/${name}/package.json`));
     const text = readFileSync(`node_modules/${name}/LICENSE`, "utf8").trim();
     return `${name} ${version} (${license})\n${text}`;
@@ -40,8 +46,11 @@ function licences() {
   return texts.join("\n\n").replaceAll("--", "- -");
 }
 
-async function page() {
-  const [program, style] = await Promise.all([bundle("src/main.tsx"), bundle("src/style.css")]);
+async function page({ folder, libraries }) {
+  const [program, style] = await Promise.all([
+    bundle(`${folder}/main.tsx`),
+    bundle(`${folder}/style.css`),
+  ]);
   const policy = [
     "default-src 'none'",
     `script-src ${hash(program)}`,
@@ -51,9 +60,9 @@ async function page() {
     "base-uri 'none'",
     "form-action 'none'",
   ].join("; ");
-  return readFileSync("src/page.html", "utf8")
+  return readFileSync(`${folder}/page.html`, "utf8")
     .replace("POLICY", () => policy)
-    .replace("LICENCES", () => licences())
+    .replace("LICENCES", () => licences(libraries))
     .replace("STYLE", () => style)
     .replace("PROGRAM", () => program);
 }
@@ -75,19 +84,23 @@ async function tests() {
   });
 }
 
+function check(target, built) {
+  if (readFileSync(target, "utf8") !== built) {
+    console.error(`${target} is not what src/ gives: run npm run build, and commit it`);
+    process.exit(1);
+  }
+  console.log(`${target} is what src/ gives`);
+}
+
+function save(target, built) {
+  mkdirSync("dist", { recursive: true });
+  writeFileSync(target, built);
+  console.log(`${target}: ${built.length} bytes`);
+}
+
 if (process.argv.includes("--test")) {
   await tests();
 } else {
-  const built = await page();
-  if (process.argv.includes("--check")) {
-    if (readFileSync(TARGET, "utf8") !== built) {
-      console.error(`${TARGET} is not what src/ gives: run npm run build, and commit it`);
-      process.exit(1);
-    }
-    console.log(`${TARGET} is what src/ gives`);
-  } else {
-    mkdirSync("dist", { recursive: true });
-    writeFileSync(TARGET, built);
-    console.log(`${TARGET}: ${built.length} bytes`);
-  }
+  const finish = process.argv.includes("--check") ? check : save;
+  for (const one of PAGES) finish(one.target, await page(one));
 }

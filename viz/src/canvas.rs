@@ -20,6 +20,14 @@ pub(crate) const GRID: Paint = Paint("grid", Color { light: "#e9edf1", dark: "#2
 pub(crate) const FAILED: Paint = Paint("failed", Color { light: "#9f1239", dark: "#f472b6" });
 pub(crate) const EPISODE: Paint = Paint("episode", Color { light: "#fdeee3", dark: "#3a2718" });
 pub(crate) const OTHER: Paint = Paint("other", Color { light: "#6d4fc2", dark: "#b4a0f5" });
+/// The lines of members that are not at fault. None is near the orange of those that are.
+pub(crate) const MEMBERS: [Paint; 5] = [
+    Paint("member1", Color { light: "#2563a8", dark: "#78b2f2" }),
+    Paint("member2", Color { light: "#12806a", dark: "#4cc9ad" }),
+    Paint("member3", Color { light: "#7c5cc4", dark: "#b4a0f5" }),
+    Paint("member4", Color { light: "#55636f", dark: "#9fb0bd" }),
+    Paint("member5", Color { light: "#3ba3c9", dark: "#a5e3f7" }),
+];
 pub(crate) const PAINTS: [Paint; 10] =
     [GROUND, INK, QUIET, FINDING, FAINT, WAIT, GRID, FAILED, EPISODE, OTHER];
 
@@ -73,6 +81,16 @@ pub(crate) struct Svg(pub(crate) Markup);
 impl Svg {
     /// Starts a document whose colours are CSS variables on `class`.
     pub(crate) fn new(class: &str, title: &str, width: f64, height: f64) -> Svg {
+        Svg::with_paints(class, title, [width, height], &PAINTS)
+    }
+
+    /// Like [`new`](Self::new), for another set of colours.
+    pub(crate) fn with_paints(
+        class: &str,
+        title: &str,
+        [width, height]: [f64; 2],
+        paints: &[Paint],
+    ) -> Svg {
         let mut out = Svg(Markup::new());
         let [width_text, height_text] = [width, height].map(number);
         out.0.open(
@@ -89,7 +107,7 @@ impl Svg {
         );
 
         out.0.element("title", &[], &title.replace('\n', " "));
-        out.0.raw(&stylesheet(class));
+        out.0.raw(&stylesheet(class, paints));
         out.rect(&Rect { x: 0.0, y: 0.0, width, height }, 0.0, GROUND);
         out
     }
@@ -175,11 +193,12 @@ pub(crate) fn coordinates(points: &[Point]) -> String {
 }
 
 /// Viewers without CSS variables skip the style sheet, and use the presentation attributes.
-fn stylesheet(class: &str) -> String {
+fn stylesheet(class: &str, paints: &[Paint]) -> String {
     let variables = |pick: fn(Color) -> &'static str| {
-        PAINTS.map(|Paint(name, color)| format!("--{name}:{}", pick(color))).join(";")
+        let all = paints.iter().map(|Paint(name, color)| format!("--{name}:{}", pick(*color)));
+        all.collect::<Vec<_>>().join(";")
     };
-    let rules = PAINTS.map(|Paint(name, _)| {
+    let rules = paints.iter().map(|Paint(name, _)| {
         format!(".fill-{name}{{fill:var(--{name})}}.stroke-{name}{{stroke:var(--{name})}}")
     });
     format!(
@@ -187,6 +206,6 @@ fn stylesheet(class: &str) -> String {
          @media (prefers-color-scheme:dark){{.{class}{{{}}}}}\n{}\n}}\n </style>\n",
         variables(|color| color.light),
         variables(|color| color.dark),
-        rules.join("\n"),
+        rules.collect::<Vec<_>>().join("\n"),
     )
 }

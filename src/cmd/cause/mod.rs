@@ -1,8 +1,9 @@
-//! `raftlens cause`: shows an entry of the catalog of causes, or lists all labels.
+//! `raftlens cause`: shows or searches the entries of the catalog of causes, or lists all labels.
 
 #[cfg(test)]
 mod page;
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -20,10 +21,13 @@ use crate::output;
 /// Arguments of `raftlens cause`.
 #[derive(Debug, Args)]
 pub(crate) struct CauseArgs {
-    /// The label of a finding, such as disk_sync or "concurrency limit". Without one, all labels are
-    /// listed.
+    /// The label of a finding, such as disk_sync or "concurrency limit", or words to search for, such
+    /// as NOSPACE. Without any, all labels are listed.
     #[arg(value_name = "LABEL")]
     words: Vec<String>,
+    /// Show only the advice for this store, such as etcd, TiKV or Vault.
+    #[arg(long, value_name = "NAME", value_parser = parse_store)]
+    store: Option<&'static str>,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
@@ -34,49 +38,74 @@ pub(crate) struct CauseArgs {
 pub(crate) fn run(args: &CauseArgs) -> Result<ExitCode> {
     // A label of several words needs no quotes.
     let name = args.words.join(" ");
-    let entry = if name.is_empty() { None } else { Some(find(&name)?) };
+    let found = if name.is_empty() { Vec::new() } else { find(&name)? };
+    let as_json = |entry| as_json(entry, args.store);
 
     if args.json {
         let all = || catalog::entries().map(as_json).collect();
-        output::pretty_json(&entry.map_or_else(all, as_json));
+        output::pretty_json(&found.first().copied().map_or_else(all, as_json));
         return Ok(ExitCode::SUCCESS);
     }
 
     let mut document = Document::new(args.color.options());
-    match entry {
-        Some(entry) => render_entry(&mut document, entry),
-        None => render_list(&mut document),
+    match &found[..] {
+        [] => render_list(&mut document),
+        [entry, others @ ..] => {
+            render_entry(&mut document, entry, args.store);
+            render_others(&mut document, &name, others);
+        }
     }
     output::document(&document);
     Ok(ExitCode::SUCCESS)
 }
 
-/// Returns the entry of a label, or an error that names the related labels.
-fn find(name: &str) -> Result<&'static Entry, Usage> {
-    if let Some(entry) = catalog::find(name) {
-        return Ok(entry);
+/// Returns the entry of a label, or else those that contain a text, the best first.
+fn find(name: &str) -> Result<Vec<&'static Entry>, Usage> {
+    let found = catalog::find(name).map_or_else(|| catalog::search(name), |entry| vec![entry]);
+    if found.is_empty() {
+        return Err(Usage(format!(
+            "no cause mentions `{name}`; `raftlens cause` lists all labels"
+        )));
     }
-
-    let related: Vec<&str> = catalog::search(name).iter().map(|entry| &*entry.label).collect();
-    let advice = match related.is_empty() {
-        true => "`raftlens cause` lists all labels".to_owned(),
-        false => format!("related labels: {}", related.join(", ")),
-    };
-    Err(Usage(format!("no cause is called `{name}`; {advice}")))
+    Ok(found)
 }
 
-fn render_entry(document: &mut Document, entry: &'static Entry) {
+fn parse_store(name: &str) -> Result<&'static str, String> {
+    catalog::store(name).ok_or_else(|| {
+        let known: BTreeSet<&str> = catalog::stores().map(catalog::short_name).collect();
+        format!("one of {}", known.into_iter().collect::<Vec<_>>().join(", "))
+    })
+}
+
+fn render_entry(document: &mut Document, entry: &'static Entry, store: Option<&'static str>) {
     document.finding(&entry.label, &entry.summary);
     document.blank().paragraph(&entry.meaning);
     document.heading("Evidence").paragraph(&entry.evidence);
 
     document.heading("What to do");
-    for step in entry.advice() {
-        document.item(describe(step));
+    for step in advice(entry, store) {
+        document.item(if store.is_some() { step.text.to_owned() } else { describe(step) });
     }
 
     document.heading("It is fixed when").paragraph(&entry.confirm);
     document.blank().help("after a fix, run the same command on new data from the same load");
+}
+
+fn advice(entry: &'static Entry, store: Option<&'static str>) -> Vec<Advice> {
+    store.map_or_else(|| entry.advice(), |store| entry.advice_for(store))
+}
+
+/// Lists the further entries that a search found.
+fn render_others(document: &mut Document, text: &str, others: &[&Entry]) {
+    if others.is_empty() {
+        return;
+    }
+
+    let mut table = Table::new([("", Left), ("", Left)]);
+    for entry in others {
+        table.row([&entry.label, &entry.summary]);
+    }
+    document.heading(format!("Other entries that mention \"{text}\"")).table(table);
 }
 
 /// Returns a step, after the store that it applies to.
@@ -98,14 +127,14 @@ fn render_list(document: &mut Document) {
     document.blank().help("`raftlens cause LABEL` explains one of them");
 }
 
-fn as_json(entry: &'static Entry) -> Value {
+fn as_json(entry: &'static Entry, store: Option<&'static str>) -> Value {
     let step = |step: Advice| json!({"store": step.store, "text": step.text});
     json!({
         "label": entry.label,
         "summary": entry.summary,
         "meaning": entry.meaning,
         "evidence": entry.evidence,
-        "advice": entry.advice().into_iter().map(step).collect::<Value>(),
+        "advice": advice(entry, store).into_iter().map(step).collect::<Value>(),
         "confirm": entry.confirm,
     })
 }

@@ -9,7 +9,7 @@ const PAGE: &str = "docs/causes.md";
 const INTRODUCTION: &str = "\
 # Causes
 
-This page has an entry for each label in a report. `raftlens cause LABEL` prints the same entry in a terminal.
+This page has an entry for each label in a report. `raftlens cause LABEL` prints the same entry in a terminal, and searches the entries for any other word. `--store etcd` shows only the advice for that store.
 A report can give more specific advice, because it knows the store and its version.
 To confirm a fix, run the same command on new data from the same load.
 ";

@@ -1,4 +1,4 @@
-//! `--fail-if-slower-than`: a latency regression gate for CI and cron.
+//! `--fail-if-slower-than` and `--fail-if-ongoing`: exit statuses for CI, cron and other scripts.
 
 use std::process::ExitCode;
 
@@ -6,13 +6,30 @@ use anyhow::{Result, bail};
 use raftlens_tracer::analysis::figures::WorseThan;
 use raftlens_tracer::analysis::{Analysis, Report};
 use raftlens_tracer::document::figures::duration;
+use raftlens_tracer::incident::IncidentList;
 
 use crate::output::note;
 
 /// Exit status for a regression, distinct from every error status.
 const REGRESSION_EXIT_STATUS: u8 = 3;
+/// Exit status for an incident that still goes on.
+const ONGOING_EXIT_STATUS: u8 = 4;
 /// Maximum number of regressed request types listed.
 const REPORTED_MAX: usize = 5;
+
+/// Returns the exit status that says whether an incident goes on at the end of the range.
+pub(crate) fn check_ongoing(analysis: &Analysis) -> Result<ExitCode> {
+    let lists = IncidentList::all(analysis);
+    if lists.iter().all(|list| list.period_ns.is_empty()) {
+        bail!(
+            "--fail-if-ongoing: the input has no time series in that range; pass the URL of Prometheus"
+        );
+    }
+
+    let is_ongoing =
+        lists.iter().flat_map(|list| &list.incidents).any(|incident| incident.is_ongoing);
+    Ok(if is_ongoing { ExitCode::from(ONGOING_EXIT_STATUS) } else { ExitCode::SUCCESS })
+}
 
 /// Compares the requests with the baseline that was read from `inputs`, if there are any, and returns
 /// the exit status.

@@ -5,6 +5,7 @@ use raftlens_tracer::analysis::figures::{
     StateTotal,
 };
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
+use raftlens_tracer::incident::{IncidentList, Listed};
 use serde_json::{Map, Value, json};
 
 /// The verdict on a normal request.
@@ -103,6 +104,10 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
 
     object["findings"] =
         report.findings.iter().take(top).map(|found| finding(analysis, found)).collect();
+    let lists = IncidentList::all(analysis);
+    if !lists.is_empty() {
+        object["incidents"] = lists.iter().flat_map(incidents).collect();
+    }
     object["budgets"] = budgets(&report.budgets, top);
     if let added @ 1.. = analysis.options().origin.context_spans {
         object["spans"] = json!(breakdown.input.spans.saturating_sub(added));
@@ -112,6 +117,27 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
     object["scope"] = json!(report.scope);
     object["refused_options"] = json!(analysis.refused_options());
     object
+}
+
+/// The incidents of one cluster. `finding` is an index among all findings, of which `--top` may omit some.
+fn incidents(list: &IncidentList<'_>) -> Vec<Value> {
+    let incident = |listed: &Listed<'_>| {
+        json!({
+            "store": list.store(),
+            "cluster": list.name(),
+            "start_ns": listed.period_ns.start,
+            "end_ns": listed.period_ns.end,
+            "is_ongoing": listed.is_ongoing,
+            "label": listed.label,
+            "headline": listed.headline,
+            "confidence": listed.confidence,
+            "at_fault": listed.at_fault,
+            "latency_s": listed.latency,
+            "failed": listed.failed,
+            "finding": listed.finding,
+        })
+    };
+    list.incidents.iter().map(incident).collect()
 }
 
 /// A finding, with the links to its examples if the input is a Jaeger.

@@ -31,16 +31,17 @@ use crate::cmd::Usage;
 use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::input_options::InputOptions;
+use crate::input::prometheus::with_scheme;
 use crate::output::{self, note};
 
 /// The arguments of `raftlens slow`.
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
     /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...), metrics or a backend URL. `-` is
-    /// standard input, Prometheus is http://HOST:9090, and Jaeger is a link from its UI or
+    /// standard input, Prometheus is HOST:9090, one member is HOST:2381/metrics, and Jaeger is a link from its UI or
     /// jaeger:http://HOST:16686?service=NAME&lookback=1h. Formats and
     /// compression are detected, and several inputs are merged by time. With --score, the directory of runs with injected faults.
-    #[arg(required_unless_present = "from", value_name = "INPUT")]
+    #[arg(required_unless_present = "from", value_name = "INPUT", value_parser = with_scheme)]
     inputs: Vec<String>,
     /// The input, given as an option.
     #[arg(long, value_name = "INPUT", conflicts_with = "inputs", hide = true)]
@@ -60,6 +61,9 @@ pub(crate) struct SlowArgs {
         value_parser = parse_percent
     )]
     tolerance: f64,
+    /// Exit with status 4 if an incident in time series still goes on.
+    #[arg(long, conflicts_with_all = ["score", "fail_if_slower_than"])]
+    fail_if_ongoing: bool,
     /// Show at most N causes.
     #[arg(long, value_name = "N", default_value_t = 10)]
     top: usize,
@@ -79,7 +83,7 @@ pub(crate) struct SlowArgs {
     /// Print the results as JSON.
     #[arg(long, help_heading = help::OUTPUT)]
     json: bool,
-    /// Output format. `markdown` is for tickets and pull requests; `folded` prints critical paths
+    /// Output format. `markdown` is for tickets and pull requests, and embeds the picture of -o; `folded` prints critical paths
     /// as folded stacks in microseconds, for flame graph tools.
     #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::OUTPUT)]
     format: FormatArg,
@@ -151,6 +155,14 @@ impl SlowArgs {
         self.format_of_file().and(self.out.as_deref())
     }
 
+    /// The picture of `-o`, if the report is Markdown and can show it.
+    fn embedded_picture(&self) -> Option<&Path> {
+        let is_image = |path: &&Path| {
+            path.extension().is_some_and(|extension| extension == "svg" || extension == "png")
+        };
+        self.out.as_deref().filter(is_image).filter(|_| self.format() == FormatArg::Markdown)
+    }
+
     fn options(&self, input: &InputOptions) -> Result<Options> {
         let draws = self.out.is_some() && self.report_file().is_none();
         let mut options = input.analysis(match self.picture {
@@ -198,7 +210,10 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
     check_selection(&analysis)?;
     warn(args, &analysis);
 
-    let code = gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?;
+    let code = match args.fail_if_ongoing {
+        true => gate::check_ongoing(&analysis)?,
+        false => gate::check(&analysis, args.tolerance, &args.fail_if_slower_than)?,
+    };
     print(args, &analysis)?;
     draw(args, &mut analysis)?;
     Ok(code)
@@ -243,6 +258,9 @@ fn print(args: &SlowArgs, analysis: &Analysis) -> Result<()> {
                 args.analysis.to_paste(&args.fail_if_slower_than),
             ));
             Text { analysis, is_by_digest, has_totals: args.totals }.render(&mut document);
+            if let Some(path) = args.embedded_picture() {
+                document.picture(path.to_string_lossy());
+            }
             if file.is_some() { document.to_file_text() } else { document.to_string() }
         }
     };

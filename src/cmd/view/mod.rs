@@ -1,11 +1,13 @@
 //! `raftlens view`: a web page with all requests, the causes of slow ones, and each one's trace.
 //!
-//! `serve.rs` runs the page, `server.rs` is the HTTP server, `guard.rs` does access control, `live.rs`
-//! feeds in received spans, `open_traces.rs` assembles traces, and `settled_traces.rs` handles late
+//! `serve.rs` runs the page, `server.rs` is the HTTP server, `guard.rs` does access control, `metrics.rs`
+//! has the page for time series, `live.rs` feeds in received spans,
+//! `open_traces.rs` assembles traces, and `settled_traces.rs` handles late
 //! spans.
 
 mod guard;
 mod live;
+mod metrics;
 mod open_traces;
 mod serve;
 mod server;
@@ -20,17 +22,18 @@ use raftlens_tracer::analysis::inputs::Wanted;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::live::gather::Purpose;
 use raftlens_tracer::receiver::Listen;
-use raftlens_viz::page::{CountedRequests, Page};
+use raftlens_viz::page::{CountedRequests, MetricsPage, Page};
 
 use crate::args::help;
 use crate::cmd::Usage;
 use crate::cmd::slow::database;
+use crate::cmd::view::metrics::MetricsSource;
 use crate::cmd::view::serve::ServeOptions;
 use crate::input::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
 use crate::input::backend::is_database;
 use crate::input::input_options::InputOptions;
 use crate::input::large_input;
-use crate::input::prometheus::is_prometheus;
+use crate::input::prometheus::{is_open_ended, is_prometheus, with_scheme};
 use crate::input::read_with_context;
 use crate::output::input_names::short_name;
 use crate::output::progress;
@@ -39,8 +42,8 @@ use crate::output::{self, MAX_PAGE_BYTES};
 /// Arguments of `raftlens view`.
 #[derive(Debug, Args)]
 pub(crate) struct ViewArgs {
-    /// Traces or logs, as for `raftlens slow`.
-    #[arg(required_unless_present = "listen", value_name = "INPUT")]
+    /// Traces, logs or metrics, as for `raftlens slow`.
+    #[arg(required_unless_present = "listen", value_name = "INPUT", value_parser = with_scheme)]
     inputs: Vec<String>,
     /// Write the page to a self-contained HTML file and exit.
     #[arg(short, long, value_name = "FILE.html", conflicts_with = "listen", help_heading = help::OUTPUT)]
@@ -52,7 +55,7 @@ pub(crate) struct ViewArgs {
         num_args = 0..=1,
         require_equals = true,
         default_missing_value = "127.0.0.1:4317,4318",
-        conflicts_with_all = ["inputs", "baseline", "since", "until", "threshold", "service", "operation", "conditions"]
+        conflicts_with_all = ["inputs", "baseline", "since", "until", "at", "threshold", "service", "operation", "conditions"]
     )]
     listen: Option<String>,
     #[command(flatten)]
@@ -81,25 +84,35 @@ pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
         serve::listen(listen, page, options.raft_spans.clone(), &serve_options)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let page = read(args, options)?;
+    let Pages { requests, metrics } = read(args, options)?;
     match &args.output {
         None => {
             progress::stop();
-            serve::serve(page, &serve_options)?;
+            serve::serve(requests, metrics.map(|(_, source)| source), &serve_options)?;
         }
         Some(path) => {
-            let file = page.file(MAX_PAGE_BYTES).context("cannot export the page")?;
+            let file = match metrics {
+                Some((page, _)) => page.file(),
+                None => requests.file(MAX_PAGE_BYTES).context("cannot export the page")?,
+            };
             output::write_and_report(path, file.as_bytes())?;
         }
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
+/// The page of requests and, if the input has only time series, the one that is shown instead.
+struct Pages {
+    requests: Page,
+    metrics: Option<(MetricsPage, MetricsSource)>,
+}
+
+fn read(args: &ViewArgs, options: &InputOptions) -> Result<Pages> {
     let name = |input| if is_prometheus(input) { "Prometheus" } else { short_name(input) };
     let names: Vec<&str> = args.inputs.iter().map(String::as_str).map(name).collect();
     let mut analysis_options = args.analysis.apply(options.analysis(Retain::Requests), &[])?;
-    let mut page = Page::new(names.join(", "));
+    let (title, asked_for) = (names.join(", "), analysis_options.clone());
+    let mut page = Page::new(&title);
     args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
@@ -120,7 +133,7 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
         }
         let sample = Analysis::from_totals(asked.explained, &Options::embedded());
         page.show_counted(sample, counted.collect());
-        return Ok(page);
+        return Ok(Pages { requests: page, metrics: None });
     }
 
     let analysis = match large_input::analyze(&args.inputs, &analysis_options, Wanted::default())? {
@@ -137,8 +150,15 @@ fn read(args: &ViewArgs, options: &InputOptions) -> Result<Page> {
         }
     };
     check_selection(&analysis)?;
+    let metrics = MetricsPage::fits(&analysis).then(|| {
+        let is_live = args.output.is_none()
+            && args.inputs.iter().any(|input| is_open_ended(input, &asked_for));
+        let first = MetricsPage::new(&title, &analysis, is_live);
+        let source = MetricsSource::new(title, &args.inputs, asked_for, is_live, &first);
+        (first, source)
+    });
     page.show(analysis);
-    Ok(page)
+    Ok(Pages { requests: page, metrics })
 }
 
 fn parse_log_url(text: &str) -> Result<String, String> {

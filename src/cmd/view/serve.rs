@@ -13,6 +13,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
 use super::guard::Guard;
+use super::metrics::MetricsSource;
 use super::{live, server};
 use crate::cmd::interrupt::Interrupt;
 use crate::output::{note, say};
@@ -27,11 +28,15 @@ pub(crate) struct ServeOptions {
 /// A page that is served while it is being updated.
 pub(super) type Shared = Arc<RwLock<Page>>;
 
-/// Serves a page until the program is interrupted.
-pub(crate) fn serve(page: Page, options: &ServeOptions) -> Result<()> {
+/// Serves a page, or that of `metrics`, until the program is interrupted.
+pub(crate) fn serve(
+    page: Page,
+    metrics: Option<MetricsSource>,
+    options: &ServeOptions,
+) -> Result<()> {
     runtime()?.block_on(async {
         let interrupt = Interrupt::listen().context("cannot handle signals")?;
-        let served = open(Arc::new(RwLock::new(page)), options).await?;
+        let served = open(Arc::new(RwLock::new(page)), metrics, options).await?;
         tokio::select! {
             () = interrupt.wait() => {}
             () = served => {}
@@ -51,7 +56,7 @@ pub(crate) fn listen(
         let interrupt = Interrupt::listen().context("cannot handle signals")?;
         let page = Arc::new(RwLock::new(page));
         let receiver = live::receive(listen, Arc::clone(&page), raft_spans).await?;
-        let served = open(page, options).await?;
+        let served = open(page, None, options).await?;
         tokio::select! {
             () = interrupt.wait() => {}
             () = served => {}
@@ -67,7 +72,11 @@ fn runtime() -> Result<Runtime> {
 }
 
 /// Binds and prints the URL. The returned future serves the page.
-async fn open(page: Shared, options: &ServeOptions) -> Result<impl Future<Output = ()>> {
+async fn open(
+    page: Shared,
+    metrics: Option<MetricsSource>,
+    options: &ServeOptions,
+) -> Result<impl Future<Output = ()>> {
     let listener = bind(options.address).await?;
     let address = listener.local_addr().context("cannot get the listening address")?;
     let guard = Guard::new(address);
@@ -77,7 +86,7 @@ async fn open(page: Shared, options: &ServeOptions) -> Result<impl Future<Output
     if options.opens_browser && std::io::stdout().is_terminal() {
         open_browser(&url);
     }
-    Ok(server::serve(listener, page, guard))
+    Ok(server::serve(listener, page, metrics, guard))
 }
 
 /// Binds the requested address, or any free port if it is in use.

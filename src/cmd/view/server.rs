@@ -1,6 +1,7 @@
 //! HTTP server for the page and its data API.
 
 use std::convert::Infallible;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -13,13 +14,14 @@ use hyper::header::{
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use raftlens_viz::page::{Page, SHELL};
+use raftlens_viz::page::{METRICS_SHELL, Page, SHELL};
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 use super::guard::{Guard, query};
+use super::metrics::MetricsSource;
 use super::serve::Shared;
-use crate::output::MAX_PAGE_BYTES;
+use crate::output::{MAX_PAGE_BYTES, redaction};
 
 /// Connection limit; further connections wait.
 const MAX_CONNECTIONS: usize = 64;
@@ -30,14 +32,20 @@ type HttpResponse = Response<Full<Bytes>>;
 
 struct Server {
     page: Shared,
+    metrics: Option<MetricsSource>,
     guard: Guard,
     /// Response cache, keyed by path and page version.
     cache: Mutex<Vec<(&'static str, u64, Bytes)>>,
 }
 
 /// Serves the page until cancelled.
-pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
-    let server = Arc::new(Server { page, guard, cache: Mutex::default() });
+pub(super) async fn serve(
+    listener: TcpListener,
+    page: Shared,
+    metrics: Option<MetricsSource>,
+    guard: Guard,
+) {
+    let server = Arc::new(Server { page, metrics, guard, cache: Mutex::default() });
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
@@ -80,7 +88,11 @@ impl Server {
         let page = self.page.read().unwrap_or_else(PoisonError::into_inner);
         let param = |key: &str| query(request.uri(), key).unwrap_or_default();
         match request.uri().path() {
-            "/" => body(HTML, SHELL),
+            "/" => body(HTML, if self.metrics.is_some() { METRICS_SHELL } else { SHELL }),
+            "/api/metrics" => {
+                let period_ms = param("since").parse().ok().zip(param("until").parse().ok());
+                self.metrics(period_ms.map(|(since, until)| since..until))
+            }
             "/api/overview" | "/api/all" if param("version") == page.version().to_string() => {
                 plain(StatusCode::NO_CONTENT, "")
             }
@@ -110,6 +122,16 @@ impl Server {
                 }
             },
             _ => plain(StatusCode::NOT_FOUND, "not found"),
+        }
+    }
+
+    fn metrics(&self, period_ms: Option<Range<u64>>) -> HttpResponse {
+        match self.metrics.as_ref().map(|source| source.json(period_ms)) {
+            Some(Ok(json)) => body(JSON, json),
+            Some(Err(error)) => {
+                plain(StatusCode::BAD_GATEWAY, &redaction::selected().text(&format!("{error:#}")))
+            }
+            None => plain(StatusCode::NOT_FOUND, "not found"),
         }
     }
 

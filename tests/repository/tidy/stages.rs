@@ -27,8 +27,11 @@ const EXPORTS: [&str; 4] =
 const BACKEND: &str = "analysis/backend.rs";
 
 /// The code that may use `analysis::backend`: it runs the analysis on a sample, and renders nothing.
-const BACKENDS: [&str; 2] =
-    ["tracer/net/src/database/", "tracer/net/src/forward/causes/analysis.rs"];
+const BACKENDS: [&str; 3] = [
+    "tracer/net/src/database/",
+    "tracer/net/src/forward/causes/analysis.rs",
+    "tracer/net/src/live/prometheus/fetch.rs",
+];
 
 /// The steps of the analysis that a renderer could reach through a type or a module that it may name.
 const STEPS: [&str; 9] = [

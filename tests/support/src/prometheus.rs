@@ -29,6 +29,9 @@ impl Prometheus {
 
         let mut import = Command::new("promtool");
         import.args(["tsdb", "create-blocks-from", "openmetrics", "samples.txt", "data"]);
+
+        // promtool reads the whole file once for each block, which is two hours long by default.
+        import.arg("--max-block-duration=162h");
         let imported = import.current_dir(directory).output().unwrap();
         assert!(imported.status.success(), "{}", String::from_utf8_lossy(&imported.stderr));
 

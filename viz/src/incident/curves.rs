@@ -7,7 +7,7 @@ use raftlens_graph::Point;
 use raftlens_tracer::incident::{MemberCurve, SignalPlot};
 
 use super::{SMALL, draw_cells};
-use crate::canvas::{Anchor, FAINT, FINDING, Font, INK, Paint, Svg};
+use crate::canvas::{Anchor, FAINT, FINDING, Font, INK, MEMBERS, Paint, QUIET, Svg};
 use crate::scale::Scale;
 
 /// Returns the highest value of all members, which gives their lanes one scale.
@@ -32,17 +32,44 @@ fn runs(curve: &MemberCurve, scale: &Scale, y: impl Fn(f64) -> f64) -> Vec<Vec<P
     stretches.map(corners).collect()
 }
 
+/// How the line of a member is drawn.
+#[derive(Clone, Copy)]
+pub(super) struct Stroke {
+    paint: Paint,
+    width: f64,
+    dashes: &'static str,
+}
+
+impl Stroke {
+    pub(super) const QUIET: Stroke = Stroke { paint: QUIET, width: 1.2, dashes: "" };
+
+    /// Returns the stroke of the member with this index among those at fault, or among the others.
+    /// The former are all orange, and differ by their dashes.
+    pub(super) fn of_member(index: usize, is_at_fault: bool) -> Stroke {
+        const DASHES: [&str; 5] = ["", "7 3", "2 2", "9 2 2 2", "4 4"];
+
+        let (paint, width, pattern) = match is_at_fault {
+            true => (FINDING, 2.0, index),
+            false => (MEMBERS[index % MEMBERS.len()], 1.3, index / MEMBERS.len()),
+        };
+        Stroke { paint, width, dashes: DASHES[pattern % DASHES.len()] }
+    }
+
+    pub(super) fn draw(self, out: &mut Svg, points: &[Point]) {
+        out.line(points, self.paint, self.width, self.dashes);
+    }
+}
+
 /// Draws a curve as a line.
 pub(super) fn draw_line(
     out: &mut Svg,
     curve: &MemberCurve,
     scale: &Scale,
-    is_at_fault: bool,
+    stroke: Stroke,
     y: impl Fn(f64) -> f64,
 ) {
-    let (paint, width) = if is_at_fault { (FINDING, 2.0) } else { (FAINT, 1.5) };
     for points in runs(curve, scale, y) {
-        out.line(&points, paint, width, "");
+        stroke.draw(out, &points);
     }
 }
 

@@ -10,6 +10,7 @@ use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sequence::Emphasis;
 use raftlens_tracer::write_duration;
 
+use super::curves::Stroke;
 use super::{NAME_WIDTH, SMALL, curves, draw_cells};
 use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
 use crate::scale::{Scale, round_duration};
@@ -142,14 +143,24 @@ pub(super) fn draw(
 /// Draws the mean latency of each member, and as many rows of their table as fit.
 fn draw_means(out: &mut Svg, incident: &Incident, plot: &SignalPlot, scale: &Scale, axis: &Axis) {
     /// The height of a row and the width of a name, in pixels.
-    const ROW: f64 = 20.0;
-    const NAME: f64 = 100.0;
+    const ROW: f64 = 18.0;
+    const NAME: f64 = 76.0;
 
     let is_at_fault =
         |name: &str| incident.lanes.iter().any(|lane| lane.name == name && lane.is_at_fault());
+    let stroke = |name: &str| {
+        let mut alike =
+            plot.curves.iter().filter(|curve| is_at_fault(&curve.member) == is_at_fault(name));
+        Stroke::of_member(
+            alike.position(|curve| curve.member == name).unwrap_or(0),
+            is_at_fault(name),
+        )
+    };
     for on_top in [false, true] {
         for curve in plot.curves.iter().filter(|curve| is_at_fault(&curve.member) == on_top) {
-            curves::draw_line(out, curve, scale, on_top, |seconds| axis.y(seconds * 1e9));
+            curves::draw_line(out, curve, scale, stroke(&curve.member), |seconds| {
+                axis.y(seconds * 1e9)
+            });
         }
     }
 
@@ -160,6 +171,8 @@ fn draw_means(out: &mut Svg, incident: &Incident, plot: &SignalPlot, scale: &Sca
     let rows =
         (1..).map(|row| axis.top + 8.0 + ROW * f64::from(row)).take_while(|y| *y <= axis.bottom);
     for ((curve, name), y) in plot.curves.iter().zip(&names).zip(rows) {
+        stroke(&curve.member)
+            .draw(out, &[8.0, 32.0].map(|x| Point { x: scale.right + x, y: y - 4.0 }));
         curves::draw_figures(out, plot, curve, scale, (name, is_at_fault(&curve.member)), y);
     }
 }

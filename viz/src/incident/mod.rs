@@ -6,6 +6,7 @@
 mod curves;
 mod lanes;
 mod latency;
+mod overview;
 
 use raftlens_graph::internal::Line;
 use raftlens_graph::{Point, Rect};
@@ -14,7 +15,7 @@ use raftlens_tracer::document::figures::{date, time_of_day, time_of_day_ms};
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceId;
 
-use crate::canvas::{Anchor, EPISODE, Font, GRID, INK, QUIET, Svg, with_arrows};
+use crate::canvas::{Anchor, EPISODE, Font, GRID, INK, MEMBERS, PAINTS, QUIET, Svg, with_arrows};
 use crate::scale::{Scale, round_step};
 use lanes::Lanes;
 
@@ -92,7 +93,9 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     let notes = SMALL.wrap(&incident.notes.join(" "), width - 2.0 * margin, 3);
 
     // The lanes get the height that they need, and the latency plot what is left.
-    let top = margin + titles.iter().map(|(_, font)| font.size * 1.3).sum::<f64>();
+    let below_titles = margin + titles.iter().map(|(_, font)| font.size * 1.3).sum::<f64>();
+    let overview = incident.overview.as_ref().filter(|_| frame.has_title);
+    let top = below_titles + overview.map_or(0.0, |_| overview::HEIGHT);
     let footer = 48.0 + 17.0 * notes.len() as f64 + margin / 3.0;
     let room = frame.height - top - footer;
     let lanes = Lanes::new(incident, &scale, room * 0.6);
@@ -104,7 +107,9 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     let bottom = top + plot + lanes.height();
     let height = (bottom + footer).ceil();
 
-    let mut out = Svg::new("raftlens-timeline", &incident.title, width, height);
+    let members = incident.latency.iter().flat_map(|_| MEMBERS);
+    let paints: Vec<_> = PAINTS.into_iter().chain(members).collect();
+    let mut out = Svg::with_paints("raftlens-timeline", &incident.title, [width, height], &paints);
     out.0.open("g", &[("class", "heading")]);
     let mut y = margin / 3.0;
     for (line, font) in &titles {
@@ -113,6 +118,9 @@ pub(crate) fn draw(incident: &Incident, frame: &Frame) -> Picture {
     }
     out.0.close("g");
 
+    if let Some(overview) = overview {
+        overview::draw(&mut out, overview, [scale.left, width - margin], below_titles - 10.0);
+    }
     if !incident.time_ns.is_empty() {
         draw_time_axis(&mut out, incident, &scale, [top, bottom]);
     }
@@ -154,7 +162,12 @@ fn draw_time_axis(out: &mut Svg, incident: &Incident, scale: &Scale, [top, botto
             EPISODE,
         );
     }
+    draw_clock(out, scale, [top, bottom]);
+    out.0.close("g");
+}
 
+/// Draws the grid of a time axis between `top` and `bottom`, and the times below it.
+fn draw_clock(out: &mut Svg, scale: &Scale, [top, bottom]: [f64; 2]) {
     let least_ns = scale.length_ns() / 7;
     let (step_ns, write): (u64, fn(u64) -> String) =
         match CLOCK_STEPS.iter().find(|seconds| *seconds * SECOND_NS >= least_ns) {
@@ -181,7 +194,6 @@ fn draw_time_axis(out: &mut Svg, incident: &Incident, scale: &Scale, [top, botto
         Point { x: scale.left - NAME_WIDTH, y: bottom + 17.0 },
         NAME_WIDTH,
     );
-    out.0.close("g");
 }
 
 /// Draws one row of the table at the right, on the baseline `y`.

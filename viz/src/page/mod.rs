@@ -30,6 +30,7 @@ mod file;
 mod findings;
 mod incident;
 mod lanes;
+mod metrics;
 mod operations;
 mod overview;
 mod reasons;
@@ -55,6 +56,8 @@ use self::window::Window;
 pub use counted::CountedRequests;
 pub use document::Live;
 pub use file::{FileError, SHELL};
+#[doc(hidden)]
+pub use metrics::{METRICS_SHELL, MetricsPage};
 
 /// The requests shown on the page.
 #[derive(Debug, Default)]

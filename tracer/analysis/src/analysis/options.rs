@@ -45,6 +45,8 @@ pub struct Options {
     pub since: Option<Moment>,
     /// Only requests that start before this time.
     pub until: Option<Moment>,
+    /// The time whose incident in time series comes first, instead of the ongoing or the worst one.
+    pub at: Option<Moment>,
     /// Only requests with a service, an operation or attributes.
     pub filter: Filter,
     /// The analysis of a healthy period, to compare with.
@@ -101,6 +103,7 @@ impl Options {
             threshold_ns: None,
             since: None,
             until: None,
+            at: None,
             filter: Filter::default(),
             baseline: None,
             retain: Retain::Requests,

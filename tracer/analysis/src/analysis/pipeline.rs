@@ -80,6 +80,8 @@ impl Pipeline {
             is_default: options.threshold_ns.is_none(),
         };
         pipeline.set_filter(options.filter.clone());
+        pipeline.rounds.get().reads.totals.logs.at = options.at;
+        pipeline.rounds.get().writes.totals.logs.at = options.at;
         pipeline.rounds.get().spans.timelines.fetched.clone_from(&options.origin.complete_ns);
         if let Some(baseline) = &options.baseline {
             pipeline.set_baseline(&baseline.totals);

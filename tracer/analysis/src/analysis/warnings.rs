@@ -58,6 +58,9 @@ impl Analysis {
         if options.period().is_some() && has_dumps {
             lines.push("metrics have no timestamps, so --since and --until do not apply to them");
         }
+        if options.at.is_some() && self.logs().is_none_or(|logs| logs.clusters.is_empty()) {
+            lines.push("--at selects an incident in time series, and the input has none; use --since and --until");
+        }
         if options.threshold_ns.is_some() && has_node_findings {
             lines.push("--threshold does not apply to metrics, or to events without a duration");
         }

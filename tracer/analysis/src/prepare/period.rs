@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use raftlens_formats::format::date_ns;
 use raftlens_formats::logs::moment_ns;
 use raftlens_model::TraceSet;
 
@@ -18,6 +19,17 @@ pub enum Moment {
 }
 
 impl Moment {
+    /// Resolves to nanoseconds since the Unix epoch; a time of day is its last occurrence up to `limit_ns`.
+    #[doc(hidden)]
+    pub fn last_until(self, limit_ns: u64) -> u64 {
+        match self {
+            Moment::At(ns) => ns,
+            Moment::OfDay(ns) => {
+                limit_ns.saturating_sub((limit_ns % DAY_NS + DAY_NS - ns % DAY_NS) % DAY_NS)
+            }
+        }
+    }
+
     /// Resolves to nanoseconds since the Unix epoch, for an input that starts at `first_ns`.
     fn ns(self, first_ns: u64) -> u64 {
         match self {
@@ -35,12 +47,26 @@ impl Moment {
     }
 }
 
-/// Parses `14:02`, `14:02:10.5`, a date and time, or seconds since the Unix epoch.
+/// Parses `14:02`, `14:02:10.5`, a date and time, or seconds since the Unix epoch. A time may have a zone.
 pub fn parse_moment(text: &str) -> Result<Moment, String> {
-    let wrong = || "a time such as 14:02, 14:02:10 or 2026-03-01T14:02:10Z (UTC)".to_owned();
-    if text.contains(['-', '/', 'T']) || !text.contains(':') {
-        return moment_ns(text).map(Moment::At).ok_or_else(wrong);
+    let wrong = || {
+        "a time such as 14:02, 14:02+01:00 or \"2026-03-01 14:02\"; without a zone it is UTC"
+            .to_owned()
+    };
+    let Some((before_colon, _)) = text.split_once(':') else {
+        let day_ns = || date_ns(&format!("{text} 00:00"));
+        return moment_ns(text).or_else(day_ns).map(Moment::At).ok_or_else(wrong);
+    };
+    if before_colon.contains(['-', '/', 'T', ' ']) {
+        return date_ns(text).map(Moment::At).ok_or_else(wrong);
     }
+
+    // The day does not matter, as long as an offset cannot lead to before 1970.
+    if text.contains(|character: char| character.is_alphabetic() || "+-".contains(character)) {
+        let ns = date_ns(&format!("2000-01-02 {text}")).ok_or_else(wrong)?;
+        return Ok(Moment::OfDay(ns % DAY_NS));
+    }
+
     let mut parts = text.split(':');
     let mut number = |below: f64| {
         let number = parts.next().map_or(Some(0.0), |part| part.parse::<f64>().ok());
@@ -85,6 +111,13 @@ mod tests {
             ("01:00", Some(11 * 3_600)),
             ("2026-03-01T14:02:10Z", Some(130)),
             ("1772373601", Some(1)),
+            ("2026-03-01 14:02", Some(120)),
+            ("2026-03-01 15:02 +01:00", Some(120)),
+            ("2026-03-01T09:02:10-0500", Some(130)),
+            ("2026-03-01", Some(-14 * 3_600)),
+            ("16:02+02:00", Some(120)),
+            ("15:02 CET", Some(120)),
+            ("14:02 IST", None),
             ("25:00", None),
             ("14:61", None),
             ("14.5:00", None),

@@ -216,8 +216,12 @@ fn joined(
 fn precedes(measured: &Entry, other: &Entry) -> bool {
     let (own, other) = (&measured.finding, &other.finding);
     let Some(incident) = &own.measured else { return false };
-    let recency =
-        |finding: &Finding| finding.measured.as_ref().map_or(Recency::Past, |own| own.recency);
+    let recency = |finding: &Finding| {
+        finding
+            .measured
+            .as_ref()
+            .map_or((false, Recency::Past), |own| (own.is_selected, own.recency))
+    };
     if recency(own) != recency(other) {
         return recency(own) > recency(other);
     }

@@ -22,7 +22,7 @@ pub(crate) struct MeasuredCluster {
     pub(crate) members: Vec<MeasuredMember>,
     /// The analyzed period that has samples; `None` for dumps, which have no time.
     pub(crate) period_ns: Option<Range<u64>>,
-    /// The latency of requests, during the first incident if there is one.
+    /// The latency of requests in that period.
     pub(crate) latency: Option<LatencyChange>,
     /// The number of failed requests in the period, if failures are counted.
     pub(crate) failed: Option<u64>,
@@ -58,12 +58,14 @@ pub(crate) struct MeasuredMember {
 }
 
 /// A statistic of request latency, in seconds.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct LatencyChange {
+#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+pub struct LatencyChange {
     /// Such as `read p99`.
-    pub(crate) name: String,
-    pub(crate) before: Option<f64>,
-    pub(crate) during: f64,
+    pub name: String,
+    /// Its value before the incident, if the input has that time.
+    pub before: Option<f64>,
+    /// Its value during the incident.
+    pub during: f64,
 }
 
 /// When an incident ended, relative to the end of the analyzed period.
@@ -86,6 +88,8 @@ pub(crate) struct MeasuredIncident {
     pub(crate) kind: Option<MetricCause>,
     pub(crate) label: &'static str,
     pub(crate) headline: String,
+    /// The headline without its figures, for a list.
+    pub(crate) title: String,
     /// Whether the cause is itself a symptom of something that the metrics do not show.
     pub(crate) is_symptom: bool,
     /// Whether it rests on a value that is too high for any cluster, and on no change.
@@ -98,6 +102,8 @@ pub(crate) struct MeasuredIncident {
     /// `None` for dumps.
     pub(crate) period_ns: Option<Range<u64>>,
     pub(crate) recency: Recency,
+    /// Whether it is at the time that the user asked about.
+    pub(crate) is_selected: bool,
 
     // How much.
     /// The latency above the baseline, summed over all requests, in nanoseconds.
@@ -134,9 +140,16 @@ pub(crate) struct MeasuredIncident {
 impl Eq for MeasuredIncident {}
 
 impl MeasuredIncident {
-    /// Returns its rank: what is going on comes first, and then what did the most harm.
-    pub(crate) fn urgency(&self) -> (Recency, u64) {
-        (self.recency, self.harm_ns)
+    /// Returns its rank: what was asked about, what is going on, and then what did the most harm.
+    pub(crate) fn urgency(&self) -> (bool, Recency, u64) {
+        (self.is_selected, self.recency, self.harm_ns)
+    }
+
+    /// Says how its cause fared in the tests, and why each more upstream candidate was rejected.
+    pub(crate) fn tests(&self) -> impl Iterator<Item = String> {
+        let own =
+            self.outcomes.iter().map(|outcomes| format!("tests of {}: {outcomes}", self.label));
+        own.chain(self.rejected.iter().map(ToString::to_string))
     }
 
     /// Returns whether it names what changed, so that logged requests and events are its symptoms.
@@ -166,6 +179,8 @@ pub(crate) struct Plot {
     pub(crate) latency: Option<SignalPlot>,
     pub(crate) signal: Option<SignalPlot>,
     pub(crate) members: Vec<MemberEvents>,
+    /// The plot of each of an incident's changes, in their order.
+    pub(crate) changes: Vec<Option<Arc<SignalPlot>>>,
 }
 
 /// One signal on all members.

@@ -120,6 +120,8 @@ pub use otlp::proto_count::count_spans;
 pub use parse::interner::Interner;
 #[doc(hidden)]
 pub use renamed::*;
+#[doc(hidden)]
+pub use time::dates::date_ns;
 
 /// Reads a whole input, detecting its format.
 ///

@@ -41,6 +41,13 @@ impl Http {
         self.client.send_with_retries(request)
     }
 
+    /// Sends a GET request for plain text.
+    pub(super) fn get_text(&self, url: &Url) -> Result<Response<Body>, Error> {
+        let mut request = self.request(url, Bytes::new())?;
+        request.headers_mut().insert(ACCEPT, HeaderValue::from_static("text/plain"));
+        self.client.send_with_retries(request)
+    }
+
     /// Sends a POST request that changes nothing on the server.
     #[cfg(feature = "clickhouse")]
     pub(super) fn post(&self, url: &Url, body: String) -> Result<Response<Body>, Error> {

@@ -64,6 +64,8 @@ pub use clickhouse::{CLICKHOUSE_SCHEME, ClickHouseError, ClickHouseFetched, Clic
 pub use client::Fetched;
 pub use error::LiveError;
 pub use prometheus::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
+#[doc(hidden)]
+pub use prometheus::{fetch_dump, is_dump_url, parse_lookback};
 pub use query::{Api, JaegerQuery};
 #[cfg(feature = "clickhouse")]
 pub use tempo::metrics::TempoMetricsError;

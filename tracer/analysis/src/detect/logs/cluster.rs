@@ -27,6 +27,7 @@ use crate::detect::metrics::join::Scraped;
 use crate::detect::metrics::member::Cluster;
 use crate::detect::metrics::snapshots::Snapshots;
 use crate::detect::metrics::store_of_panel;
+use crate::prepare::period::Moment;
 use crate::results::evidence::{NodeName, resource_text};
 use crate::results::measured::MeasuredCluster;
 
@@ -49,6 +50,8 @@ pub struct Logs {
     pub(super) summary: Summary,
     /// The time to report on, if it is restricted. Events outside of it remain evidence.
     pub(super) period: Option<Window>,
+    /// The time whose incident in the metrics comes first.
+    pub(crate) at: Option<Moment>,
     /// The user's latency threshold, in nanoseconds.
     pub(crate) threshold_ns: Option<u64>,
     /// The durations of all server spans of etcd.

@@ -82,17 +82,23 @@ impl Logs {
         diagnosis
     }
 
+    /// Returns whether the metrics rule out a node's own disk.
+    pub(super) fn has_fast_own_disk(&self, node: &NodeLog) -> bool {
+        let member = self.dump_of(node).and_then(|dump| self.measured_member(dump));
+        member.is_some_and(|member| member.has_slow_disk == Some(false))
+    }
+
     /// Returns whether the metrics rule out the disks that a node's requests wait for: its own was
     /// measured, and that of no member is slow.
     pub(super) fn has_fast_disk(&self, node: &NodeLog) -> bool {
-        let Some((cluster, member)) = self.dump_of(node).and_then(|dump| dump.position) else {
-            return false;
-        };
-        let Some(MeasuredCluster { members, .. }) = self.measured().get(cluster) else {
+        let position = self.dump_of(node).and_then(|dump| dump.position);
+        let Some(MeasuredCluster { members, .. }) =
+            position.and_then(|(cluster, _)| self.measured().get(cluster))
+        else {
             return false;
         };
 
-        members.get(member).is_some_and(|own| own.has_slow_disk.is_some())
+        self.has_fast_own_disk(node)
             && members.iter().all(|other| other.has_slow_disk != Some(true))
     }
 

@@ -81,6 +81,12 @@ impl Logs {
             for incident in judged.iter_mut().flat_map(|cluster| &mut cluster.incidents) {
                 self.add_advice(Arc::make_mut(incident));
             }
+            for cluster in &mut judged {
+                let end_ns = cluster.period_ns.as_ref().map_or(0, |period_ns| period_ns.end);
+                if let Some(at) = self.at {
+                    metrics::select(cluster, at.last_until(end_ns));
+                }
+            }
             judged
         })
     }

@@ -187,6 +187,16 @@ pub(crate) fn advice_by_store(name: &str) -> impl Iterator<Item = (&'static str,
     })
 }
 
+/// Returns the stores that have advice; one may be repeated.
+pub(crate) fn stores() -> impl Iterator<Item = &'static str> {
+    all_advice_files().iter().flat_map(|file| &file.stores).map(String::as_str)
+}
+
+/// Returns the lines of a store's help for a cause or topic, for any version.
+pub(crate) fn advice_of(store: &str, name: &str) -> impl Iterator<Item = &'static str> + use<> {
+    help(store, "", name).into_iter().flat_map(|help| &help.lines).map(String::as_str)
+}
+
 /// Returns a store's help for a cause or topic. `version` is `3.5.16`, `3.6 to 3.7` or empty.
 pub(super) fn help(store: &str, version: &str, name: &str) -> Option<&'static Help> {
     let minor = version.strip_prefix("3.").and_then(|rest| rest.split(['.', ' ']).next());

@@ -6,7 +6,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::compare::{Compared, Comparison};
 use super::member::Member;
-use super::signals::{Blame, Rule};
+use super::signals::{Blame, RTT, Rule};
 use crate::results::place::Place;
 
 /// A member shares the blame from this share of the largest change on.
@@ -99,6 +99,12 @@ fn blame(rule: &Rule, changes: &[Compared<'_>], comparison: &Comparison<'_>) -> 
         }
         Blame::Links => blame_links(changes, comparison),
         Blame::Busiest => {
+            // A leader sends the most to a lossy follower, but only the links of that one are slow.
+            let round_trips: Vec<Compared<'_>> = comparison.changes_of(RTT).copied().collect();
+            if let [only @ Place::Node(_)] = &blame_links(&round_trips, comparison)[..] {
+                return vec![only.clone()];
+            }
+
             let events = |change: &Compared<'_>| change.curve.sum_in(&comparison.periods_ns).amount;
             let most = changes.iter().map(events).fold(0.0, f64::max);
             let busiest = changes.iter().filter(|change| events(change) >= most * SHARE_OF_BUSIEST);

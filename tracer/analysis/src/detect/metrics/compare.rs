@@ -8,11 +8,15 @@ use super::guidelines;
 use super::histogram::Histogram;
 use super::member::Member;
 use super::signals::{Measure, Trigger};
+use crate::results::changes::Unit;
 use crate::stats::periods::{Period, hull, length, overlap};
 
 /// The baseline is the last calm time of this many nanoseconds, whatever range was asked for. It has
 /// three of Kubernetes' compactions.
 const BASELINE_NS: u64 = 15 * 60 * 1_000_000_000;
+
+/// Two rises of a duration are alike from this share on, which is within the noise of a mean.
+const ALIKE_SHARE: f64 = 0.8;
 
 /// The values of one curve.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +35,21 @@ impl Compared<'_> {
 
     pub(super) fn is_on(&self, member: &Member) -> bool {
         ptr::eq(self.curve.member, member)
+    }
+}
+
+/// Marks the durations of one signal that rose about as much as those that count as changed. A
+/// threshold between two nearly equal values must not clear one member and blame the other.
+fn include_near_misses(values: &mut [Compared<'_>]) {
+    let rise = |own: &Compared<'_>| {
+        let is_duration = own.curve.signal.unit == Unit::Seconds && !own.curve.signal.is_link;
+        own.before.filter(|before| is_duration && own.during > *before * 2.0).map(|_| own.size())
+    };
+    let changed = values.iter().filter(|own| own.has_changed);
+    let Some(largest) = changed.filter_map(rise).reduce(f64::max) else { return };
+
+    for own in values {
+        own.has_changed |= rise(own).is_some_and(|size| size >= largest * ALIKE_SHARE);
     }
 }
 
@@ -79,6 +98,10 @@ impl<'a> Comparison<'a> {
         comparison.all =
             self.curves.all.iter().filter_map(|curve| comparison.compare(curve)).collect();
         comparison
+            .all
+            .chunk_by_mut(|one, next| ptr::eq(one.curve.signal, next.curve.signal))
+            .for_each(include_near_misses);
+        comparison
     }
 
     /// Returns the same comparison, in which some signals count as unchanged.
@@ -91,6 +114,20 @@ impl<'a> Comparison<'a> {
     /// Returns the shortest period that contains the compared ones.
     pub(super) fn period_ns(&self) -> Period {
         self.periods_ns.iter().cloned().reduce(hull).unwrap_or_default()
+    }
+
+    /// Returns the time from the end of the previous episode to the start of the next.
+    pub(super) fn between_neighbors_ns(&self) -> Period {
+        let own_ns = &self.episode.period_ns;
+        let others = || self.episodes.iter().map(|other| &other.period_ns);
+        let start = others().map(|other| other.end).filter(|end| *end <= own_ns.start).max();
+        let end = others().map(|other| other.start).filter(|start| *start >= own_ns.end).min();
+        start.unwrap_or(0)..end.unwrap_or(u64::MAX)
+    }
+
+    /// Returns whether another cause has explained the change of a signal.
+    pub(super) fn is_explained(&self, id: &str) -> bool {
+        self.explained.contains(&id)
     }
 
     /// Returns whether an interval shares time with the compared periods.

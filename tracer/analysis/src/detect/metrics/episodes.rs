@@ -11,7 +11,7 @@ use raftlens_model::sorting::Order as _;
 use super::curve::{Curve, Curves, Interval};
 use super::member::Member;
 use super::signals::{DOWN, Trigger};
-use crate::stats::periods::{Period, hull, length};
+use crate::stats::periods::{Period, hull, length, overlap};
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// Abnormal intervals that are at most this far apart belong together, in nanoseconds. Bursts of one
@@ -25,6 +25,9 @@ const LARGE_S: f64 = 125.0;
 /// The bursts at one end of an episode are noise if they have less than this share of the area of its
 /// largest burst. It was chosen by judgement, and checked on two recordings of etcd on a busy host.
 const NOISE_SHARE: f64 = 0.1;
+/// Such a burst is an episode of its own from this area on, in square seconds: a rise of 50 ms, which is
+/// twice that on a busy host, for a minute.
+const OWN_AREA: f64 = 3.0;
 /// A new cluster has its leader within this many nanoseconds.
 const START_UP_NS: u64 = 30 * SECOND_NS;
 
@@ -71,8 +74,9 @@ impl Episode {
         self.parts.extend(other.parts.iter().cloned());
     }
 
-    /// Removes the small bursts of latency at both ends from its period.
-    fn trim(&mut self) {
+    /// Removes the small bursts of latency at both ends from its period, and returns those that are
+    /// small only beside it.
+    fn trim(&mut self) -> Vec<Episode> {
         let mut bursts = self.parts.clone();
         bursts.order_by_key(|burst| burst.period_ns.start);
         bursts.dedup_by(|next, last| {
@@ -92,6 +96,15 @@ impl Episode {
         if let Some((first, last)) = first.zip(last) {
             self.period_ns = first.period_ns.start..last.period_ns.end;
         }
+
+        let all: f64 = bursts.iter().filter_map(|burst| burst.area).sum();
+        let own_episode = |burst: Burst| {
+            let area = burst.area.filter(|area| *area >= OWN_AREA)?;
+            let (period_ns, excess_s) = (burst.period_ns.clone(), self.excess_s * area / all);
+            Some(Episode { period_ns, excess_s, parts: vec![burst], ..Episode::default() })
+        };
+        bursts.retain(|burst| overlap(&burst.period_ns, &self.period_ns) == 0);
+        bursts.into_iter().filter_map(own_episode).collect()
     }
 }
 
@@ -143,7 +156,10 @@ pub(super) fn find(curves: &Curves<'_>, waits_ns: &[Period]) -> Vec<Episode> {
     });
 
     all.retain(|episode| !is_start_up(curves, episode));
-    all.iter_mut().filter(|episode| !episode.is_standing).for_each(Episode::trim);
+    let passing = all.iter_mut().filter(|episode| !episode.is_standing);
+    let neighbors: Vec<Episode> = passing.flat_map(Episode::trim).collect();
+    all.extend(neighbors);
+    all.order_by_key(|episode| (episode.is_standing, episode.period_ns.start));
     all
 }
 
@@ -262,6 +278,18 @@ mod tests {
         let parts =
             [(0..2, Some(1.0)), (9..11, Some(1.0)), (20..60, Some(99.0)), (70..72, Some(1.0))];
         assert_eq!(trimmed(&parts), 20..60);
+    }
+
+    #[test]
+    fn a_fault_beside_a_far_worse_one_stays_an_episode() {
+        let burst = |period_ns, area| Burst { period_ns, area: Some(area) };
+        let parts = vec![burst(0..2, 1.0), burst(10..70, 6.0), burst(85..190, 900.0)];
+        let mut episode = Episode { parts, ..Episode::default() };
+
+        let neighbors = episode.trim();
+        assert_eq!(episode.period_ns, 85..190);
+        assert_eq!(neighbors.len(), 1);
+        assert_eq!(neighbors[0].period_ns, 10..70);
     }
 
     #[test]

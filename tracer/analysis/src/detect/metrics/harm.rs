@@ -23,8 +23,13 @@ impl Comparison<'_> {
         self.excess_s(periods_ns) + failures.sum::<f64>() * FAILURE_S
     }
 
-    /// Returns the number of failed requests in the compared periods, if failures are counted.
+    /// Returns the number of failed requests in the compared periods, if failures are counted and no
+    /// other cause has explained them.
     pub(super) fn failed(&self) -> Option<u64> {
+        if self.is_explained(FAILURES) {
+            return None;
+        }
+
         let amounts = self.curves.of(FAILURES).map(|curve| curve.sum_in(&self.periods_ns).amount);
         amounts.reduce(|sum, amount| sum + amount).map(|failed| failed.round() as u64)
     }

@@ -8,7 +8,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::causes::Candidate;
 use super::compare::{Compared, Comparison};
-use super::signals::{DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger};
+use super::signals::{Blame, DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger};
 use super::trial::Trial;
 use super::{guidelines, harm, plot, promql, summary};
 use crate::results::causality::Rejected;
@@ -55,7 +55,8 @@ pub(super) fn explained(
         cause,
         kind: rule.kind,
         label: rule.finding_label().unwrap_or_default(),
-        headline: headline(comparison, candidate),
+        headline: fill(&rule.headline, comparison, candidate),
+        title: fill(&title(candidate), comparison, candidate),
         is_symptom: rule.is_symptom,
         at_fault: candidate.at_fault.clone(),
         members: suspects(comparison, candidate),
@@ -112,6 +113,7 @@ pub(super) fn unexplained(
         "{} on {member}; no other metric explains it",
         describe_change(comparison, symptom)
     );
+    incident.title = format!("unknown; {} rose", symptom.curve.subject(comparison.curves.cluster));
     incident.notes = summary::missing_sources(comparison.curves);
 
     // One member is the place only if the others were not affected.
@@ -156,6 +158,7 @@ fn outline(
         kind: None,
         label: Cause::Unknown.as_str(),
         headline: String::new(),
+        title: String::new(),
         is_symptom: true,
         is_guideline: false,
         at_fault: Vec::new(),
@@ -163,6 +166,7 @@ fn outline(
         period_ns: (cluster.is_timed && !comparison.episode.is_guideline)
             .then(|| period_ns.clone()),
         recency: recency(comparison, period_ns),
+        is_selected: false,
         excess_ns,
         harm_ns: excess_ns.max(nanoseconds(comparison.harm_s(slice::from_ref(period_ns)))),
         reach_ns: u64::MAX,
@@ -240,8 +244,20 @@ fn add_evidence(
     incident.plot =
         cluster.is_timed.then(|| plot::of_incident(comparison, &period_ns, &deciding, drawn));
 
-    // Without a baseline, nothing has changed.
+    // Without a baseline nothing has changed, so there is no table for the rule's other conditions.
     if incident.is_guideline || cluster.members.iter().all(|member| member.is_one_dump) {
+        let is_needed = |change: &&Compared<'_>| {
+            candidate.is_some_and(|found| {
+                found
+                    .rule
+                    .needs
+                    .iter()
+                    .chain(&found.rule.needs_anywhere)
+                    .any(|id| *id == change.curve.signal.id)
+            })
+        };
+        let needed = comparison.changed().filter(is_needed).take(NAMED_MAX);
+        incident.evidence.extend(needed.map(|change| cite(comparison, change)));
         return;
     }
     let is_cause =
@@ -254,9 +270,22 @@ fn add_evidence(
     changes.order_by_key(|change| (!is_cause(change), !is_own(change)));
     incident.changes =
         changes.iter().map(|change| to_change(comparison, change, is_cause(change))).collect();
+    if let Some(plot) = &mut incident.plot {
+        plot.changes = plot::of_changes(comparison, &changes, &plot.time_ns);
+    }
 }
 
-fn headline(comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> String {
+/// Returns the first clause of a rule's headline, with the members at fault.
+fn title(candidate: &Candidate<'_>) -> String {
+    let clause =
+        candidate.rule.headline.split([':', ',', '(']).next().unwrap_or_default().trim_end();
+    let has_place = clause.contains("{members}")
+        || matches!(candidate.rule.blame, Blame::Leader | Blame::Nobody);
+    if has_place { clause.to_owned() } else { format!("{clause} on {{members}}") }
+}
+
+/// Replaces the placeholders in a text of a rule.
+fn fill(template: &str, comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> String {
     let Some(largest) = candidate.changes.first() else { return String::new() };
     let signal = largest.curve.signal;
 
@@ -272,7 +301,7 @@ fn headline(comparison: &Comparison<'_>, candidate: &Candidate<'_>) -> String {
 
     // Labels and names are the user's text, and may have braces themselves.
     let mut headline = String::new();
-    for part in candidate.rule.headline.split(['{', '}']) {
+    for part in template.split(['{', '}']) {
         match part {
             "change" => headline += &change,
             "during" => headline += &during,

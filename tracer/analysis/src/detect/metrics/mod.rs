@@ -44,6 +44,7 @@ use std::sync::Arc;
 use raftlens_model::sorting::Order as _;
 
 use crate::results::cause::Cause;
+use crate::results::figures::dated_time_range;
 use crate::results::measured::{MeasuredCluster, MeasuredIncident};
 use crate::stats::periods::{Period, overlap};
 use compare::Comparison;
@@ -171,6 +172,39 @@ fn by_guidelines(
         format!("{} exceeds a guideline, without an incident: {}", cited.node.name, cited.text)
     }));
     Vec::new()
+}
+
+/// Puts the incidents at a time first or, without any, the last one shortly before it.
+pub(crate) fn select(cluster: &mut MeasuredCluster, at_ns: u64) {
+    /// An alert fires, and is read, up to this many nanoseconds after its incident has ended.
+    const LATE_NS: u64 = 10 * 60 * 1_000_000_000;
+    /// Times are printed without their fraction of a second.
+    const ROUNDING_NS: u64 = 1_000_000_000;
+
+    let age_ns = |incident: &MeasuredIncident| {
+        let period_ns = incident
+            .period_ns
+            .as_ref()
+            .filter(|own_ns| own_ns.start < at_ns.saturating_add(ROUNDING_NS))?;
+
+        // The time in a list is the start of one incident, which may lie within another.
+        let is_start = period_ns.start >= at_ns;
+        Some((!is_start, at_ns.saturating_sub(period_ns.end)))
+            .filter(|(_, age_ns)| *age_ns <= LATE_NS)
+    };
+    let least = cluster.incidents.iter().filter_map(|incident| age_ns(incident)).min();
+    if cluster.period_ns.is_some() && least.is_none_or(|(_, age_ns)| age_ns > 0) {
+        let (store, when) = (&cluster.store, dated_time_range(at_ns, at_ns));
+        let instead = if least.is_some() { "; this is the last one before that" } else { "" };
+        cluster.notes.push(format!("{store} had no incident at {when}{instead}"));
+    }
+    let Some(least) = least else { return };
+
+    for incident in cluster.incidents.iter_mut().filter(|incident| age_ns(incident) == Some(least))
+    {
+        Arc::make_mut(incident).is_selected = true;
+    }
+    cluster.incidents.order_by_key(|incident| Reverse(incident.urgency()));
 }
 
 /// Gives the same number to the incidents of one cluster, cause and place.

@@ -1,14 +1,18 @@
 //! Selects the curves that the timeline of an incident draws.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::{ptr, slice};
 
+use raftlens_model::sorting::Order as _;
+
 use super::compare::{Compared, Comparison};
-use super::curve::{Curve, Curves};
+use super::curve::{Curve, Curves, Interval};
 use super::member::Member;
 use super::signals::{DOWN, FAILURES, FSYNC, LATENCY, Measure, Trigger};
 use crate::results::changes::Unit;
 use crate::results::measured::{MemberCurve, MemberEvents, Plot, SignalPlot};
-use crate::stats::periods::{Period, intersection, length, widened};
+use crate::stats::periods::{Period, hull, intersection, length, widened};
 
 /// At least this much time is drawn on both sides of an incident, in nanoseconds.
 const CONTEXT_NS: u64 = 60_000_000_000;
@@ -23,6 +27,13 @@ pub(super) fn of_incident(
     let curves = comparison.curves;
     let context_ns = CONTEXT_NS.max(length(period_ns));
     let time_ns = intersection(&widened(period_ns, context_ns), &curves.cluster.sampled_ns);
+
+    // A neighboring incident would set the scale. Its edge is known only to a step.
+    let Period { start, end } = comparison.between_neighbors_ns();
+    let margin_ns = comparison.step_ns;
+    let alone_ns = start.saturating_add(margin_ns)..end.saturating_sub(margin_ns);
+    let alone_ns = hull(alone_ns, widened(period_ns, margin_ns));
+    let time_ns = intersection(&time_ns, &alone_ns);
 
     // Each member is drawn with its curve that changed most.
     let plot = |id: &str, label: Option<&str>| {
@@ -46,10 +57,55 @@ pub(super) fn of_incident(
         plot(&signal.id, (signal.measure == Measure::Rate).then_some(*label))
     };
     let signal = drawn.and_then(|id| plot(id, None)).or_else(own);
-    Plot { members: events(curves, &time_ns, period_ns.start), time_ns, latency, signal }
+    Plot {
+        members: events(curves, &time_ns, period_ns.start),
+        time_ns,
+        latency,
+        signal,
+        changes: Vec::new(),
+    }
 }
 
-/// Returns the plot of a period without an incident.
+/// Returns a plot for each change, with the same signal on the other members.
+pub(super) fn of_changes(
+    comparison: &Comparison<'_>,
+    changes: &[&Compared<'_>],
+    time_ns: &Period,
+) -> Vec<Option<Arc<SignalPlot>>> {
+    /// Maximum number of members in such a plot; those that changed most are kept.
+    const MEMBERS_MAX: usize = 12;
+
+    // Devices and peers have other names on each member, but a method does not.
+    let key = |curve: &'_ Curve<'_>| {
+        (
+            curve.signal.id.clone(),
+            (curve.signal.measure == Measure::Rate).then(|| curve.label.to_owned()),
+        )
+    };
+    let plot = |change: &Compared<'_>| {
+        let mut same: Vec<&Compared<'_>> = comparison.of(&change.curve.signal.id).collect();
+        same.retain(|other| key(other.curve) == key(change.curve));
+        same.order_by(|one, other| other.size().total_cmp(&one.size()));
+
+        let mut members = BTreeSet::new();
+        same.retain(|other| {
+            members.len() < MEMBERS_MAX && members.insert(&other.curve.member.name)
+        });
+        signal_plot(
+            same.iter().map(|own| (own.curve, own.before, Some(own.during))).collect(),
+            time_ns,
+        )
+        .map(Arc::new)
+    };
+
+    let mut plots = BTreeMap::new();
+    changes
+        .iter()
+        .map(|change| plots.entry(key(change.curve)).or_insert_with(|| plot(change)).clone())
+        .collect()
+}
+
+/// Returns the plot of a whole period.
 pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
     let plot = |id: &str| {
         let with_values =
@@ -65,6 +121,7 @@ pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
         latency: plot(LATENCY),
         signal: plot(FSYNC).or_else(any),
         members: events(curves, period_ns, period_ns.start),
+        changes: Vec::new(),
     }
 }
 
@@ -83,7 +140,8 @@ fn signal_plot(
     };
 
     let member_curve = |(curve, before, during): (&Curve<'_>, _, _)| {
-        let steps = curve.touching(time_ns).iter().filter_map(|interval| {
+        let scraped = curve.touching(time_ns).iter().filter(|interval| !is_gap(curve, interval));
+        let steps = scraped.filter_map(|interval| {
             let value = if is_count { interval.sum.amount } else { interval.sum.value()? };
 
             // Work is counted when it ends, and may have begun in an earlier interval.
@@ -107,6 +165,25 @@ fn signal_plot(
         unit: first.signal.unit,
         curves: curves.into_iter().map(member_curve).collect(),
     })
+}
+
+/// Returns whether an interval spans the time in which its member was down or not scraped.
+fn is_gap(curve: &Curve<'_>, interval: &Interval) -> bool {
+    let Interval { period_ns, .. } = interval;
+    let index = curve.intervals.partition_point(|other| other.period_ns.start < period_ns.start);
+    let beside = [index.wrapping_sub(1), index + 1].map(|other| curve.intervals.get(other));
+    let Some(step_ns) = beside.into_iter().flatten().map(|other| length(&other.period_ns)).max()
+    else {
+        return false;
+    };
+
+    // A step that does not divide the scrape interval doubles some intervals too.
+    let has_failed_scrape = || {
+        let mut samples = curve.member.all("up").flat_map(|(_, points)| points);
+        samples.any(|(ns, is_up)| *is_up == 0 && period_ns.contains(ns))
+    };
+    let steps = length(period_ns) as f64 / step_ns as f64;
+    steps > 2.5 || steps > 1.75 && has_failed_scrape()
 }
 
 /// Returns the elections, failures and failed scrapes of each member, and who led at `start_ns`.

@@ -26,6 +26,7 @@ pub(super) const ELECTIONS: &str = "elections";
 pub(super) const NO_LEADER: &str = "no_leader";
 pub(super) const DOWN: &str = "down";
 pub(super) const DEVICE: &str = "device";
+pub(super) const RTT: &str = "rtt";
 pub(super) const FSYNC: &str = "fsync";
 pub(super) const LATENCY: &str = "latency";
 

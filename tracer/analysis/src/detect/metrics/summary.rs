@@ -10,7 +10,7 @@ use super::histogram::Histogram;
 use super::member::SCRAPE_MAX_NS;
 use super::signals::{DEVICE, FAILURES, FSYNC, Signal, Trigger};
 use super::{facts, plot};
-use crate::results::figures::{count, duration, time_range};
+use crate::results::figures::{count, duration, time_of_day, time_range};
 use crate::results::measured::{LatencyChange, MeasuredCluster, MeasuredIncident};
 use crate::stats::periods::{self, Period, intersection, overlap};
 
@@ -36,12 +36,11 @@ pub(super) fn summarize(
         notes.extend(sources(curves, |signal| signal.id == FSYNC));
     }
 
-    let of_first = incidents.first().and_then(|first| first.latency.clone());
     MeasuredCluster {
         store: cluster.store.clone(),
         name: cluster.name.clone(),
         members,
-        latency: of_first.or_else(|| latency_in(curves, &period_ns)),
+        latency: latency_in(curves, &period_ns),
         failed: failed.map(|failed| failed.round() as u64),
         has_devices: curves.of(DEVICE).next().is_some(),
         incidents: incidents.into_iter().map(Arc::new).collect(),
@@ -63,9 +62,19 @@ fn notes_on_series(
         let store = &curves.cluster.store;
         notes.push(format!("the metrics of {store} have no samples in the selected period"));
     }
-    if let Some(Episode { period_ns, .. }) = slight.first() {
+
+    // A fault that grows slowly is at first too slight for an incident.
+    let (lasting, ended): (Vec<&Episode>, Vec<&Episode>) =
+        slight.iter().partition(|own| own.period_ns.end >= period_ns.end);
+    if let Some(Episode { period_ns, .. }) = lasting.first() {
+        notes.push(format!(
+            "latency has been slightly higher since {} UTC, so far without a cause",
+            time_of_day(period_ns.start)
+        ));
+    }
+    if let Some(Episode { period_ns, .. }) = ended.first() {
         let (times, when) =
-            (count(slight.len(), "time"), time_range(period_ns.start, period_ns.end));
+            (count(ended.len(), "time"), time_range(period_ns.start, period_ns.end));
         notes.push(format!(
             "latency was slightly higher {times}, without a cause; the largest rise was at {when}"
         ));

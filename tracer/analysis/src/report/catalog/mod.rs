@@ -6,9 +6,11 @@
 
 use std::sync::OnceLock;
 
+use raftlens_formats::logs::UNKNOWN_PROGRAM;
 use raftlens_model::sorting::Order as _;
 use serde::Deserialize;
 
+use crate::account::logs::HASHICORP;
 use crate::detect::logs::tables;
 use crate::detect::metrics;
 use crate::detect::services::render::advice;
@@ -93,13 +95,44 @@ pub fn find(name: &str) -> Option<&'static Entry> {
     exact.or_else(|| entries().find(|entry| normalize(&entry.label) == normalize(name)))
 }
 
-/// Returns the entries whose label or summary contains a text.
+/// Returns the entries that contain a text: first those with it in their label, then in their summary,
+/// their meaning, their evidence and their advice.
 pub fn search(text: &str) -> Vec<&'static Entry> {
     let text = normalize(text);
-    let has_text = |entry: &&Entry| {
-        normalize(&entry.label).contains(&text) || normalize(&entry.summary).contains(&text)
+    let rank = |entry: &'static Entry| {
+        let fields =
+            [&entry.label, &entry.summary, &entry.meaning, &entry.evidence].map(String::as_str);
+        let advice = entry.advice().into_iter().map(|step| step.text);
+        let position =
+            fields.into_iter().chain(advice).position(|field| normalize(field).contains(&text))?;
+        Some((position.min(fields.len()), entry))
     };
-    entries().filter(has_text).collect()
+
+    let mut found: Vec<(usize, &'static Entry)> = entries().filter_map(rank).collect();
+    found.order_by_key(|(rank, _)| *rank);
+    found.into_iter().map(|(_, entry)| entry).collect()
+}
+
+/// Returns the stores that have advice of their own.
+pub fn stores() -> impl Iterator<Item = &'static str> {
+    tables::stores().filter(|store| *store != UNKNOWN_PROGRAM)
+}
+
+/// Returns the store with a name or a [short name](short_name), in any case.
+pub fn store(name: &str) -> Option<&'static str> {
+    let name = if ["vault", "consul", "nomad"].contains(&&*name.to_lowercase()) {
+        HASHICORP
+    } else {
+        name
+    };
+    stores().find(|store| {
+        store.eq_ignore_ascii_case(name) || short_name(store).eq_ignore_ascii_case(name)
+    })
+}
+
+/// Returns the first word of a store's name, which needs no quotes in a command.
+pub fn short_name(store: &str) -> &str {
+    store.split([' ', '/']).next().unwrap_or(store)
 }
 
 fn normalize(text: &str) -> String {
@@ -107,6 +140,24 @@ fn normalize(text: &str) -> String {
 }
 
 impl Entry {
+    /// Returns what to do in one store. The advice for any store applies only if it has none of its own.
+    pub fn advice_for(&'static self, store: &'static str) -> Vec<Advice> {
+        let of_metrics = metrics::advice(&self.label).into_iter();
+        let of_metrics =
+            of_metrics.filter(|(own, _)| own.is_none_or(|own| own == store)).map(|(_, text)| text);
+
+        let mut steps: Vec<Advice> = Vec::new();
+        for text in tables::advice_of(store, &self.label).chain(of_metrics) {
+            if steps.iter().all(|step| step.text != text) {
+                steps.push(Advice { store: Some(store), text });
+            }
+        }
+        if steps.is_empty() {
+            steps.extend(self.advice().into_iter().filter(|step| step.store.is_none()));
+        }
+        steps
+    }
+
     /// Returns what to do: first for any store or service, then for particular stores.
     pub fn advice(&'static self) -> Vec<Advice> {
         let general = general_advice(&self.label).or(self.advice.as_deref());

@@ -18,6 +18,10 @@ pub(super) fn render(blocks: &[Block]) -> String {
             Block::Code(text) => code_block(&terminal::line(text)),
             // A serialized URL has no spaces or angle brackets.
             Block::Link(url) => format!("trace: <{url}>"),
+            Block::Picture(path) => format!(
+                "![The first finding](<{}>)",
+                terminal::line(path).replace(['<', '>', '\\'], "_")
+            ),
             Block::Command { label, command } => {
                 format!("{}: {}", escape(label), code_span(&terminal::line(command)))
             }
@@ -26,7 +30,7 @@ pub(super) fn render(blocks: &[Block]) -> String {
                 code_block(&[header, body].concat().join("\n"))
             }
             Block::Table(table) => pipe_table(table),
-            Block::Remark(level, text) => format!("**{}:** {}", level.label(), escape(text)),
+            Block::Remark(level, text) => format!("**{}:** {}", level.label(), with_code(text)),
             Block::Blank => continue,
         };
         let is_item = matches!(block, Block::Item(_) | Block::Line(_));
@@ -62,6 +66,31 @@ fn escape(text: &str) -> String {
         escaped.push(*character);
     }
     escaped
+}
+
+/// Escapes a text, and keeps the parts between its pairs of backticks as code.
+fn with_code(text: &str) -> String {
+    let parts: Vec<&str> = text.split('`').collect();
+    if parts.len().is_multiple_of(2)
+        || parts.iter().skip(1).step_by(2).any(|code| code.trim().is_empty())
+    {
+        return escape(text);
+    }
+
+    // `escape` trims its text, so the spaces beside a code span are added again.
+    let part = |(index, part): (usize, &&str)| {
+        if index % 2 == 1 {
+            return code_span(&terminal::line(part));
+        }
+        let space = |has_space: bool| if has_space { " " } else { "" };
+        format!(
+            "{}{}{}",
+            space(part.starts_with(' ')),
+            escape(part),
+            space(part.ends_with(' ') && !part.trim().is_empty())
+        )
+    };
+    parts.iter().enumerate().map(part).collect()
 }
 
 /// A run of at least `min` backticks that is longer than any in `text`.

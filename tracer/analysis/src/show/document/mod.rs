@@ -11,6 +11,7 @@ mod text;
 
 use raftlens_model::TraceId;
 
+use crate::analysis::catalog;
 pub use crate::results::figures;
 pub use table::{Align, Table};
 
@@ -86,6 +87,7 @@ enum Block {
     Code(String),
     Command { label: String, command: String },
     Link(String),
+    Picture(String),
     Table(Table),
     Remark(Level, String),
     Blank,
@@ -98,12 +100,14 @@ pub struct Document {
     blocks: Vec<Block>,
     /// Without it, examples are trace IDs.
     pub explain: Option<ExplainCommand>,
+    /// The store that the first finding is about, if it is known.
+    pub(crate) store: Option<String>,
 }
 
 impl Document {
     /// Creates an empty report.
     pub fn new(options: DocumentOptions) -> Self {
-        Document { options, blocks: Vec::new(), explain: None }
+        Document { options, blocks: Vec::new(), explain: None, store: None }
     }
 
     /// Whether the report is to have all details and evidence (`--verbose`).
@@ -180,6 +184,16 @@ impl Document {
         }
     }
 
+    /// Embeds a picture file in Markdown, below the first table. Text has no pictures.
+    pub fn picture(&mut self, path: impl Into<String>) -> &mut Self {
+        let table = self.blocks.iter().position(|block| matches!(block, Block::Table(_)));
+        self.blocks.insert(
+            table.map_or(self.blocks.len(), |index| index + 1),
+            Block::Picture(path.into()),
+        );
+        self
+    }
+
     /// Adds an indented table, unless it has no rows.
     pub fn table(&mut self, table: Table) -> &mut Self {
         if table.is_empty() { self } else { self.push(Block::Table(table)) }
@@ -208,9 +222,17 @@ impl Document {
 
         let label =
             label.strip_prefix("cause[").and_then(|rest| rest.strip_suffix(']')).unwrap_or(label);
-        let text =
-            format!("`raftlens cause {label}` explains this finding, and how to confirm a fix");
-        self.help(text)
+        let store = self
+            .store
+            .as_deref()
+            .and_then(catalog::store)
+            .filter(|_| catalog::find(label).is_some());
+        let store = store
+            .map(|store| format!(" --store {}", catalog::short_name(store)))
+            .unwrap_or_default();
+        self.help(format!(
+            "`raftlens cause {label}{store}` explains this finding, and how to confirm a fix"
+        ))
     }
 
     /// Adds a `note:` line, unless the report already has it.

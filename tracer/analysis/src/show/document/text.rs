@@ -61,6 +61,7 @@ pub(super) fn render(blocks: &[Block], width: usize, has_color: bool) -> String 
                 };
                 labelled(level.label(), sgr, text, level.label().len() + 2, false)
             }
+            Block::Picture(_) => Vec::new(),
             Block::Blank => vec![String::new()],
         };
         text.extend(lines.iter().flat_map(|line| [line.trim_end(), "\n"]));

@@ -4,10 +4,12 @@
 //! of a Raft cluster come from its history (`members.rs`) or its time series (`series.rs`), and those of other services from their
 //! spans (`operations.rs`).
 
+mod list;
 mod measure;
 mod members;
 mod model;
 mod operations;
+mod rows;
 mod series;
 
 use raftlens_model::TraceSet;
@@ -17,13 +19,16 @@ use super::sequence::Emphasis;
 use super::sequence::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
 use crate::results::figures::{count, dated_time_range, duration, percent};
-use crate::results::measured::Plot;
-use crate::stats::periods::{Period, hull, length, widened};
+use crate::results::measured::{Plot, Recency};
+use crate::stats::periods::{Period, hull, length, overlap, widened};
 
+pub use list::{IncidentList, Listed};
 pub use measure::{call_time_ns, plotted_part};
-pub use model::{Incident, Lane, Mark, MarkKind, Requests};
+pub use model::{Incident, Lane, Mark, MarkKind, Overview, Requests};
+pub use rows::ChangeRow;
+pub(crate) use rows::change_rows;
 
-pub use crate::results::measured::{MemberCurve, SignalPlot};
+pub use crate::results::measured::{LatencyChange, MemberCurve, SignalPlot};
 
 /// Maximum number of lanes that are not at fault: a Raft group of seven, and its links.
 const MAX_OTHER_LANES: usize = 12;
@@ -44,9 +49,13 @@ impl Incident {
 
         if let Some(plot) = plot(analysis, finding) {
             series::draw(&mut incident, plot, finding);
+            incident.overview = index.and_then(|index| series::overview(analysis, index));
         }
 
         incident.episodes = finding.map(|finding| finding.windows_ns.clone()).unwrap_or_default();
+        if incident.signal.is_some() {
+            incident.episodes.retain(|episode| overlap(episode, &incident.time_ns) > 0);
+        }
 
         // A tint behind everything would tell nothing.
         if incident.episodes.iter().map(length).fold(0, u64::saturating_add)
@@ -143,6 +152,9 @@ fn plot<'a>(analysis: &'a Analysis, finding: Option<&'a Finding>) -> Option<&'a 
 /// Returns the confidence, the size and the episodes of a finding, and what a fix would gain.
 pub fn summary(finding: &Finding) -> Vec<String> {
     let mut parts = vec![finding.confidence.to_string()];
+    if finding.measured.as_ref().is_some_and(|incident| incident.recency == Recency::Ongoing) {
+        parts.push("ongoing".to_owned());
+    }
 
     // Events and metrics have no requests to take a share of.
     if finding.affected > 0 {

@@ -23,6 +23,8 @@ pub struct Incident {
     pub latency: Option<SignalPlot>,
     /// The signal in the lanes of the members, if they draw metrics.
     pub signal: Option<SignalPlot>,
+    /// The whole range of the time series, if the timeline shows one incident in it.
+    pub overview: Option<Overview>,
     /// The episodes of the finding.
     pub episodes: Vec<Range<u64>>,
     pub lanes: Vec<Lane>,
@@ -32,6 +34,15 @@ pub struct Incident {
     pub limit_ns: Option<u64>,
     /// What was not observed or not drawn.
     pub notes: Vec<String>,
+}
+
+/// The latency in a whole range, with every incident.
+#[derive(Clone, Debug)]
+pub struct Overview {
+    pub time_ns: Range<u64>,
+    pub plot: SignalPlot,
+    /// The period and the label of each incident; the first is the one that the timeline shows.
+    pub incidents: Vec<(Range<u64>, &'static str)>,
 }
 
 /// One series of the latency plot.

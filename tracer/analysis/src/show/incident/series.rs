@@ -1,7 +1,10 @@
 //! The lanes of a cluster whose metrics have time: each has the signal that decided the cause.
 
-use super::model::{Incident, Lane, Mark, MarkKind};
-use crate::analysis::{Change, Finding, Place};
+use raftlens_model::sorting::Order as _;
+
+use super::list::IncidentList;
+use super::model::{Incident, Lane, Mark, MarkKind, Overview};
+use crate::analysis::{Analysis, Change, Finding, Place};
 use crate::results::measured::{MemberEvents, Plot};
 use crate::stats::periods;
 
@@ -29,6 +32,29 @@ pub(super) fn draw(incident: &mut Incident, plot: &Plot, finding: Option<&Findin
         let marks = of_log.map(|lane| std::mem::take(&mut lane.marks)).unwrap_or_default();
         incident.lanes.push(lane(member, marks, plot, finding));
     }
+}
+
+/// Returns the whole range around the finding with this index, unless its own plot shows all of that.
+pub(super) fn overview(analysis: &Analysis, index: usize) -> Option<Overview> {
+    let own = analysis.report().findings.get(index)?.measured.as_ref()?;
+    let lists = IncidentList::all(analysis);
+    let list = lists
+        .iter()
+        .find(|list| list.incidents.iter().any(|listed| listed.finding == Some(index)))?;
+
+    let drawn_ns = &own.plot.as_ref()?.time_ns;
+    if list.incidents.len() == 1
+        && periods::overlap(drawn_ns, &list.period_ns) == periods::length(&list.period_ns)
+    {
+        return None;
+    }
+
+    let mut incidents: Vec<_> =
+        list.incidents.iter().map(|listed| (listed.period_ns.clone(), listed.label)).collect();
+    incidents.order_by_key(|(period_ns, label)| {
+        (Some(period_ns), *label) != (own.period_ns.as_ref(), own.label)
+    });
+    Some(Overview { time_ns: list.period_ns.clone(), plot: list.plot()?.clone(), incidents })
 }
 
 fn lane(

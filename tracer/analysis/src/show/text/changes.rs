@@ -1,109 +1,68 @@
-//! The text on time series: the summary of a cluster, and the table of what changed.
+//! The text on time series: the list of incidents, and the table of what changed.
 
-use crate::results::changes::{Change, Unit};
-use crate::results::figures::{count, dated_time_range};
-use crate::results::measured::{MeasuredCluster, MeasuredIncident};
+use crate::results::changes::Change;
+use crate::results::figures::count;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
+use crate::show::incident::{IncidentList, change_rows};
 
-/// Maximum number of rows without `--verbose`, so that a finding fits a terminal of 24 lines.
-const ROWS_MAX: usize = 10;
+/// Maximum number of changes without `--verbose`, so that a finding fits a terminal of 24 lines.
+const CHANGES_MAX: usize = 10;
+/// Maximum number of incidents without `--verbose`, so that the whole report fits 50 lines.
+const INCIDENTS_MAX: usize = 20;
 
-/// Returns the fields of the line that summarizes a cluster.
-pub(super) fn summary(cluster: &MeasuredCluster) -> Vec<String> {
-    let name = format!("{} {}", cluster.store, cluster.name);
-    let mut fields =
-        vec![format!("{}, {}", name.trim_end(), count(cluster.members.len(), "member"))];
+/// Adds the list of a cluster's incidents. Columns without any figure are left out.
+pub(super) fn add_list(document: &mut Document, list: &IncidentList<'_>) {
+    let limit = if document.is_verbose() { usize::MAX } else { INCIDENTS_MAX };
+    let rows: Vec<[String; 5]> =
+        list.incidents.iter().take(limit).map(|incident| list.cells(incident)).collect();
+    let is_used = |column: &usize| rows.iter().any(|cells| cells[*column] != "-");
+    let columns: Vec<usize> = (0..5).filter(is_used).collect();
 
-    let first = cluster.incidents.first().map(|incident| incident.finding);
-    let own = cluster.incidents.iter().filter(|incident| Some(incident.finding) == first);
-    let mut windows: Vec<_> = own.filter_map(|incident| incident.period_ns.as_ref()).collect();
-    windows.sort_unstable_by_key(|window| window.start);
-    let period = cluster.period_ns.as_ref().filter(|period| !period.is_empty());
-    fields.extend(match &windows[..] {
-        [] => period.map(|period| dated_time_range(period.start, period.end)),
-        [only] => Some(format!("incident {}", dated_time_range(only.start, only.end))),
-        [first, .., last] => Some(format!(
-            "{}, {}",
-            count(windows.len(), "episode"),
-            dated_time_range(first.start, last.end)
-        )),
-    });
+    let (titles, aligns) = (list.columns(), [Left, Right, Left, Right, Left]);
+    let mut table = Table::new(columns.iter().map(|column| (titles[*column], aligns[*column])));
+    for cells in &rows {
+        table.row(columns.iter().map(|column| &cells[*column]));
+    }
 
-    fields.extend(cluster.latency.iter().map(|latency| {
-        let before = latency.before.map(|before| format!("{} -> ", Unit::Seconds.format(before)));
-        format!(
-            "{} {}{}",
-            latency.name,
-            before.unwrap_or_default(),
-            Unit::Seconds.format(latency.during)
-        )
-    }));
-    fields.extend(cluster.failed.map(|failed| format!("{failed} failed")));
-    fields
+    document.blank().table(table);
+    if let more @ 1.. = list.incidents.len().saturating_sub(limit) {
+        document.detail(format!("{}: --verbose", count(more, "earlier incident")));
+    }
 }
 
-/// Adds the table of what changed. Without `--verbose`, a signal that is not the cause has one row.
+/// Says how to ask for an incident that the report only lists.
+pub(super) fn point_to_another(document: &mut Document, lists: &[IncidentList<'_>]) {
+    let mut all =
+        lists.iter().flat_map(|list| list.incidents.iter().map(move |incident| (list, incident)));
+    let Some((_, first)) = all.next() else { return };
+
+    if let Some((list, other)) =
+        all.find(|(_, other)| other.period_ns.start != first.period_ns.start)
+    {
+        let time = list.time(other.period_ns.start).replace(' ', "T");
+        document.help(format!("for another incident, add its time, as in `--at {time}`"));
+    }
+}
+
+/// Adds the table of what changed.
 pub(super) fn add_table(document: &mut Document, changes: &[Change]) {
     let has_remarks = changes.iter().any(|change| change.remark.is_some());
     let columns = [("what changed", Left), ("member", Left), ("before", Right), ("during", Right)];
     let mut table = Table::new(columns.into_iter().chain(has_remarks.then_some(("", Left))));
 
-    let is_verbose = document.is_verbose();
-    let groups: Vec<&[Change]> = changes
-        .chunk_by(|one, next| !is_verbose && !one.is_cause && is_same_signal(one, next))
-        .collect();
-    let rows = if is_verbose { groups.len() } else { ROWS_MAX };
-
-    for group in groups.iter().take(rows) {
-        let Some(largest) = group.iter().max_by(|one, other| one.during.total_cmp(&other.during))
-        else {
-            continue;
-        };
-        let mut members: Vec<&str> = group.iter().map(|change| &*change.member).collect();
-        members.dedup();
-
-        let others = if members.len() > 1 {
-            format!(" and {} more", members.len() - 1)
-        } else {
-            String::new()
-        };
-        let cells = [
-            largest.signal.clone(),
-            format!("{}{others}", largest.member),
-            largest.before.map_or("-".to_owned(), |before| largest.unit.format(before)),
-            largest.unit.format(largest.during),
-        ];
-        table.row(
-            cells
-                .into_iter()
-                .chain(has_remarks.then(|| largest.remark.clone().unwrap_or_default())),
-        );
+    let rows = change_rows(changes, document.is_verbose());
+    let limit = if document.is_verbose() { usize::MAX } else { CHANGES_MAX };
+    for row in rows.iter().take(limit) {
+        let remark = has_remarks.then(|| row.change.remark.clone().unwrap_or_default());
+        table.row(row.cells.iter().cloned().chain(remark));
     }
 
     document.table(table);
-    if let more @ 1.. = groups.len().saturating_sub(rows) {
+    if let more @ 1.. = rows.len().saturating_sub(limit) {
         document.detail(format!("{}: --verbose", count(more, "more change")));
     }
     if let Some(change) = changes.first().filter(|change| !change.query.is_empty()) {
         document.blank().command("PromQL", &change.query);
     }
-}
-
-/// Adds how the cause fared in its tests, and why each more upstream candidate was rejected.
-pub(super) fn add_tests(document: &mut Document, incident: &MeasuredIncident) {
-    if let Some(outcomes) = &incident.outcomes {
-        document.note(format!("tests of {}: {outcomes}", incident.label));
-    }
-    for rejected in &incident.rejected {
-        document.note(rejected.to_string());
-    }
-}
-
-/// The round trips to several peers are one signal.
-fn is_same_signal(one: &Change, other: &Change) -> bool {
-    let without_peer =
-        |signal: &'_ str| signal.split_once(" to ").map(|(start, _)| start.to_owned());
-    one.signal == other.signal
-        || without_peer(&one.signal).is_some_and(|start| Some(start) == without_peer(&other.signal))
 }

@@ -16,6 +16,7 @@ use crate::results::figures::{
 use crate::results::finding::Finding;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
+use crate::show::incident::IncidentList;
 use crate::show::text::{Text, changes, sources};
 
 /// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
@@ -38,7 +39,7 @@ pub(super) fn render(
 ) {
     let Options { top, group_by, .. } = *text.analysis.options();
     let nodes = &text.analysis.breakdown().nodes;
-    let findings: Vec<Detailed<'_>> = findings
+    let mut findings: Vec<Detailed<'_>> = findings
         .iter()
         .filter_map(|finding| {
             // Several clusters may have findings with one cause.
@@ -49,8 +50,17 @@ pub(super) fn render(
         })
         .collect();
 
+    // Of the listed incidents, only the first is told in full, with any other that began with it.
+    let lists = IncidentList::all(text.analysis);
+    let start_ns = |finding: &Finding| Some(finding.measured.as_ref()?.period_ns.as_ref()?.start);
+    let first_ns = findings.first().and_then(|(finding, _)| start_ns(finding));
+    if !document.is_verbose() {
+        findings.retain(|(finding, _)| start_ns(finding).is_none_or(|ns| Some(ns) == first_ns));
+    }
+    document.store = store(found, &findings);
+
     // The overview.
-    add_summaries(document, found);
+    add_summaries(document, found, &lists);
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
     if text.is_by_digest && found.digests.is_empty() {
         document.note("--group-by digest needs TiDB statements; the input has none");
@@ -58,7 +68,8 @@ pub(super) fn render(
         document.table(digest_table(&found.digests, top, total_ns, true, max_chars(document)));
     } else if group_by != GroupBy::Cause {
         document.table(group_table(text.analysis, top));
-    } else if findings.len() > 1 {
+    } else if findings.len() > 1 && findings.iter().any(|(finding, _)| start_ns(finding).is_none())
+    {
         document.table(cause_table(&findings, top));
     }
 
@@ -73,6 +84,7 @@ pub(super) fn render(
             top + more
         ));
     }
+    changes::point_to_another(document, &lists);
     if findings.is_empty() {
         add_occurrences(document, &nodes.occurrences, top);
     }
@@ -97,6 +109,13 @@ pub(super) fn render(
     for line in nodes.clock_notes.iter().chain(&found.limits) {
         document.note(line);
     }
+}
+
+/// Returns the store that the first finding is about, if that is certain.
+fn store(found: &LogReport, findings: &[Detailed<'_>]) -> Option<String> {
+    let measured = findings.first()?.0.measured.as_ref().map(|incident| &incident.store);
+    let only = found.nodes.keys().next().filter(|_| found.nodes.len() == 1);
+    measured.or(only).map(ToString::to_string)
 }
 
 /// Adds notes on logs and metrics that explain no request. `guidelines` are their findings.
@@ -135,16 +154,17 @@ fn is_dated(epoch_ns: u64) -> bool {
     !epoch_ns.is_multiple_of(DAY_NS)
 }
 
-/// Adds a line for each cluster with time series, and one for the logs and dumps.
-fn add_summaries(document: &mut Document, found: &LogReport) {
+/// Adds a line and the incidents for each cluster with time series, and a line for the logs and dumps.
+fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentList<'_>]) {
     let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
-    for cluster in &found.clusters {
-        let mut fields = changes::summary(cluster);
+    for list in lists {
+        let mut fields = list.summary();
         if found.findings.is_empty() && !has_logs {
             let has_failed = found.clusters.iter().any(|cluster| cluster.failed > Some(0));
             fields.push(no_findings(has_failed).to_owned());
         }
         document.summary(fields);
+        changes::add_list(document, list);
     }
 
     if has_logs {
@@ -364,7 +384,9 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
         document.note(text);
     }
     if let Some(incident) = finding.measured.as_ref().filter(|_| document.is_verbose()) {
-        changes::add_tests(document, incident);
+        for line in incident.tests() {
+            document.note(line);
+        }
     }
     for text in &finding.help {
         document.help(text);

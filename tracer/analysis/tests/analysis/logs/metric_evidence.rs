@@ -196,3 +196,44 @@ fn a_dump_states_its_tails_and_its_counters() {
     assert!(text.contains("applies over 100 ms: 3712") && !text.contains("no findings"), "{text}");
     assert!(text.contains("etcd_disk_wal_fsync_duration_seconds"), "{text}");
 }
+
+#[test]
+fn a_disk_that_was_measured_as_fast_is_not_blamed_beside_a_slow_one() {
+    let trace = |name: &str, detail: &str, steps: &[(&str, &str)]| {
+        let step = |(text, took): &(&str, &str)| format!("trace[1] '{text}'  (duration: {took})");
+        let line = serde_json::json!({
+            "level": "info", "ts": "2026-03-01T14:00:02.000Z", "caller": "traceutil/trace.go:171",
+            "msg": format!("trace[1] {name}"), "detail": detail, "duration": "1s",
+            "start": "2026-03-01T14:00:01.000Z", "end": "2026-03-01T14:00:02.000Z",
+            "steps": steps.iter().map(step).collect::<Vec<_>>(),
+        });
+        format!("{line}\n")
+    };
+    let waits = [
+        ("read index received", "1ms"),
+        ("applied index is now lower than readState.Index", "999ms"),
+    ];
+    let agreement = [("agreement among raft nodes before linearized reading", "1s")];
+    let log = trace("linearizableReadLoop", "{readStateIndex:12; appliedIndex:10; }", &waits)
+        + &trace("range", "{range_begin:/a; }", &agreement);
+
+    let dump = |fast: u32| {
+        let mut text = String::new();
+        for name in ["wal_fsync", "backend_commit"] {
+            for (bound, count) in [("0.008", fast), ("0.016", fast), ("0.064", 999), ("+Inf", 999)]
+            {
+                writeln!(
+                    text,
+                    "etcd_disk_{name}_duration_seconds_bucket{{le=\"{bound}\"}} {count}"
+                )
+                .unwrap();
+            }
+        }
+        text
+    };
+    let files = [("cp1.log", log), ("cp1.txt", dump(999)), ("cp2.txt", dump(500))];
+
+    let report = analyzed_files(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
+    assert!(report.to_string().contains("apply lag on cp1"), "{report}");
+    assert!(!report.to_string().contains("slow disk on cp1"), "{report}");
+}

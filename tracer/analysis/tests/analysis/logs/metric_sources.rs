@@ -138,3 +138,21 @@ fn a_panel_keeps_its_units_and_survives_a_spreadsheet() {
     let mixed = analyzed(&[&panel("Time,etcd-1 load", plain, ["9 wps", "45 rps"])]);
     assert!(mixed.to_string().contains("mixes the units"), "{mixed}");
 }
+
+#[test]
+fn a_computed_series_does_not_hide_the_raw_ones_of_its_target() {
+    let sample = |name: &str, le: &str, value: &str| {
+        let labels = json!({"__name__": name, "job": "etcd", "instance": "cp1:2381", "le": le});
+        json!({"metric": labels, "value": [START_S, value]})
+    };
+    let fsyncs = "etcd_disk_wal_fsync_duration_seconds_bucket";
+    let result = [
+        sample(fsyncs, "0.128", "36000"),
+        sample(fsyncs, "+Inf", "40000"),
+        json!({"metric": {"job": "etcd", "instance": "cp1:2381"}, "value": [START_S, "1"]}),
+    ];
+    let response = json!({"status": "success", "data": {"resultType": "vector", "result": result}});
+
+    let analysis = analyzed(&[&response.to_string()]);
+    assert!(analysis.to_string().contains("slow disk on cp1:2381"), "{analysis}");
+}

@@ -286,3 +286,48 @@ fn an_api_server_that_waits_for_etcd_dates_its_incident_and_is_no_second_finding
     assert_eq!(findings(&analyzed(&[&api_server])), [("quorum_slow", String::new())]);
     assert_eq!(findings(&analyzed(&[&api_server, &etcd])), [("disk_sync", "cp2".to_owned())]);
 }
+
+#[test]
+fn members_whose_disks_are_alike_are_blamed_alike() {
+    let name = "etcd_disk_wal_fsync_duration_seconds";
+    let recording = |rise_s: f64| {
+        let mut text = String::new();
+        for (member, share) in [("cp1", 1.0), ("cp2", 0.93), ("cp3", 0.86)] {
+            for at_s in (0..1_800_u64).step_by(15) {
+                let slow_s = at_s.clamp(900, 1_200) - 900;
+                let sum_s = 100.0 * (at_s as f64 * 0.002 + slow_s as f64 * rise_s * share);
+                let (labels, time) = (format!("{{instance=\"{member}\"}}"), START_S + at_s);
+                writeln!(text, "{name}_sum{labels} {sum_s} {time}").unwrap();
+                writeln!(text, "{name}_count{labels} {} {time}", 100 * at_s).unwrap();
+            }
+        }
+        text
+    };
+
+    // The rises cross every threshold in steps smaller than the members' differences.
+    let mut blamed = Vec::new();
+    for step in 0..30 {
+        let analysis = analyzed(&[&recording(0.003 * 1.1_f64.powi(step))]);
+        blamed.extend(findings(&analysis).into_iter().map(|(_, places)| places));
+    }
+    blamed.dedup();
+    assert_eq!(blamed, ["cp1, cp2, cp3"]);
+}
+
+#[test]
+fn packet_loss_lies_with_the_member_whose_links_are_slow_and_not_with_the_busiest() {
+    let with_busy_leader = |line: &str| {
+        let is_segments = line.starts_with("node_netstat_Tcp_") && line.contains(r#"node="cp1""#);
+        match line.split(' ').collect::<Vec<_>>()[..] {
+            [series, count, time] if is_segments => {
+                format!("{series} {} {time}\n", count.parse::<f64>().unwrap() * 10.0)
+            }
+            _ => format!("{line}\n"),
+        }
+    };
+    let plain = Recording::new(Fault::PacketLoss).text();
+    let text: String = plain.lines().map(with_busy_leader).collect();
+
+    assert!(text != plain);
+    assert_eq!(findings(&analyzed(&[&text])), [("packet_loss", "cp2".to_owned())]);
+}

@@ -34,6 +34,13 @@ pub(crate) fn date(text: &str) -> Option<i128> {
     date_and_zone(text).map(|(ns, _)| ns)
 }
 
+/// Parses a date and time as people write them, to nanoseconds since the Unix epoch. One without a zone
+/// is UTC, and one with an unknown zone is refused.
+pub fn date_ns(text: &str) -> Option<u64> {
+    let (ns, zone) = date_and_zone(text)?;
+    u64::try_from(ns).ok().filter(|_| !matches!(zone, Zone::Unknown(_)))
+}
+
 /// The time zone of a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Zone<'a> {

@@ -8,7 +8,7 @@ use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::labels::Target;
 use super::samples::RawSeries;
-use super::table::{CONTAINER, HOST, PROCESS};
+use super::table::{CONTAINER, HOST, PANEL, PROCESS};
 use super::target::{SERIES, TargetSeries};
 use crate::logs::attributes::{EVENT, INSTANCE, resource, text};
 use crate::logs::matcher::KUBERNETES;
@@ -56,8 +56,10 @@ pub(super) fn add_spans(
             node.name = pod;
         }
 
-        // A program that embeds both, as k3s does, counts as the store.
-        if store.is_some_and(|store| store != KUBERNETES) || node.store.is_none() {
+        // A program that embeds both, as k3s does, counts as the store. A computed series says
+        // the least about its target.
+        let rank = |store: Option<&str>| store.map(|name| (name != PANEL, name != KUBERNETES));
+        if rank(store) >= rank(node.store) {
             node.store = store;
         }
         for (_, value) in &series.points {

@@ -170,6 +170,19 @@ impl Samples {
         self.series.get_mut(series).map(|series| series.points.push((time_ms, value))).is_some()
     }
 
+    /// Adds the `/metrics` page of one member, whose series get this `instance`.
+    #[doc(hidden)]
+    pub fn add_dump(&mut self, text: &str, instance: &str) {
+        for line in text.lines() {
+            self.add_line(line);
+        }
+
+        let target = Target { instance: instance.to_owned(), ..Target::default() };
+        self.series.iter_mut().for_each(|series| series.target = target.clone());
+        let id = std::mem::take(&mut self.member_ids).into_values().next();
+        self.member_ids.extend(id.map(|id| (target, id)));
+    }
+
     /// Removes the samples of a period, so that it can be read again at a shorter step.
     #[doc(hidden)]
     pub fn remove(&mut self, period_ms: &Range<u64>) {

@@ -1,5 +1,6 @@
 //! Sends queries to Prometheus' HTTP API.
 
+use std::cell::Cell;
 use std::io::Read as _;
 
 use raftlens_http::{Body, Response, Url};
@@ -16,12 +17,17 @@ const RESPONSE_BYTES_MAX: u64 = 128 << 20;
 const URL_BYTES_MAX: usize = 4_000;
 /// The HTTP statuses that ask for credentials.
 const DENIED: [u16; 2] = [401, 403];
+/// VictoriaMetrics adds this header to every response.
+const VICTORIA_HEADER: &str = "x-server-hostname";
+/// Within this many seconds before now, it repeats earlier values: its default `-search.latencyOffset`.
+const VICTORIA_DELAY_S: u64 = 30;
 
 /// A connection to the server of a query.
 pub(super) struct Api<'a> {
     base: &'a Url,
     http: Http,
     has_credentials: bool,
+    delay_s: Cell<u64>,
 }
 
 impl PrometheusQuery {
@@ -65,7 +71,12 @@ impl<'a> Api<'a> {
 
         let has_credentials = !headers.is_empty();
         let http = Http::new(&query.base, VARIABLES, headers, query.timeout).map_err(failed)?;
-        Ok(Api { base: &query.base, http, has_credentials })
+        Ok(Api { base: &query.base, http, has_credentials, delay_s: Cell::new(0) })
+    }
+
+    /// Returns the age of the newest values that the server returns, as far as its responses have shown.
+    pub(super) fn delay_s(&self) -> u64 {
+        self.delay_s.get()
     }
 
     fn url(&self, endpoint: &str, parameters: &[(&str, &str)]) -> Url {
@@ -84,6 +95,9 @@ impl<'a> Api<'a> {
         let response = self.request(&self.url(endpoint, parameters)).map_err(failed)?;
         if !response.status().is_success() {
             return Err(self.refusal(response));
+        }
+        if response.headers().contains_key(VICTORIA_HEADER) {
+            self.delay_s.set(VICTORIA_DELAY_S);
         }
 
         let mut body = Vec::new();

@@ -13,7 +13,7 @@ use raftlens_model::TraceSet;
 use serde_json::Value;
 
 use super::api::{Api, failed};
-use super::promql::{self, Sampling, one_of};
+use super::promql::{self, Expression, Sampling, one_of};
 use super::steps::Grid;
 use super::{PrometheusError, PrometheusQuery};
 
@@ -21,6 +21,8 @@ use super::{PrometheusError, PrometheusQuery};
 const MEMBERS_MAX: usize = 200;
 /// The number of samples that one response should have at most, which takes about 10 MB.
 const RESPONSE_SAMPLES: u64 = 400_000;
+/// A period of up to this many steps is short, as that around one incident is.
+const SHORT_STEPS: u64 = 240;
 /// The baseline is as long as the range, within these limits in seconds. The analysis looks half an
 /// hour back for harmless repetitions of a cause.
 const BASELINE_S: [u64; 2] = [30 * 60, 6 * 3_600];
@@ -75,15 +77,15 @@ impl PrometheusQuery {
         let mut session = Session {
             query: self,
             api: Api::connect(self, true)?,
-            range_ns: range_ns.clone(),
+            range_ns,
             period_s: start_s.saturating_sub(baseline_s)..last_s,
             samples: Samples::default(),
             sent: 0,
             progress,
         };
-        session.fetch_all()?;
+        session.fetch_all(now_s)?;
 
-        let samples = session.samples;
+        let Session { samples, range_ns, .. } = session;
         if samples.is_empty() {
             return Err(samples.warnings().next().map_or(PrometheusError::NoMetrics, failed));
         }
@@ -96,9 +98,12 @@ impl PrometheusQuery {
     fn range_ns(&self, now: SystemTime) -> Result<Range<u64>, PrometheusError> {
         let nanoseconds =
             |length: std::time::Duration| u64::try_from(length.as_nanos()).unwrap_or(u64::MAX);
-        let end_ns =
-            self.end_ns.unwrap_or(nanoseconds(now.duration_since(UNIX_EPOCH).unwrap_or_default()));
+        let now_ns = nanoseconds(now.duration_since(UNIX_EPOCH).unwrap_or_default());
+        let end_ns = self.end_ns.unwrap_or(now_ns);
         let start_ns = self.start_ns.unwrap_or(end_ns.saturating_sub(nanoseconds(self.lookback)));
+
+        // What goes on now goes on at the end of a range that has not ended yet.
+        let end_ns = if start_ns < now_ns { end_ns.min(now_ns) } else { end_ns };
 
         if end_ns.saturating_sub(start_ns) < SECOND_NS {
             return Err(PrometheusError::Address("the time range is empty".to_owned()));
@@ -108,10 +113,17 @@ impl PrometheusQuery {
 }
 
 impl Session<'_> {
-    fn fetch_all(&mut self) -> Result<(), PrometheusError> {
+    fn fetch_all(&mut self, now_s: u64) -> Result<(), PrometheusError> {
         let members = self.discover()?;
         if members.targets.is_empty() {
             return Ok(());
+        }
+
+        // Counters that only seem to stand still would end every ongoing incident.
+        let newest_s = now_s.saturating_sub(self.api.delay_s());
+        if self.range_ns.start / SECOND_NS < newest_s {
+            self.period_s.end = self.period_s.end.min(newest_s);
+            self.range_ns.end = self.range_ns.end.min(newest_s.saturating_mul(SECOND_NS));
         }
 
         // The containers name the hosts, so they come first.
@@ -137,21 +149,20 @@ impl Session<'_> {
     fn suspects_s(&mut self) -> Vec<Range<u64>> {
         // What has only just begun is too short for a coarse step, and matters most.
         let end_s = self.range_ns.end / SECOND_NS;
-        let mut suspects_s = Vec::from([end_s.saturating_sub(MARGIN_S)..self.period_s.end]);
+        let latest_s = end_s.saturating_sub(MARGIN_S)..self.period_s.end;
 
         let suspects_ns = suspect_periods(self.samples.by_target(Some(self.range_ns.clone())));
-        suspects_s.extend(
-            suspects_ns.iter().map(|ns| ns.start / SECOND_NS..ns.end / SECOND_NS + MARGIN_S),
-        );
-        suspects_s
+        let suspects_s =
+            suspects_ns.iter().map(|ns| ns.start / SECOND_NS..ns.end / SECOND_NS + MARGIN_S);
+        std::iter::once(latest_s).chain(suspects_s).collect()
     }
 
     /// Returns the expressions for the members, their processes and their containers.
-    fn of_members(&self, members: &Members, window_s: u64) -> Vec<String> {
+    fn of_members(&self, members: &Members, window_s: u64) -> Vec<Expression> {
         // The user's matchers select the members, and so apply only to their own series.
         let own = [self.query.matchers.clone()];
         let sampling = Sampling { selection: &own, window_s };
-        let mut all: Vec<String> =
+        let mut all: Vec<Expression> =
             members.stores.iter().flat_map(|store| sampling.expressions(store)).collect();
         all.push(sampling.member_ids());
 
@@ -171,7 +182,7 @@ impl Session<'_> {
     }
 
     /// Returns the expressions for the machines, by each name that a member or its container has for one.
-    fn of_hosts(&self, members: &Members, window_s: u64) -> Vec<String> {
+    fn of_hosts(&self, members: &Members, window_s: u64) -> Vec<Expression> {
         let targets = members.targets.iter().chain(self.samples.targets(CONTAINER));
         let names: BTreeSet<&str> = targets.flat_map(Target::hosts).collect();
 
@@ -224,23 +235,40 @@ impl Session<'_> {
     /// Fetches expressions in as few queries as the size of a response allows.
     fn fetch(
         &mut self,
-        expressions: &[String],
+        expressions: &[Expression],
         grid: &Grid,
         members: &Members,
     ) -> Result<(), PrometheusError> {
-        let queries = members.series.saturating_mul(grid.steps()).div_ceil(RESPONSE_SAMPLES).max(1);
-        let per_query = (expressions.len() as u64).div_ceil(queries).max(1);
-        let [start, end, step] = [grid.period_s.start, grid.period_s.end, grid.step_s]
-            .map(|seconds| seconds.to_string());
+        // The buckets of one histogram are a large response by themselves, unless the period is short.
+        let (large, small): (Vec<&Expression>, Vec<&Expression>) = expressions
+            .iter()
+            .partition(|own| own.histogram.is_some() && grid.steps() > SHORT_STEPS);
+        for Expression { text, histogram } in large {
+            self.fetch_one(text, *histogram, grid)?;
+        }
 
-        for chunk in expressions.chunks(per_query as usize) {
-            let query = promql::union(chunk);
-            let parameters =
-                [("query", &*query), ("start", &start), ("end", &end), ("step", &step)];
-            let body = self.send("query_range", &parameters)?;
-            self.samples.add_responses(&body, None).map_err(failed)?;
+        let queries = members.series.saturating_mul(grid.steps()).div_ceil(RESPONSE_SAMPLES).max(1);
+        let per_query = (small.len() as u64).div_ceil(queries).max(1);
+        for chunk in small.chunks(per_query as usize) {
+            self.fetch_one(&promql::union(chunk.iter().map(|own| &own.text)), None, grid)?;
         }
         Ok(())
+    }
+
+    /// Sends a range query. `name` is its metric, if it has only one.
+    fn fetch_one(
+        &mut self,
+        query: &str,
+        name: Option<&str>,
+        grid: &Grid,
+    ) -> Result<(), PrometheusError> {
+        let [start, end, step] = [grid.period_s.start, grid.period_s.end, grid.step_s]
+            .map(|seconds| seconds.to_string());
+        let body = self.send(
+            "query_range",
+            &[("query", query), ("start", &start), ("end", &end), ("step", &step)],
+        )?;
+        self.samples.add_responses(&body, name).map_err(failed)
     }
 
     fn send(

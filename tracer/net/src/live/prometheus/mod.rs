@@ -4,6 +4,7 @@
 //! the periods and steps of its queries, `promql.rs` writes them, and `api.rs` sends them.
 
 mod api;
+mod dump;
 mod fetch;
 mod promql;
 mod steps;
@@ -14,6 +15,8 @@ use std::time::Duration;
 use raftlens_formats::logs::moment_ns;
 use raftlens_http::Url;
 use raftlens_model::duration::parse_duration;
+
+pub use dump::{fetch_dump, is_dump_url};
 
 /// Prefix that marks an input as a Prometheus URL instead of a file.
 pub const PROMETHEUS_SCHEME: &str = "prometheus:";
@@ -53,12 +56,15 @@ pub enum PrometheusError {
 /// | `match` | PromQL label matchers, such as `job="tikv"` | all series |
 /// | `timeout` | response timeout | `60s` |
 ///
-/// The address of a graph page works too, and gives the range of its first graph.
+/// The address of a graph page works too, and gives the range of its first graph. That of a table,
+/// which is what an alert links to, gives its evaluation time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PrometheusQuery {
     base: Url,
     start_ns: Option<u64>,
     end_ns: Option<u64>,
+    /// The time at which a link to a table evaluates its query, as that of an alert does.
+    at_ns: Option<u64>,
     lookback: Duration,
     matchers: Vec<String>,
     timeout: Duration,
@@ -84,10 +90,15 @@ impl FromStr for PrometheusQuery {
             base,
             start_ns: None,
             end_ns: None,
+            at_ns: None,
             lookback: Duration::from_secs(3_600),
             matchers: Vec::new(),
             timeout: Duration::from_secs(60),
         };
+        let is_table = |(name, value): &(String, String)| {
+            name == "g0.tab" && ["1", "table"].contains(&&**value)
+        };
+        let is_table = pairs.iter().any(is_table);
         for (name, value) in pairs {
             let invalid = || PrometheusError::Address(format!("invalid value in {name}={value}"));
             // In a query string, the `+` of a UTC offset is decoded to a space.
@@ -99,6 +110,9 @@ impl FromStr for PrometheusQuery {
             match name.as_str() {
                 "start" => query.start_ns = Some(time()?),
                 "end" => query.end_ns = Some(time()?),
+                "g0.moment_input" | "g0.end_input" if is_table && !value.is_empty() => {
+                    query.at_ns = Some(time()?)
+                }
                 "g0.end_input" if !value.is_empty() => query.end_ns = Some(time()?),
                 "lookback" | "g0.range_input" => {
                     query.lookback = parse_lookback(&value).ok_or_else(invalid)?;
@@ -132,6 +146,18 @@ impl PrometheusQuery {
         self.end_ns
     }
 
+    /// Returns the time that a link asks about, in nanoseconds since the Unix epoch.
+    #[doc(hidden)]
+    pub fn at_ns(&self) -> Option<u64> {
+        self.at_ns
+    }
+
+    /// Returns whether the URL has a start or an end.
+    #[doc(hidden)]
+    pub fn has_range(&self) -> bool {
+        self.start_ns.or(self.end_ns).is_some()
+    }
+
     /// Replaces the ends of the range that are given, in nanoseconds since the Unix epoch.
     #[doc(hidden)]
     #[must_use]
@@ -151,7 +177,7 @@ fn is_of_graph(name: &str) -> bool {
 }
 
 /// Parses a duration as PromQL writes it, such as `1h30m` or `1w`.
-fn parse_lookback(mut text: &str) -> Option<Duration> {
+pub fn parse_lookback(mut text: &str) -> Option<Duration> {
     const DAYS: [(&str, u32); 3] = [("d", 1), ("w", 7), ("y", 365)];
 
     let mut total = None;
@@ -189,6 +215,13 @@ mod tests {
         {
             assert!(matches!(invalid.parse::<PrometheusQuery>(), Err(PrometheusError::Address(_))));
         }
+    }
+
+    #[test]
+    fn the_link_of_an_alert_gives_its_time() {
+        let url = "http://p/graph?g0.expr=up&g0.tab=1&g0.moment_input=2026-01-01%2008%3A00%3A00";
+        let query: PrometheusQuery = url.parse().unwrap();
+        assert_eq!((query.at_ns, query.end_ns), (moment_ns("2026-01-01T08:00:00Z"), None));
     }
 
     #[test]

@@ -25,6 +25,13 @@ struct Group {
     is_gauge: bool,
 }
 
+/// A part of a range query.
+pub(super) struct Expression {
+    pub(super) text: String,
+    /// The name of the histogram whose buckets it has, if any.
+    pub(super) histogram: Option<&'static str>,
+}
+
 /// The series of some targets, sampled once in each window.
 #[derive(Clone, Copy)]
 pub(super) struct Sampling<'a> {
@@ -39,8 +46,8 @@ pub(super) fn stores() -> BTreeSet<&'static str> {
 }
 
 /// Joins expressions whose series have different names.
-pub(super) fn union(expressions: &[String]) -> String {
-    let parts: Vec<String> = expressions.iter().map(|part| format!("({part})")).collect();
+pub(super) fn union<'a>(expressions: impl IntoIterator<Item = &'a String>) -> String {
+    let parts: Vec<String> = expressions.into_iter().map(|part| format!("({part})")).collect();
     parts.join(" or ")
 }
 
@@ -55,7 +62,7 @@ impl Sampling<'_> {
     }
 
     /// Returns the expressions for all metrics of a store, or of a kind of target.
-    pub(super) fn expressions(self, kind: &str) -> Vec<String> {
+    pub(super) fn expressions(self, kind: &str) -> Vec<Expression> {
         let mut groups: BTreeMap<Group, Vec<&'static Metric>> = BTreeMap::new();
         for metric in metrics_of(kind) {
             let (histogram, by) = (histogram_name(metric), metric.by.as_deref());
@@ -64,14 +71,21 @@ impl Sampling<'_> {
                 .or_default()
                 .push(metric);
         }
-        groups.iter().map(|(group, metrics)| self.expression(group, metrics)).collect()
+        let expression = |(group, metrics): (Group, Vec<_>)| Expression {
+            text: self.expression(&group, &metrics),
+            histogram: group.histogram,
+        };
+        groups.into_iter().map(expression).collect()
     }
 
     /// Returns the expression for the ids by which members know each other.
-    pub(super) fn member_ids(self) -> String {
+    pub(super) fn member_ids(self) -> Expression {
         let terms = OWN_ID.map(|(name, _)| self.term("last_over_time", name, &[]));
         let labels = grouping([NAME_LABEL].into_iter().chain(OWN_ID.map(|(_, label)| label)));
-        format!("count by ({labels}) ({})", terms.join(" or "))
+        Expression {
+            text: format!("count by ({labels}) ({})", terms.join(" or ")),
+            histogram: None,
+        }
     }
 
     fn expression(self, group: &Group, metrics: &[&'static Metric]) -> String {
@@ -193,11 +207,8 @@ mod tests {
     fn no_query_selects_a_name_by_a_regular_expression() {
         let sampling = Sampling { selection: &[Vec::new()], window_s: 15 };
         for store in stores() {
-            let all = [
-                sampling.discovery(store),
-                sampling.member_ids(),
-                union(&sampling.expressions(store)),
-            ];
+            let mut all = vec![sampling.discovery(store), sampling.member_ids().text];
+            all.extend(sampling.expressions(store).into_iter().map(|expression| expression.text));
             assert!(all.iter().all(|query| !query.contains("__name__")), "{all:?}");
         }
     }

@@ -173,7 +173,8 @@ impl Case<'_> {
     /// The read waited long for so few entries that apply must have been blocked.
     pub(super) fn few_entries_behind(&self) -> Option<Diagnosis> {
         let behind = self.entries_behind();
-        let has_other_cause = self.logs.has_fast_disk(self.node) || self.reconnected().is_some();
+        let has_other_cause =
+            self.logs.has_fast_own_disk(self.node) || self.reconnected().is_some();
         if !(1..=FEW_ENTRIES).contains(&behind) || has_other_cause {
             return None;
         }
