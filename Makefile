@@ -76,7 +76,7 @@ test-graphviz: setup
 test-mdbook: setup
 	@$(TEST_SCRIPT) .ci/mdbook
 
-## Query a real Prometheus. Installs it with micromamba where possible, and otherwise prints SKIPPED.
+## Query a real Prometheus. Installs it with apt-get where possible, and otherwise prints SKIPPED.
 test-prometheus: setup
 	@$(TEST_SCRIPT) .ci/prometheus
 
