@@ -4,6 +4,7 @@
 //! Each rule is a function from text to violations, and has a test in which it fails.
 
 mod imports;
+mod log_steps;
 mod nested_imports;
 mod stages;
 #[path = "../../../core/tests/walk/mod.rs"]

@@ -5,7 +5,7 @@ use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::reader::Reader;
 use crate::logs::envelope::{count_truncated, truncation_width};
-use crate::logs::normalize::{Text, normalized, returns_end_lines};
+use crate::logs::syntax::normalize::{Text, normalized, returns_end_lines};
 use raftlens_model::TraceSet;
 
 /// Wraps a reader and passes it normalized text.

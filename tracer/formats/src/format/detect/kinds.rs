@@ -52,7 +52,7 @@ use crate::format::{mapped, table};
 use crate::logs::envelope::is_cluster_dump;
 use crate::logs::is_log;
 use crate::logs::metrics::{is_console, is_response};
-use crate::logs::normalize::normalized;
+use crate::logs::syntax::normalize::normalized;
 use crate::logs::tidb::{PlanReader, RowsReader, SlowLogReader, are_rows, is_plan, is_slow_log};
 
 /// An input kind, with its detection predicate and its reader.

@@ -17,7 +17,7 @@ use super::mapped::finds_more;
 use super::probe::prefix::InputPrefix;
 use super::sources::Sample;
 use crate::logs;
-use crate::logs::normalize::normalized;
+use crate::logs::syntax::normalize::normalized;
 
 pub use input_format::{InputFormat, UnknownInputFormat};
 pub(crate) use kinds::{GENERIC, INFERRED, KINDS, Kind, TABLE};

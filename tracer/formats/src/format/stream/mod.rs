@@ -28,7 +28,7 @@ use super::notice::Notice;
 use super::parse::ahead::READ_AHEAD_BYTES;
 use super::parse::chunk::Chunk;
 use super::reader::Reader;
-use crate::logs::normalize::normalized;
+use crate::logs::syntax::normalize::normalized;
 use crate::logs::{LogSource, container_of};
 use members::Members;
 use pending::PendingSpans;

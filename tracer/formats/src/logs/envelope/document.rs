@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use crate::logs::fields::unescaped;
+use crate::logs::syntax::json::unescaped;
 
 /// Maximum nesting depth. Log exports have about ten levels.
 pub(super) const MAX_DEPTH: usize = 64;

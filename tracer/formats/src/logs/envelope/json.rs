@@ -9,8 +9,8 @@ use super::Context;
 use super::document::{Kind, Value};
 use super::fields::{self, Fit, Metadata};
 use super::labels::MAX_BYTES;
-use crate::logs::fields::JsonFields;
-use crate::logs::line;
+use crate::logs::syntax::json::JsonFields;
+use crate::logs::syntax::line;
 
 /// Maximum depth of the objects in which labels are looked for: `kubernetes.pod.name` has two.
 const LABEL_DEPTH: usize = 3;

@@ -162,10 +162,8 @@ impl Labels {
     /// Takes the labels in the path of a log file.
     pub(super) fn add_path(&mut self, path: &str) {
         let own = std::mem::take(self);
-        *self = Labels::of_pod_path(path).unwrap_or_else(|| Labels {
-            stream: crate::logs::file_names::node_of(path),
-            ..Labels::default()
-        });
+        *self = Labels::of_pod_path(path)
+            .unwrap_or_else(|| Labels { stream: super::paths::node_of(path), ..Labels::default() });
         self.group = own.group;
         self.override_with(own);
     }

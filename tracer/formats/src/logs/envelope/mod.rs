@@ -19,6 +19,8 @@ mod json;
 mod labels;
 mod large;
 mod layers;
+mod own_time;
+pub(crate) mod paths;
 mod prefix;
 mod sections;
 mod table;
@@ -26,9 +28,10 @@ mod truncated;
 mod unwrapper;
 mod wrapped;
 
-use super::time::LogTime;
+use crate::logs::syntax::time::LogTime;
 
 pub(crate) use labels::Labels;
+pub(crate) use own_time::own_time;
 pub(crate) use sections::is_cluster_dump;
 pub(crate) use truncated::{count_truncated, truncation_width};
 pub(crate) use unwrapper::{Unwrapper, has_structure};

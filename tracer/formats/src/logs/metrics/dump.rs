@@ -8,11 +8,11 @@ use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::labels::Target;
 use super::samples::RawSeries;
-use super::table::{CONTAINER, HOST, PANEL, PROCESS};
 use super::target::{SERIES, TargetSeries};
-use crate::logs::attributes::{EVENT, INSTANCE, resource, text};
-use crate::logs::matcher::KUBERNETES;
-use crate::logs::spans::id_of;
+use super::{CONTAINER, HOST, PANEL, PROCESS};
+use crate::logs::messages::matcher::KUBERNETES;
+use crate::logs::records::attributes::{EVENT, INSTANCE, resource, text};
+use crate::logs::records::spans::id_of;
 
 /// Maximum number of instances per dump; further ones are merged with the unnamed one.
 const INSTANCES_MAX: usize = 1_000;
@@ -181,8 +181,8 @@ fn order_of(bound: &str) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::logs::attributes::MEMBER;
     use crate::logs::metrics::{Samples, is_dump};
+    use crate::logs::records::attributes::MEMBER;
 
     const DUMP: &str = r#"# HELP etcd_disk_wal_fsync_duration_seconds The latency distributions of fsync called by WAL.
 # TYPE etcd_disk_wal_fsync_duration_seconds histogram

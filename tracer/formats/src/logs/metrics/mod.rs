@@ -22,6 +22,7 @@ mod samples;
 mod table;
 mod target;
 
+pub use super::messages::services::{CONTAINER, HOST, PROCESS};
 pub(crate) use console::is_console;
 pub(super) use exposition::{is_dump, may_start_dump};
 pub use labels::{Labels, Target, identifying_labels};
@@ -33,7 +34,6 @@ pub use response::NAME_LABEL;
 pub(crate) use response::is_response;
 pub use samples::{Samples, SamplesError};
 pub use table::{
-    CONTAINER, HOST, Metric, OWN_ID, PANEL, PANEL_DURATION, PANEL_NUMBER, PROCESS, Worst,
-    known_containers, known_metrics,
+    Metric, OWN_ID, PANEL, PANEL_DURATION, PANEL_NUMBER, Worst, known_containers, known_metrics,
 };
 pub use target::{SERIES, Series, TargetSeries};

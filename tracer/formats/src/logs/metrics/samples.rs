@@ -6,10 +6,11 @@ use std::ops::Range;
 use raftlens_model::TraceSet;
 use raftlens_model::sorting::Order as _;
 
+use super::CONTAINER;
 use super::dump::{self, Totals};
 use super::labels::{Labels, Target};
 use super::replicas;
-use super::table::{CONTAINER, Metric, OWN_ID, PANEL, known_containers, named};
+use super::table::{Metric, OWN_ID, PANEL, known_containers, named};
 use super::target::TargetSeries;
 
 /// Maximum number of samples; they take 320 MB.

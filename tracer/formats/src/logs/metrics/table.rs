@@ -5,12 +5,8 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-/// The kind of target whose metrics any program exports.
-pub const PROCESS: &str = "process";
-/// The kind of target that cAdvisor describes.
-pub const CONTAINER: &str = "container";
-/// The kind of target that the node exporter describes.
-pub const HOST: &str = "host";
+use super::{CONTAINER, HOST, PROCESS};
+
 /// The kind of target whose values a query has computed, so that they have no metric name.
 pub const PANEL: &str = "panel";
 

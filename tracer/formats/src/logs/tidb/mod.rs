@@ -17,11 +17,11 @@ mod store_request;
 
 use memchr::memchr_iter;
 
-use super::SkipCounts;
-use super::brackets::Pair;
-use super::identity::Identity;
-use super::node::NodeEvent;
-use super::time::parse_timestamp;
+use crate::logs::SkipCounts;
+use crate::logs::records::identity::Identity;
+use crate::logs::records::node::NodeEvent;
+use crate::logs::syntax::brackets::Pair;
+use crate::logs::syntax::time::parse_timestamp;
 use fields::Field;
 pub(crate) use plan::{PlanReader, is_plan};
 use raftlens_model::{Happening, TraceSet};
@@ -151,7 +151,7 @@ impl Statements {
             let (start_ns, line) = server.first;
             let range_ns = (start_ns.min(server.last_ns), server.last_ns);
             let log = NodeEvent::new(Happening::Log, range_ns, line);
-            super::spans::event(&mut server.identity, &log, traces);
+            crate::logs::records::spans::event(&mut server.identity, &log, traces);
         }
         self.servers.clear();
     }

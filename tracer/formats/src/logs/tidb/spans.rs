@@ -5,10 +5,10 @@ use super::fields::Field;
 use super::plan::Plan;
 use super::record::Record;
 use super::statement::{Evidence, PHASES_MAX, Phase, phases};
-use crate::logs::attributes::{number, resource, shared, text};
-use crate::logs::identity::Identity;
-use crate::logs::request::shortened;
-use crate::logs::spans::{id_of, root};
+use crate::logs::records::attributes::{number, resource, shared, text};
+use crate::logs::records::identity::Identity;
+use crate::logs::records::request::shortened;
+use crate::logs::records::spans::{id_of, root};
 use crate::logs::{STORE_REQUEST, details};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
 

@@ -2,9 +2,9 @@
 //! requests.
 
 use super::{Evidence, PhaseBuilder, reasons};
+use crate::logs::syntax::time::parse_duration;
 use crate::logs::tidb::details;
 use crate::logs::tidb::fields::Field;
-use crate::logs::time::parse_duration;
 use raftlens_model::StoreStep;
 
 impl<'a> PhaseBuilder<'a, '_> {

@@ -1,0 +1,66 @@
+//! The annotations that only reports use: quoted messages, unrecognized warnings and the like.
+
+use super::attributes::EVENT;
+use crate::logs::messages::schema::EventKind;
+use raftlens_model::{Span, TraceSet, Value};
+
+/// The common prefix of the detail attributes.
+pub const PREFIX: &str = "log.detail.";
+/// The message of a node event as logged, or the template of unrecognized warnings.
+pub const MESSAGE: &str = "log.detail.message";
+/// A label that refines an event or a request, such as `peer inactive` or [`UNDIVIDED_WAIT`].
+pub const TAG: &str = "log.detail.tag";
+/// The ID that the Kubernetes API server gives a request in all of its logs.
+pub const AUDIT_ID: &str = "log.detail.audit_id";
+/// The admission webhook that a request called.
+pub const WEBHOOK: &str = "log.detail.webhook";
+/// The table whose row count the optimizer underestimated by orders of magnitude.
+pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
+
+/// The pod, host or stream that the envelopes of a node's lines name. It is a resource attribute.
+#[doc(hidden)]
+pub const LABEL: &str = "log.detail.label";
+/// The name that the path of its file gives a node. It is a resource attribute.
+#[doc(hidden)]
+pub const FILE_NODE: &str = "log.detail.file_node";
+/// The name of the node that stands for several members whose lines cannot be told apart.
+#[doc(hidden)]
+pub const UNIDENTIFIED_MEMBER: &str = "an unidentified member";
+
+/// The tag of a request whose logged wait is queue time plus snapshot time.
+pub const UNDIVIDED_WAIT: &str = "undivided wait";
+
+/// The tag of an API request that spent most of its time in authorization.
+#[doc(hidden)]
+pub const AUTHORIZATION: &str = "authorization";
+
+/// The tag of an API request that spent most of its time in authentication.
+#[doc(hidden)]
+pub const AUTHENTICATION: &str = "authentication";
+
+/// The tag of unrecognized lines whose level is error or higher.
+pub const ERROR_LEVEL: &str = "error";
+/// The peer of an event that is about the node that logged it.
+pub const SELF: &str = "self";
+/// The text between the path of a request and its client's address.
+pub const FROM_CLIENT: &str = " from client ";
+
+/// Removes the attributes `log.detail.*` and the spans that only annotate a log, which leaves the
+/// requests and events. Exports use it, so that their content is the same in every version.
+pub fn strip_details(traces: &mut TraceSet) {
+    if !traces.resources.iter().any(crate::logs::is_of_log) {
+        return;
+    }
+    traces.spans.retain(|span| !is_annotation(span));
+
+    let of_resources = traces.resources.iter_mut().map(|resource| &mut resource.attributes);
+    for attributes in traces.spans.iter_mut().map(|span| &mut span.attributes).chain(of_resources) {
+        attributes.retain(|attribute| !attribute.key.starts_with(PREFIX));
+    }
+}
+
+/// Returns whether a span only annotates a log.
+pub fn is_annotation(span: &Span) -> bool {
+    let name = span.attribute(EVENT).and_then(Value::as_str);
+    EventKind::ANNOTATIONS.iter().any(|kind| name == Some(kind.as_str()))
+}

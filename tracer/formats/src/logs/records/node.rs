@@ -1,0 +1,437 @@
+//! Per-node state, which buffers each request until all of its log lines have been read.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::mem;
+
+use super::details::SELF;
+use super::identity::Identity;
+use super::request::{Request, Round};
+use super::spans;
+use crate::logs::messages::schema::{EventKind, Field, Kind, Message, MessageKind, Store};
+use crate::logs::messages::template::Values;
+use crate::logs::syntax::time::parse_duration;
+use raftlens_model::Happening;
+use raftlens_model::TraceSet;
+
+/// Time in nanoseconds after a request's end by which all of its lines have been read.
+const SETTLED_NS: u64 = 1_000_000_000;
+/// Maximum number of buffered requests and ReadIndex rounds.
+const KEPT_MAX: usize = 4_096;
+/// Limit for the events that wait for a repetition. Each line scans them, and TiKV may log one for
+/// each of 100,000 regions within a second.
+const PENDING_EVENTS_MAX: usize = 128;
+/// Events that repeat within this many nanoseconds are merged.
+const REPEAT_WINDOW_NS: u64 = 2_000_000_000;
+
+/// Time in nanoseconds for which a ReadIndex round is kept for reads that end after it.
+const KEPT_NS: u64 = 20_000_000_000;
+
+/// Maximum length of a quoted message, in characters.
+const QUOTE_CHARS_MAX: usize = 120;
+
+/// A matched line.
+#[derive(Clone, Copy)]
+pub(crate) struct Entry<'a> {
+    /// When it was logged, in nanoseconds since the Unix epoch.
+    pub(crate) at_ns: u64,
+    /// Resolution of the timestamp, in nanoseconds.
+    pub(crate) resolution_ns: u64,
+    /// The 1-based line number.
+    pub(crate) line: u64,
+    pub(crate) kind: MessageKind,
+    pub(crate) store: &'static Store,
+    /// The message as logged.
+    pub(crate) quote: &'a str,
+    pub(crate) tag: Option<&'static str>,
+}
+
+impl<'a> Entry<'a> {
+    /// Creates the entry of an event, from its time in nanoseconds and its line number.
+    pub(crate) fn of_event(
+        name: &'static str,
+        store: &'static Store,
+        quote: &'a str,
+        (at_ns, line): (u64, u64),
+    ) -> Entry<'a> {
+        let kind = MessageKind::Event(EventKind::new(name));
+        Entry { at_ns, resolution_ns: 1, line, kind, store, quote, tag: None }
+    }
+}
+
+/// A node event.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeEvent {
+    pub(crate) kind: EventKind,
+    pub(crate) start_ns: u64,
+    pub(crate) end_ns: u64,
+    pub(crate) line: u64,
+    /// Number of merged repetitions.
+    pub(crate) count: u64,
+    /// The longest logged duration, if any.
+    pub(crate) took_ns: Option<u64>,
+    pub(crate) peer: Option<String>,
+    pub(crate) term: Option<String>,
+    pub(crate) region: Option<u64>,
+    pub(crate) message: Option<String>,
+    pub(crate) tag: Option<&'static str>,
+}
+
+impl NodeEvent {
+    /// Creates an event that has only a time range and a line.
+    pub(crate) fn new(
+        kind: impl Into<EventKind>,
+        (start_ns, end_ns): (u64, u64),
+        line: u64,
+    ) -> Self {
+        NodeEvent {
+            kind: kind.into(),
+            start_ns,
+            end_ns,
+            line,
+            count: 1,
+            took_ns: None,
+            peer: None,
+            term: None,
+            region: None,
+            message: None,
+            tag: None,
+        }
+    }
+
+    /// Returns whether `other` repeats this event.
+    fn is_repeated_by(&self, other: &NodeEvent) -> bool {
+        self.kind == other.kind && self.region == other.region && self.peer == other.peer
+    }
+
+    /// Returns whether repetitions are merged: those of frequent events without a duration.
+    fn is_mergeable(&self) -> bool {
+        match self.kind {
+            EventKind::Standard(kind) => kind.comes_often(),
+            EventKind::Named(_) => self.took_ns.is_none(),
+        }
+    }
+}
+
+/// Shortens a message for a quotation.
+fn quoted(message: &str) -> String {
+    let message = message.trim();
+    match message.char_indices().nth(QUOTE_CHARS_MAX) {
+        Some((end, _)) => format!("{}...", &message[..end]),
+        None => message.to_owned(),
+    }
+}
+
+/// Returns the region id of a message, from its fields or its error text.
+fn region_of(values: &Values<'_>) -> Option<u64> {
+    if let Some(region) = values.get(Field::Region) {
+        return region.parse().ok();
+    }
+    let error = values.get(Field::Error)?;
+    let (_, behind) =
+        error.split_once("for region ").or_else(|| error.split_once("region_id: "))?;
+    let end = behind.find(|character: char| !character.is_ascii_digit()).unwrap_or(behind.len());
+    behind.get(..end)?.parse().ok()
+}
+
+/// The buffered state of one node.
+#[derive(Default)]
+pub(crate) struct Node {
+    pub(crate) identity: Identity,
+    /// Requests, in the order of their lines.
+    requests: VecDeque<Request>,
+    /// ReadIndex rounds, in the order of their lines.
+    rounds: VecDeque<Round>,
+    /// The most recent event of each kind and peer.
+    pending: Vec<NodeEvent>,
+    /// Process starts. They are emitted last, when the node's name is known.
+    startups: Vec<NodeEvent>,
+    /// Changes to the follower state, which a start logs too. They are emitted last as well.
+    follows: Vec<NodeEvent>,
+    /// Pairs of names that denote one member; the first may be [`SELF`].
+    aliases: BTreeSet<(String, String)>,
+    /// Whether it has started and not yet logged its own gossip name.
+    awaits_gossip_name: bool,
+    /// When each running timer started, in nanoseconds since the Unix epoch.
+    timers: BTreeMap<&'static str, u64>,
+    /// Whether it logged any read.
+    has_reads: bool,
+    /// The time and the number of the first line that was read, and the time of the last one.
+    first: Option<(u64, u64)>,
+    last_ns: u64,
+    first_annotation: Option<(u64, u64)>,
+}
+
+impl Node {
+    /// Notes the time and the number of a line. Annotations count only in a log that has nothing else.
+    pub(crate) fn observe_line(&mut self, at_ns: u64, line: u64, is_annotation: bool) {
+        if is_annotation {
+            self.first_annotation.get_or_insert((at_ns, line));
+            return;
+        }
+        let first = self.first.get_or_insert((at_ns, line));
+        if at_ns < first.0 {
+            *first = (at_ns, line);
+        }
+        self.last_ns = self.last_ns.max(at_ns);
+    }
+
+    /// Returns the timestamp of the node's last line.
+    pub(crate) fn last_ns(&self) -> u64 {
+        self.last_ns
+    }
+
+    /// Notes the names that a message gives to the node or to its peer.
+    pub(crate) fn note_aliases(&mut self, kind: MessageKind, values: &Values<'_>) {
+        self.awaits_gossip_name |= kind == MessageKind::Startup;
+        if kind == MessageKind::GossipJoin && !mem::take(&mut self.awaits_gossip_name) {
+            return;
+        }
+        let subject = values.get(Field::Peer).unwrap_or(SELF);
+        for (name, field) in [(SELF, Field::Member), (subject, Field::Alias)] {
+            if let Some(alias) = values.get(field).filter(|_| self.aliases.len() < KEPT_MAX) {
+                self.aliases.insert((name.to_owned(), alias.to_owned()));
+            }
+        }
+    }
+
+    /// Starts and stops the timers of a message. Returns `false` if it ends a step that was not slow.
+    pub(crate) fn run_timers(
+        &mut self,
+        message: &'static Message,
+        at_ns: u64,
+        values: &mut Values<'_>,
+    ) -> bool {
+        self.timers.extend(message.starts.as_deref().map(|timer| (timer, at_ns)));
+        let Some((timer, slow_from_ms)) = &message.stops else { return true };
+        let took_ns =
+            self.timers.remove(&**timer).map_or(0, |start_ns| at_ns.saturating_sub(start_ns));
+        values.set(Field::Took, Cow::Owned(format!("{took_ns}ns")));
+        took_ns / 1_000_000 >= *slow_from_ms
+    }
+
+    /// Takes a message; returns `false` if it is about a request and lacks its duration.
+    pub(crate) fn take(
+        &mut self,
+        entry: &Entry<'_>,
+        values: &Values<'_>,
+        traces: &mut TraceSet,
+    ) -> bool {
+        let mut has_duration = values.get(Field::Took).and_then(parse_duration).is_some();
+        match entry.kind {
+            MessageKind::Startup => {
+                self.timers.clear();
+                // One start logs several such lines.
+                let is_new = |last: &NodeEvent| last.end_ns.abs_diff(entry.at_ns) > KEPT_NS;
+                if self.startups.last().is_none_or(is_new) && self.startups.len() < KEPT_MAX {
+                    let at_ns = (entry.at_ns, entry.at_ns);
+                    self.startups.push(NodeEvent::new(EventKind::STARTUP, at_ns, entry.line));
+                }
+                return true;
+            }
+            MessageKind::Identity
+            | MessageKind::GossipJoin
+            | MessageKind::Trace
+            | MessageKind::Audit
+            | MessageKind::Statement => return true,
+            MessageKind::Event(kind)
+                if kind == EventKind::BECAME_FOLLOWER && self.follows.len() < KEPT_MAX =>
+            {
+                self.follows.push(NodeEvent::new(kind, (entry.at_ns, entry.at_ns), entry.line));
+                return true;
+            }
+            MessageKind::Event(kind) => {
+                has_duration = true;
+                // A lost peer may in fact have been rejected, and a rejection can have many reasons.
+                let error = values.get(Field::Error).unwrap_or_default();
+                let signs = ["x509: ", "bad certificate", "certificate authority", "DNSNames ["];
+                let is_tls_error = signs.iter().any(|word| error.contains(word));
+                if kind == Happening::LostPeer && is_tls_error {
+                    self.add_event(Happening::BadCertificate.into(), entry, values, traces);
+                } else if kind != Happening::BadCertificate || is_tls_error {
+                    self.add_event(kind, entry, values, traces);
+                }
+            }
+            MessageKind::Waits => {
+                has_duration |= !values.waits.is_empty();
+                if let Some(request) = Request::from_waits(values.waits.clone(), entry, values) {
+                    // At debug level, TiFlash has logged the steps one by one as well.
+                    let mut recent = self.requests.iter().rev().take(PENDING_EVENTS_MAX);
+                    if let Some(age) = recent.position(|part| request.includes(part)) {
+                        self.requests.remove(self.requests.len() - 1 - age);
+                    }
+                    self.requests.push_back(request);
+                }
+            }
+            MessageKind::Step(step) => {
+                self.requests.extend(Request::from_step(step, entry, values))
+            }
+            MessageKind::Request(kind) => self.take_request(kind, entry, values, traces),
+            MessageKind::RpcStats => {
+                if let Some(request) = Request::from_rpc_stats(entry, values) {
+                    self.request(request);
+                }
+            }
+            MessageKind::Steps => match Request::from_steps(entry, values) {
+                Some(request) if request.kind == Kind::ReadRound => {
+                    self.rounds.push_back(request.into_round());
+                    if self.rounds.len() > KEPT_MAX {
+                        self.rounds.pop_front();
+                    }
+                }
+                Some(request) => self.request(request),
+                None => return has_duration,
+            },
+        }
+        self.emit_until(entry.at_ns.saturating_sub(SETTLED_NS), traces);
+        has_duration
+    }
+
+    /// Takes a line that describes a whole request, and the node event that it implies.
+    fn take_request(
+        &mut self,
+        kind: Kind,
+        entry: &Entry<'_>,
+        values: &Values<'_>,
+        traces: &mut TraceSet,
+    ) {
+        let store = entry.store;
+        let Some(request) = Request::from_single_line(kind, entry, values) else {
+            // The line was truncated before the duration, but the request was certainly slow.
+            if store.slow_from_ms == 0 {
+                self.add_event(Happening::SlowApply.into(), entry, values, traces);
+            }
+            return;
+        };
+        let took_ms = (request.end_ns - request.start_ns) / 1_000_000;
+        if request.is_long_running(store) {
+            return;
+        }
+        if took_ms < store.slow_from_ms {
+            if request.error.is_some() && store.is_hclog {
+                self.add_event(EventKind::FAILED_REQUEST, entry, values, traces);
+            }
+            return;
+        }
+        let is_slow_apply = request.kind == Kind::Apply && !request.is_expensive(store);
+        let slow_apply = is_slow_apply.then_some(Happening::SlowApply.into());
+        if let Some(event) = request.implied_event(store).or(slow_apply) {
+            self.add_event(event, entry, values, traces);
+        }
+        self.request(request);
+    }
+
+    /// Adds a request, merging it if another line describes the same one.
+    fn request(&mut self, request: Request) {
+        self.has_reads |= request.kind == Kind::Read;
+        let mut earlier = self.requests.iter_mut().rev();
+        match earlier.find(|earlier| earlier.is_same(&request)) {
+            Some(earlier) => earlier.merge(request),
+            None => self.requests.push_back(request),
+        }
+    }
+
+    fn add_event(
+        &mut self,
+        kind: EventKind,
+        entry: &Entry<'_>,
+        values: &Values<'_>,
+        traces: &mut TraceSet,
+    ) {
+        // A node that is waiting for an election has no leader yet.
+        if kind == Happening::NewLeader && values.get(Field::Peer).is_none() {
+            return;
+        }
+        // A learner does not count towards the quorum.
+        if kind == Happening::MemberAdded && values.get(Field::Learner) == Some("true") {
+            return;
+        }
+        let took_ns = values.get(Field::Took).and_then(parse_duration);
+        let took_ns = took_ns.filter(|_| kind != EventKind::FAILED_REQUEST);
+        // Clock skew is not elapsed time.
+        let lasted_ns = took_ns.filter(|_| kind != Happening::ClockDrift).unwrap_or(0);
+        let new = NodeEvent {
+            kind,
+            start_ns: entry.at_ns.saturating_sub(lasted_ns),
+            end_ns: entry.at_ns,
+            line: entry.line,
+            count: 1,
+            took_ns,
+            peer: values.get(Field::Peer).map(str::to_owned),
+            term: values.get(Field::Term).map(str::to_owned),
+            region: region_of(values),
+            message: entry.quote.lines().next().map(quoted),
+            tag: entry.tag,
+        };
+        let mut earlier = self.pending.iter_mut();
+        let Some(earlier) = earlier.find(|event| event.is_repeated_by(&new)) else {
+            if self.pending.len() >= PENDING_EVENTS_MAX {
+                spans::event(&mut self.identity, &self.pending.remove(0), traces);
+            }
+            self.pending.push(new);
+            return;
+        };
+        // Some logs list the newest line first.
+        let is_again = new.start_ns <= earlier.end_ns.saturating_add(REPEAT_WINDOW_NS)
+            && earlier.start_ns <= new.end_ns.saturating_add(REPEAT_WINDOW_NS);
+        if new.is_mergeable() && is_again {
+            earlier.start_ns = earlier.start_ns.min(new.start_ns);
+            earlier.end_ns = earlier.end_ns.max(new.end_ns);
+            earlier.took_ns = earlier.took_ns.max(new.took_ns);
+            earlier.count += 1;
+            earlier.tag = new.tag.or(earlier.tag.filter(|_| kind == Happening::LostPeer));
+            return;
+        }
+        let earlier = mem::replace(earlier, new);
+        spans::event(&mut self.identity, &earlier, traces);
+    }
+
+    /// Emits the requests that ended by `until_ns`.
+    fn emit_until(&mut self, until_ns: u64, traces: &mut TraceSet) {
+        while let Some(first) = self.requests.front()
+            && (first.end_ns <= until_ns || self.requests.len() > KEPT_MAX)
+        {
+            let Some(request) = self.requests.pop_front() else { break };
+            spans::request(&mut self.identity, &request, &self.rounds, traces);
+        }
+        let mut at = 0;
+        while let Some(event) = self.pending.get(at) {
+            if event.end_ns.saturating_add(REPEAT_WINDOW_NS) > until_ns {
+                at += 1;
+                continue;
+            }
+            let event = self.pending.remove(at);
+            spans::event(&mut self.identity, &event, traces);
+        }
+        let is_old = |round: &Round| round.end_ns.saturating_add(KEPT_NS) <= until_ns;
+        while self.rounds.front().is_some_and(is_old) {
+            // Some read waited for this round, even if the log has none.
+            if let Some(round) = self.rounds.pop_front().filter(|_| !self.has_reads) {
+                spans::request(&mut self.identity, &round.into_request(), &self.rounds, traces);
+            }
+        }
+    }
+
+    /// Emits all remaining requests and events.
+    pub(crate) fn finish(&mut self, traces: &mut TraceSet) {
+        self.emit_until(u64::MAX, traces);
+        let Some((start_ns, line)) = self.first.take().or(self.first_annotation.take()) else {
+            return;
+        };
+        let log = NodeEvent::new(Happening::Log, (start_ns, self.last_ns.max(start_ns)), line);
+        let aliases =
+            mem::take(&mut self.aliases).into_iter().zip(1..).map(|((name, alias), number)| {
+                // The line number only keeps the span ids apart.
+                let event = NodeEvent::new(EventKind::ALIAS, (start_ns, start_ns), number);
+                NodeEvent { peer: Some(name), term: Some(alias), ..event }
+            });
+        for event in [log]
+            .into_iter()
+            .chain(mem::take(&mut self.startups))
+            .chain(mem::take(&mut self.follows))
+            .chain(aliases)
+        {
+            spans::event(&mut self.identity, &event, traces);
+        }
+    }
+}
