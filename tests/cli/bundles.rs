@@ -80,7 +80,8 @@ fn a_must_gather_has_its_members_and_no_others() {
     let report = slow(bundle.path(), &[".", "-v"]);
     for expected in [
         "1 etcd node, 1 extension-apiserver node, 1 kube-apiserver node, 2 Kubernetes clients",
-        "2 slow reads",
+        "kube-apiserver reads 1 - 1.20 s",
+        "etcd reads 1 - 1.10 s",
         "kube-apiserver (kube-apiserver-oak); ignored 2 other sources",
         "cause[disk_sync]",
         "Kubernetes client 2025-05-06 08:00:35",

@@ -18,6 +18,7 @@ mod invariants;
 mod json_fields;
 mod large_inputs;
 mod ledger;
+mod log_facts;
 mod log_reports;
 mod on_call;
 mod operators;

@@ -40,6 +40,8 @@ pub(crate) fn as_json(
     }
     report["log_findings"] =
         found.findings.iter().take(top).map(|found| finding(found, top)).collect();
+    report["slow_operations"] = json!(found.facts.operations);
+    report["bursts"] = json!(found.facts.bursts.iter().take(top).collect::<Vec<_>>());
     report["unrecognized_warnings"] = found.warnings.iter().map(warning).collect();
     report["occurrences"] = nodes.occurrences.iter().take(top).map(occurrence).collect();
     report["nodes"] =

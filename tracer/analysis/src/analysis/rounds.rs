@@ -517,6 +517,9 @@ impl Rounds {
 
     fn add_logged(&mut self, record: Record) {
         let Record { request, span, detail } = record;
+        self.reads.logs().count_request(&request);
+        self.writes.logs().count_request(&request);
+
         let is_partial = request.facts.mode.as_deref().is_some_and(is_part);
         if is_partial && self.partial_requests.len() >= PARTS_MAX {
             return;

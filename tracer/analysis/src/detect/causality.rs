@@ -85,6 +85,17 @@ pub(crate) fn contrast(harmless: usize) -> Outcome {
     Outcome::Failed(format!("it was as large {harmless} times before, and did no harm"))
 }
 
+/// Tests the numbers of times that a message was logged without slow requests, and with them.
+pub(crate) fn contrast_by_share(harmless: u64, harmful: u64) -> Outcome {
+    if harmless < HARMLESS_MIN as u64 || harmless <= harmful {
+        return Outcome::Passed;
+    }
+    let all = harmless.saturating_add(harmful);
+    Outcome::Failed(format!(
+        "no request was slow at {harmless} of the {all} times that it was logged"
+    ))
+}
+
 impl Outcomes {
     /// Returns the first test that failed, with the reason.
     pub(crate) fn failure(&self) -> Option<(CauseTest, &str)> {

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, Happening, TraceId, WaitState};
 
+use crate::results::causality::{Outcomes, Rejected};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::{Evidence, NodeName};
+use crate::results::log_facts::LogFacts;
 use crate::results::measured::{MeasuredCluster, MeasuredIncident};
 use crate::stats::bursts::Bursts;
 
@@ -42,6 +44,11 @@ pub struct LogReport {
     pub digests: Vec<DigestTotals>,
     /// The unrecognized errors and then the warnings, each most frequent first.
     pub warnings: Vec<WarningGroup>,
+    /// The counts of slow operations, and their bursts.
+    #[doc(hidden)]
+    pub facts: LogFacts,
+    /// What was logged and is no incident, such as an orderly restart.
+    pub(crate) notes: Vec<String>,
     /// The clusters whose metrics have time.
     pub(crate) clusters: Vec<MeasuredCluster>,
     /// Whether a dump counts slow or failed operations.
@@ -58,7 +65,7 @@ pub struct LogFinding {
     pub durations: BTreeMap<RecordKind, Sketch>,
     /// The number of requests or log lines; 0 for metrics.
     pub count: u64,
-    /// The total duration of the requests, or the longest of the events, in nanoseconds.
+    /// The total duration of the requests or, for events, the time that they cost, in nanoseconds.
     pub time_ns: u64,
     /// The slowest request.
     pub example: Option<Example>,
@@ -114,6 +121,10 @@ pub struct Diagnosis {
     pub(crate) longest_wait: Option<(WaitState, u64)>,
     /// The incident in metrics, if the cause is from there.
     pub(crate) incident: Option<Arc<MeasuredIncident>>,
+    /// The tests of the logged event that it blames, if there is one.
+    pub(crate) outcomes: Option<Box<Outcomes>>,
+    /// The events during the request that failed a test.
+    pub(crate) rejected: Vec<Rejected>,
 }
 
 /// Another cause that the input does not rule out.

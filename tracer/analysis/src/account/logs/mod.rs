@@ -13,9 +13,12 @@ use raftlens_model::{ArcStr, Value, find};
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::Facts;
 use crate::results::evidence::{Evidence, NodeName};
+use crate::tuning::TUNING;
 
 /// Service names of stores.
 pub(crate) const ETCD: &str = "etcd";
+
+pub(crate) const PD: &str = "PD";
 
 pub(crate) const KUBERNETES: &str = "kube-apiserver";
 
@@ -30,6 +33,11 @@ pub(crate) const APPLY: &str = "apply";
 
 /// The [`Facts::mode`] of a node event or a metrics dump that stands in for a request.
 pub(crate) const EVENT: &str = "event";
+
+/// Returns whether a store is etcd or embeds it, so that etcd's rules explain its requests.
+pub(crate) fn runs_etcd(store: &str) -> bool {
+    matches!(store, ETCD | PD)
+}
 
 /// Returns whether a mode is only a part of a request: every member applies a write, a statement
 /// sends many store requests, and a read waits for a ReadIndex round.
@@ -55,6 +63,12 @@ pub struct Logged {
 }
 
 impl Logged {
+    /// Returns the duration from which it is slow, in nanoseconds. A store logs a request because it
+    /// was slow, but any statement can be explained or logged.
+    pub(crate) fn slow_from_ns(&self) -> u64 {
+        if *self.store == *"TiDB" { TUNING.min_store_wait_ns } else { 0 }
+    }
+
     /// Cites the request's own line.
     pub(crate) fn cite(&self, request: &Attribution, text: String) -> Evidence {
         let time_ns = request.start_ns.saturating_add(request.duration_ns);

@@ -12,6 +12,7 @@ use raftlens_model::{ArcStr, Happening, Resource, TraceSet};
 
 use super::dumps::{By, Dump, Dumps, directory, dump_stem};
 use super::events::{Event, Window};
+use super::facts::requests::SlowRequests;
 use super::hashicorp::{self, Problem};
 use super::members::Members;
 use super::memo::Memo;
@@ -19,10 +20,13 @@ use super::node_log::NodeLog;
 use super::nodes::Nodes;
 use super::summary::Summary;
 use super::tables;
+use super::throttling::Durations;
+use super::trial::SlowTimes;
 use super::verdict::only_heartbeat_sender;
 use super::waits_of_node::WaitsOfNodes;
 use crate::account::logs::details::{Detail, Details};
-use crate::account::logs::{HASHICORP, KUBERNETES, LIBRARIES};
+use crate::account::logs::{ETCD, HASHICORP, KUBERNETES, LIBRARIES, runs_etcd};
+use crate::account::raft::attribution::Attribution;
 use crate::detect::metrics::join::Scraped;
 use crate::detect::metrics::member::Cluster;
 use crate::detect::metrics::snapshots::Snapshots;
@@ -46,6 +50,10 @@ pub struct Logs {
     pub(crate) waits: WaitsOfNodes,
     /// The details of the requests that are not judged yet.
     pub(crate) details: Details,
+    /// The slow requests of all kinds, before they are judged, and their times.
+    pub(super) requests: SlowRequests,
+    pub(super) slow_times: SlowTimes,
+    pub(super) durations: Durations,
     /// The requests that were judged.
     pub(super) summary: Summary,
     /// The time to report on, if it is restricted. Events outside of it remain evidence.
@@ -146,9 +154,24 @@ impl Logs {
         node.add(kind, event);
     }
 
+    /// Counts a logged request if it was slow or failed. Call it before the request is judged.
+    pub(crate) fn count_request(&mut self, request: &Attribution) {
+        let Some(logged) = request.facts.logged.as_deref() else { return };
+        let least_ns = self.threshold_ns.unwrap_or(logged.slow_from_ns());
+        if request.duration_ns < least_ns && request.facts.error.is_none() {
+            return;
+        }
+
+        self.requests.add_request(request, logged);
+        self.slow_times.add(&logged.node.name, request.start_ns..request.end_ns());
+        if request.facts.error.is_none() && runs_etcd(&logged.store) {
+            self.durations.add(&logged.node.name, request.duration_ns);
+        }
+    }
+
     /// Returns whether the log of any etcd member covers a part of this time.
     pub(super) fn covers_etcd(&self, from_ns: u64, to_ns: u64) -> bool {
-        let members = self.all().filter(|node| node.is_etcd());
+        let members = self.all().filter(|node| *node.store == *ETCD);
         let mut logs = members.flat_map(|node| node.all(Happening::Log));
         logs.any(|log| log.start_ns <= to_ns && log.end_ns >= from_ns)
     }
@@ -254,6 +277,13 @@ impl Logs {
         self.join_dumps();
         self.measured = Memo::default();
         self.problems = Memo::default();
+        self.estimate_clock_offsets();
+
+        let nodes = &self.nodes;
+        self.slow_times.settle(|name| nodes.named(name).map_or(0, |node| node.ahead_ns));
+    }
+
+    fn estimate_clock_offsets(&mut self) {
         let Some((first, others)) = self.nodes.all_mut().split_first_mut() else { return };
         for node in others {
             let ahead_ns = node.ahead_of(first).unwrap_or(0);
@@ -269,6 +299,28 @@ impl Logs {
     /// Returns the log of the member with this id.
     pub(super) fn member(&self, id: &str) -> Option<&NodeLog> {
         self.nodes.member(id)
+    }
+
+    /// Returns whether the input lacks a log of `program` that a node of `store` would profit from: any
+    /// at all or, of the store itself, that of another member.
+    pub(super) fn lacks_log(&self, store: &str, program: &str) -> bool {
+        let nodes = || self.all().filter(|node| *node.store == *program);
+        if store != program {
+            // Kubernetes has kine in place of etcd.
+            let is_replaced = program == ETCD && self.all().any(|node| *node.store == *"kine");
+            return nodes().next().is_none() && !is_replaced;
+        }
+
+        // An excerpt of one log may name no member at all.
+        if nodes().count() == 1 && nodes().all(|node| node.all(Happening::NewLeader).is_empty()) {
+            return true;
+        }
+
+        // A log without an ID may be that of a peer which another names.
+        let named = nodes().filter(|node| node.has_peers()).flat_map(NodeLog::peers);
+        let members: BTreeSet<&str> =
+            named.map(|id| &**id).chain(nodes().map(NodeLog::member)).collect();
+        members.iter().filter(|id| !id.is_empty()).count() > nodes().count()
     }
 
     /// Returns the logs of all nodes but one.
@@ -297,13 +349,10 @@ impl Logs {
     }
 
     /// Returns the leader at the start of a logged request, if its log was read.
-    pub(crate) fn leader_of(
-        &self,
-        request: &crate::account::raft::attribution::Attribution,
-    ) -> Option<&NodeName> {
+    pub(crate) fn leader_of(&self, request: &Attribution) -> Option<&NodeName> {
         let node = self.node(&request.facts.logged.as_ref()?.node)?;
         let elected = self.leader_at(node, request.start_ns).and_then(|id| self.member(id));
-        Some(&elected.or_else(|| only_heartbeat_sender(self).filter(|_| node.is_etcd()))?.name)
+        Some(&elected.or_else(|| only_heartbeat_sender(self).filter(|_| node.runs_etcd()))?.name)
     }
 
     /// Returns a warning for each part of the input that exceeds a limit.

@@ -6,9 +6,11 @@ use std::fmt;
 
 use raftlens_formats::logs::details::AUTHORIZATION;
 
+use super::cluster::Logs;
 use super::tables;
 use crate::account::raft::facts::Facts;
 use crate::requests::explanation::Explanation;
+use crate::results::causality::Outcomes;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
@@ -19,6 +21,8 @@ use crate::results::place::Place;
 const ALTERNATIVES_MAX: usize = 2;
 /// The topic of a diagnosis that is no finding.
 const ORDINARY: &str = "ordinary";
+/// The topic of the advice for a [guess](Diagnosis::is_undecided).
+const UNDECIDED: &str = "undecided";
 /// The words for members whose names the logs do not give. They are no places.
 pub(super) const UNNAMED_MEMBER: &str = "the serving member";
 pub(super) const UNNAMED_PEER: &str = "a peer";
@@ -45,6 +49,8 @@ impl Diagnosis {
             topic: None,
             longest_wait: None,
             incident: None,
+            outcomes: None,
+            rejected: Vec::new(),
         }
     }
 
@@ -135,15 +141,58 @@ impl Diagnosis {
         if self.incident.is_some() {
             return self;
         }
-        let for_topic = self.topic.and_then(|topic| tables::help(store, version, topic));
-        match for_topic.or_else(|| tables::help(store, version, self.cause.as_str())) {
-            Some(help) => self.help.extend_from_slice(&help.lines),
-            None => self.help.push(self.cause.next_step().to_owned()),
-        }
+        self.help.extend(self.advice(store, version));
         for alternative in &mut self.alternatives {
             alternative.check = tables::check(store, alternative.cause);
         }
         self
+    }
+
+    /// Asks for the log that would say more, unless the input has it.
+    pub(super) fn ask_for_missing_log(&mut self, store: &str, logs: &Logs) {
+        let wanted = tables::missing_log(store, self.cause).filter(|_| self.incident.is_none());
+        let missing = wanted.filter(|wanted| logs.lacks_log(store, &wanted.program));
+        self.help.splice(..0, missing.map(|missing| missing.help.clone()));
+    }
+
+    /// Returns whether it is a guess between a slow disk, a lack of CPU and a slow network.
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.confidence == Confidence::Possible
+            && self.incident.is_none()
+            && self.topic.is_none()
+            && matches!(
+                self.cause,
+                Cause::DiskSync | Cause::QuorumSlow | Cause::QuorumNetwork | Cause::RuntimeStall
+            )
+    }
+
+    fn advice(&self, store: &str, version: &str) -> Vec<String> {
+        let help = |name| Some(tables::help(store, version, name)?.lines.clone());
+
+        // A guess gets the measurement that decides it, and no advice to buy a disk.
+        let decisive = || {
+            let check =
+                tables::check(store, Cause::DiskSync).filter(|_| self.cause == Cause::DiskSync);
+            help(UNDECIDED).or_else(|| {
+                Some(vec![format!("the log does not prove a slow disk; check {}", check?)])
+            })
+        };
+        let own = if self.is_undecided() { decisive() } else { self.topic.and_then(help) };
+        own.or_else(|| help(self.cause.as_str()))
+            .unwrap_or_else(|| vec![self.cause.next_step().to_owned()])
+    }
+
+    /// Lowers the confidence to what the tests of its claim allow, and keeps their outcomes.
+    pub(super) fn tested(self, outcomes: Outcomes) -> Self {
+        let diagnosis = self.at_most(outcomes.confidence());
+        Diagnosis { outcomes: Some(Box::new(outcomes)), ..diagnosis }
+    }
+
+    /// Says how its cause fared in the tests, and why other candidates were rejected.
+    pub(crate) fn tests(&self) -> impl Iterator<Item = String> {
+        let own =
+            self.outcomes.iter().map(|outcomes| format!("tests of {}: {outcomes}", self.label()));
+        own.chain(self.rejected.iter().map(ToString::to_string))
     }
 
     /// Returns the places at fault. Of a network fault, the first two members are the ends of a link.

@@ -8,21 +8,25 @@ use raftlens_model::sorting::Order as _;
 
 use super::cluster::Logs;
 use super::events::{Event, Window};
-use super::hashicorp;
-use super::incidents::shutdown_before;
 use super::node_log::NodeLog;
-use super::tables::{self, Meaning, Role};
-use crate::account::logs::{ETCD, EVENT, KUBERNETES, Logged};
+use super::routine::is_routine;
+use super::tables::{self, Effect, Meaning, Role};
+use super::trial::Trial;
+use super::{hashicorp, incidents};
+use crate::account::logs::{EVENT, KUBERNETES, Logged, PD, runs_etcd};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
+use crate::results::figures::count;
 use crate::results::logs::{Diagnosis, LogFinding};
 
 /// Events within this many nanoseconds of a request belong to the same incident.
 const NEAR_NS: u64 = 10_000_000_000;
-/// An event explains a request only if it lasted 1/N of the request's duration or more.
-const DURATION_RATIO_MAX: u64 = 8;
+/// A symptom is within this many nanoseconds of its cause.
+const SYMPTOM_NS: u64 = 60_000_000_000;
+/// A failed request ranks like one that took this many nanoseconds: etcd's request timeout.
+const FAILURE_NS: u64 = 7_000_000_000;
 /// Maximum number of further events that are cited, and of peers that are named.
 const CITED_MAX: usize = 4;
 /// The stores whose requests are explained here.
@@ -36,9 +40,18 @@ const OF_KUBERNETES: [Happening; 4] = [
 ];
 
 /// Returns whether these rules explain a request or event.
-pub(super) fn applies(request: &Attribution, logged: &Logged) -> bool {
-    let is_event = request.facts.mode.as_deref() == Some(EVENT);
-    STORES.contains(&&*logged.store) || is_event && *logged.store != *ETCD
+pub(super) fn applies(request: &Attribution, logged: &Logged, logs: &Logs) -> bool {
+    STORES.contains(&&*logged.store) || is_stand_in(request, logged, logs)
+}
+
+/// Returns whether a request only stands in for an event, which [`findings`] reports by itself. The
+/// events of etcd are judged like its requests instead, also where PD embeds it.
+pub(super) fn is_stand_in(request: &Attribution, logged: &Logged, logs: &Logs) -> bool {
+    let is_of_etcd = || {
+        let node = logs.node(&logged.node).filter(|_| runs_etcd(&logged.store));
+        node.is_some_and(|node| incidents::cite_event(request, logged, node).is_some())
+    };
+    request.facts.mode.as_deref() == Some(EVENT) && !is_of_etcd()
 }
 
 /// Returns whether a node of [`STORES`] logged an event near the request.
@@ -55,13 +68,11 @@ fn reasons() -> impl Iterator<Item = (EventKind, &'static Meaning)> {
 }
 
 /// Returns the store whose advice applies to an event, or `None` if etcd's own rules explain it.
-fn store_of(node: &NodeLog, kind: EventKind) -> Option<&str> {
+fn store_of<'a>(node: &'a NodeLog, kind: EventKind, meaning: &Meaning) -> Option<&'a str> {
     match kind {
-        EventKind::Named(_) if node.is_etcd() => Some("PD"),
-        EventKind::Standard(kind) if node.is_etcd() => {
-            OF_KUBERNETES.contains(&kind).then_some(KUBERNETES)
-        }
-        _ => Some(&node.store),
+        _ if !node.runs_etcd() || meaning.effect == Some(Effect::Failed) => Some(&node.store),
+        EventKind::Named(_) => Some(PD),
+        EventKind::Standard(kind) => OF_KUBERNETES.contains(&kind).then_some(KUBERNETES),
     }
 }
 
@@ -80,7 +91,7 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         })
     };
     let on_node = |node: &'a NodeLog| {
-        let store = store_of(node, kind)?;
+        let store = store_of(node, kind, meaning)?;
         let is_notable = |event: &&Event| {
             logs.is_selected(event.window(), event.took_ns)
                 && !is_cancelled(event)
@@ -98,27 +109,6 @@ fn notable<'a>(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Ve
         (0..events.len()).any(begins_run).then_some((node, store, events))
     };
     logs.with(kind).filter_map(on_node).collect()
-}
-
-/// Returns whether an election or a lost peer is part of a start of TiKV or of an orderly shutdown.
-fn is_routine(logs: &Logs, node: &NodeLog, meaning: &Meaning, event: &Event) -> bool {
-    /// A store has its leaders within three of its longest election timeouts, in nanoseconds.
-    const START_NS: u64 = 60_000_000_000;
-    /// The term in which TiKV creates a region (`RAFT_INIT_LOG_TERM`).
-    const INITIAL_TERM: u64 = 5;
-
-    let is_about_peers = matches!(
-        meaning.cause(),
-        Some(Cause::LeaderChange | Cause::NoLeader | Cause::StoreUnreachable)
-    );
-    if !is_about_peers || !["TiKV", "PD"].contains(&&*node.store) {
-        return false;
-    }
-
-    let start = node.events(Happening::Started).last_ending_by(event.start_ns);
-    start.is_some_and(|start| event.end_ns.saturating_sub(start.end_ns) <= START_NS)
-        || event.region.is_some() && event.term_number() == INITIAL_TERM && event.count == 1
-        || shutdown_before(logs, node, event.end_ns).is_some()
 }
 
 /// Returns the kind of event that explains most of a log, with the nodes that have it.
@@ -201,11 +191,46 @@ impl<'a> Occurred<'a> {
         self.node.cite(self.longest, text)
     }
 
+    /// Returns whether the longest event of `other` is near any of its own.
+    fn is_near(&self, other: &Occurred<'_>) -> bool {
+        let near = other.longest.window().wider(SYMPTOM_NS, SYMPTOM_NS);
+        self.events.iter().any(|event| event.start_ns <= near.to_ns && event.end_ns >= near.from_ns)
+    }
+
+    /// Returns the time that its events cost, in nanoseconds.
+    fn cost_ns(&self) -> u64 {
+        match self.meaning.effect {
+            Some(Effect::Failed) => self.count.saturating_mul(FAILURE_NS),
+            Some(Effect::Slow) => {
+                self.events.iter().filter_map(|event| event.took_ns).fold(0, u64::saturating_add)
+            }
+            _ => self.longest.took_ns.unwrap_or(0),
+        }
+    }
+
+    /// Returns whether its message is only a hint at a cause, and came with none of the slow requests.
+    fn is_harmless(&self, logs: &Logs) -> bool {
+        let is_hint = !self.meaning.states_fault();
+        let is_harmful = |event: &&Event| logs.slow_times.harmful_lines(self.node, event) > 0;
+        is_hint && !logs.slow_times.is_empty() && !self.events.iter().any(is_harmful)
+    }
+
+    /// Describes it as a note.
+    fn note(&self, remark: &str) -> String {
+        let lines = count(self.count, "line");
+        format!(
+            "{} ({lines}, {}); {remark}",
+            self.fill(&self.meaning.summary),
+            self.cite().location()
+        )
+    }
+
     /// Returns the diagnosis, which cites those of `others` that are symptoms of the same cause.
     fn diagnosis(&self, others: &[Occurred<'_>], logs: &Logs) -> Diagnosis {
         let is_related = |other: &&Occurred<'_>| {
+            let are_reasons = [self, other].iter().all(|one| one.meaning.role == Role::Reason);
             other.meaning.cause() == self.meaning.cause()
-                || [self, other].iter().all(|one| one.meaning.role == Role::Reason)
+                || are_reasons && self.meaning.effect.is_none() && self.is_near(other)
         };
         let diagnosis =
             self.meaning.diagnosis(self.fill(&self.meaning.summary)).cite([self.cite()]);
@@ -223,11 +248,11 @@ impl<'a> Occurred<'a> {
             event.region.is_some() && event.region == subject.region
                 || event.term.is_some() && event.term == subject.term
         };
-        let window = Window { from_ns: subject.start_ns, to_ns: subject.end_ns }
-            .wider(6 * NEAR_NS, 6 * NEAR_NS);
+        let window = subject.window().wider(SYMPTOM_NS, SYMPTOM_NS);
+        let is_symptom = |meaning: &Meaning| matches!(meaning.role, Role::Symptom | Role::Note);
         let rows = tables::events().iter().filter(|(_, meaning)| {
             meaning.role == Role::Context
-                || meaning.role == Role::Symptom && meaning.cause() == self.meaning.cause()
+                || is_symptom(meaning) && meaning.cause() == self.meaning.cause()
         });
         let find = |(kind, meaning): &(EventKind, &'static Meaning)| {
             logs.with(*kind).find_map(|node| {
@@ -235,7 +260,7 @@ impl<'a> Occurred<'a> {
                     meaning,
                     node,
                     node.during(*kind, self.node, window)
-                        .filter(|event| meaning.role == Role::Symptom || is_same(event)),
+                        .filter(|event| is_symptom(meaning) || is_same(event)),
                 )
             })
         };
@@ -248,32 +273,76 @@ pub(super) fn region_name(region: Option<i64>) -> String {
     region.map_or("a region".to_owned(), |id| format!("region {id}"))
 }
 
-/// Returns the findings that need no request. Where requests were logged, those are only the
-/// standalone events.
-pub(super) fn findings(logs: &Logs, has_requests: bool) -> Vec<LogFinding> {
-    let of_kind = |(kind, meaning): (EventKind, &'static Meaning)| {
+/// The notable events of one kind on all nodes.
+struct OnAllNodes<'a> {
+    /// The store whose advice applies.
+    store: &'a str,
+    /// Those of the node with the longest or the most.
+    worst: Occurred<'a>,
+    count: u64,
+    cost_ns: u64,
+}
+
+impl<'a> OnAllNodes<'a> {
+    fn new(logs: &'a Logs, kind: EventKind, meaning: &'static Meaning) -> Option<Self> {
         let nodes = notable(logs, kind, meaning).into_iter().filter_map(|(node, store, events)| {
             Some((store, Occurred::new(meaning, node, events.into_iter())?))
         });
         let nodes: Vec<_> = nodes.collect();
+
         let count = nodes.iter().map(|(_, found)| found.count).fold(0, u64::saturating_add);
+        let costs_ns = nodes.iter().map(|(_, found)| found.cost_ns());
+        let cost_ns = match meaning.effect {
+            Some(_) => costs_ns.fold(0, u64::saturating_add),
+            None => costs_ns.max()?,
+        };
         let (store, worst) =
             nodes.into_iter().max_by_key(|(_, found)| (found.longest.took_ns, found.count))?;
-        Some(((store, count), worst))
-    };
-    let (totals, occurred): (Vec<_>, Vec<_>) = reasons().filter_map(of_kind).unzip();
-    let mut needs_reason = !has_requests;
-    let mut findings = Vec::new();
-    for (index, (found, (store, count))) in occurred.iter().zip(totals).enumerate() {
-        if found.meaning.role == Role::Standalone || std::mem::take(&mut needs_reason) {
-            let diagnosis = found
-                .diagnosis(&occurred[index + 1..], logs)
-                .with_advice(store, found.node.version());
-            let finding = LogFinding::new(diagnosis, count, found.longest.took_ns.unwrap_or(0));
-            findings.push(finding.during(found.events.iter().map(|event| event.window())));
-        }
+        Some(OnAllNodes { store, worst, count, cost_ns })
     }
-    findings
+}
+
+/// Returns the findings that need no request, and notes on the events that harmed none. Where
+/// requests were logged, only an event that is standalone, or itself a request, is a finding.
+pub(super) fn findings(logs: &Logs, has_requests: bool) -> (Vec<LogFinding>, Vec<String>) {
+    let all = reasons().filter_map(|(kind, meaning)| OnAllNodes::new(logs, kind, meaning));
+    let (totals, occurred): (Vec<_>, Vec<_>) =
+        all.map(|all| ((all.store, all.count, all.cost_ns), all.worst)).unzip();
+
+    let (mut findings, mut notes) = (Vec::new(), Vec::new());
+    let mut needs_reason = !has_requests;
+    for (index, (found, (store, count, cost_ns))) in occurred.iter().zip(totals).enumerate() {
+        let Meaning { role, effect, .. } = *found.meaning;
+        let is_first_reason = role == Role::Reason && std::mem::take(&mut needs_reason);
+        let is_request = matches!(effect, Some(Effect::Slow | Effect::Failed));
+        if role != Role::Standalone && !is_first_reason && !is_request {
+            continue;
+        }
+        if found.is_harmless(logs) {
+            notes.push(found.note("no request was slow then"));
+            continue;
+        }
+
+        let mut diagnosis =
+            found.diagnosis(&occurred[index + 1..], logs).with_advice(store, found.node.version());
+        diagnosis.ask_for_missing_log(store, logs);
+        let finding = LogFinding::new(diagnosis, count, cost_ns);
+        findings.push(finding.during(found.events.iter().map(|event| event.window())));
+    }
+
+    // A risk is cited by the finding that shows its harm, and otherwise noted once.
+    let is_open = |meaning: &Meaning| {
+        findings.iter().all(|finding| Some(finding.diagnosis.cause) != meaning.cause())
+    };
+    let risks = tables::events()
+        .iter()
+        .filter(|(_, meaning)| meaning.role == Role::Note && is_open(meaning));
+    let risks = risks.filter_map(|(kind, meaning)| OnAllNodes::new(logs, *kind, meaning));
+    let largest = risks.max_by_key(|risk| risk.cost_ns);
+    notes.extend(
+        largest.map(|risk| risk.worst.note(risk.worst.meaning.note.as_deref().unwrap_or_default())),
+    );
+    (findings, notes)
 }
 
 /// Diagnoses a request, or an event that stands in for one.
@@ -282,33 +351,65 @@ pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> D
     let own = logs.node(&logged.node).unwrap_or(&unknown);
     if request.facts.mode.as_deref() == Some(EVENT) {
         // An event is judged by the whole log, so one pass serves all events of a node.
-        let find = || by_events(own, logs, Window::ALL, 0).unwrap_or_else(|| unexplained(logged));
+        let find = || match occurred(own, logs, Window::ALL, |_, _| true).split_first() {
+            Some((first, others)) => first.diagnosis(others, logs),
+            None => unexplained(logged),
+        };
         return own.event_diagnosis.get(find).clone();
     }
-    let window = Window::new(request.start_ns, request.duration_ns).wider(NEAR_NS, NEAR_NS);
-    let found = by_events(own, logs, window, request.duration_ns / DURATION_RATIO_MAX);
-    // The event only coincides with the request.
+
     let mut diagnosis =
-        found.map_or_else(|| unexplained(logged), |found| found.at_most(Confidence::Likely));
+        by_tested_events(request, own, logs, |_| true).unwrap_or_else(|| unexplained(logged));
     let took = format!("took {}", write_duration(request.duration_ns));
     diagnosis.evidence.insert(0, logged.cite(request, took));
     diagnosis
 }
 
-/// Explains a window by its events that lasted at least `least_ns`, preferring those of `own`.
-fn by_events(own: &NodeLog, logs: &Logs, window: Window, least_ns: u64) -> Option<Diagnosis> {
+/// Explains a request by the first of the `wanted` kinds of event that fails no test.
+pub(super) fn by_tested_events(
+    request: &Attribution,
+    own: &NodeLog,
+    logs: &Logs,
+    is_wanted: impl Fn(EventKind) -> bool,
+) -> Option<Diagnosis> {
+    let window = Window::new(request.start_ns, request.duration_ns);
+    let near = window.wider(NEAR_NS, NEAR_NS);
+
+    let test = |kind, found: &Occurred<'_>| {
+        // A line without a duration is written when a timeout ends, which may be beside the request.
+        let window = if found.longest.took_ns.is_some() { window } else { near };
+        let trial = Trial { logs, node: own, window, leader: None };
+        let during = trial.test(found.node, kind).and_then(Result::ok).map(|claim| claim.outcomes);
+        during.or_else(|| {
+            trial.test_beside(found.node, found.longest).filter(|_| found.meaning.blocks)
+        })
+    };
+    let is_candidate = |kind, found: &Occurred<'_>| is_wanted(kind) && test(kind, found).is_some();
+    let occurred = occurred(own, logs, near, is_candidate);
+    let (first, others) = occurred.split_first()?;
+
+    // The event only coincides with the request.
+    let outcomes = test(first.meaning.kind(), first)?;
+    Some(first.diagnosis(others, logs).tested(outcomes).at_most(Confidence::Likely))
+}
+
+/// Returns the first kinds of event in a window that `is_candidate` accepts, preferring those of `own`.
+fn occurred<'a>(
+    own: &'a NodeLog,
+    logs: &'a Logs,
+    window: Window,
+    is_candidate: impl Fn(EventKind, &Occurred<'_>) -> bool,
+) -> Vec<Occurred<'a>> {
     let of_kind = |(kind, meaning): (EventKind, &'static Meaning)| {
         let nodes = [own].into_iter().chain(logs.others_with(kind, &own.name));
         let mut found =
             nodes.filter_map(|node| Occurred::new(meaning, node, node.during(kind, own, window)));
         found.find(|found| {
-            let is_frequent = found.meaning.at_least.is_none_or(|(least, _)| found.count >= least);
-            is_frequent && found.longest.took_ns.is_none_or(|ns| ns >= least_ns)
+            found.meaning.at_least.is_none_or(|(least, _)| found.count >= least)
+                && is_candidate(kind, found)
         })
     };
-    let occurred: Vec<_> = reasons().filter_map(of_kind).take(1 + CITED_MAX).collect();
-    let (first, others) = occurred.split_first()?;
-    Some(first.diagnosis(others, logs))
+    reasons().filter_map(of_kind).take(1 + CITED_MAX).collect()
 }
 
 /// The diagnosis of a request near which nothing was logged.

@@ -6,6 +6,8 @@
 //! end below it. Indexes are built on first use and dropped when an event is added.
 
 use super::memo::Memo;
+use super::trial::Harm;
+use crate::stats::periods::{Period, length, overlap};
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
@@ -45,6 +47,13 @@ impl Event {
     /// Returns when its line was logged. The line of merged repetitions is the first.
     pub(super) fn logged_ns(&self) -> u64 {
         self.start_ns.saturating_add(self.took_ns.unwrap_or(0)).min(self.end_ns)
+    }
+
+    /// Estimates how many of its merged repetitions are in a period, if they are evenly spread.
+    pub(super) fn count_in(&self, period_ns: &Period) -> u64 {
+        let own_ns = self.start_ns..self.end_ns;
+        let share = overlap(&own_ns, period_ns) as f64 / length(&own_ns).max(1) as f64;
+        ((self.count as f64 * share).round() as u64).min(self.count)
     }
 
     pub(super) fn has_tag(&self, tag: &str) -> bool {
@@ -102,6 +111,8 @@ pub(super) struct Events {
     by_end: Memo<Vec<(usize, usize)>>,
     /// Terms with event indices, ascending.
     by_term: Memo<Vec<(u64, usize)>>,
+    /// How often they came with slow requests, and how often without.
+    pub(super) harm: Memo<Harm>,
 }
 
 impl Events {
@@ -112,6 +123,7 @@ impl Events {
             bounds: Memo::new(),
             by_end: Memo::new(),
             by_term: Memo::new(),
+            harm: Memo::new(),
         }
     }
 
@@ -135,8 +147,9 @@ impl Events {
         self.list.iter_mut().for_each(|event| event.peer = event.peer.as_ref().map(&name));
     }
 
-    /// Sorts the events by start.
-    pub(super) fn sort(&mut self) {
+    /// Sorts the events by start, and forgets their harm, since more requests may have been read.
+    pub(super) fn settle(&mut self) {
+        self.harm = Memo::new();
         if std::mem::take(&mut self.is_unsorted) {
             self.list.order_by_key(order);
             self.drop_indexes();
@@ -286,7 +299,7 @@ mod tests {
             let term = Some(random.random_range(1..9).to_string().into());
             events.push(Event { start_ns, end_ns, line, term: term.clone(), ..Event::default() });
             if line % 2 == 0 {
-                events.sort();
+                events.settle();
             }
             let same_term = events.all().iter().filter(|e| e.term == term);
             assert!(events.with_term(term.as_ref()).eq(same_term));

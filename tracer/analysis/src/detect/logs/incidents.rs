@@ -66,7 +66,7 @@ pub(super) fn shutdown_before<'a>(
 pub(crate) fn incidents(logs: &mut Logs) -> Vec<Attribution> {
     logs.settle();
     let mut found = Vec::new();
-    for node in logs.all().filter(|node| node.is_etcd()) {
+    for node in logs.all().filter(|node| node.runs_etcd()) {
         for (kind, follows_shutdown) in INCIDENTS {
             let is_planned = |event: &&Event| {
                 follows_shutdown && shutdown_before(logs, node, event.end_ns).is_some()

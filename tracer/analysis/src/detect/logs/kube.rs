@@ -127,9 +127,16 @@ fn find_cause(
         let own = verdict::find_cause(request, logged, logs);
         let of_store =
             logs.summary.of_store(request).filter(|_| own.confidence == Confidence::Possible);
-        return of_store.map_or(own, |found| Diagnosis { help: Vec::new(), ..found.clone() });
+        let found = of_store.map_or(own, |found| Diagnosis { help: Vec::new(), ..found.clone() });
+        let is_guess = found.confidence == Confidence::Possible;
+        return is_guess
+            .then(|| without_connection(request, logged, logs))
+            .flatten()
+            .unwrap_or(found);
     }
-    if let Some(objects) = objects {
+    if let Some(diagnosis) = without_connection(request, logged, logs) {
+        diagnosis
+    } else if let Some(objects) = objects {
         Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))
     } else if let Some(diagnosis) = cluster_wide_list(request, logs) {
         diagnosis
@@ -143,6 +150,13 @@ fn find_cause(
         Diagnosis::possible(Cause::Unknown, "the API server logged no steps")
             .or([Cause::QuorumSlow])
     }
+}
+
+/// Blames the connection to etcd, if the API server could not open one during the request.
+fn without_connection(request: &Attribution, logged: &Logged, logs: &Logs) -> Option<Diagnosis> {
+    let is_about_connection =
+        |kind| kind == Happening::StoreUnreachable || kind == Happening::BadCertificate;
+    event_findings::by_tested_events(request, logs.node(&logged.node)?, logs, is_about_connection)
 }
 
 /// Returns the slow layer in the API server's metrics, if it is slow enough to explain a request.

@@ -3,6 +3,7 @@
 //! A log has little on each request but much on the nodes, so a verdict correlates a request with the
 //! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
 //! the causes in a whole input with their details, and `findings.rs` puts them into the report.
+//! An event is a cause only if it passes the tests of `trial.rs`. `facts/` counts without judging.
 //!
 //! | input | rules |
 //! |---|---|
@@ -20,6 +21,7 @@ pub(crate) mod diagnosis;
 mod dumps;
 pub(crate) mod event_findings;
 pub(crate) mod events;
+mod facts;
 pub(crate) mod findings;
 pub(crate) mod hashicorp;
 mod history;
@@ -32,10 +34,13 @@ pub(crate) mod node_log;
 pub(crate) mod nodes;
 pub(crate) mod occurrences;
 pub(crate) mod report;
+mod routine;
 mod series;
 pub(crate) mod steps;
 pub(crate) mod summary;
 pub(crate) mod tables;
+mod throttling;
+mod trial;
 pub(crate) mod verdict;
 pub(crate) mod waits_of_node;
 
@@ -62,7 +67,7 @@ fn apply_rules(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis
         && let Some(diagnosis) = hashicorp::diagnose(request, logged, logs)
     {
         diagnosis
-    } else if event_findings::applies(request, logged) {
+    } else if event_findings::applies(request, logged, logs) {
         event_findings::diagnose(request, logged, logs)
     } else if is_api_server(&logged.store) {
         kube::diagnose(request, logged, logs)
@@ -108,7 +113,8 @@ impl Logs {
         }
 
         let detail = self.details.take(request.trace_id).unwrap_or_default();
-        self.summary.add(request, logged, detail, diagnosis);
+        let is_stand_in = event_findings::is_stand_in(request, logged, self);
+        self.summary.add(request, logged, detail, diagnosis, is_stand_in);
         Some(explanation)
     }
 }

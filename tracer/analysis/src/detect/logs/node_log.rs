@@ -7,7 +7,7 @@ use raftlens_model::{ArcStr, Happening, Resource};
 
 use super::events::{Event, Events, Window};
 use super::memo::Memo;
-use crate::account::logs::{ETCD, HASHICORP, LIBRARIES};
+use crate::account::logs::{HASHICORP, LIBRARIES, runs_etcd};
 use crate::results::evidence::{Evidence, NodeName, resource_text};
 use crate::results::logs::Diagnosis;
 
@@ -67,7 +67,7 @@ impl NodeLog {
 
     /// Sorts the events, and drops those that are a normal part of starting up.
     pub(super) fn settle(&mut self) {
-        self.events.values_mut().for_each(Events::sort);
+        self.events.values_mut().for_each(Events::settle);
         self.event_diagnosis = Memo::default();
         if LIBRARIES.contains(&&*self.store) {
             // Followers do not log who won, so a start ends after a fixed time.
@@ -189,8 +189,8 @@ impl NodeLog {
         }
     }
 
-    pub(super) fn is_etcd(&self) -> bool {
-        *self.store == *ETCD
+    pub(super) fn runs_etcd(&self) -> bool {
+        runs_etcd(&self.store)
     }
 
     /// Returns its member id; empty if unknown.
@@ -256,10 +256,11 @@ impl NodeLog {
     /// Returns the event of one kind that overlaps the window longest, and the total overlap of all.
     pub(super) fn longest(
         &self,
-        kind: Happening,
+        kind: impl Into<EventKind>,
         clock: &NodeLog,
         window: Window,
     ) -> Option<(&Event, u64)> {
+        let kind = kind.into();
         let own = window.moved(self.ahead_ns - clock.ahead_ns);
         let events = || self.events(kind).overlapping(own);
         let total_ns = events().map(|event| own.overlap_ns(event)).fold(0, u64::saturating_add);

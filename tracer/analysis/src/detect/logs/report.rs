@@ -12,7 +12,7 @@ use raftlens_model::sorting::Order as _;
 use super::cluster::Logs;
 use super::events::Window;
 use super::summary::{CauseKey, CauseTotals, key_of};
-use super::{event_findings, hashicorp, tables};
+use super::{event_findings, hashicorp, routine, tables};
 use crate::account::logs::HASHICORP;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -20,10 +20,7 @@ use crate::results::evidence::Evidence;
 use crate::results::logs::{
     Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
 };
-use crate::stats::bursts::BURST_GAP_NS;
 
-/// Slow requests that are more than this many seconds apart are in different bursts.
-const BURST_GAP_S: u64 = BURST_GAP_NS / 1_000_000_000;
 /// A finding cites further lines for its cause up to this total.
 const EVIDENCE_MAX: usize = 8;
 
@@ -34,7 +31,7 @@ impl LogReport {
         let mut report = LogReport { dumps: reads.dumps().len(), ..LogReport::default() };
         let summaries = [&reads.summary, &writes.summary];
         report.add_members(reads, summaries.iter().flat_map(|summary| &summary.nodes));
-        report.add_requests(summaries.iter().flat_map(|summary| summary.causes.values()));
+        report.add_requests(reads, summaries.iter().flat_map(|summary| summary.causes.values()));
         for (kind, durations) in summaries.iter().flat_map(|summary| &summary.ordinary) {
             report.durations.entry(*kind).or_default().merge(durations);
             report.ordinary.merge(durations);
@@ -49,7 +46,8 @@ impl LogReport {
             .map(|summary| summary.failed)
             .chain(failures)
             .fold(0, u64::saturating_add);
-        report.bursts = count_bursts(reads.summary.seconds.union(&writes.summary.seconds));
+        report.facts = reads.facts();
+        report.bursts = report.facts.bursts.len();
         let selected = reads.period.unwrap_or(Window::ALL);
         let of_logs = reads.subjects().filter_map(|node| node.period());
         let of_logs =
@@ -90,7 +88,7 @@ impl LogReport {
         }
     }
 
-    fn add_requests<'a>(&mut self, causes: impl Iterator<Item = &'a CauseTotals>) {
+    fn add_requests<'a>(&mut self, logs: &Logs, causes: impl Iterator<Item = &'a CauseTotals>) {
         let mut findings: BTreeMap<CauseKey, LogFinding> = BTreeMap::new();
         let mut digests: BTreeMap<&ArcStr, Vec<&DigestTotals>> = BTreeMap::new();
         let mut surest = Vec::new();
@@ -106,6 +104,7 @@ impl LogReport {
             {
                 (finding.diagnosis, finding.example) =
                     (totals.diagnosis.clone(), Some(totals.example.clone()));
+                finding.diagnosis.ask_for_missing_log(&totals.store, logs);
             }
             for (kind, durations) in &totals.durations {
                 finding.durations.entry(*kind).or_default().merge(durations);
@@ -156,7 +155,9 @@ impl LogReport {
         let mut of_problems: Vec<LogFinding> = of_problems.collect();
         of_problems.order_by_key(|finding| Reverse(finding.time_ns));
         let has_problems = !of_problems.is_empty();
-        let of_events = event_findings::findings(logs, has_requests);
+        let (of_events, notes) = event_findings::findings(logs, has_requests);
+        self.notes = notes;
+        self.notes.extend(routine::notes(logs));
         for new in of_problems.into_iter().chain(of_events) {
             let (cause, line) = (new.diagnosis.cause, new.diagnosis.evidence.first());
             let cites = |old: &Evidence| {
@@ -179,7 +180,10 @@ impl LogReport {
         // Otherwise the order is that of the events, in which causes come before their symptoms.
         if has_requests || has_problems {
             self.findings.order_by_key(|finding| {
-                Reverse(finding.diagnosis.confidence.discount(finding.time_ns))
+                // However sure it is where requests waited, that ranks like a guess at why.
+                let Diagnosis { cause, confidence, .. } = finding.diagnosis;
+                let confidence = if cause.is_coarse() { Confidence::Possible } else { confidence };
+                Reverse(confidence.discount(finding.time_ns))
             });
         }
     }
@@ -288,17 +292,6 @@ fn mixed_members(logs: &Logs) -> Option<String> {
 
 fn hull(one: (u64, u64), two: (u64, u64)) -> (u64, u64) {
     (one.0.min(two.0), one.1.max(two.1))
-}
-
-/// Counts the bursts among intervals in seconds, which are sorted by start.
-fn count_bursts<'a>(intervals: impl Iterator<Item = &'a (u64, u64)>) -> usize {
-    let mut until: Option<u64> = None;
-    let starts_burst = |(start, end): &&(u64, u64)| {
-        let is_new = until.is_none_or(|until| *start > until + BURST_GAP_S);
-        until = until.max(Some(*end));
-        is_new
-    };
-    intervals.filter(starts_burst).count()
 }
 
 /// Merges the totals of one digest under several causes.

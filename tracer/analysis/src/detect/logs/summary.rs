@@ -1,7 +1,7 @@
 //! Totals of the slow requests of a log by cause and by statement digest, in bounded memory.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use raftlens_formats::logs::STORE_REQUEST;
 use raftlens_model::redact::Redaction;
@@ -9,7 +9,7 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::account::logs::details::Detail;
-use crate::account::logs::{APPLY, ETCD, EVENT, Logged};
+use crate::account::logs::{APPLY, EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::logs::{Diagnosis, DigestTotals, Example, RecordKind};
@@ -19,8 +19,6 @@ use crate::stats::bursts::Bursts;
 const DIGESTS_MAX: usize = 2_000;
 /// Maximum number of pairs of a wait state and a node per cause.
 const WAITS_MAX: usize = 64;
-/// Maximum number of distinct seconds that are kept to count bursts.
-const SECONDS_MAX: usize = 100_000;
 
 /// The slow requests with one cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +28,8 @@ pub(super) struct CauseTotals {
     /// The best supported diagnosis of any, whose lines may show the cause where the slowest has none.
     pub(super) surest: Diagnosis,
     pub(super) example: Example,
+    /// The store that served the slowest.
+    pub(super) store: ArcStr,
     pub(super) durations: BTreeMap<RecordKind, Sketch>,
     /// By digest or, without one, by statement.
     pub(super) digests: BTreeMap<ArcStr, DigestTotals>,
@@ -58,8 +58,6 @@ pub(super) struct Summary {
     pub(super) ordinary: BTreeMap<RecordKind, Sketch>,
     /// The store of each node that served a request, by node name.
     pub(super) nodes: BTreeMap<ArcStr, ArcStr>,
-    /// The first and last second of each request, since the Unix epoch.
-    pub(super) seconds: BTreeSet<(u64, u64)>,
     /// The first start and the last end, in nanoseconds since the Unix epoch.
     pub(super) period_ns: Option<(u64, u64)>,
 }
@@ -108,6 +106,7 @@ impl Summary {
         logged: &Logged,
         detail: Detail,
         diagnosis: Diagnosis,
+        is_stand_in: bool,
     ) {
         let kind = match request.facts.mode.as_deref() {
             Some(EVENT) => RecordKind::Event,
@@ -124,9 +123,6 @@ impl Summary {
             self.failed += u64::from(request.facts.error.is_some());
             let (from_ns, to_ns) = self.period_ns.unwrap_or((start_ns, end_ns));
             self.period_ns = Some((from_ns.min(start_ns), to_ns.max(end_ns)));
-            if self.seconds.len() < SECONDS_MAX {
-                self.seconds.insert((start_ns / 1_000_000_000, end_ns / 1_000_000_000));
-            }
         }
         if diagnosis.is_ordinary() {
             return self.ordinary.entry(kind).or_default().add(duration_ns);
@@ -144,10 +140,9 @@ impl Summary {
             let trace_id = request.trace_id;
             let example =
                 Example { trace_id, operation, request: text.clone(), start_ns, duration_ns };
-            let is_stand_in =
-                kind == RecordKind::Event && (*logged.store != *ETCD || logged.line == 0);
+            let store = logged.store.clone();
             let totals = match self.causes.remove(&cause) {
-                Some(totals) => CauseTotals { diagnosis, example, is_stand_in, ..totals },
+                Some(totals) => CauseTotals { diagnosis, example, store, is_stand_in, ..totals },
                 None => {
                     let (surest, (durations, digests, waits, bursts)) =
                         (diagnosis.clone(), Default::default());
@@ -155,6 +150,7 @@ impl Summary {
                         diagnosis,
                         surest,
                         example,
+                        store,
                         durations,
                         digests,
                         waits,

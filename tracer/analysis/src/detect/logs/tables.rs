@@ -15,10 +15,11 @@ use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
 
 /// The advice files. Where several list a store, the first one with an entry wins.
-const ADVICE: [&str; 10] = [
+const ADVICE: [&str; 11] = [
     include_str!("stores/unknown.toml"),
     include_str!("stores/kubernetes.toml"),
     include_str!("stores/etcd.toml"),
+    include_str!("stores/pd.toml"),
     include_str!("stores/tidb.toml"),
     include_str!("stores/nats.toml"),
     include_str!("stores/hashicorp.toml"),
@@ -48,9 +49,19 @@ pub(super) enum Role {
     #[default]
     Reason,
     Standalone,
+    Note,
     Listed,
     Context,
     Symptom,
+}
+
+/// What an event says about a client's request; `stores/events.toml` describes the effects.
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Effect {
+    Slow,
+    Failed,
+    Retried,
 }
 
 /// The meaning of a node event, or of backoff kinds.
@@ -68,13 +79,18 @@ pub(super) struct Meaning {
     /// The label of the event's peer in evidence.
     pub(super) peer: Option<String>,
     topic: Option<String>,
-    note: Option<String>,
+    pub(super) note: Option<String>,
     /// Whether the event's peer is at fault, and not the node that logged it.
     pub(super) blames_peer: bool,
     /// The event counts only if it occurs N times within S seconds, given as (N, S).
     pub(super) at_least: Option<(u64, u64)>,
     /// An event that cancels this one if any node logs it within those seconds afterwards.
     pub(super) unless: Option<String>,
+    /// What each of its lines counts as in the table of slow operations, in the plural.
+    pub(super) operations: Option<String>,
+    pub(super) effect: Option<Effect>,
+    /// Whether no request on its node can proceed meanwhile.
+    pub(super) blocks: bool,
 }
 
 impl Meaning {
@@ -94,6 +110,11 @@ impl Meaning {
     /// Returns whether the event can be the subject of a finding.
     pub(super) fn is_reason(&self) -> bool {
         matches!(self.role, Role::Reason | Role::Standalone)
+    }
+
+    /// Returns whether its message says that something failed or was slow, and is no mere hint at that.
+    pub(super) fn states_fault(&self) -> bool {
+        self.confidence == "confirmed" || self.operations.is_some()
     }
 
     /// Returns a diagnosis with this meaning, given the summary with its placeholders filled.
@@ -130,6 +151,11 @@ pub(super) fn events() -> &'static [(EventKind, &'static Meaning)] {
     EVENTS.get_or_init(|| meanings().events.iter().map(|row| (row.kind(), row)).collect())
 }
 
+/// Returns the meaning of an event, if the table has one.
+pub(super) fn meaning(kind: EventKind) -> Option<&'static Meaning> {
+    events().iter().find(|(known, _)| *known == kind).map(|(_, meaning)| *meaning)
+}
+
 /// Returns the meaning of a backoff kind of TiDB.
 pub(super) fn backoff(kind: &str) -> Option<&'static Meaning> {
     meanings().backoffs.iter().find(|row| row.kinds.iter().any(|known| known == kind))
@@ -158,10 +184,21 @@ struct Versioned {
     help: Help,
 }
 
+/// A request for a log, which is made only if the input lacks it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct MissingLog {
+    causes: Vec<CauseName>,
+    /// The program whose log it is. The store's own name means another member.
+    pub(super) program: String,
+    pub(super) help: String,
+}
+
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Advice {
     stores: Vec<String>,
+    missing_logs: Vec<MissingLog>,
     versioned: Vec<Versioned>,
     advice: BTreeMap<String, Help>,
     checks: BTreeMap<String, String>,
@@ -208,6 +245,12 @@ pub(super) fn help(store: &str, version: &str, name: &str) -> Option<&'static He
     advice_files(store).find_map(|file| {
         file.versioned.iter().find(applies).map(|row| &row.help).or_else(|| file.advice.get(name))
     })
+}
+
+/// Returns the log that would say more about a cause in this store.
+pub(super) fn missing_log(store: &str, cause: Cause) -> Option<&'static MissingLog> {
+    let rows = &advice_files(store).next()?.missing_logs;
+    rows.iter().find(|row| row.causes.contains(&CauseName(cause)))
 }
 
 /// Returns the metric that confirms or rules out `cause` in this store.

@@ -1,7 +1,7 @@
 //! Explains a request by the events of the members that it needed: the one that served it, and the
 //! leader.
 //!
-//! Every rule looks for evidence of one cause and rates it, and [`weigh`] picks the best supported
+//! Every rule looks for evidence of one cause, which must pass the tests of `trial.rs`, and [`weigh`] picks the best supported
 //! candidate. Only if there is none do the fallbacks argue from what was not logged, and those are
 //! never more than possible.
 
@@ -14,6 +14,9 @@ mod work;
 
 pub(super) use crate::detect::logs::verdict::sparse_logs::waited_for_quorum;
 
+use std::cell::RefCell;
+
+use raftlens_formats::logs::EventKind;
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
@@ -22,9 +25,10 @@ use super::diagnosis::{UNNAMED_MEMBER, UNNAMED_PEER, weigh};
 use super::events::{Event, Window};
 use super::incidents;
 use super::node_log::NodeLog;
+use super::trial::{Claim, Trial};
 use crate::account::logs::{EVENT, Logged};
 use crate::account::raft::attribution::Attribution;
-use crate::detect::logs::waits_of_node::Waits;
+use crate::results::causality::Rejected;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
@@ -41,7 +45,8 @@ const MOMENT_NS: u64 = 100_000_000;
 const NO_DISK_NS: u64 = 5_000_000_000;
 
 /// The causes that lie with the member that served the request.
-const LOCAL_CAUSES: [Cause; 9] = [
+const LOCAL_CAUSES: [Cause; 10] = [
+    Cause::LargeWrite,
     Cause::ApplyLagLeader,
     Cause::ApplyLagReplica,
     Cause::SnapshotInstall,
@@ -53,7 +58,7 @@ const LOCAL_CAUSES: [Cause; 9] = [
     Cause::LargeRange,
 ];
 
-const UNLOGGED_FSYNCS: &str = "inferred; etcd logs an fsync only above 1 s";
+const UNLOGGED_FSYNCS: &str = "etcd logs an fsync only above 1 s";
 
 /// The input of the rules.
 struct Case<'a> {
@@ -67,6 +72,8 @@ struct Case<'a> {
     /// The member id of that leader.
     leader_id: Option<&'a str>,
     window: Window,
+    /// The events during the request that failed a test.
+    rejected: RefCell<Vec<Rejected>>,
 }
 
 /// Diagnoses a request, citing its own line first.
@@ -110,7 +117,19 @@ pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) ->
     let leader_id = logs.leader_at(node, request.start_ns).map(|id| &**id);
     let leader = leader_id.and_then(|id| logs.member(id)).or_else(|| only_heartbeat_sender(logs));
     let window = Window::new(request.start_ns, request.duration_ns);
-    Case { request, logged, logs, node, leader, leader_id, window }.diagnose()
+    let case = Case {
+        request,
+        logged,
+        logs,
+        node,
+        leader,
+        leader_id,
+        window,
+        rejected: RefCell::default(),
+    };
+
+    let diagnosis = case.diagnose();
+    Diagnosis { rejected: case.rejected.into_inner(), ..diagnosis }
 }
 
 /// Returns the only node that logged late heartbeats, which must have been the leader.
@@ -126,8 +145,9 @@ impl Case<'_> {
         }
         // Time in the storage engine has nothing to do with the other members.
         let rules: &[fn(&Self) -> Option<Diagnosis>] = match self.own_work() {
-            Some(_) => &[Self::own_work, Self::own_slow_fsync],
+            Some(_) => &[Self::throttled, Self::own_work, Self::own_slow_fsync],
             None => &[
+                Self::throttled,
                 Self::new_voter,
                 Self::own_timer,
                 Self::apply_blocked,
@@ -228,10 +248,20 @@ impl Case<'_> {
         node.longest(kind, self.node, window).map(|(event, _)| event)
     }
 
-    /// Returns the longest event of a kind, if all of them cover a quarter of the request or more.
-    fn dominant<'a>(&self, node: &'a NodeLog, kind: Happening) -> Option<&'a Event> {
-        let (event, total_ns) = node.longest(kind, self.node, self.window)?;
-        (total_ns >= self.request.duration_ns / 4).then_some(event)
+    /// Returns the longest event of a kind during the request, if it fails no test of a cause.
+    fn claim<'a>(&self, node: &'a NodeLog, kind: impl Into<EventKind>) -> Option<Claim<'a>> {
+        let leader = self.leader.map(|leader| &*leader.name.name).or(self.leader_id);
+        let trial = Trial { logs: self.logs, node: self.node, window: self.window, leader };
+        let rejected = match trial.test(node, kind.into())? {
+            Ok(claim) => return Some(claim),
+            Err(rejected) => rejected,
+        };
+
+        let mut all = self.rejected.borrow_mut();
+        if all.iter().all(|known| known.label != rejected.label) {
+            all.push(rejected);
+        }
+        None
     }
 
     /// Returns the number of entries between the applied index and the read index.
@@ -259,9 +289,7 @@ impl Case<'_> {
             (None, Some(id)) => format!(
                 "pass the log of the leader, member {id}: it would show a slow disk or a stall"
             ),
-            (None, None) => {
-                "pass the log of the leader: it would show a slow disk or a stall".to_owned()
-            }
+            (None, None) => "the logs do not show which member was the leader".to_owned(),
         };
         self.by_wait().cite(late).note(note)
     }
@@ -269,19 +297,12 @@ impl Case<'_> {
     /// Says that the request waited for a quorum, for a cause that etcd does not log.
     fn unlogged_cause(&self) -> Diagnosis {
         let node = self.name(self.node);
-        if self.logs.waits.classify(&self.node.name) == Waits::Variable {
-            return Diagnosis::possible(
-                Cause::DiskSync,
-                format!("the quorum waits of {node} vary widely, as behind a slow disk"),
-            )
-            .note(UNLOGGED_FSYNCS)
-            .or([Cause::QuorumNetwork, Cause::RuntimeStall]);
-        }
-
         let summary = format!("{node} waited for a quorum: disk, CPU or network");
-        Diagnosis::possible(Cause::QuorumSlow, summary)
-            .note("etcd logs an fsync only above 1 s; pass the members' /metrics to decide")
-            .or([Cause::DiskSync, Cause::QuorumNetwork, Cause::RuntimeStall])
+        Diagnosis::possible(Cause::QuorumSlow, summary).note(UNLOGGED_FSYNCS).or([
+            Cause::DiskSync,
+            Cause::QuorumNetwork,
+            Cause::RuntimeStall,
+        ])
     }
 
     /// Says where the request waited, and which causes remain.

@@ -65,10 +65,11 @@ fn fact(curves: &Curves<'_>, curve: &Curve<'_>, period_ns: &Period) -> Option<Fa
         });
     }
     if signal.measure != Measure::Mean {
+        // The share of a slower branch says nothing about its latency: an idle store has no leases.
         return is_over_limit.then(|| Fact {
             signal,
             text: format!("{name}: {figure}"),
-            is_trouble: true,
+            is_trouble: signal.measure != Measure::Share,
         });
     }
 

@@ -424,12 +424,9 @@ impl ReadJudge {
             return stored.is_slow;
         }
 
-        // A store logs a request because it was slow, but any statement can be explained or logged.
         let read = &pending.read;
         let is_fast = |logged: &Logged| {
-            *logged.store == *"TiDB"
-                && read.facts.mode.as_deref() != Some(EVENT)
-                && read.duration_ns < TUNING.min_store_wait_ns
+            read.facts.mode.as_deref() != Some(EVENT) && read.duration_ns < logged.slow_from_ns()
         };
         read.facts.logged.as_deref().is_some_and(|logged| !is_fast(logged))
             && self.threshold_ns.is_none()

@@ -38,7 +38,7 @@ impl Directory {
             };
 
             // A chosen format opens any file, so only reading it shows whether it has spans.
-            if format.is_detected() && spans.is_inferred() {
+            if format.is_detected() && (spans.is_inferred() || spans.is_access_log()) {
                 inferred.push(path);
             } else if format.is_detected() || matches!(spans.next(), Some(Ok(_))) {
                 files.push(path);

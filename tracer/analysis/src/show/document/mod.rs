@@ -260,6 +260,28 @@ impl Document {
         }
     }
 
+    /// Returns an empty report with the same settings, to measure a part of this one.
+    pub(crate) fn draft(&self) -> Document {
+        Document { explain: self.explain.clone(), ..Document::new(self.options) }
+    }
+
+    /// Returns its number of lines in a pipe. Unlike its own style, that does not depend on the terminal.
+    pub(crate) fn line_count(&self) -> usize {
+        self.render(Style::Text { width: PIPE_WIDTH, has_color: false }).lines().count()
+    }
+
+    /// Removes blocks from the end until it has at most this many lines, and says so in the last.
+    pub(crate) fn truncate(&mut self, lines_max: usize) {
+        if self.line_count() <= lines_max {
+            return;
+        }
+
+        self.push(Block::Paragraph("the rest of the report: --verbose".to_owned()));
+        while self.line_count() > lines_max && self.blocks.len() > 2 {
+            self.blocks.remove(self.blocks.len() - 2);
+        }
+    }
+
     /// Renders the report for a file: in the selected style, but without colour and at a fixed width.
     pub fn to_file_text(&self) -> String {
         self.render(self.options.style.for_file())

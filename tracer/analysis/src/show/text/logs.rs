@@ -1,6 +1,6 @@
 //! The text report on store logs and metrics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::sketch::Sketch;
 
@@ -10,22 +10,19 @@ use crate::analysis::figures::{
 };
 use crate::analysis::options::Options;
 use crate::results::evidence::Evidence;
-use crate::results::figures::{
-    count, dated_time_range, duration, share, time_of_day_ms, time_range,
-};
+use crate::results::figures::{count, dated_time_range, duration, share, time_of_day_ms};
 use crate::results::finding::Finding;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 use crate::show::incident::IncidentList;
+use crate::show::text::limits::Limits;
+use crate::show::text::log_facts::{self, is_dated};
 use crate::show::text::{Text, changes, sources};
 
-/// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
-const ROWS_MAX: usize = 5;
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;
 /// Maximum length of a request or statement, in characters.
 const TEXT_CHARS_MAX: usize = 160;
-const DAY_NS: u64 = 86_400_000_000_000;
 
 /// A finding of the report, with its durations, digests and cited lines.
 type Detailed<'a> = (&'a Finding, &'a LogFinding);
@@ -36,6 +33,7 @@ pub(super) fn render(
     text: &Text<'_>,
     found: &LogReport,
     findings: &[&Finding],
+    limits: Limits,
 ) {
     let Options { top, group_by, .. } = *text.analysis.options();
     let nodes = &text.analysis.breakdown().nodes;
@@ -61,6 +59,7 @@ pub(super) fn render(
 
     // The overview.
     add_summaries(document, found, &lists);
+    log_facts::add(document, &found.facts, limits);
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
     if text.is_by_digest && found.digests.is_empty() {
         document.note("--group-by digest needs TiDB statements; the input has none");
@@ -70,25 +69,24 @@ pub(super) fn render(
         document.table(group_table(text.analysis, top));
     } else if findings.len() > 1 && findings.iter().any(|(finding, _)| start_ns(finding).is_none())
     {
-        document.table(cause_table(&findings, top));
+        document.table(cause_table(&findings, top.min(limits.causes)));
     }
 
     // The findings or, without any, what else the logs have.
-    for finding in findings.iter().take(top) {
-        add_finding(document, *finding, (!text.is_by_digest).then_some(total_ns));
+    let told = told_in_full(&findings, top.min(limits.findings), document.is_verbose());
+    for finding in &told {
+        add_finding(document, *finding, (!text.is_by_digest).then_some(total_ns), limits);
     }
-    if let more @ 1.. = findings.len().saturating_sub(top) {
-        document.blank().paragraph(format!(
-            "{}: --top {}",
-            count(more, "more finding"),
-            top + more
-        ));
+    if let more @ 1.. = findings.len() - told.len() {
+        let top =
+            if findings.len() > top { format!(" --top {}", findings.len()) } else { String::new() };
+        document.blank().paragraph(format!("{}: --verbose{top}", count(more, "more finding")));
     }
     changes::point_to_another(document, &lists);
     if findings.is_empty() {
-        add_occurrences(document, &nodes.occurrences, top);
+        add_occurrences(document, &nodes.occurrences, top.min(limits.context));
     }
-    add_warnings(document, found);
+    log_facts::add_warnings(document, &found.warnings, &found.facts, limits);
 
     // What the input had.
     let sources = &text.analysis.breakdown().input.sources;
@@ -98,17 +96,39 @@ pub(super) fn render(
 
     // Time series have their summary.
     if found.clusters.is_empty() || document.is_verbose() {
-        for line in &nodes.measurements {
+        for line in nodes.measurements.iter().take(limits.context) {
             document.paragraph(format!("metrics of {line}"));
+        }
+        if let more @ 1.. = nodes.measurements.len().saturating_sub(limits.context) {
+            document.paragraph(format!("metrics of {}: --verbose", count(more, "more node")));
         }
     }
     if let slow @ 1.. = found.ordinary.count() {
         let (slow, max) = (count(slow, "slow request"), duration(found.ordinary.most_ns()));
         document.note(format!("no event or metric explains {slow} (max {max}), as in the latency tail of a healthy cluster"));
     }
-    for line in nodes.clock_notes.iter().chain(&found.limits) {
-        document.note(line);
+
+    let notes: Vec<&String> =
+        found.notes.iter().chain(&nodes.clock_notes).chain(&found.limits).collect();
+    for line in notes.iter().take(limits.context) {
+        document.note(*line);
     }
+    if let more @ 1.. = notes.len().saturating_sub(limits.context) {
+        document.note(format!("{}: --verbose", count(more, "more note")));
+    }
+}
+
+/// Returns the findings that get a block. A guess between disk, CPU and network gets one only as the
+/// first finding, since all such guesses have the same evidence and the same next step.
+fn told_in_full<'a>(
+    findings: &[Detailed<'a>],
+    limit: usize,
+    is_verbose: bool,
+) -> Vec<Detailed<'a>> {
+    let is_told = |(index, (_, details)): &(usize, &Detailed<'a>)| {
+        *index == 0 || is_verbose || !details.diagnosis.is_undecided()
+    };
+    findings.iter().enumerate().filter(is_told).map(|(_, finding)| *finding).take(limit).collect()
 }
 
 /// Returns the store that the first finding is about, if that is certain.
@@ -149,11 +169,6 @@ fn noun(kind: RecordKind) -> &'static str {
     }
 }
 
-/// Returns whether a time was logged. Input without timestamps is placed at midnight of today.
-fn is_dated(epoch_ns: u64) -> bool {
-    !epoch_ns.is_multiple_of(DAY_NS)
-}
-
 /// Adds a line and the incidents for each cluster with time series, and a line for the logs and dumps.
 fn add_summaries(document: &mut Document, found: &LogReport, lists: &[IncidentList<'_>]) {
     let has_logs = !found.nodes.is_empty() || found.clusters.is_empty();
@@ -192,33 +207,39 @@ fn summary(found: &LogReport) -> Vec<String> {
         let [p50, p99] = [0.5, 0.99].map(|share| quantile(&found.traced, share));
         fields.push(format!("{} (p50 {p50}, p99 {p99})", count(traced, "traced request")));
     }
+
+    fields.extend(slow_requests(found));
+    fields.push(match found.findings.first().map(|finding| &finding.diagnosis) {
+        Some(first) => format!("cause: {} ({})", first.label(), first.confidence),
+        None => no_findings(has_failed).to_owned(),
+    });
+    fields
+}
+
+/// Returns the numbers of slow and of failed requests, unless the table of operations needs several.
+fn slow_requests(found: &LogReport) -> Vec<String> {
     let requests: Vec<_> =
         found.durations.iter().filter(|(kind, _)| **kind != RecordKind::Event).collect();
+    let slow: u64 = requests.iter().map(|(_, times)| times.count()).sum();
+    let failed = format!("{} failed", found.failed);
+
+    // A caller and its store log the same request, so their counts cannot be added.
+    let programs: BTreeSet<_> =
+        found.facts.bursts.iter().flat_map(|burst| burst.requests.keys()).collect();
     let name = match requests[..] {
-        [] => {
-            fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
-            fields.extend((found.failed > 0).then(|| format!("{} failed", found.failed)));
-            let first = found.findings.first().map(|finding| finding.diagnosis.label());
-            fields.push(
-                first.map_or(no_findings(has_failed).to_owned(), |cause| format!("cause: {cause}")),
-            );
-            return fields;
-        }
+        _ if programs.len() > 1 => return Vec::new(),
+        [] if found.failed > 0 => return vec![failed],
+        [] if found.nodes.is_empty() || !programs.is_empty() => return Vec::new(),
+        [] => return vec!["no slow requests".to_owned()],
         [(kind, _)] => noun(*kind),
         _ => "request",
     };
-    let slow = count(
-        requests.iter().map(|(_, times)| times.count()).sum::<u64>(),
-        &format!("slow {name}"),
-    );
-    fields.push(match (found.digests.len(), found.bursts) {
-        (digests @ 2.., _) => format!("{slow}, {digests} digests"),
-        (_, bursts @ 2..) => format!("{slow} in {bursts} bursts"),
-        _ => slow,
-    });
-    fields.push(format!("{} failed", found.failed));
-    fields.extend(found.findings.is_empty().then(|| no_findings(has_failed).to_owned()));
-    fields
+
+    let slow = count(slow, &format!("slow {name}"));
+    match found.digests.len() {
+        digests @ 2.. => vec![format!("{slow}, {digests} digests"), failed],
+        _ => vec![slow, failed],
+    }
 }
 
 fn total(durations: &Sketch) -> String {
@@ -333,7 +354,12 @@ fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
 }
 
 /// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
-fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_ns: Option<u128>) {
+fn add_finding(
+    document: &mut Document,
+    (finding, details): Detailed<'_>,
+    total_ns: Option<u128>,
+    limits: Limits,
+) {
     let diagnosis = &details.diagnosis;
     let label = format!("cause[{}]", finding.label);
     document.finding(label, format!("{} ({})", finding.headline, finding.confidence)).blank();
@@ -342,7 +368,7 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
         document.blank();
     }
 
-    let rows = if document.is_verbose() { usize::MAX } else { ROWS_MAX };
+    let rows = limits.digests;
     match total_ns.filter(|_| details.digests.iter().any(|digest| !digest.statement.is_empty())) {
         Some(total_ns) => {
             document.table(digest_table(
@@ -356,7 +382,9 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
                 document.detail(format!("{}: --verbose", count(more, "more digest")));
             }
         }
-        None if details.count > 1 => drop(document.table(duration_table(&details.durations))),
+        None if details.count > 1 && document.is_verbose() => {
+            document.table(duration_table(&details.durations));
+        }
         None => {}
     }
     document.blank();
@@ -372,24 +400,44 @@ fn add_finding(document: &mut Document, (finding, details): Detailed<'_>, total_
         !finding.changes.is_empty()
             && diagnosis.incident.iter().any(|incident| incident.evidence.contains(cited))
     };
-    let lines: Vec<Evidence> =
-        diagnosis.evidence.iter().filter(|cited| !is_in_table(cited)).cloned().collect();
+    let lines = diagnosis.evidence.iter().filter(|cited| !is_in_table(cited));
+    let lines: Vec<Evidence> = lines.take(limits.evidence.saturating_add(1)).cloned().collect();
     document.table(evidence_table(&lines, is_dated));
     if let Some(example) = example {
         document.example("more", example.trace_id);
     }
     document.blank();
-    let alternatives = diagnosis.alternatives.iter().map(ToString::to_string);
-    for text in diagnosis.notes.iter().cloned().chain(alternatives) {
-        document.note(text);
-    }
-    if let Some(incident) = finding.measured.as_ref().filter(|_| document.is_verbose()) {
-        for line in incident.tests() {
-            document.note(line);
-        }
-    }
+    add_notes(document, (finding, details), limits);
     for text in &finding.help {
         document.help(text);
+    }
+}
+
+/// Adds the reasoning of a finding and its alternatives; with `--verbose`, also its tests.
+fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: Limits) {
+    let diagnosis = &details.diagnosis;
+    for text in diagnosis.notes.iter().take(limits.evidence) {
+        document.note(text);
+    }
+
+    // The advice of a guess has the one metric that decides between its alternatives.
+    if diagnosis.is_undecided() && !document.is_verbose() {
+        let causes: Vec<&str> =
+            diagnosis.alternatives.iter().map(|other| other.cause.as_str()).collect();
+        if !causes.is_empty() {
+            document.note(format!("also possible: {}", causes.join(", ")));
+        }
+        return;
+    }
+    for alternative in &diagnosis.alternatives {
+        document.note(alternative.to_string());
+    }
+
+    let measured = finding.measured.iter().flat_map(|incident| incident.tests());
+    let tests: Vec<String> =
+        measured.chain(diagnosis.tests()).filter(|_| document.is_verbose()).collect();
+    for line in tests {
+        document.note(line);
     }
 }
 
@@ -456,29 +504,5 @@ fn add_occurrences(document: &mut Document, occurrences: &[Occurrence], top: usi
     }
     if !occurrences.is_empty() {
         document.heading("events that can delay requests:").table(table);
-    }
-}
-
-fn add_warnings(document: &mut Document, found: &LogReport) {
-    // Beside findings they are context, and otherwise all that the log has. Errors are always listed.
-    let rows = match (document.is_verbose(), found.findings.is_empty()) {
-        (true, _) => usize::MAX,
-        (false, true) => 4 * ROWS_MAX,
-        (false, false) => ROWS_MAX,
-    };
-    let rows = rows.max(found.warnings.iter().filter(|group| group.is_error).count());
-    let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
-    for group in found.warnings.iter().take(rows) {
-        let (from_ns, to_ns) = group.period_ns;
-        let time = if is_dated(from_ns) { time_range(from_ns, to_ns) } else { "-".to_owned() };
-        let location = group.first.location();
-        let file = location.rsplit('/').next().unwrap_or_default();
-        table.row([&group.count.to_string(), &time, file, &group.template]);
-    }
-    if !found.warnings.is_empty() {
-        document.heading("unrecognized warnings and errors:").table(table);
-    }
-    if let more @ 1.. = found.warnings.len().saturating_sub(rows) {
-        document.detail(format!("{}: --verbose", count(more, "more message")));
     }
 }

@@ -5,6 +5,8 @@ pub mod caveats;
 mod changes;
 mod details;
 pub mod findings;
+mod limits;
+mod log_facts;
 mod logs;
 mod sources;
 
@@ -14,11 +16,13 @@ use raftlens_model::sorting::Order as _;
 
 use crate::analysis::Analysis;
 use crate::analysis::breakdown::{Breakdown, StoreBreakdown};
+use crate::analysis::options::Options;
 use crate::results::budget::{Budget, BudgetRow, Population};
 use crate::results::figures::{count, duration};
 use crate::results::finding::Finding;
 use crate::results::tables::GroupBy;
 use crate::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
+use limits::{Limits, SCREEN_LINES};
 
 /// Rows of a budget without `--verbose`, so that the report fits a terminal of 24 lines.
 const BRIEF_ROWS: usize = 4;
@@ -80,11 +84,52 @@ impl Text<'_> {
             match section {
                 Section::Store => self.store(document, &found),
                 Section::Requests => self.requests(document, &found),
-                Section::Logs => self.logs(document, &found),
+                Section::Logs => self.logs(document, &found, self.limits(document, &found)),
             }
             document.blank();
         }
+        self.closing_notes(document);
 
+        // Even the tightest limits leave the length of a name or a headline to the input.
+        let has_only_logs = self.analysis.logs().is_some()
+            && report.budgets.iter().all(|budget| self.is_logged(budget));
+        if has_only_logs && self.is_one_screen(document) {
+            document.truncate(SCREEN_LINES);
+        }
+    }
+
+    /// Returns whether the user asked for nothing beyond the default report.
+    fn is_one_screen(&self, document: &Document) -> bool {
+        let options = self.analysis.options();
+        let has_tables = self.is_by_digest || self.has_totals || options.group_by != GroupBy::Cause;
+        !document.is_verbose()
+            && !has_tables
+            && options.top <= Options::default().top
+            && options.what_if.is_empty()
+    }
+
+    /// Returns the widest limits with which the section on logs fits one screen.
+    fn limits(&self, document: &Document, found: &[&Finding]) -> Limits {
+        if !self.is_one_screen(document) || self.analysis.logs().is_none() {
+            return if document.is_verbose() { Limits::NONE } else { Limits::DEFAULT };
+        }
+
+        let fits = |limits: &Limits| {
+            let mut draft = document.draft();
+            self.logs(&mut draft, found, *limits);
+            self.closing_notes(draft.blank());
+            draft.line_count() <= SCREEN_LINES
+        };
+        Limits::tightening().find(fits).or(Limits::tightening().last()).unwrap_or(Limits::DEFAULT)
+    }
+
+    fn is_logged(&self, budget: &Budget) -> bool {
+        budget.population != Population::Requests
+            && self.figures(budget).logged as u64 == budget.requests
+    }
+
+    fn closing_notes(&self, document: &mut Document) {
+        let report = self.analysis.report();
         self.repairs(document);
         caveats::gaps(document, &report.gaps);
         caveats::clock_skew(document, &self.analysis.breakdown().input.clocks);
@@ -123,15 +168,15 @@ impl Text<'_> {
     fn store_budgets(&self, section: Section) -> Vec<&Budget> {
         let mut budgets: Vec<&Budget> = self.analysis.report().budgets.iter().collect();
         budgets.retain(|budget| {
-            let is_logged = self.figures(budget).logged as u64 == budget.requests;
-            budget.population != Population::Requests && is_logged == (section == Section::Logs)
+            budget.population != Population::Requests
+                && self.is_logged(budget) == (section == Section::Logs)
         });
         budgets.order_by_key(|budget| budget.rows.iter().all(|row| !row.findings.contains(&0)));
         budgets
     }
 
     /// Adds the section on logs and metrics.
-    fn logs(&self, document: &mut Document, found: &[&Finding]) {
+    fn logs(&self, document: &mut Document, found: &[&Finding], limits: Limits) {
         let Some(logged) = self.analysis.logs() else { return };
 
         // Beside the findings in traces, logs that explain nothing are worth only a note.
@@ -144,10 +189,10 @@ impl Text<'_> {
             return logs::notes(document, logged, found);
         }
 
-        logs::render(document, self, logged, found);
+        logs::render(document, self, logged, found, limits);
         let budgets = self.store_budgets(Section::Logs);
         for budget in &budgets {
-            if budget.rows.len() > 1 || document.is_verbose() {
+            if budget.rows.len() > 1 && limits.has_budgets || document.is_verbose() {
                 document.heading(format!(
                     "where the time of {} went:",
                     count(budget.requests, budget::noun(budget.population))

@@ -108,8 +108,9 @@ storage/store.go:3919
 [n2,hb] slow heartbeat took 4.5s
 storage/node_liveness.go:501
 ",
-        "poller_busy",
-        &["line 2: slow raft loop"],
+        // An iteration of 0.7 s is too short to explain 4.5 s.
+        "quorum_slow",
+        &["line 5: took 4.50 s"],
     ),
     // A server answers such requests by itself.
     (

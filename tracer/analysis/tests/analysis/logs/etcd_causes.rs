@@ -126,7 +126,8 @@ fn a_single_warning_gives_the_key_count() {
 #[test]
 fn a_write_logged_in_several_lines_counts_once() {
     let explained = explain("leases-time-out.log");
-    assert_eq!((explained.writes.count(), explained.writes.failed()), (3, 3));
+    // All took 7 s, but the lines of two do not say whether they were answered.
+    assert_eq!((explained.writes.count(), explained.writes.failed()), (3, 1));
     let explained = explain("two-of-three-dead.log");
     assert_eq!((explained.reads.count(), explained.reads.failed()), (1, 1));
 }

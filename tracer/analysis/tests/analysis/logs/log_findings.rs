@@ -71,11 +71,6 @@ fn events_without_a_request_are_findings() {
             "transaction 991",
         ),
         (
-            r#"[endpoint.rs:9] ["the max gap of follower safe-ts is large"] [gap=41000ms] [region_id=55]"#,
-            "confirmed apply_lag_replica",
-            "41.0 s",
-        ),
-        (
             r#"[backoff.go:9] ["txnLock backoffer.maxSleep 20000ms is exceeded, errors:\nlock_version:991"]"#,
             "confirmed lock_wait",
             "transaction 991",

@@ -92,6 +92,19 @@ pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     Err(unsupported::why(&beginning))
 }
 
+/// Returns whether `prefix`, which is of this kind, has JSON lines without trace IDs in the envelope of
+/// a container runtime.
+pub(crate) fn is_access_log(kind: &Kind, prefix: &[u8]) -> bool {
+    let has = |text: &str| memchr::memmem::find(prefix, text.as_bytes()).is_some();
+    let has_trace_ids =
+        ["trace_id", "traceId", "traceID", "TraceId", "TraceID"].into_iter().any(has);
+
+    kind.name == embedded::EMBEDDED
+        && [" stdout F {", " stderr F {"].into_iter().any(has)
+        && !has_trace_ids
+        && embedded::first_document(prefix).is_some_and(|(_, inner)| inner.name == GENERIC)
+}
+
 /// Returns whether a longer `prefix` may identify the format.
 pub(crate) fn is_open(prefix: &[u8]) -> bool {
     InputPrefix::new(prefix).is_open()

@@ -321,9 +321,17 @@ impl<R: BufRead> SpanStream<R> {
         std::ptr::eq(self.kind, &detect::INFERRED)
     }
 
+    /// Returns whether the input is a pod's access log: its lines have durations, but no trace IDs. In
+    /// a bundle, that is an unrelated program. Call it before the first batch.
+    #[doc(hidden)]
+    pub fn is_access_log(&mut self) -> bool {
+        detect::is_access_log(self.kind, self.window.rest())
+    }
+
     /// Returns whether the input is recognized without inference. Call it before the first batch.
     fn has_known_kind(&mut self) -> bool {
-        !self.is_inferred() || detect::known_kind(self.window.rest()).is_ok()
+        let is_known = !self.is_inferred() || detect::known_kind(self.window.rest()).is_ok();
+        is_known && !self.is_access_log()
     }
 
     /// Parses OTLP JSON lines, Jaeger and Zipkin lists and Chrome events in parallel, with up to 64

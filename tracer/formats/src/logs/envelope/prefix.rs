@@ -7,6 +7,7 @@
 //! | `TIME stdout F ` | containerd, CRI-O |
 //! | `TIME {pod="POD"} ` | `logcli` |
 //! | `TIME HOST PROGRAM[12]: ` | journald, syslog |
+//! | `Okt 07 09:15:10 HOST PROGRAM[12]: ` | journald, in any language |
 //! | `<30>1 TIME HOST PROGRAM 12 - - ` | syslog after RFC 5424 |
 //! | `TIME ` | `--timestamps`, CI systems |
 //! | `NAMESPACE POD CONTAINER `, `TIME STREAM `, `HOST: ` | stern, `aws logs tail`, `talosctl`, `pdsh` |
@@ -64,7 +65,9 @@ impl Prefixes {
         if let Some(prefix) = of_kubectl(line).or_else(|| of_compose(line)).or_else(of_protocol) {
             return Some(prefix);
         }
-        let Some((time, rest)) = split_time(line, year) else { return self.of_names(line) };
+        let Some((time, rest)) = split_time(line, year) else {
+            return of_translated_journal(line).or_else(|| self.of_names(line));
+        };
 
         let prefix = of_runtime(rest)
             .or_else(|| of_label_set(rest))
@@ -116,6 +119,7 @@ impl Prefixes {
 /// Returns whether a line begins with the name of a source.
 pub(super) fn has_source(line: &str) -> bool {
     of_kubectl(line).or_else(|| of_compose(line)).or_else(|| of_syslog_protocol(line, 0)).is_some()
+        || of_translated_journal(line).is_some()
         || Prefixes::default().of_names(line).is_some()
 }
 
@@ -238,6 +242,25 @@ fn of_syslog(text: &str) -> Option<Prefix<'_>> {
     let labels =
         Labels { host: host.to_owned(), container: program.to_owned(), ..Labels::default() };
     Some(Prefix { labels, rest, ..Prefix::default() })
+}
+
+/// Parses a line of `journalctl`, which writes the month in the user's language. The time is left to
+/// the program's own text.
+fn of_translated_journal(line: &str) -> Option<Prefix<'_>> {
+    /// The longest abbreviation of a month in glibc's locales is within this many bytes.
+    const MONTH_BYTES_MAX: usize = 32;
+
+    // Japanese pads the number of the month with a space.
+    let (month, rest) = line.trim_start_matches(' ').split_once(' ')?;
+    let (day, rest) = rest.trim_start_matches(' ').split_once(' ')?;
+    let (clock, rest) = rest.split_once(' ')?;
+
+    let is_day = day.len() <= 2 && day.parse::<u8>().is_ok();
+    let is_clock = matches!(clock.as_bytes(), [_, _, b':', _, _, b':', _, _, ..]);
+    if month.len() > MONTH_BYTES_MAX || !is_day || !is_clock {
+        return None;
+    }
+    of_syslog(rest)
 }
 
 /// Parses the header of RFC 5424, or only the priority before the older header of RFC 3164.

@@ -1,9 +1,12 @@
-//! The section headers of `kubectl cluster-info dump`, `minikube logs`, and `tail` of several files.
+//! The section headers of `kubectl cluster-info dump`, `minikube logs`, and of files that were concatenated.
 
 use super::labels::Labels;
 
 const START: &str = "==== START logs for container ";
 const END: &str = "==== END logs for container ";
+
+/// The characters with which scripts frame a heading.
+const RULES: [char; 4] = ['=', '-', '#', '*'];
 
 /// The part of a dump that has the log of one source.
 #[derive(Clone, Debug, Default)]
@@ -20,14 +23,14 @@ impl Section {
         let line = line.trim_ascii();
         let (line, has_bullets) =
             line.strip_prefix("* ").map_or((line, false), |rest| (rest, true));
-        if !line.starts_with("==") {
+        if !line.starts_with(RULES) {
             return None;
         }
         if line.starts_with(END) {
             return Some(Section::default());
         }
 
-        let labels = of_container(line).or_else(|| of_title(line))?;
+        let labels = of_container(line).or_else(|| of_title(line)).or_else(|| of_heading(line))?;
         Some(Section { labels, has_bullets })
     }
 }
@@ -55,6 +58,20 @@ fn of_title(line: &str) -> Option<Labels> {
         None if title.contains(['.', '/']) => labels.add_path(title),
         None => title.clone_into(&mut labels.container),
     }
+    Some(labels)
+}
+
+/// Parses the path of a log between two rules: `=== /data/tikv-20160/log/tikv.log ===`.
+fn of_heading(line: &str) -> Option<Labels> {
+    let path = line.trim_matches(RULES).strip_prefix(' ')?.strip_suffix(' ')?;
+    let is_log = path.contains(".log") && !path.contains(' ');
+    if !is_log || !line.ends_with(RULES) {
+        return None;
+    }
+
+    // A directory called `log` does not tell two nodes apart, and the one above it does.
+    let mut labels = Labels::default();
+    labels.add_path(&path.replace("/log/", "/").replace("/logs/", "/"));
     Some(labels)
 }
 

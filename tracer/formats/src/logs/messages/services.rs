@@ -1,7 +1,10 @@
-//! The service names that no message table defines, and their rank.
+//! The service names that the readers treat specially, and their rank.
 
 use super::matcher::KUBERNETES;
 
+/// The service names of etcd, and of TiDB's Placement Driver, which embeds it.
+pub(crate) const ETCD: &str = "etcd";
+pub(crate) const PD: &str = "PD";
 /// The service name of a log that no message table knows.
 pub const UNKNOWN_PROGRAM: &str = "unknown";
 /// The service name of a controller, a kubelet or another program that calls the API server.

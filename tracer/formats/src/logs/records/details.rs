@@ -40,6 +40,8 @@ pub const AUTHENTICATION: &str = "authentication";
 
 /// The tag of unrecognized lines whose level is error or higher.
 pub const ERROR_LEVEL: &str = "error";
+/// The tag of an event whose line is also a request.
+pub const IMPLIED: &str = "implied by a request";
 /// The peer of an event that is about the node that logged it.
 pub const SELF: &str = "self";
 /// The text between the path of a request and its client's address.

@@ -5,7 +5,7 @@ use super::attributes::{RELEASES, resource, text};
 use super::details::UNIDENTIFIED_MEMBER;
 use super::node::Node;
 use crate::logs::messages::schema::Store;
-use crate::logs::messages::services::rank;
+use crate::logs::messages::services::{ETCD, PD, rank};
 use raftlens_model::TraceSet;
 
 /// Maximum number of nodes per source. Further ones are merged, since their ids must change for
@@ -144,7 +144,7 @@ impl Nodes {
         let node = &mut self.nodes[self.current];
         let known = &mut node.identity;
         // etcd and TiKV share some messages of their Raft libraries.
-        let is_shared = known.service == "etcd" && author.service == "TiKV";
+        let is_shared = matches!(known.service, ETCD | PD) && author.service == "TiKV";
         if rank(author.service) > rank(known.service) {
             (known.frozen, known.resource) = (None, None);
         }
@@ -175,7 +175,11 @@ impl Nodes {
         // An earlier member returns while time goes on. Every line of a Raft library has an id.
         let last_ns = self.nodes[self.current].last_ns();
         let goes_on = author.at_ns.is_some_and(|ns| ns.saturating_add(REWIND_NS) >= last_ns);
-        if found != self.current && goes_on && author.service == "etcd" && !self.is_one_process {
+        if found != self.current
+            && goes_on
+            && matches!(author.service, ETCD | PD)
+            && !self.is_one_process
+        {
             self.note_interleaving();
         }
         Some(found)

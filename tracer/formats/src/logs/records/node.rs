@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 
-use super::details::SELF;
+use super::details::{IMPLIED, SELF};
 use super::identity::Identity;
 use super::request::{Request, Round};
 use super::spans;
@@ -16,6 +16,8 @@ use raftlens_model::TraceSet;
 
 /// Time in nanoseconds after a request's end by which all of its lines have been read.
 const SETTLED_NS: u64 = 1_000_000_000;
+/// Two lines that give starts within this many nanoseconds are of one request: etcd takes each start anew.
+const SAME_START_NS: u64 = 100_000;
 /// Maximum number of buffered requests and ReadIndex rounds.
 const KEPT_MAX: usize = 4_096;
 /// Limit for the events that wait for a repetition. Each line scans them, and TiKV may log one for
@@ -316,7 +318,7 @@ impl Node {
         let is_slow_apply = request.kind == Kind::Apply && !request.is_expensive(store);
         let slow_apply = is_slow_apply.then_some(Happening::SlowApply.into());
         if let Some(event) = request.implied_event(store).or(slow_apply) {
-            self.add_event(event, entry, values, traces);
+            self.add_event(event, &Entry { tag: Some(IMPLIED), ..*entry }, values, traces);
         }
         self.request(request);
     }
@@ -324,8 +326,21 @@ impl Node {
     /// Adds a request, merging it if another line describes the same one.
     fn request(&mut self, request: Request) {
         self.has_reads |= request.kind == Kind::Read;
-        let mut earlier = self.requests.iter_mut().rev();
-        match earlier.find(|earlier| earlier.is_same(&request)) {
+
+        // Of several concurrent requests that fit, it is the one that began with it.
+        let gap_ns = |earlier: &Request| earlier.start_ns.abs_diff(request.start_ns);
+        let mut nearest: Option<&mut Request> = None;
+        for earlier in self.requests.iter_mut().rev().filter(|earlier| earlier.is_same(&request)) {
+            let is_exact = gap_ns(earlier) <= SAME_START_NS;
+            if nearest.as_ref().is_none_or(|nearest| gap_ns(earlier) < gap_ns(nearest)) {
+                nearest = Some(earlier);
+            }
+            if is_exact {
+                break;
+            }
+        }
+
+        match nearest {
             Some(earlier) => earlier.merge(request),
             None => self.requests.push_back(request),
         }

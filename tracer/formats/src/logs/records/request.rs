@@ -16,8 +16,8 @@ use raftlens_model::{Attribute, StoreStep};
 const SAME_NS: u64 = 5_000_000;
 /// Extra nanoseconds that the RPC handler may measure for a request, until the response is sent.
 const RPC_OVERHEAD_NS: u64 = 50_000_000;
-/// etcd's request timeout in nanoseconds. A request that took this long has failed.
-const REQUEST_TIMEOUT_NS: u64 = 7_000_000_000;
+/// The most nanoseconds between two lines of one request: `node.rs` waits no longer for the second.
+const STALL_NS: u64 = 1_000_000_000;
 /// Maximum length of the request text that is kept, in bytes.
 const TEXT_BYTES_MAX: usize = 400;
 
@@ -138,8 +138,8 @@ impl Request {
         let end_ns = entry.at_ns;
         let start_ns =
             values.get(Field::Start).and_then(moment_ns).unwrap_or(end_ns.saturating_sub(took_ns));
-        // Every response has a header, so an empty one is a failure.
-        let has_failed = bytes == 0 || took_ns >= REQUEST_TIMEOUT_NS;
+        // Every response has a header, so an empty one is a failure. -1 means that it was not measured.
+        let has_failed = bytes == 0;
         let bytes = u64::try_from(bytes).ok().filter(|bytes| *bytes > 0);
         Some(Request {
             kind: known.map_or(Kind::Write, |known| known.kind),
@@ -148,7 +148,7 @@ impl Request {
             end_ns: start_ns.saturating_add(took_ns),
             lines: vec![entry.line],
             request,
-            error: has_failed.then(|| "no answer".to_owned()),
+            error: has_failed.then(|| "no response".to_owned()),
             numbers: bytes
                 .map(|bytes| super::attributes::number("response.bytes", bytes))
                 .into_iter()
@@ -266,25 +266,40 @@ impl Request {
         match (self.kind, other.kind) {
             (Kind::Write, Kind::Apply) => self.has_applied(other, about),
             (Kind::Apply, Kind::Write) => other.has_applied(self, about),
-            (one, two) if one == two => {
-                let took = |request: &Request| request.end_ns.saturating_sub(request.start_ns);
-                let apart_ns = self.end_ns.abs_diff(other.end_ns);
-                let has_rpc_stats =
-                    (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
-                let begins_with = self.start_ns.abs_diff(other.start_ns) <= about;
-                let has_other_key = self.key().zip(other.key()).is_some_and(|(a, b)| a != b);
-                !has_other_key && took(self).abs_diff(took(other)) <= SAME_NS && apart_ns <= about
-                    || has_rpc_stats
-                        && begins_with
-                        && apart_ns <= about.saturating_add(RPC_OVERHEAD_NS)
-            }
+            (one, two) if one == two => self.is_same_call(other, about),
             _ => false,
         }
     }
 
+    /// Returns whether two lines of one kind of request agree, within `about` nanoseconds.
+    fn is_same_call(&self, other: &Request, about: u64) -> bool {
+        let is_same_key = self.key().zip(other.key()).map(|(one, two)| one == two);
+        if is_same_key == Some(false) {
+            return false;
+        }
+
+        // Each line measures until it is written, which on a stalled member is long after the previous one.
+        let start_gap_ns = self.start_ns.abs_diff(other.start_ns);
+        let end_gap_ns = self.end_ns.abs_diff(other.end_ns);
+        let is_as_long = self.took_ns().abs_diff(other.took_ns()) <= SAME_NS;
+        if is_same_key == Some(true) && start_gap_ns <= about {
+            return end_gap_ns <= about.saturating_add(STALL_NS);
+        }
+
+        let has_rpc_stats = (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
+        is_as_long && end_gap_ns <= about
+            || has_rpc_stats
+                && start_gap_ns <= about
+                && end_gap_ns <= about.saturating_add(RPC_OVERHEAD_NS)
+    }
+
+    fn took_ns(&self) -> u64 {
+        self.end_ns.saturating_sub(self.start_ns)
+    }
+
     /// Returns the first key of an etcd range request, unless its lines would escape it differently.
     fn key(&self) -> Option<&str> {
-        let text = self.request.as_deref()?;
+        let text = self.request.as_deref().filter(|text| !text.contains(" value_size:"))?;
         let between = |start, end| Some(text.strip_prefix(start)?.split_once(end)?.0);
         let key = between("key:\"", "\"").or_else(|| between("{range_begin:", "; "))?;
         key.bytes()

@@ -9,7 +9,7 @@ use crate::logs::kubernetes::audit::{Audit, Outcome};
 use crate::logs::kubernetes::traces::{self as kube_traces, Header, Traces};
 use crate::logs::messages::matcher::{KUBERNETES, Pattern, StoreMatcher};
 use crate::logs::messages::schema::{ErrorTag, EventKind, Field, MessageKind, Store};
-use crate::logs::messages::services::KUBERNETES_CLIENT;
+use crate::logs::messages::services::{ETCD, KUBERNETES_CLIENT};
 use crate::logs::messages::template::Values;
 use crate::logs::records::details;
 use crate::logs::records::identity::{Author, Identity, Nodes};
@@ -93,7 +93,7 @@ impl Dispatcher {
         let bracketed = match &line.body {
             Body::Text(text) if store.is_bracketed => Some(brackets::fields(text)?),
             // PD embeds etcd and logs its messages in PD's own format.
-            Body::Text(text) if text.starts_with('[') && store.name == "etcd" => {
+            Body::Text(text) if text.starts_with('[') && store.name == ETCD => {
                 brackets::fields(text)
             }
             _ => None,
@@ -139,8 +139,12 @@ impl Dispatcher {
         if store.name == KUBERNETES && matches!(pattern.kind, MessageKind::Request(_)) {
             self.program.role = Role::ApiServer;
         }
+        let service = match bracketed {
+            Some(_) => self.program.bracketed_service(store, text),
+            None => self.program.service_for(store, pattern.message.is_of_client),
+        };
         let node = self.nodes.identify(Author {
-            service: self.program.service_for(store, pattern.message.is_of_client),
+            service,
             member: values.get(Field::Member),
             name: values.get(Field::Name),
             at_ns: log_time.map(|log_time| log_time.ns),
@@ -334,6 +338,8 @@ impl Dispatcher {
             }
             service => service.or(self.has_trace_lines.then_some(KUBERNETES)),
         };
+
+        // Without a known message or a timestamp, a text only mentions a program, as a process list does.
         let mut unnamed = service.map(|service| Identity::new(service, None));
         let last_ns = range_ns.1.or(range_ns.0).unwrap_or(self.day_ns);
         if let Some(identity) = self.nodes.only() {
@@ -345,6 +351,7 @@ impl Dispatcher {
             && self.nodes.is_empty()
             && !self.has_statements
             && !self.traces.has_emitted
+            && range_ns != (None, None)
         {
             let first_ns = range_ns.0.unwrap_or(last_ns).min(last_ns);
             spans::event(identity, &NodeEvent::new(Happening::Log, (first_ns, last_ns), 1), traces);

@@ -4,4 +4,5 @@ pub(crate) mod dispatch;
 pub(crate) mod line_times;
 pub(crate) mod program;
 pub(crate) mod reader;
+mod templates;
 pub(crate) mod warnings;

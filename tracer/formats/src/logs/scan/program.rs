@@ -7,7 +7,9 @@ use super::warnings::Warnings;
 use crate::logs::envelope::begins_record;
 use crate::logs::messages::matcher::{KUBERNETES, Matcher, store_by_signature};
 use crate::logs::messages::schema::Store;
-use crate::logs::messages::services::{EXTENSION_API_SERVER, KUBERNETES_CLIENT, UNKNOWN_PROGRAM};
+use crate::logs::messages::services::{
+    ETCD, EXTENSION_API_SERVER, KUBERNETES_CLIENT, PD, UNKNOWN_PROGRAM,
+};
 use crate::logs::metrics;
 use crate::logs::syntax::brackets;
 use crate::logs::syntax::klog;
@@ -108,6 +110,16 @@ impl Program {
     /// Returns the service name for a message of `store`'s table.
     pub(crate) fn service_for(&self, store: &'static Store, is_of_client: bool) -> &'static str {
         if store.name == KUBERNETES { self.kubernetes_service(is_of_client) } else { &store.name }
+    }
+
+    /// Returns the service name for a line in the format of TiDB, which has a message of `store`'s table.
+    pub(crate) fn bracketed_service(&self, store: &'static Store, line: &str) -> &'static str {
+        match (&*store.name, self.service) {
+            (ETCD, _) => PD,
+            // Programs in Go quote the errors of TiKV, and PD's Raft library has the same messages.
+            ("TiKV", Some(own @ ("TiDB" | PD))) if line.contains(".go:") => own,
+            _ => &store.name,
+        }
     }
 
     fn kubernetes_service(&self, is_of_client: bool) -> &'static str {

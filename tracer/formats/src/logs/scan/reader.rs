@@ -184,7 +184,7 @@ impl LogReader {
         line.log_time = line.log_time.or_else(|| self.times.of(number));
         if line.log_time.is_none() && !line::starts_with_timestamp(bytes, year) {
             let before = if before.is_empty() { &self.previous_line } else { before };
-            line.log_time = line::previous_line_timestamp(before, year);
+            line.log_time = line::timestamp_of_message(before, year);
         }
 
         let has_duration = self.dispatcher.take(known, &line, number, traces);

@@ -179,6 +179,15 @@ pub(crate) fn previous_line_timestamp(before: &[u8], year: u64) -> Option<LogTim
     of_record.or_else(|| last_timestamp(&line, year))
 }
 
+/// Returns the timestamp of a message that began in the last lines of `before`.
+pub(crate) fn timestamp_of_message(before: &[u8], year: u64) -> Option<LogTime> {
+    /// gRPC spreads an address over eight lines, and few messages have more.
+    const LINES_MAX: usize = 20;
+
+    let lines = before.strip_suffix(b"\n").unwrap_or(before).rsplit(|byte| *byte == b'\n');
+    lines.take(LINES_MAX).find_map(|line| previous_line_timestamp(line, year))
+}
+
 /// Returns the part of the last line of `lines` that may hold its timestamp.
 pub(crate) fn start_of_last(lines: &[u8]) -> &[u8] {
     let lines = lines.strip_suffix(b"\n").unwrap_or(lines);

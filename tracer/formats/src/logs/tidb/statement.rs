@@ -160,7 +160,11 @@ impl<'a> PhaseBuilder<'a, '_> {
     fn before_reading(&mut self) {
         let record = self.record;
         let add = |all: &mut Self, step, field, evidence| all.add(step, record.ns(field), evidence);
-        add(self, StoreStep::Timestamp, Field::Timestamp, &[("Wait_TS", Field::Timestamp)]);
+
+        // TiDB repeats the wait of a transaction's first statement in its later ones, however short.
+        if record.ns(Field::Timestamp) <= record.ns(Field::Took) {
+            add(self, StoreStep::Timestamp, Field::Timestamp, &[("Wait_TS", Field::Timestamp)]);
+        }
         add(self, StoreStep::Memory, Field::MemoryWait, &[("Mem_arbitration", Field::MemoryWait)]);
         if self.concurrent_throttling_ns() == 0 {
             add(self, StoreStep::Limited, Field::Limited, THROTTLED);

@@ -8,6 +8,7 @@ use raftlens_model::{Happening, WaitState};
 use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
+use crate::detect::logs::trial::Claim;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
@@ -39,14 +40,10 @@ impl Case<'_> {
         self.window.wider(6 * NEAR_NS, 6 * NEAR_NS)
     }
 
-    /// A needed member logged slow fsyncs during the request. Any may be, if the leader is unknown.
+    /// A member logged slow fsyncs during the request.
     pub(super) fn slow_fsync(&self) -> Option<Diagnosis> {
-        self.needed().find_map(|node| self.slow_fsync_on(node)).or_else(|| {
-            let mut others = self
-                .candidates(Happening::SlowSync)
-                .filter(|_| self.leader.is_none() && self.leader_id.is_none());
-            Some(others.find_map(|node| self.slow_fsync_on(node))?.at_most(Confidence::Likely))
-        })
+        let mut nodes = self.leader.into_iter().chain(self.candidates(Happening::SlowSync));
+        nodes.find_map(|node| self.slow_fsync_on(node))
     }
 
     pub(super) fn own_slow_fsync(&self) -> Option<Diagnosis> {
@@ -54,11 +51,15 @@ impl Case<'_> {
     }
 
     fn slow_fsync_on(&self, node: &NodeLog) -> Option<Diagnosis> {
-        let event = self.dominant(node, Happening::SlowSync)?;
+        let Claim { event, outcomes } = self.claim(node, Happening::SlowSync)?;
         let mut around = node.during(Happening::SlowSync, self.node, self.minute_around());
         let is_repeated = around.nth(REPEATED_FSYNCS - 1).is_some();
         let confidence = if is_repeated { Confidence::Confirmed } else { Confidence::Likely };
-        Some(self.slow_disk_on(node, confidence).cite([self.cite(node, event, "slow fsync")]))
+        Some(
+            self.slow_disk_on(node, confidence)
+                .cite([self.cite(node, event, "slow fsync")])
+                .tested(outcomes),
+        )
     }
 
     /// A needed member logged a slow fsync shortly before or after the request.
@@ -70,11 +71,23 @@ impl Case<'_> {
         })
     }
 
+    /// The serving member logged slow fsyncs around the request, so its apply lag is a symptom of that.
+    pub(super) fn fsyncs_around(&self) -> Option<Diagnosis> {
+        let around = self.minute_around();
+        let line =
+            self.cite_longest(self.node, Happening::SlowSync, around, "slow fsync nearby")?;
+
+        let is_repeated =
+            self.node.during(Happening::SlowSync, self.node, around).count() >= REPEATED_FSYNCS;
+        let confidence = if is_repeated { Confidence::Likely } else { Confidence::Possible };
+        Some(self.slow_disk_on(self.node, confidence).cite([line]))
+    }
+
     /// The leader sent no heartbeat during much of the request.
     pub(super) fn late_heartbeat(&self) -> Option<Diagnosis> {
         let leader = self.leader?;
-        if let Some(late) = self.dominant(leader, Happening::LateHeartbeat) {
-            return Some(self.disk_or_stall(leader, late));
+        if let Some(Claim { event, outcomes }) = self.claim(leader, Happening::LateHeartbeat) {
+            return Some(self.disk_or_stall(leader, event).tested(outcomes));
         }
         // Requests that piled up during a gap are served right after it.
         let late = self.longest(
@@ -144,7 +157,7 @@ impl Case<'_> {
         let is_alone = self.logs.others(&leader.name).next().is_none();
         let diagnosis =
             if is_alone { disk(Confidence::Possible) } else { stall(Confidence::Possible) };
-        diagnosis.note("the log cannot tell a paused process from an fsync below 1 s; pass the leader's /metrics to decide")
+        diagnosis.note(UNLOGGED_FSYNCS)
     }
 
     /// Returns the distinct heartbeat gaps near the request, in order.
@@ -181,7 +194,7 @@ impl Case<'_> {
         let note = format!(
             "the apply lag was only {behind}, so apply was probably blocked by a backend commit"
         );
-        Some(self.slow_disk_on(self.node, Confidence::Likely).note(note).note(UNLOGGED_FSYNCS))
+        Some(self.slow_disk_on(self.node, Confidence::Possible).note(note).note(UNLOGGED_FSYNCS))
     }
 
     /// In a single-member cluster, a quorum wait is a wait for the disk.
@@ -195,14 +208,12 @@ impl Case<'_> {
 
         // Without steps, only a log from the start on shows that there never was a peer.
         let has_start = !self.node.all(EventKind::STARTUP).is_empty();
-        let diagnosis = if self.waits_for_quorum() {
-            self.slow_disk_on(self.node, Confidence::Likely)
-        } else if has_start && self.is_mostly(&[WaitState::Unattributed]) {
-            let summary = format!("{} waited for its own disk or CPU", self.name(self.node));
-            Diagnosis { summary, ..self.slow_disk_on(self.node, Confidence::Possible) }
-        } else {
+        if !self.waits_for_quorum() && !(has_start && self.is_mostly(&[WaitState::Unattributed])) {
             return None;
-        };
+        }
+
+        let summary = format!("{} waited for its own disk or CPU", self.name(self.node));
+        let diagnosis = Diagnosis { summary, ..self.slow_disk_on(self.node, Confidence::Possible) };
         Some(
             diagnosis
                 .note("it is the only member, so there is no network wait")

@@ -6,6 +6,7 @@ use raftlens_model::{Happening, WaitState};
 use super::{Case, MOMENT_NS, NEAR_NS};
 use crate::detect::logs::events::{Event, Window};
 use crate::detect::logs::node_log::NodeLog;
+use crate::detect::logs::trial::Claim;
 use crate::detect::logs::waits_of_node::Waits;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -71,9 +72,9 @@ impl Case<'_> {
 
     /// A needed member lost a connection during the request.
     pub(super) fn lost_peer(&self) -> Option<Diagnosis> {
-        let (node, event) = self.needed().find_map(|node| {
-            let event = self.longest(node, Happening::LostPeer, self.window)?;
-            (!self.can_do_without(node, event)).then_some((node, event))
+        let (node, Claim { event, outcomes }) = self.needed().find_map(|node| {
+            let claim = self.claim(node, Happening::LostPeer)?;
+            (!self.can_do_without(node, claim.event)).then_some((node, claim))
         })?;
         // A stalled node loses its peers when it resumes, long after they have lost it.
         let before =
@@ -95,7 +96,8 @@ impl Case<'_> {
                 .on(peer)
                 .on(&node.name.name)
                 .cite([line])
-                .or([Cause::RuntimeStall]),
+                .or([Cause::RuntimeStall])
+                .tested(outcomes),
         )
     }
 

@@ -1,13 +1,14 @@
 //! Rules for hashicorp/raft and NATS, which log neither request steps nor slow disks.
 
 use super::Case;
-use crate::account::logs::{ETCD, is_api_server};
+use crate::account::logs::{is_api_server, runs_etcd};
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
 impl Case<'_> {
     pub(super) fn has_sparse_log(&self) -> bool {
-        !["", ETCD].contains(&&*self.logged.store) && !is_api_server(&self.logged.store)
+        let store = &self.logged.store;
+        !store.is_empty() && !runs_etcd(store) && !is_api_server(store)
     }
 
     pub(super) fn unexplained_in_sparse_log(&self) -> Diagnosis {

@@ -5,6 +5,7 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, LATE_TIMER_NS, MOMENT_NS};
+use crate::detect::logs::throttling::Periods;
 use crate::results::cause::Cause;
 use crate::results::logs::Diagnosis;
 
@@ -18,6 +19,28 @@ impl Case<'_> {
             format!("the process of {} stalled", self.name(self.node)),
         )
         .on(&self.node.name.name)
+    }
+
+    /// The node's requests take multiples of the CFS period, as in a container at its CPU limit.
+    pub(super) fn throttled(&self) -> Option<Diagnosis> {
+        let Periods { near, all } = self.logs.durations.periods(&self.node.name.name)?;
+        if !self.node.all(Happening::SlowSync).is_empty() {
+            return None;
+        }
+
+        let summary = format!(
+            "CPU throttling of {}, probably by the limit of its container",
+            self.name(self.node)
+        );
+        let note = format!(
+            "{near} of its {all} requests over 150 ms took within 12 ms of a multiple of 100 ms, the CFS period"
+        );
+        Some(
+            Diagnosis::possible(Cause::RuntimeStall, summary)
+                .on(&self.node.name.name)
+                .note(note)
+                .with_topic("cpu_limit"),
+        )
     }
 
     /// The serving node's retry timer fired late.
@@ -35,7 +58,7 @@ impl Case<'_> {
         // resumes does everything at once: the timer fires, and the response is there.
         let is_at_end = self.window.to_ns.saturating_sub(retry.end_ns) < MOMENT_NS;
         let is_certain = self.is_mostly(&[WaitState::Quorum]) || late_ns >= RETRY_NS || is_at_end;
-        let is_disk = self.dominant(self.node, Happening::SlowSync).is_some();
+        let is_disk = self.claim(self.node, Happening::SlowSync).is_some();
         if late_ns < LATE_TIMER_NS.max(self.request.duration_ns / 4) || !is_certain || is_disk {
             return None;
         }

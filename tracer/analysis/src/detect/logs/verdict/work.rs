@@ -1,10 +1,12 @@
 //! Rules for work on the data: the request's own, and the node's maintenance that blocked it.
 
+use raftlens_formats::logs::EventKind;
 use raftlens_model::{Happening, WaitState};
 
 use super::{Case, MOMENT_NS, UNLOGGED_FSYNCS};
 use crate::detect::logs::events::Window;
 use crate::detect::logs::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
+use crate::detect::logs::trial::Claim;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::logs::Diagnosis;
@@ -18,6 +20,10 @@ const LIST_KEYS: i64 = 100;
 const BACKLOG_ENTRIES: i64 = 20;
 /// Compacting a revision takes microseconds; this many nanoseconds per revision are disk waits.
 const SLOW_REVISION_NS: u64 = 2_000_000;
+/// A revocation of this many nanoseconds is longer than any fsync that etcd does not log.
+const MANY_KEYS_NS: u64 = 1_000_000_000;
+const MINUTE_NS: u64 = 60_000_000_000;
+const LEASE_REVOCATION: EventKind = EventKind::Named("lease revocation");
 /// The releases that do not pause between compaction batches.
 const WITHOUT_PAUSES: [&str; 3] = ["3.5.16", "3.5.17", "3.5.18"];
 /// Errors that name their cause, with the text that follows the node's name.
@@ -64,7 +70,8 @@ impl Case<'_> {
             .defragmentation()
             .or_else(large)
             .or_else(|| self.compaction())
-            .or_else(|| self.passwords());
+            .or_else(|| self.passwords())
+            .or_else(|| self.lease_revocation());
         if found.is_some() || self.entries_behind() >= BACKLOG_ENTRIES {
             return found;
         }
@@ -116,7 +123,7 @@ impl Case<'_> {
     /// A compaction ran during much of the request.
     fn compaction(&self) -> Option<Diagnosis> {
         let (node, name) = (self.node, self.name(self.node));
-        let event = self.dominant(node, Happening::Compaction)?;
+        let Claim { event, outcomes } = self.claim(node, Happening::Compaction)?;
         let line = [self.cite(node, event, "compaction")];
         let previous = node.events(Happening::Compaction).term_before(event.term_number());
         if let Some(revisions) =
@@ -145,7 +152,35 @@ impl Case<'_> {
                 "etcd {version} does not pause between compaction batches; 3.5.19 fixes that"
             ));
         }
-        Some(diagnosis)
+        Some(diagnosis.tested(outcomes))
+    }
+
+    /// A lease was revoked during most of the request. That deletes all its keys in one transaction.
+    fn lease_revocation(&self) -> Option<Diagnosis> {
+        let Claim { event, outcomes } = self.claim(self.node, LEASE_REVOCATION)?;
+
+        // Behind a slow disk any write is slow to apply, and revocations are among the most frequent.
+        let mut others =
+            [Happening::SlowSync, Happening::SlowApply, Happening::LateHeartbeat].into_iter();
+        let around = self.window.wider(MINUTE_NS, MINUTE_NS);
+        if event.took_ns? < MANY_KEYS_NS
+            || others.any(|kind| self.first(self.node, kind, around).is_some())
+        {
+            return None;
+        }
+
+        let summary = format!(
+            "revoking one lease blocked {}: it may have very many keys",
+            self.name(self.node)
+        );
+        let diagnosis =
+            Diagnosis::possible(Cause::LargeWrite, summary).with_topic("lease_revocation");
+        Some(
+            diagnosis
+                .cite([self.cite(self.node, event, "lease revocation")])
+                .or([Cause::DiskSync])
+                .tested(outcomes),
+        )
     }
 
     /// Maintenance on the serving node blocked the apply that the request waited for.
@@ -160,6 +195,7 @@ impl Case<'_> {
             .or_else(|| self.compaction())
             .or_else(|| self.passwords())
             .or_else(|| self.snapshot(self.window.wider(0, MOMENT_NS)))
+            .or_else(|| self.lease_revocation())
     }
 
     fn snapshot(&self, window: Window) -> Option<Diagnosis> {
@@ -172,11 +208,11 @@ impl Case<'_> {
 
     /// Password checks, which run in the apply loop, covered much of the request.
     fn passwords(&self) -> Option<Diagnosis> {
-        self.dominant(self.node, Happening::PasswordCheck)?;
+        let Claim { outcomes, .. } = self.claim(self.node, Happening::PasswordCheck)?;
         let line =
             self.cite_longest(self.node, Happening::PasswordCheck, self.near(), "password check");
         let summary = format!("{} was busy with bcrypt password checks", self.name(self.node));
-        Some(Diagnosis::likely(Cause::Authentication, summary).cite(line))
+        Some(Diagnosis::likely(Cause::Authentication, summary).cite(line).tested(outcomes))
     }
 
     fn large_range(&self, confidence: Confidence) -> Diagnosis {
@@ -200,23 +236,25 @@ impl Case<'_> {
         if !self.is_mostly(&[WaitState::ApplyLag]) && behind < BACKLOG_ENTRIES {
             return None;
         }
-        let nearby = || self.fsync_nearby().filter(|_| behind < BACKLOG_ENTRIES);
-        let cause = self.slow_fsync().or_else(nearby).or_else(|| self.snapshot(self.near()));
+        let cause = self
+            .slow_fsync()
+            .or_else(|| self.fsyncs_around())
+            .or_else(|| self.snapshot(self.near()));
         cause.or_else(|| self.few_entries_behind()).or_else(|| {
             let cause = if self.is_leader(self.node) {
                 Cause::ApplyLagLeader
             } else {
                 Cause::ApplyLagReplica
             };
+
+            // Alone, the lag is only where it waited: a lossy link and a slow disk both cause it.
+            let dropped = self.dropped_messages();
+            let confidence =
+                if dropped.is_some() { Confidence::Likely } else { Confidence::Possible };
             let diagnosis =
-                Diagnosis::likely(cause, format!("apply lag on {}", self.name(self.node)));
+                Diagnosis::new(cause, confidence, format!("apply lag on {}", self.name(self.node)));
             let note = format!("its applied index was {behind} entries behind the read index");
-            Some(
-                diagnosis
-                    .cite(self.dropped_messages())
-                    .note(note)
-                    .or([Cause::DiskSync, Cause::RuntimeStall]),
-            )
+            Some(diagnosis.cite(dropped).note(note).or([Cause::DiskSync, Cause::RuntimeStall]))
         })
     }
 

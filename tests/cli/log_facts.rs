@@ -1,0 +1,396 @@
+//! A report on logs has true counts, names a cause only if it passes the tests, and fits one screen.
+//!
+//! The inputs were written for this test, after the sources of etcd, PD, TiKV, TiDB and gRPC.
+
+use std::fs;
+use std::process::Command;
+
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use serde_json::{Value, json};
+
+/// A file with its name.
+type File = (String, String);
+
+fn file(name: &str, text: impl Into<String>) -> File {
+    (name.to_owned(), text.into())
+}
+
+fn slow(files: &[File], options: &[&str]) -> String {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let output =
+        command.current_dir(&directory).args(["slow", "."]).args(options).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Returns the text report without its line breaks and alignment.
+fn words(files: &[File], options: &[&str]) -> String {
+    slow(files, options).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn report(files: &[File]) -> Value {
+    serde_json::from_str(&slow(files, &["--json"])).unwrap()
+}
+
+/// Returns the rows of the first table, as `etcd reads: 5, 1 failed`.
+fn operations(report: &Value) -> Vec<String> {
+    let row = |row: &Value| {
+        let [program, name] = ["program", "name"].map(|key| row[key].as_str().unwrap());
+        format!("{program} {name}: {}, {} failed", row["count"], row["failed"])
+    };
+    report["slow_operations"].as_array().unwrap().iter().map(row).collect()
+}
+
+/// Returns each finding as `likely disk_sync`.
+fn causes(report: &Value) -> Vec<String> {
+    let cause = |finding: &Value| {
+        ["confidence", "cause"].map(|key| finding[key].as_str().unwrap()).join(" ")
+    };
+    report["log_findings"].as_array().unwrap().iter().map(cause).collect()
+}
+
+/// Formats seconds after 06:00 as a time of day.
+fn clock(at_s: f64) -> String {
+    format!("{:02}:{:02}:{:09.6}", 6 + at_s as u64 / 3_600, at_s as u64 / 60 % 60, at_s % 60.0)
+}
+
+fn stamp(at_s: f64) -> String {
+    format!("2025-08-19T{}Z", clock(at_s))
+}
+
+fn etcd(at_s: f64, message: &str, fields: &Value) -> String {
+    let mut record = json!({"level": "warn", "ts": stamp(at_s), "caller": "etcdserver/server.go:1", "msg": message});
+    record.as_object_mut().unwrap().extend(fields.as_object().cloned().unwrap());
+    format!("{record}\n")
+}
+
+fn read(end_s: f64, took_s: f64) -> String {
+    let fields = json!({"took": format!("{took_s}s"), "prefix": "read-only range ", "request": "key:\"/fern\" "});
+    etcd(end_s, "apply request took too long", &fields)
+}
+
+fn fsync(end_s: f64, took_s: f64) -> String {
+    etcd(end_s, "slow fdatasync", &json!({"took": format!("{took_s}s")}))
+}
+
+fn compaction(end_s: f64) -> String {
+    let fields = json!({"compact-revision": end_s as u64 * 1_000, "took": "900ms"});
+    etcd(end_s, "finished scheduled compaction", &fields)
+}
+
+fn bracketed(at_s: f64, rest: &str) -> String {
+    format!("[2025/08/19 {} +00:00] {rest}\n", &clock(at_s)[..12])
+}
+
+fn pd_read(at_s: f64) -> String {
+    let fields = r#"[took=230ms] [prefix="read-only range "] [request="key:\"health\" "]"#;
+    bracketed(at_s, &format!(r#"[WARN] [util.go:170] ["apply request took too long"] {fields}"#))
+}
+
+fn slow_timestamps(count: u32) -> String {
+    let line = r#"[WARN] [pd.go:273] ["get timestamp too slow"] ["cost time"=90ms]"#;
+    (0..count).map(|second| bracketed(900.0 + f64::from(second), line)).collect()
+}
+
+#[test]
+fn a_request_counts_once_and_fails_only_if_the_log_says_so() {
+    let stats = |end_s: f64, start_s: f64, size: i64| {
+        let fields = json!({
+            "start time": stamp(start_s), "time spent": format!("{:.3}s", end_s - start_s), "response size": size,
+            "response type": "/etcdserverpb.KV/Range", "request content": "key:\"/fern\" ",
+        });
+        etcd(end_s, "request stats", &fields)
+    };
+
+    // The second line of the first read is late, as on a stalled member.
+    let log = [read(20.0, 9.0), stats(20.3, 11.0, 480), read(40.0, 2.0), stats(40.0, 38.0, 0)];
+    assert_eq!(operations(&report(&[file("n1.log", log.concat())])), ["etcd reads: 2, 1 failed"]);
+}
+
+#[test]
+fn a_wait_that_exceeds_its_statement_is_not_believed() {
+    let statement = |wait_s| {
+        let text = format!(
+            "# Time: {}\n# Txn_start_ts: 7\n# Query_time: 0.5\n# Wait_TS: {wait_s}\nSELECT 1;\n",
+            stamp(9.0)
+        );
+        causes(&report(&[file("slow.log", text)])).concat()
+    };
+    assert!(statement(0.49).ends_with("timestamp_oracle"));
+    assert!(!statement(0.8).contains("timestamp_oracle"));
+}
+
+#[test]
+fn each_log_under_a_heading_keeps_its_program_and_its_operations() {
+    let tikv = bracketed(5.0, r#"[INFO] [lib.rs:91] ["Welcome to TiKV"]"#);
+    let text = format!(
+        "--- /srv/tidb-1/log/tidb.log ---\n{}--- /srv/tikv-1/log/tikv.log ---\n{tikv}--- /srv/pd-1/log/pd.log ---\n{}",
+        slow_timestamps(30),
+        pd_read(10.0)
+    );
+    let files = [file("all.txt", text)];
+
+    let found = report(&files);
+    assert_eq!(operations(&found), ["TiDB TSO requests: 30, 0 failed", "PD reads: 1, 0 failed"]);
+    assert_eq!(causes(&found)[0], "likely timestamp_oracle");
+
+    let text = words(&files, &["-v"]);
+    assert!(text.starts_with("1 PD node, 1 TiDB node, 1 TiKV node"), "{text}");
+    assert!(
+        text.contains("PD > etcd") && !text.contains("etcdctl") && !text.contains("SSD"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_burst_lists_what_was_logged_only_then_and_keeps_to_the_period() {
+    let warning = |at_s: u32, message| (at_s, etcd(f64::from(at_s), message, &json!({})));
+    let mut lines: Vec<_> =
+        (0..3_000).step_by(20).map(|at_s| warning(at_s, "the usual complaint")).collect();
+    for at_s in (1_000..1_010).chain(2_000..2_004) {
+        lines.push((at_s, read(f64::from(at_s), 0.35)));
+    }
+    lines.extend((1_002..1_005).map(|at_s| warning(at_s, "the volume was remounted")));
+    lines.sort();
+    let files = [file("n1.log", lines.into_iter().map(|(_, line)| line).collect::<String>())];
+
+    let bursts = &report(&files)["bursts"];
+    assert_eq!([&bursts[0]["requests"]["etcd"], &bursts[1]["requests"]["etcd"]], [10, 4]);
+    assert_eq!(bursts[1]["messages"], json!([]));
+
+    let text = words(&files, &[]);
+    assert!(text.contains("the volume was remounted (3)") && !text.contains("complaint"), "{text}");
+    assert!(!words(&files, &["--since", &stamp(1_500.0), "-v"]).contains("remounted"));
+}
+
+#[test]
+fn an_event_that_is_as_common_without_slow_requests_is_no_cause() {
+    let once = compaction(600.0) + &read(600.0, 0.8);
+    assert_eq!(causes(&report(&[file("n1.log", &*once)])), ["likely compaction"]);
+
+    let before: String = [100.0, 200.0, 300.0].map(compaction).concat();
+    let text = words(&[file("n1.log", before + &once)], &["-v"]);
+    assert!(!text.contains("cause[compaction]"), "{text}");
+    assert!(
+        text.contains("compaction failed the contrast test: no request was slow at 3 of the 4"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_guess_gets_one_metric_and_no_advice_to_buy_a_disk() {
+    let log: String = [0.21, 0.37, 0.83]
+        .iter()
+        .zip(1..)
+        .map(|(took_s, at)| read(f64::from(at), *took_s))
+        .collect();
+    let text = words(&[file("n1.log", log)], &[]);
+    assert_eq!(text.matches("etcd_disk_wal_fsync_duration_seconds").count(), 1, "{text}");
+    assert!(text.contains("(possible)") && !text.contains("SSD"), "{text}");
+}
+
+#[test]
+fn a_log_is_asked_for_only_if_the_input_lacks_it() {
+    let trace = "I0819 06:00:12.000000 1 trace.go:236] Trace[6]: \"Get\" url:/api/v1/nodes/oak,verb:GET \
+                 (19-Aug-2025 06:00:10.800) (total time: 1200ms):\nTrace[6]: [1.2s] [1.2s] END\n";
+    let mut files = vec![file("kube-apiserver.log", trace)];
+    assert!(words(&files, &["-v"]).contains("pass the etcd logs"));
+
+    files.push(file("n1.log", compaction(900.0)));
+    assert!(!words(&files, &["-v"]).contains("pass the etcd logs"));
+}
+
+#[test]
+fn multiples_of_the_cfs_period_suggest_throttling() {
+    let headline = |offset_s: f64| {
+        let reads = (2..12).map(|n| read(f64::from(n) * 3.0, f64::from(n) * (0.1 + offset_s)));
+        words(&[file("n1.log", reads.collect::<String>())], &[])
+    };
+    assert!(headline(0.0002).contains("CPU throttling of n1"));
+    assert!(!headline(0.017).contains("CPU throttling"));
+}
+
+#[test]
+fn a_slow_lease_revocation_is_a_cause_unless_other_writes_are_slow_too() {
+    let apply = |end_s, request| {
+        etcd(
+            end_s,
+            "apply request took too long",
+            &json!({"took": "4s", "prefix": "", "request": request}),
+        )
+    };
+    let log = apply(30.0, "header:<ID:1 > lease_revoke:<id:77>") + &read(30.001, 3.5);
+    assert_eq!(causes(&report(&[file("n1.log", &*log)])), ["possible large_write"]);
+
+    let log = apply(20.0, "header:<ID:2 > put:<key:\"/fern\">") + &log;
+    assert!(!causes(&report(&[file("n1.log", log)])).concat().contains("large_write"));
+}
+
+#[test]
+fn rejected_writes_outrank_a_few_slow_reads() {
+    let full = |second| {
+        etcd(f64::from(second), "message exceeded backend quota; raising alarm", &json!({}))
+    };
+    let log = fsync(5.0, 1.5) + &read(5.0, 1.4) + &(100..140).map(full).collect::<String>();
+    assert_eq!(
+        causes(&report(&[file("n1.log", log)])),
+        ["confirmed out_of_space", "likely disk_sync"]
+    );
+}
+
+#[test]
+fn routine_work_and_a_gap_without_failures_are_notes() {
+    let tikv = [
+        (
+            300.0,
+            r#"[INFO] [raft.rs:9] ["[term 8] received MsgTimeoutNow from 2 and starts an election"] [region_id=70]"#,
+        ),
+        (300.0, r#"[INFO] [raft.rs:9] ["starting a new election"] [term=8] [region_id=70]"#),
+        (
+            400.0,
+            r#"[INFO] [endpoint.rs:9] ["the max gap of follower safe-ts is large"] [gap=41000ms] [region_id=55]"#,
+        ),
+    ];
+    let pd = [
+        (1.0, r#"[INFO] [versioninfo.go:98] ["Welcome to Placement Driver (PD)"]"#),
+        (500.0, r#"[INFO] [main.go:292] ["got signal to exit"] [signal=terminated]"#),
+        (
+            505.0,
+            r#"[INFO] [zap_raft.go:77] ["3e9f stepped down to follower since quorum is not active"]"#,
+        ),
+    ];
+    let log = |lines: [(f64, &str); 3]| lines.map(|(at_s, rest)| bracketed(at_s, rest)).concat();
+
+    let text = words(&[file("tikv.log", log(tikv)), file("pd.log", log(pd))], &[]);
+    for expected in
+        ["no findings", "1 orderly shutdown", "leader transfers of 1 region", "41.0 s behind"]
+    {
+        assert!(text.contains(expected), "no {expected:?} in {text}");
+    }
+}
+
+#[test]
+fn a_message_of_several_lines_has_the_time_of_its_first() {
+    let refused = "W0819 06:00:11.000000 1 logging.go:59] grpc: failed to connect to {\n  \"Addr\": \"10.0.0.8:2379\"\n\
+                   }. Err: Error while dialing dial tcp 10.0.0.8:2379: connect: connection refused\n";
+    let trace = "I0819 06:00:20.000000 1 trace.go:236] Trace[6]: \"Get\" url:/api/v1/nodes/oak,verb:GET \
+                 (19-Aug-2025 06:00:10.000) (total time: 10000ms):\nTrace[6]: [10s] [10s] END\n";
+    let text = words(&[file("kube-apiserver.log", refused.to_owned() + trace)], &[]);
+    assert!(
+        text.contains("cause[store_unreachable]") && text.contains("connection refused"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_journal_in_any_language_keeps_its_hosts() {
+    for month in ["Aug", "août", "sie", " 8月"] {
+        let lines = [("ash", compaction(1.0)), ("elm", fsync(9.0, 1.5)), ("elm", read(9.0, 1.4))];
+        let journal =
+            lines.map(|(host, line)| format!("{month} 19 06:00:09 {host} etcd[640]: {line}"));
+        let text = words(&[file("journal.txt", journal.concat())], &[]);
+        assert!(
+            text.starts_with("2 etcd nodes") && text.contains("slow disk on elm"),
+            "{month}: {text}"
+        );
+    }
+}
+
+#[test]
+fn only_the_logs_of_known_programs_are_nodes() {
+    let access = |second| {
+        let record = json!({"time": stamp(second), "path": "/v2/", "method": "GET", "status": 200, "latency": "1.2s"});
+        format!("{} stderr F {record}\n", stamp(second))
+    };
+    let files = [
+        file("ps.txt", "UID PID CMD\nroot 812 /bin/k8s-dqlite --listen=unix:///run/kine.sock\n"),
+        file("registry.log", [1.0, 2.0, 3.0].map(access).concat()),
+        file(
+            "crdb.log",
+            "I250819 06:00:01.000000 1 gossip/gossip.go:1406 ⋮ [n1] 1  node has connected\n",
+        ),
+    ];
+    let text = words(&files, &[]);
+    assert!(text.starts_with("1 CockroachDB node 2025") && !text.contains("GET"), "{text}");
+}
+
+/// Returns lines that have nothing to do with the incident between 1,000 s and 1,020 s.
+fn noise(random: &mut SmallRng) -> Vec<(f64, String)> {
+    let mut lines = Vec::new();
+    for kind in 0..random.random_range(1..60) {
+        let word = |random: &mut SmallRng| {
+            (0..6).map(|_| random.random_range('a'..='z')).collect::<String>()
+        };
+        let message =
+            format!("{} could not update the {} of {}", word(random), word(random), word(random));
+        let (first_s, every_s) =
+            (random.random_range(0.0..900.0), random.random_range(30.0..900.0));
+        let times_s =
+            (0..).map(|n| first_s + f64::from(n) * every_s).take_while(|at_s| *at_s < 3_000.0);
+
+        lines.extend(times_s.map(|at_s| match kind {
+            0 => (at_s, compaction(at_s)),
+            1 => (
+                at_s,
+                etcd(at_s, "prober detected unhealthy status", &json!({"remote-peer-id": "c3"})),
+            ),
+            _ => (at_s, etcd(at_s, &message, &json!({"level": "error"}))),
+        }));
+    }
+    lines
+}
+
+/// Returns logs of other programs, some with slow operations of their own.
+fn unrelated_sources(random: &mut SmallRng) -> Vec<File> {
+    let client =
+        "I0819 06:30:00.000000 1 request.go:9] Waited for 1.1s due to client-side throttling\n";
+    let mut files = vec![
+        file("tidb.log", slow_timestamps(random.random_range(1..40))),
+        file("pd.log", pd_read(2_500.0)),
+        file("app.log", "2025-08-19T06:16:45Z [ERROR] the cart is empty\n"),
+    ];
+    files.retain(|_| random.random());
+    files.extend(
+        (0..random.random_range(0..20)).map(|n| file(&format!("operator-{n}.log"), client)),
+    );
+    files
+}
+
+#[test]
+fn noise_removes_no_fact_changes_no_cause_and_keeps_the_length() {
+    let times_s = (0..5).map(|n| 1_000.0 + f64::from(n) * 4.0);
+    let incident: Vec<_> =
+        times_s.map(|at_s| (at_s, fsync(at_s, 1.9) + &read(at_s, 1.73))).collect();
+    let log = |mut lines: Vec<(f64, String)>| {
+        lines.sort_by(|one, other| one.0.total_cmp(&other.0));
+        file("n1.log", lines.into_iter().map(|(_, line)| line).collect::<String>())
+    };
+    let alone = report(&[log(incident.clone())]);
+    assert_eq!(causes(&alone), ["confirmed disk_sync"]);
+
+    for seed in 0..12 {
+        let mut random = SmallRng::seed_from_u64(seed);
+        let mut files = unrelated_sources(&mut random);
+        files.push(log([incident.clone(), noise(&mut random)].concat()));
+
+        let found = report(&files);
+        assert!(
+            operations(&alone).iter().all(|row| operations(&found).contains(row)),
+            "seed {seed}"
+        );
+        assert_eq!(found["bursts"][0]["messages"][0]["text"], "slow fsync", "seed {seed}");
+        assert_eq!(causes(&found)[0], "confirmed disk_sync", "seed {seed}");
+
+        let text = slow(&files, &[]);
+        assert!(
+            text.lines().count() <= 50 && text.contains("cause[disk_sync]"),
+            "seed {seed}:\n{text}"
+        );
+    }
+}

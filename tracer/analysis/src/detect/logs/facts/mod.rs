@@ -1,0 +1,67 @@
+//! Counts the slow operations of all logs and finds their bursts, without judging them.
+//!
+//! `requests.rs` counts requests as they are read. The events that are slow operations are added here,
+//! and `messages.rs` finds what else was logged in each burst.
+
+mod messages;
+pub(crate) mod requests;
+
+use std::cmp::Reverse;
+
+use raftlens_formats::logs::details::IMPLIED;
+use raftlens_model::sorting::Order as _;
+
+use super::cluster::Logs;
+use super::node_log::NodeLog;
+use super::tables::{self, Effect};
+use crate::results::log_facts::{Burst, LogFacts};
+use requests::{Operation, SlowRequests};
+
+impl Logs {
+    /// Returns the facts of the selected period.
+    pub(super) fn facts(&self) -> LogFacts {
+        let mut all = self.requests.clone();
+        for node in self.all() {
+            self.count_events(node, &mut all);
+        }
+
+        let mut bursts = all.bursts();
+        let periods_ns: Vec<_> = bursts.iter().map(|(burst, _)| burst.period_ns.clone()).collect();
+        for ((burst, _), messages) in bursts.iter_mut().zip(messages::in_bursts(self, &periods_ns))
+        {
+            burst.messages = messages;
+        }
+
+        bursts.order_by_key(|(burst, total_ns)| {
+            Reverse((*total_ns, burst.requests.values().sum::<u64>()))
+        });
+        let bursts: Vec<Burst> = bursts.into_iter().map(|(burst, _)| burst).collect();
+        LogFacts { operations: all.operations(), bursts }
+    }
+
+    /// Counts the events of a node that are slow operations, or errors of a request.
+    fn count_events(&self, node: &NodeLog, all: &mut SlowRequests) {
+        for (kind, meaning) in tables::events() {
+            let Some(name) = &meaning.operations else { continue };
+            let is_error = matches!(meaning.effect, Some(Effect::Failed | Effect::Retried));
+
+            // The line of an implied event is already counted, as a request.
+            let events = node.all(*kind).iter().filter(|event| {
+                (is_error || event.took_ns.is_some())
+                    && !event.has_tag(IMPLIED)
+                    && self.is_selected(event.window(), event.took_ns)
+            });
+            for event in events {
+                all.add(&Operation {
+                    program: &node.store,
+                    name,
+                    period_ns: event.start_ns..event.end_ns,
+                    count: event.count,
+                    took_ns: event.took_ns,
+                    has_failed: is_error,
+                    is_request: meaning.effect.is_some(),
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,168 @@
+//! Counts slow operations by kind and by time, in any order, and divides the requests into bursts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use raftlens_formats::logs::{READ_ROUND, STORE_REQUEST};
+use raftlens_model::ArcStr;
+use raftlens_model::sketch::Sketch;
+use raftlens_model::sorting::Order as _;
+
+use crate::account::logs::{APPLY, Logged};
+use crate::account::raft::attribution::Attribution;
+use crate::results::log_facts::{BURST_GAP_NS, Burst, SlowOperations};
+use crate::stats::periods::{Period, hull};
+
+/// The kinds of operation that are a part of a request, each with the kind of that request.
+const PARTS: [(&str, &str); 3] =
+    [("applies", "writes"), ("store requests", "statements"), ("ReadIndex rounds", "reads")];
+
+/// One slow operation, or several equal ones.
+pub(super) struct Operation<'a> {
+    pub(super) program: &'a ArcStr,
+    /// Its kind, in the plural.
+    pub(super) name: &'static str,
+    pub(super) period_ns: Period,
+    pub(super) count: u64,
+    pub(super) took_ns: Option<u64>,
+    pub(super) has_failed: bool,
+    /// Whether a client waited for it, as it does not for a heartbeat.
+    pub(super) is_request: bool,
+}
+
+/// The operations of one kind in one program.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct KindTotals {
+    count: u64,
+    failed: u64,
+    durations: Sketch,
+    period_ns: Period,
+    is_request: bool,
+}
+
+/// The requests of one kind and program that began in one interval.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct IntervalTotals {
+    count: u64,
+    total_ns: u64,
+    max_ns: u64,
+    period_ns: Period,
+}
+
+/// The slow operations of all logs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct SlowRequests {
+    kinds: BTreeMap<(ArcStr, &'static str), KindTotals>,
+    /// By the number of the interval since the Unix epoch. No pause within one ends a burst.
+    intervals: BTreeMap<(u64, ArcStr, &'static str), IntervalTotals>,
+}
+
+impl SlowRequests {
+    /// Counts a slow or failed request, or a part of one that no other line describes.
+    pub(crate) fn add_request(&mut self, request: &Attribution, logged: &Logged) {
+        let name = match request.facts.mode.as_deref() {
+            Some(APPLY) => "applies",
+            Some(STORE_REQUEST) => "store requests",
+            Some(READ_ROUND) => "ReadIndex rounds",
+            _ if *logged.store == *"TiDB" => "statements",
+            _ if *logged.store == *"kine" => "SQL statements",
+            _ if logged.is_write => "writes",
+            _ => "reads",
+        };
+        self.add(&Operation {
+            program: &logged.store,
+            name,
+            period_ns: request.start_ns..request.end_ns(),
+            count: 1,
+            took_ns: Some(request.duration_ns),
+            has_failed: request.facts.error.is_some(),
+            is_request: true,
+        });
+    }
+
+    pub(super) fn add(&mut self, operation: &Operation<'_>) {
+        let Operation { program, name, ref period_ns, count, took_ns, has_failed, is_request } =
+            *operation;
+
+        let kind = self.kinds.entry((program.clone(), name)).or_insert_with(|| KindTotals {
+            count: 0,
+            failed: 0,
+            durations: Sketch::default(),
+            period_ns: period_ns.clone(),
+            is_request,
+        });
+        kind.count = kind.count.saturating_add(count);
+        kind.failed = kind.failed.saturating_add(if has_failed { count } else { 0 });
+        kind.period_ns = hull(kind.period_ns.clone(), period_ns.clone());
+        if let Some(ns) = took_ns {
+            kind.durations.add(ns);
+        }
+        if !is_request {
+            return;
+        }
+
+        let key = (period_ns.start / BURST_GAP_NS, program.clone(), name);
+        let empty =
+            IntervalTotals { count: 0, total_ns: 0, max_ns: 0, period_ns: period_ns.clone() };
+        let interval = self.intervals.entry(key).or_insert(empty);
+        interval.count = interval.count.saturating_add(count);
+        interval.total_ns = interval.total_ns.saturating_add(took_ns.unwrap_or(0));
+        interval.max_ns = interval.max_ns.max(took_ns.unwrap_or(0));
+        interval.period_ns = hull(interval.period_ns.clone(), period_ns.clone());
+    }
+
+    /// Returns the totals of each kind: the requests first, and then the longest total.
+    pub(super) fn operations(&self) -> Vec<SlowOperations> {
+        let mut kinds: Vec<_> = self.kinds.iter().collect();
+        kinds.order_by_key(|(_, kind)| {
+            Reverse((kind.is_request, kind.durations.sum_ns(), kind.count))
+        });
+
+        let row =
+            |((program, name), kind): (&(ArcStr, &'static str), &KindTotals)| SlowOperations {
+                program: program.to_string(),
+                name,
+                count: kind.count,
+                failed: kind.failed,
+                p50_ns: kind.durations.quantile_ns(0.5),
+                max_ns: (kind.durations.count() > 0).then(|| kind.durations.most_ns()),
+                period_ns: kind.period_ns.clone(),
+            };
+        kinds.into_iter().map(row).collect()
+    }
+
+    /// Returns whether these operations are parts of others that the program logs too.
+    fn has_whole_of(&self, program: &ArcStr, name: &str) -> bool {
+        let whole = PARTS.iter().find(|(part, _)| *part == name);
+        whole.is_some_and(|(_, whole)| self.kinds.contains_key(&(program.clone(), whole)))
+    }
+
+    /// Returns the bursts in time order, each with the total duration of its requests in nanoseconds.
+    pub(super) fn bursts(&self) -> Vec<(Burst, u64)> {
+        let mut intervals: Vec<_> = self.intervals.iter().collect();
+        intervals.retain(|((_, program, name), _)| !self.has_whole_of(program, name));
+        intervals.order_by_key(|(_, interval)| interval.period_ns.start);
+
+        let mut bursts: Vec<(Burst, u64)> = Vec::new();
+        for ((_, program, _), interval) in intervals {
+            let period_ns = interval.period_ns.clone();
+            let has_ended = |(last, _): &(Burst, u64)| {
+                period_ns.start.saturating_sub(last.period_ns.end) > BURST_GAP_NS
+            };
+            if bursts.last().is_none_or(has_ended) {
+                let (requests, messages) = Default::default();
+                bursts.push((
+                    Burst { period_ns: period_ns.clone(), requests, max_ns: 0, messages },
+                    0,
+                ));
+            }
+
+            let Some((burst, total_ns)) = bursts.last_mut() else { continue };
+            burst.period_ns.end = burst.period_ns.end.max(period_ns.end);
+            burst.max_ns = burst.max_ns.max(interval.max_ns);
+            *burst.requests.entry(program.clone()).or_default() += interval.count;
+            *total_ns = total_ns.saturating_add(interval.total_ns);
+        }
+        bursts
+    }
+}

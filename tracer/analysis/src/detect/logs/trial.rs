@@ -1,0 +1,222 @@
+//! Puts a logged event through the four tests of a cause of one request.
+//!
+//! | test | an event passes if |
+//! |---|---|
+//! | order | it began before most of the request's wait |
+//! | size | its kind covers a third of the request; a line without a duration cannot show that |
+//! | place | its node served the request, or was the leader |
+//! | contrast | events of its kind and length mostly come with slow requests |
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use raftlens_formats::logs::EventKind;
+use raftlens_model::ArcStr;
+use raftlens_model::sorting::Order as _;
+
+use super::cluster::Logs;
+use super::events::{Event, Window};
+use super::node_log::NodeLog;
+use super::tables;
+use crate::detect::causality::{self, Roles};
+use crate::results::causality::{Outcome, Outcomes, Rejected};
+use crate::stats::periods::{self, Period, touching, widened};
+
+/// etcd logs no fsync below this many nanoseconds, so the one that a request met first may be missing.
+const RESOLUTION_NS: u64 = 1_000_000_000;
+/// A lost connection is noticed up to this many nanoseconds from the requests that it delays.
+const NEAR_NS: u64 = 10_000_000_000;
+
+/// The times at which any request was slow.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct SlowTimes {
+    /// By node, on its own clock.
+    of_nodes: BTreeMap<ArcStr, Vec<Period>>,
+    /// All of them on the clock of the first node, merged.
+    all_ns: Vec<Period>,
+}
+
+impl SlowTimes {
+    pub(super) fn add(&mut self, node: &ArcStr, request_ns: Period) {
+        let periods_ns = self.of_nodes.entry(node.clone()).or_default();
+        match periods_ns.last_mut() {
+            Some(last) if last.start <= request_ns.end && request_ns.start <= last.end => {
+                *last = periods::hull(last.clone(), request_ns);
+            }
+            _ => periods_ns.push(request_ns),
+        }
+    }
+
+    /// Merges the times of all nodes. `ahead_ns` returns the offset of a node's clock.
+    pub(super) fn settle(&mut self, ahead_ns: impl Fn(&ArcStr) -> i64) {
+        self.all_ns.clear();
+        for (node, periods_ns) in &mut self.of_nodes {
+            periods::merge(periods_ns);
+            let back_ns = -ahead_ns(node);
+            let moved = |ns: u64| ns.saturating_add_signed(back_ns);
+            self.all_ns
+                .extend(periods_ns.iter().map(|own_ns| moved(own_ns.start)..moved(own_ns.end)));
+        }
+        periods::merge(&mut self.all_ns);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.all_ns.is_empty()
+    }
+
+    /// Returns how many of an event's lines came with a slow request.
+    pub(super) fn harmful_lines(&self, node: &NodeLog, event: &Event) -> u64 {
+        let Window { from_ns, to_ns } = event.window().moved(-node.ahead_ns);
+        let margin_ns = if event.took_ns.is_some() { 0 } else { NEAR_NS };
+        let slow_ns = touching(&self.all_ns, &widened(&(from_ns..to_ns), margin_ns));
+        if slow_ns.is_empty() {
+            return 0;
+        }
+        if event.count == 1 || from_ns == to_ns {
+            return event.count;
+        }
+
+        // The repetitions of a line may have gone on for hours.
+        let mut near_ns: Vec<Period> =
+            slow_ns.iter().map(|own_ns| widened(own_ns, NEAR_NS)).collect();
+        periods::merge(&mut near_ns);
+        let event =
+            Event { start_ns: from_ns, end_ns: to_ns, count: event.count, ..Event::default() };
+        near_ns.iter().map(|own_ns| event.count_in(own_ns)).sum::<u64>().min(event.count)
+    }
+}
+
+/// The events of one kind on one node, longest first, with the totals of the lines up to each.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Harm(Vec<AtLeast>);
+
+/// The lines of the events that took at least some time.
+#[derive(Clone, Copy, Debug, Default)]
+struct AtLeast {
+    took_ns: Option<u64>,
+    harmful: u64,
+    harmless: u64,
+}
+
+impl Harm {
+    fn new(logs: &Logs, node: &NodeLog, kind: EventKind) -> Harm {
+        // Requests outside of the selected period were not read, so an event there only seems harmless.
+        let selected = node.all(kind).iter().filter(|event| logs.is_selected(event.window(), None));
+        let mut events: Vec<&Event> = selected.collect();
+        events.order_by_key(|event| Reverse(event.took_ns));
+
+        let add = |total: &mut AtLeast, event: &Event| {
+            let harmful = logs.slow_times.harmful_lines(node, event);
+            total.took_ns = event.took_ns;
+            total.harmful = total.harmful.saturating_add(harmful);
+            total.harmless = total.harmless.saturating_add(event.count - harmful);
+            Some(*total)
+        };
+        Harm(events.into_iter().scan(AtLeast::default(), add).collect())
+    }
+
+    /// Tests the events that are about as long as this one, or longer.
+    fn contrast(&self, event: &Event) -> Outcome {
+        let least_ns = event.took_ns.map(|ns| ns - ns / 4);
+        let longer = &self.0[..self.0.partition_point(|total| total.took_ns >= least_ns)];
+        let AtLeast { harmful, harmless, .. } = longer.last().copied().unwrap_or_default();
+        causality::contrast_by_share(harmless, harmful)
+    }
+}
+
+/// A slow request, and the nodes that it depends on.
+#[derive(Clone, Copy)]
+pub(super) struct Trial<'a> {
+    pub(super) logs: &'a Logs,
+    /// The node that served it, on whose clock `window` is.
+    pub(super) node: &'a NodeLog,
+    pub(super) window: Window,
+    /// The name of the leader, or its member ID if its log is missing; `None` if it is unknown.
+    pub(super) leader: Option<&'a str>,
+}
+
+/// An event that failed no test.
+pub(super) struct Claim<'a> {
+    pub(super) event: &'a Event,
+    pub(super) outcomes: Outcomes,
+}
+
+impl Trial<'_> {
+    /// Tests the events of one kind on `node` during the request; `None` if it has none.
+    pub(super) fn test<'a>(
+        &self,
+        node: &'a NodeLog,
+        kind: EventKind,
+    ) -> Option<Result<Claim<'a>, Rejected>> {
+        let (event, total_ns) = node.longest(kind, self.node, self.window)?;
+        let first_ns =
+            node.during(kind, self.node, self.window).map(|event| event.start_ns).min()?;
+        let duration_ns = self.window.to_ns.saturating_sub(self.window.from_ns);
+
+        // A line without a duration is written when the fault is noticed, which may be at its end.
+        let (order, size) = match event.took_ns {
+            Some(_) => (
+                causality::order(
+                    node.on_clock_of(first_ns, self.node),
+                    self.window.from_ns,
+                    RESOLUTION_NS.max(duration_ns / 2),
+                ),
+                causality::size_by_time(total_ns as f64 / duration_ns.max(1) as f64),
+            ),
+            None => (Outcome::Passed, Outcome::Unchecked),
+        };
+        let outcomes = Outcomes {
+            order,
+            size,
+            place: self.place(node),
+            contrast: self.logs.contrast(node, kind, event),
+        };
+
+        Some(match outcomes.failure() {
+            None => Ok(Claim { event, outcomes }),
+            Some((test, reason)) => {
+                let label = tables::meaning(kind).map_or(kind.as_str(), |meaning| meaning.label());
+                Err(Rejected { label, test, reason: reason.to_owned() })
+            }
+        })
+    }
+
+    /// Tests an event just before or after the request. It can only hint that others like it were too
+    /// short to be logged, so order and size are never passed.
+    pub(super) fn test_beside(&self, node: &NodeLog, event: &Event) -> Option<Outcomes> {
+        let duration_ns = self.window.to_ns.saturating_sub(self.window.from_ns);
+        let size = causality::size_by_time(event.took_ns? as f64 / duration_ns.max(1) as f64);
+        let outcomes = Outcomes {
+            order: Outcome::Unchecked,
+            size: Outcome::Unchecked,
+            place: self.place(node),
+            contrast: Outcome::Unchecked,
+        };
+        (size == Outcome::Passed && outcomes.failure().is_none()).then_some(outcomes)
+    }
+
+    fn place(&self, node: &NodeLog) -> Outcome {
+        /// Logs do not say how large their cluster is. In the smallest usual one, no follower is needed.
+        const MEMBERS: usize = 3;
+
+        let serving = Some(&*self.node.name.name).filter(|name| !name.is_empty());
+        let roles = Roles {
+            members: MEMBERS,
+            affected: serving.into_iter().collect(),
+            leaders: self.leader.map(|leader| [leader].into()),
+        };
+        causality::place(&[&*node.name.name].into(), &roles)
+    }
+}
+
+impl Logs {
+    /// Tests whether an event, or one like it, is as common without slow requests.
+    pub(super) fn contrast(&self, node: &NodeLog, kind: EventKind, event: &Event) -> Outcome {
+        // Without requests there is nothing to compare, and a blocked node may only have been idle.
+        if self.slow_times.is_empty() || tables::meaning(kind).is_some_and(|meaning| meaning.blocks)
+        {
+            return Outcome::Passed;
+        }
+        node.events(kind).harm.get(|| Harm::new(self, node, kind)).contrast(event)
+    }
+}

@@ -1,0 +1,79 @@
+//! What a reader can recompute from a log: who was slow, when, and what else was logged then.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use raftlens_model::ArcStr;
+use serde::Serialize;
+
+/// A longer pause between slow requests ends a burst, in nanoseconds. Kubernetes renews its leases every
+/// 10 s, so even an idle cluster makes several requests in this time.
+pub(crate) const BURST_GAP_NS: u64 = 30_000_000_000;
+
+/// The facts of all logs in an input. None of them depends on a cause.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LogFacts {
+    /// Each kind of slow operation: the requests first, and then the longest total.
+    pub operations: Vec<SlowOperations>,
+    /// The bursts of slow and failed requests, the longest total first.
+    pub bursts: Vec<Burst>,
+}
+
+/// The slow or failed operations of one kind in one program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct SlowOperations {
+    /// The program that logged them.
+    pub program: String,
+    /// Their kind in the plural, such as `reads`.
+    pub name: &'static str,
+    /// Their number.
+    pub count: u64,
+    /// The number of those that the log says have failed.
+    pub failed: u64,
+    /// Their median duration in nanoseconds, to within 1%; `None` if they have no durations.
+    pub p50_ns: Option<u64>,
+    /// Their longest duration in nanoseconds.
+    pub max_ns: Option<u64>,
+    /// The first start and the last end, in nanoseconds since the Unix epoch.
+    pub period_ns: Range<u64>,
+}
+
+/// Slow or failed requests without a long pause between them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Burst {
+    /// The first start and the last end, in nanoseconds since the Unix epoch.
+    pub period_ns: Range<u64>,
+    /// The number of requests by program. A caller and its store each log their own.
+    #[serde(serialize_with = "by_name")]
+    pub requests: BTreeMap<ArcStr, u64>,
+    /// The longest duration in nanoseconds.
+    pub max_ns: u64,
+    /// The messages that were logged during it, and rarely outside of a burst.
+    pub messages: Vec<BurstMessage>,
+}
+
+/// The lines of one message during one burst.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct BurstMessage {
+    /// The program that logged them.
+    pub program: String,
+    /// The name of a known message, or else its template.
+    pub text: String,
+    /// The number of lines.
+    pub count: u64,
+    /// Whether that includes lines just outside of the burst: very frequent ones are counted in intervals.
+    pub is_estimate: bool,
+    /// The number of its lines outside of all bursts.
+    pub count_outside: u64,
+    /// The longest duration in these lines, in nanoseconds.
+    pub max_ns: Option<u64>,
+    /// The file and line of the first.
+    pub place: String,
+}
+
+fn by_name<S: serde::Serializer>(
+    counts: &BTreeMap<ArcStr, u64>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(counts.iter().map(|(name, count)| (&**name, count)))
+}

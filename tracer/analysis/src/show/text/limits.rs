@@ -1,0 +1,68 @@
+//! How much of each part a report on logs shows, so that it fits one screen.
+
+/// The most lines of a default report on logs: a terminal that is as high as a laptop's screen.
+pub(super) const SCREEN_LINES: usize = 50;
+
+/// The maximum number of each kind of item.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    /// Rows of the table of slow operations.
+    pub(super) operations: usize,
+    pub(super) bursts: usize,
+    /// Messages of one burst.
+    pub(super) messages: usize,
+    /// Rows of the table of causes.
+    pub(super) causes: usize,
+    /// Findings that are told in full.
+    pub(super) findings: usize,
+    /// Rows of digests under a finding.
+    pub(super) digests: usize,
+    /// Cited lines, and notes, of a finding.
+    pub(super) evidence: usize,
+    /// Other rows and notes: warnings, events, and the figures of each dump.
+    pub(super) context: usize,
+    /// Whether the time is divided by wait state.
+    pub(super) has_budgets: bool,
+}
+
+impl Limits {
+    /// The limits of `--verbose`.
+    pub(super) const NONE: Limits = Limits {
+        operations: usize::MAX,
+        bursts: usize::MAX,
+        messages: usize::MAX,
+        causes: usize::MAX,
+        findings: usize::MAX,
+        digests: usize::MAX,
+        evidence: usize::MAX,
+        context: usize::MAX,
+        has_budgets: true,
+    };
+
+    /// The limits without `--verbose`, if the report fits.
+    pub(super) const DEFAULT: Limits =
+        Limits { bursts: 3, messages: 3, digests: 5, ..Limits::NONE };
+
+    /// Iterates over ever tighter limits. Details go first, and the table of slow operations last.
+    pub(super) fn tightening() -> impl Iterator<Item = Limits> {
+        let steps: [fn(&mut Limits); 10] = [
+            |limits| (limits.findings, limits.context) = (3, 7),
+            |limits| (limits.findings, limits.evidence) = (2, 4),
+            |limits| limits.has_budgets = false,
+            |limits| (limits.findings, limits.has_budgets) = (1, true),
+            |limits| limits.has_budgets = false,
+            |limits| (limits.messages, limits.causes, limits.context) = (2, 4, 3),
+            |limits| (limits.evidence, limits.digests) = (2, 3),
+            |limits| (limits.bursts, limits.causes, limits.context) = (2, 3, 2),
+            |limits| {
+                (limits.bursts, limits.messages, limits.evidence, limits.context) = (1, 1, 1, 1)
+            },
+            |limits| (limits.operations, limits.digests, limits.causes) = (10, 1, 2),
+        ];
+        let tighter = steps.into_iter().scan(Limits::DEFAULT, |limits, step| {
+            step(limits);
+            Some(*limits)
+        });
+        [Limits::DEFAULT].into_iter().chain(tighter)
+    }
+}

@@ -1,0 +1,185 @@
+//! The tables that lead a report on logs: the slow operations, and their bursts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use raftlens_formats::logs::KUBERNETES_CLIENT;
+use raftlens_model::ArcStr;
+use raftlens_model::sorting::Order as _;
+
+use super::limits::Limits;
+use crate::analysis::figures::{Burst, BurstMessage, LogFacts, WarningGroup};
+use crate::results::figures::{count, date, duration, time_of_day, time_range};
+use crate::show::document::Align::{Left, Right};
+use crate::show::document::{Document, Table};
+
+/// The number of unrecognized warnings that an input without slow requests shows.
+const WARNINGS_MAX: usize = 3;
+/// Maximum length of a message in a burst without `--verbose`, in characters: two lines of its column.
+const MESSAGE_CHARS_MAX: usize = 100;
+const DAY_NS: u64 = 86_400_000_000_000;
+
+/// Returns whether a time was logged. Input without timestamps is placed at midnight of today.
+pub(super) fn is_dated(epoch_ns: u64) -> bool {
+    !epoch_ns.is_multiple_of(DAY_NS)
+}
+
+/// Adds the table of slow operations, and that of the bursts.
+pub(super) fn add(document: &mut Document, facts: &LogFacts, limits: Limits) {
+    let times = facts.operations.iter().flat_map(|row| [row.period_ns.start, row.period_ns.end]);
+    let has_dates = times.map(date).collect::<BTreeSet<_>>().len() > 1;
+
+    add_operations(document, facts, limits, has_dates);
+    add_bursts(document, facts, limits, has_dates);
+    document.blank();
+}
+
+fn add_operations(document: &mut Document, facts: &LogFacts, limits: Limits, has_dates: bool) {
+    let mut table = Table::new([
+        ("slow or failed", Left),
+        ("n", Right),
+        ("failed", Right),
+        ("p50", Right),
+        ("max", Right),
+        ("time (UTC)", Left),
+    ]);
+    let figure = |ns: Option<u64>| ns.map_or("-".to_owned(), duration);
+
+    for row in facts.operations.iter().take(limits.operations) {
+        let program = if row.program == KUBERNETES_CLIENT { "clients'" } else { &row.program };
+        table.row([
+            format!("{program} {}", row.name),
+            row.count.to_string(),
+            if row.failed > 0 { row.failed.to_string() } else { "-".to_owned() },
+            figure(row.p50_ns),
+            figure(row.max_ns),
+            period(&row.period_ns, has_dates),
+        ]);
+    }
+
+    document.blank().table(table);
+    if let more @ 1.. = facts.operations.len().saturating_sub(limits.operations) {
+        document.detail(format!("{}: --verbose", count(more, "more row")));
+    }
+}
+
+fn add_bursts(document: &mut Document, facts: &LogFacts, limits: Limits, has_dates: bool) {
+    // The table of operations has all that one burst without messages would say.
+    if matches!(&facts.bursts[..], [] | [_])
+        && facts.bursts.iter().all(|burst| burst.messages.is_empty())
+    {
+        return;
+    }
+
+    let shown = &facts.bursts[..facts.bursts.len().min(limits.bursts)];
+    let programs: BTreeSet<&ArcStr> =
+        shown.iter().flat_map(|burst| burst.requests.keys()).collect();
+    let title = match facts.bursts.len() {
+        all if all > shown.len() => format!("largest of {all} bursts"),
+        all => count(all, "burst"),
+    };
+
+    let counts = programs.iter().map(|program| (program.as_str(), Right));
+    let others = [("max", Right), ("logged then, and rarely otherwise", Left)];
+    let mut table = Table::new([(&*title, Left)].into_iter().chain(counts).chain(others));
+    for burst in shown {
+        let mut messages = messages(burst, limits, document.is_verbose()).into_iter();
+        let counts = programs
+            .iter()
+            .map(|program| burst.requests.get(*program).map_or("-".to_owned(), u64::to_string));
+        let max = if burst.max_ns > 0 { duration(burst.max_ns) } else { "-".to_owned() };
+        let first = [period(&burst.period_ns, has_dates)].into_iter().chain(counts).chain([max]);
+        table.row(first.chain([messages.next().unwrap_or("-".to_owned())]));
+
+        for message in messages {
+            table.row(vec![String::new(); programs.len() + 2].into_iter().chain([message]));
+        }
+    }
+    document.blank().table(table);
+}
+
+/// Describes the messages of a burst: `slow fsync (6, up to 3.60 s)`.
+fn messages(burst: &Burst, limits: Limits, is_verbose: bool) -> Vec<String> {
+    let describe = |message: &BurstMessage| {
+        let mut figures =
+            format!("{}{}", if message.is_estimate { "about " } else { "" }, message.count);
+        if let Some(ns) = message.max_ns {
+            figures +=
+                &format!(", {}{}", if message.count > 1 { "up to " } else { "" }, duration(ns));
+        }
+        if is_verbose {
+            figures += &format!("; {} outside of bursts; {}", message.count_outside, message.place);
+        }
+
+        let is_only_program = burst.requests.keys().all(|program| **program == *message.program);
+        let program =
+            if is_only_program { String::new() } else { format!("{}: ", message.program) };
+        format!("{program}{} ({figures})", shortened(&message.text, is_verbose))
+    };
+    burst.messages.iter().take(limits.messages).map(describe).collect()
+}
+
+/// Formats a period as `02:07:10-02:10:02` or, with dates, as `02-27 02:07:10-02:10:02`.
+fn period(period_ns: &Range<u64>, has_dates: bool) -> String {
+    if !is_dated(period_ns.end) {
+        return "-".to_owned();
+    }
+
+    let day = |ns| date(ns).split_once('-').map_or(String::new(), |(_, day)| format!("{day} "));
+    let (from, to) = (time_of_day(period_ns.start), time_of_day(period_ns.end));
+    let (first, last) = (day(period_ns.start), day(period_ns.end));
+    if first != last {
+        return format!("{first}{from} to {last}{to}");
+    }
+
+    let first = if has_dates { &first } else { "" };
+    if from == to { format!("{first}{from}") } else { format!("{first}{from}-{to}") }
+}
+
+/// Leaves out the middle of a long message, since an error ends with its root cause.
+fn shortened(text: &str, is_verbose: bool) -> String {
+    let chars: Vec<char> = text.chars().collect();
+    if is_verbose || chars.len() <= MESSAGE_CHARS_MAX {
+        return text.to_owned();
+    }
+
+    let half = MESSAGE_CHARS_MAX / 2;
+    let [start, end] = [&chars[..half], &chars[chars.len() - half..]].map(String::from_iter);
+    let start = start.rsplit_once(' ').map_or(&*start, |(words, _)| words);
+    let end = end.split_once(' ').map_or(&*end, |(_, words)| words);
+    format!("{} ... {}", start.trim_end_matches(" ..."), end.trim_start_matches("... "))
+}
+
+/// Lists all unrecognized warnings with `--verbose`, and otherwise the commonest of an input without bursts.
+pub(super) fn add_warnings(
+    document: &mut Document,
+    warnings: &[WarningGroup],
+    facts: &LogFacts,
+    limits: Limits,
+) {
+    let is_verbose = document.is_verbose();
+    if warnings.is_empty() || !is_verbose && !facts.bursts.is_empty() {
+        return;
+    }
+
+    let mut groups: Vec<&WarningGroup> = warnings.iter().collect();
+    if !is_verbose {
+        groups.order_by_key(|group| Reverse(group.count));
+        groups.truncate(WARNINGS_MAX.min(limits.context));
+    }
+
+    let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
+    for group in &groups {
+        let (from_ns, to_ns) = group.period_ns;
+        let time = if is_dated(from_ns) { time_range(from_ns, to_ns) } else { "-".to_owned() };
+        let location = group.first.location();
+        let file = location.rsplit('/').next().unwrap_or_default();
+        table.row([&group.count.to_string(), &time, file, &group.template]);
+    }
+
+    document.heading("unrecognized warnings and errors:").table(table);
+    if let more @ 1.. = warnings.len() - groups.len() {
+        document.detail(format!("{}: --verbose", count(more, "more message")));
+    }
+}
