@@ -394,3 +394,66 @@ fn noise_removes_no_fact_changes_no_cause_and_keeps_the_length() {
         );
     }
 }
+
+/// Returns an API server's trace with one step. Its times are seconds after 06:00.
+fn api_trace(id: u32, header: &str, step: &str, (start_s, end_s): (f64, f64)) -> String {
+    let (start, end, took_ms) = (clock(start_s), clock(end_s), ((end_s - start_s) * 1e3).round());
+    format!(
+        "I0819 {end}       1 trace.go:205] Trace[{id}]: {header} (19-Aug-2025 {}) (total time: {took_ms}ms):\n\
+         Trace[{id}]: ---{step} {took_ms}ms ({})\n\
+         Trace[{id}]: [{took_ms}ms] [{took_ms}ms] END\n",
+        &start[..12],
+        &end[..12],
+    )
+}
+
+#[test]
+fn a_storage_call_counts_with_the_request_that_made_it() {
+    let call = |id, step, period| {
+        api_trace(id, r#""GuaranteedUpdate etcd3" type:*core.Pod"#, step, period)
+    };
+    let update = r#""Update" url:/api/v1/namespaces/a/pods/b,user-agent:kubelet"#;
+    let log = [
+        call(1, r#""Transaction committed""#, (10.1, 12.0)),
+        api_trace(2, update, r#""Object stored in database""#, (10.0, 12.0)),
+        // Background work has no request.
+        call(3, r#""Txn call failed" err:context canceled"#, (20.0, 22.0)),
+    ];
+
+    let report = report(&[file("kube-apiserver.log", log.concat())]);
+    assert_eq!(operations(&report), ["kube-apiserver writes: 2, 1 failed"]);
+}
+
+#[test]
+fn a_liveness_heartbeat_fails_with_its_error() {
+    let line = |at_s, error| {
+        let origin = "41 kv/kvserver/liveness/liveness.go:748 ⋮ [n1,liveness-hb] 7";
+        format!("W250819 {} {origin}  slow heartbeat took 4.5s; err={error}\n", clock(at_s))
+    };
+    let log = line(10.0, "‹<nil>›") + &line(20.0, "context deadline exceeded");
+    let report = report(&[file("cockroach.log", log)]);
+    assert_eq!(operations(&report), ["CockroachDB writes: 2, 1 failed"]);
+}
+
+#[test]
+fn a_read_of_the_empty_key_counts_once() {
+    let warning = json!({"took": "150ms", "prefix": "read-only range ", "request": "limit:1 keys_only:true "});
+    let trace = json!({
+        "detail": "{range_begin:; range_end:; response_count:0; }", "duration": "260ms",
+        "start": stamp(10.0), "end": stamp(10.26),
+        "steps": ["trace[1] 'range keys from in-memory index tree'  (duration: 150ms)"],
+    });
+    let log = etcd(10.15, "apply request took too long", &warning)
+        + &etcd(10.26, "trace[1] range", &trace);
+    assert_eq!(operations(&report(&[file("n1.log", log)])), ["etcd reads: 1, 0 failed"]);
+}
+
+#[test]
+fn the_same_leader_in_the_same_term_is_no_election() {
+    let raft = |at_s, text: &str| {
+        etcd(at_s, &format!("raft.node: aa11 {text} bb22 at term 4"), &json!({}))
+    };
+    let log = [raft(10.0, "lost leader"), raft(11.5, "elected leader"), read(11.6, 2.0)];
+    let text = words(&[file("n1.log", log.concat())], &[]);
+    assert!(text.contains("no election followed"), "{text}");
+}

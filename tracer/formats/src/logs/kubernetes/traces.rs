@@ -9,15 +9,16 @@
 
 use std::collections::BTreeMap;
 
+use super::storage_traces::StorageTraces;
 use crate::logs::messages::matcher::KUBERNETES;
 use crate::logs::records::attributes::{number, resource, text};
 use crate::logs::records::details;
 use crate::logs::records::spans::id_of;
 use crate::logs::syntax::time::{parse_duration, parse_timestamp, year_of};
-use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitState};
+use raftlens_model::{ArcStr, Span, SpanId, SpanKind, Status, TraceId, TraceSet, WaitState};
 
 /// End times within this many nanoseconds count as simultaneous.
-const SAME_NS: u64 = 5_000_000;
+pub(super) const SAME_NS: u64 = 5_000_000;
 /// Maximum number of concurrently open requests.
 const OPEN_MAX: usize = 1_024;
 /// Subresources whose requests stream until the client disconnects.
@@ -66,6 +67,8 @@ pub(crate) struct OpenTrace {
     pub(crate) bytes: Option<u64>,
     /// The webhook that took longest, with its duration.
     pub(crate) webhook: Option<(u64, String)>,
+    /// The error of a step that failed.
+    pub(crate) error: Option<String>,
 }
 
 /// The request traces that are being parsed.
@@ -73,6 +76,7 @@ pub(crate) struct OpenTrace {
 pub(crate) struct Traces {
     /// `None` for a trace that is no request.
     open: BTreeMap<String, Option<OpenTrace>>,
+    storage: StorageTraces,
     /// The service name of the API server, if it is known.
     pub(crate) service: Option<&'static str>,
     pub(crate) has_emitted: bool,
@@ -151,12 +155,22 @@ impl OpenTrace {
                 None => name.to_owned(),
             };
             self.steps.push((name, took_ns));
+            self.error = self.error.take().or_else(|| error_in(text));
             self.keys = self.keys.or(number_after(text, "count:"));
             self.bytes = self.bytes.max(number_after(text, "size:"));
         }
         if text.ends_with(")]") {
             self.leave();
         }
+    }
+
+    pub(super) fn end_ns(&self) -> u64 {
+        self.start_ns.saturating_add(self.took_ns)
+    }
+
+    pub(super) fn is_read(&self) -> bool {
+        ["List", "Get", "Watch", "list ", "get "].iter().any(|word| self.name.starts_with(word))
+            || ["method:GET", "verb:GET", "verb:LIST"].iter().any(|word| self.detail.contains(word))
     }
 
     /// Whether the request is for a streaming subresource of a pod, a service or a node.
@@ -195,7 +209,7 @@ pub(crate) fn is_header(line: &str) -> bool {
 }
 
 /// Returns the wait state of a step.
-fn state_of(step: &str, has_key: bool) -> WaitState {
+pub(super) fn state_of(step: &str, has_key: bool) -> WaitState {
     // From 1.25 on admission ends at `About to Encode`, and this step waits for a lease from etcd.
     if has_key && step.ends_with("Transaction prepared") {
         return WaitState::Agreement;
@@ -210,6 +224,13 @@ fn state_of(step: &str, has_key: bool) -> WaitState {
 fn took(step: &str) -> u64 {
     let before = step.rsplit_once(" (").map_or(step, |(before, _)| before);
     before.rsplit(' ').next().and_then(parse_duration).unwrap_or(0)
+}
+
+/// Parses the error of `---"Txn call failed" err:context canceled 14997ms (17:40:02.172)`.
+fn error_in(step: &str) -> Option<String> {
+    let (_, behind) = step.split_once(" failed\" err:")?;
+    let (error, _took) = behind.rsplit_once(" (")?.0.rsplit_once(' ')?;
+    Some(error.chars().take(400).collect())
 }
 
 /// Parses the start of an enclosing step, as a time of day: `(09:41:35.165)`.
@@ -285,11 +306,15 @@ impl Traces {
 
         let rest = rest.trim();
         if rest.contains("(total time: ") {
+            // Old versions omit the last line of a trace if it is short, so many stay open.
+            if self.open.len() >= OPEN_MAX {
+                self.close_all(traces);
+            }
             return self.header(id, rest, at);
         }
         if rest.ends_with("END") {
             let open = self.open.remove(id)??;
-            self.emit(open, traces);
+            self.close(open, traces);
             return None;
         }
 
@@ -313,9 +338,6 @@ impl Traces {
         let (took_ns, start_ns) = (parse_duration(took)?, start_of(rest, year)?);
         self.year = year_of(start_ns);
         self.ended_ns = Some(start_ns.saturating_add(took_ns));
-        if self.open.len() >= OPEN_MAX {
-            self.open.pop_first();
-        }
 
         let name = between(rest, "\"", "\"").unwrap_or_default();
         if !is_request(name, rest) {
@@ -360,12 +382,7 @@ impl Traces {
             None if self.answer.0.abs_diff(end_ns) <= SAME_NS => open.bytes = Some(self.answer.1),
             None => {}
         }
-        let is_read = ["List", "Get", "Watch", "list ", "get "]
-            .iter()
-            .any(|word| open.name.starts_with(word))
-            || ["method:GET", "verb:GET", "verb:LIST"]
-                .iter()
-                .any(|word| open.detail.contains(word));
+        let is_read = open.is_read();
         let line = open.line.to_le_bytes();
         let id = id_of(&[open.detail.as_bytes(), &open.start_ns.to_le_bytes(), &line]);
         let root = Span {
@@ -417,14 +434,37 @@ impl Traces {
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
         root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));
         root.attributes.extend(tag.map(|tag| text(details::TAG, tag)));
+        if let Some(error) = open.error {
+            root.attributes.push(text("error", &*error));
+            root.status = Status::Error(error.into());
+        }
         traces.spans.push(root);
         traces.spans.append(&mut spans);
     }
 
     /// Emits the requests that are unfinished at the end of the log.
     pub(crate) fn finish(&mut self, traces: &mut TraceSet) {
-        for open in std::mem::take(&mut self.open).into_values().flatten() {
-            self.emit(open, traces);
+        self.close_all(traces);
+        for call in self.storage.finish() {
+            self.emit(call, traces);
+        }
+    }
+
+    /// Ends a trace, and emits it unless it may be a part of a later one.
+    fn close(&mut self, mut open: OpenTrace, traces: &mut TraceSet) {
+        open.leave();
+        self.has_emitted = true;
+        for complete in self.storage.add(open) {
+            self.emit(complete, traces);
+        }
+    }
+
+    /// Ends all open traces, in the order of their lines.
+    fn close_all(&mut self, traces: &mut TraceSet) {
+        let open = std::mem::take(&mut self.open).into_values().flatten();
+        let by_line: BTreeMap<_, _> = open.map(|open| (open.line, open)).collect();
+        for open in by_line.into_values() {
+            self.close(open, traces);
         }
     }
 

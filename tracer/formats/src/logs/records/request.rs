@@ -105,6 +105,8 @@ impl Request {
         let response = values.get(Field::Response).unwrap_or_default();
         let error = values.get(Field::Error).or_else(|| response.strip_prefix("error:"));
         // An HTTP status is an error if it is 500 or above.
+        // Go prints the absence of an error as `<nil>`.
+        let error = error.filter(|text| !text.contains("<nil>"));
         let error = error.filter(|status| status.parse().map_or(true, |code: u32| code >= 500));
         Some(Request {
             kind: if is_read { Kind::Read } else { kind },
@@ -301,7 +303,10 @@ impl Request {
     fn key(&self) -> Option<&str> {
         let text = self.request.as_deref().filter(|text| !text.contains(" value_size:"))?;
         let between = |start, end| Some(text.strip_prefix(start)?.split_once(end)?.0);
-        let key = between("key:\"", "\"").or_else(|| between("{range_begin:", "; "))?;
+        // Protobuf's text format omits an empty key, which the health check reads.
+        let empty = || text.starts_with("limit:").then_some("");
+        let key =
+            between("key:\"", "\"").or_else(|| between("{range_begin:", "; ")).or_else(empty)?;
         key.bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte))
             .then_some(key)

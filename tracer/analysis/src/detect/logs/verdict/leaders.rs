@@ -112,11 +112,24 @@ impl Case<'_> {
             .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
         let found = self.planned_restart().or_else(|| self.why_leader_failed());
         let found = found.or_else(|| self.returned_member());
+        let found = found.or_else(|| lost.and_then(|(node, event)| self.same_leader(node, event)));
         let is_elected = elected.is_some() || lost.is_none() && error.contains("leader changed");
         let mut diagnosis =
             found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), is_elected));
         let others = std::mem::replace(&mut diagnosis.evidence, lines.collect());
         Some(diagnosis.cite(others))
+    }
+
+    /// The node lost its leader and found it again in the same term, so nobody was elected.
+    fn same_leader(&self, node: &NodeLog, lost: &Event) -> Option<Diagnosis> {
+        let again = node.find_same_event(lost)?;
+        let summary = format!(
+            "{} missed its leader's heartbeats for {}, and no election followed",
+            self.name(node),
+            write_duration(again.end_ns.saturating_sub(lost.end_ns))
+        );
+        let diagnosis = Diagnosis::possible(Cause::QuorumNetwork, summary).on(&node.name.name);
+        Some(diagnosis.or([Cause::RuntimeStall, Cause::DiskSync]))
     }
 
     /// Describes an election whose reason the logs do not show.

@@ -70,7 +70,7 @@ impl Case<'_> {
     fn missing_retry(&self) -> Option<Diagnosis> {
         let rounds = self.request.shares.iter().filter(|share| share.state == WaitState::Quorum);
         let longest_ns = rounds.map(|share| share.to_ns.saturating_sub(share.from_ns)).max()?;
-        (longest_ns >= RETRY_NS + LATE_TIMER_NS && self.has_logged_retry())
+        (longest_ns >= RETRY_NS + LATE_TIMER_NS && self.node.runs_etcd() && self.has_logged_retry())
             .then(|| self.never_fired(longest_ns))
     }
 
@@ -86,7 +86,9 @@ impl Case<'_> {
         let is_overdue = self.is_mostly(&[WaitState::Unattributed, WaitState::Agreement])
             && took_ns >= 2 * RETRY_NS + LATE_TIMER_NS
             && self.has_retry_timer();
-        let is_follower = self.leader.is_some_and(|leader| leader.name != self.node.name);
+        // The timer is etcd's own: a client of etcd, such as an API server, has none.
+        let is_follower = self.node.runs_etcd()
+            && self.leader.is_some_and(|leader| leader.name != self.node.name);
         (is_overdue && is_read && is_quiet && is_follower).then(|| self.never_fired(took_ns))
     }
 
