@@ -80,6 +80,8 @@ pub mod sequence;
 mod short_names;
 mod waterfall;
 
+#[doc(hidden)]
+pub use call_flow::read_budget::read_budget_chart;
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};
 pub use incident::{incident_svg, incident_timeline};
 #[doc(inline)]

@@ -37,7 +37,7 @@ pub(crate) fn draw(
         .with_context(|| format!("cannot create the directory {}", directory.display()))?;
     let path = |name: &str| directory.join(format!("{}.svg", file_name(name)));
 
-    let mut timelines = 0;
+    let mut pictures = 0;
     for index in 0..findings.len().clamp(1, MAX_FINDINGS) {
         let finding = findings.get(index);
         if kind.map_or(Incident::is_of_cluster(analysis, finding), |kind| kind == Kind::Timeline) {
@@ -46,12 +46,17 @@ pub(crate) fn draw(
                 .unwrap_or_default();
             let incident = Incident::new(analysis, drawn.traces().ok(), finding.map(|_| index));
             picture::write_timeline(&path(&format!("timeline {name}")), &incident)?;
-            timelines += 1;
+            pictures += 1;
+        }
+        if kind != Some(Kind::Timeline) {
+            let name =
+                format!("read path {} {}", index + 1, finding.map_or("", |finding| finding.label));
+            pictures += usize::from(picture::write_read_budget(&path(&name), finding)?);
         }
     }
 
-    // Events and metrics have no call flow.
-    if timelines > 0 && (kind.is_some() || drawn.traces().is_err()) {
+    // Events and metrics have no other call flow.
+    if pictures > 0 && (kind == Some(Kind::Timeline) || drawn.traces().is_err()) {
         return Ok(());
     }
     let traces = drawn.traces()?;

@@ -107,6 +107,8 @@ pub(crate) fn report(analysis: &Analysis, is_by_digest: bool) -> Value {
     let lists = IncidentList::all(analysis);
     if !lists.is_empty() {
         object["incidents"] = lists.iter().flat_map(incidents).collect();
+        let first = analysis.report().first_finding();
+        object["read_budgets"] = json!(first.map_or(&[][..], |finding| finding.read_budgets()));
     }
     object["budgets"] = budgets(&report.budgets, top);
     if let added @ 1.. = analysis.options().origin.context_spans {

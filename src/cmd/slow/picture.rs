@@ -9,7 +9,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::incident::Incident;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::view::{Key, SpanView as _};
-use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
+use raftlens_viz::{CallFlow, CallFlowOptions, Heat, read_budget_chart};
 
 use crate::args::usage::Usage;
 use crate::output::input_names::short_name;
@@ -46,6 +46,10 @@ pub(crate) fn draw(
         return write_timeline(path, &Incident::new(analysis, None, first));
     }
 
+    if write_read_budget(path, analysis.report().first_finding())? {
+        return Ok(());
+    }
+
     let has_window = analysis.report().first_finding().is_some_and(is_about_time);
     let kind = kind.or((has_window && !is_graph).then_some(Kind::Timeline));
 
@@ -67,6 +71,13 @@ fn is_about_time(finding: &Finding) -> bool {
 
 pub(super) fn write_timeline(path: &Path, incident: &Incident) -> Result<()> {
     PictureArgs::to(&path.to_string_lossy()).write_timeline(incident)
+}
+
+/// Draws the stages of TiKV's reads, if a finding in its metrics has them. Returns whether it did.
+pub(super) fn write_read_budget(path: &Path, finding: Option<&Finding>) -> Result<bool> {
+    let Some(graph) = finding.and_then(read_budget_chart) else { return Ok(false) };
+    PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)?;
+    Ok(true)
 }
 
 /// The requests that charts show.

@@ -11,6 +11,7 @@ mod difference;
 mod distribution;
 mod finding;
 mod narrow;
+pub(crate) mod read_budget;
 mod read_stages;
 mod reads;
 mod requests;

@@ -15,6 +15,7 @@ pub use crate::results::logs::{
     Diagnosis, DigestTotals, Example, LogFinding, LogReport, Occurrence, ReadBranch, RecordKind,
     WarningGroup,
 };
+pub use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
 pub use crate::results::reason::Reason;
 pub use crate::results::tables::{Difference, GroupBy, Operation, RequestLimit, StateTotal};
 pub use crate::stats::regression_gate::WorseThan;

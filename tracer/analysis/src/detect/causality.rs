@@ -38,6 +38,17 @@ pub(crate) fn size_by_time(share: f64) -> Outcome {
     Outcome::Failed(format!("it accounts for only {} of the excess time", percent(share)))
 }
 
+/// Tests the share of the rise in latency that the stages which a claim delays account for.
+pub(crate) fn size_by_stage(stages: &str, share: f64) -> Outcome {
+    if share >= SHARE_MIN {
+        return Outcome::Passed;
+    }
+    Outcome::Failed(format!(
+        "only {} of the rise in read latency is in {stages}",
+        percent(share.max(0.0))
+    ))
+}
+
 /// Tests that the most delay which a claim can add reaches the rise in latency, both in seconds.
 pub(crate) fn size_by_delay(reach_s: f64, rise_s: f64) -> Outcome {
     if reach_s >= rise_s {

@@ -12,6 +12,7 @@ use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::logs::Alternative;
 use crate::results::place::Place;
+use crate::results::read_budget::ReadBudget;
 
 /// The metrics of one cluster. All values are finite, so equality is total.
 #[derive(Clone, Debug, PartialEq)]
@@ -126,6 +127,8 @@ pub(crate) struct MeasuredIncident {
     pub(crate) alternatives: Vec<Alternative>,
 
     // Evidence and advice.
+    /// The time of each kind of read by stage, the most harmed first; empty if the store has none.
+    pub(crate) budgets: Vec<ReadBudget>,
     /// The changes, the most upstream first.
     pub(crate) changes: Vec<Change>,
     /// The changes that show the cause, as text.

@@ -19,6 +19,7 @@ pub(crate) mod logs;
 pub(crate) mod measured;
 pub(crate) mod one_request;
 pub(crate) mod place;
+pub(crate) mod read_budget;
 pub(crate) mod reason;
 pub(crate) mod report;
 pub(crate) mod tables;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::cluster::Logs;
 use super::dumps::Dump;
 use super::node_log::NodeLog;
-use crate::account::logs::{ETCD, Logged, is_api_server};
+use crate::account::logs::{ETCD, Logged, PD, is_api_server, runs_etcd};
 use crate::account::raft::attribution::Attribution;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -126,7 +126,8 @@ fn replaces(incident: &MeasuredIncident, own: &Diagnosis, logged: &Logged) -> bo
     if incident.cause.is_coarse() {
         return false;
     }
-    let is_own_store = incident.store == logged.store;
+    let is_own_store =
+        incident.store == logged.store || runs_etcd(&incident.store) && *logged.store == *PD;
     let is_weak = own.cause.is_coarse() || own.confidence == Confidence::Possible;
 
     // Time series tie a request to their incident by its time, whatever the store.

@@ -29,7 +29,8 @@ impl Sum {
         (self.weight > 0.0).then(|| self.amount / self.weight)
     }
 
-    fn plus(self, other: Sum, share: f64) -> Sum {
+    /// Adds a share of another sum.
+    pub(super) fn plus(self, other: Sum, share: f64) -> Sum {
         Sum {
             amount: self.amount + other.amount * share,
             weight: self.weight + other.weight * share,

@@ -8,9 +8,9 @@ use raftlens_model::sorting::Order as _;
 
 use super::causes::Candidate;
 use super::compare::{Compared, Comparison};
-use super::signals::{Blame, DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger};
+use super::signals::{Blame, DOWN, ELECTIONS, FAILURES, NO_LEADER, Tier, Trigger, exporter};
 use super::trial::Trial;
-use super::{guidelines, harm, plot, promql, summary};
+use super::{budget, guidelines, harm, plot, promql, summary};
 use crate::results::causality::Rejected;
 use crate::results::cause::Cause;
 use crate::results::changes::{Change, MetricCause, Unit};
@@ -51,6 +51,11 @@ pub(super) fn explained(
     let period_ns = continued.cloned().fold(compared_ns.clone(), hull);
     let period_ns = intersection(&period_ns, &comparison.episode.period_ns);
 
+    // The advice of a rule has etcd's flags and tools, which PD lacks.
+    let store = &comparison.curves.cluster.store;
+    let is_embedded = exporter(store) != &**store
+        && rule.help.iter().any(|line| line.contains("etcd") || line.contains("--"));
+
     let mut incident = MeasuredIncident {
         cause,
         kind: rule.kind,
@@ -63,7 +68,7 @@ pub(super) fn explained(
         confidence: outcomes.confidence(),
         outcomes: Some(outcomes.clone()),
         topic: rule.topic.as_deref().unwrap_or(cause.as_str()),
-        help: rule.help.clone(),
+        help: if is_embedded { Vec::new() } else { rule.help.clone() },
         ..outline(comparison, &period_ns, rejected)
     };
 
@@ -176,6 +181,7 @@ fn outline(
         outcomes: None,
         rejected,
         alternatives: Vec::new(),
+        budgets: budget::budgets(comparison),
         changes: Vec::new(),
         evidence: Vec::new(),
         notes: Vec::new(),

@@ -1,7 +1,7 @@
 //! Joins the targets of Prometheus to members, and the members to clusters.
 //!
 //! A store's own series say which members there are. The series of a container belong to the member
-//! with its pod or on its host, and those of a host to every member on it. No job name is assumed.
+//! with its pod or on its host, and those of a host to every member on it. No job name is needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +13,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::member::{Cluster, Member, PEER_KEYS};
 use super::{restarts, signals};
+use crate::account::logs::{ETCD, PD};
 use crate::stats::periods::{Period, hull, intersection};
 
 /// The series of one target, with the file that has them.
@@ -84,6 +85,7 @@ fn members<'a>(scraped: &[&'a Scraped]) -> Vec<Joined<'a>> {
         let store = match &*series.kind {
             PROCESS | CONTAINER | HOST => continue,
             PANEL => signals::store_of_panel(series.series.iter().map(|series| &*series.label)),
+            ETCD if is_pd(&series.target.job) => PD,
             store => store,
         };
         let sampled_ns = series.sampled_ns();
@@ -117,6 +119,12 @@ fn members<'a>(scraped: &[&'a Scraped]) -> Vec<Joined<'a>> {
         }
     }
     members
+}
+
+/// Returns whether a job is that of PD, as TiUP and tidb-operator name it. Nothing else tells the etcd
+/// that it embeds from any other.
+fn is_pd(job: &str) -> bool {
+    job == "pd" || job.ends_with("-pd")
 }
 
 impl<'a> Joined<'a> {
@@ -204,9 +212,12 @@ impl<'a> Joined<'a> {
     fn add_container(&mut self, containers: &[&'a TargetSeries]) {
         let table = signals::table(self.store);
         let has_pod = self.any_target(|own| !own.pod.is_empty());
+
+        // tidb-operator puts the name of the pod into `instance`.
         let is_in_pod = |other: &Target| {
             let is_same = |own: &Target| {
-                own.pod == other.pod
+                (if has_pod { &own.pod } else { &own.instance }) == &other.pod
+                    && !other.pod.is_empty()
                     && (own.namespace.is_empty() || own.namespace == other.namespace)
             };
             self.is_in_cluster_of(other) && self.any_target(is_same)
@@ -217,9 +228,8 @@ impl<'a> Joined<'a> {
                 .iter()
                 .any(|name| other.container.contains(name) || other.pod.contains(name))
         };
-        let is_own = |other: &Target| match has_pod {
-            true => is_in_pod(other),
-            false => self.is_on_host_of(other) && runs_store(other),
+        let is_own = |other: &Target| {
+            is_in_pod(other) || !has_pod && self.is_on_host_of(other) && runs_store(other)
         };
 
         // A sidecar's name is longer: `etcd-metrics`.
@@ -233,7 +243,11 @@ impl<'a> Joined<'a> {
         self.hosts.extend(main.target.hosts());
 
         // The kubelet knows the node of a member whose own series do not.
-        if !self.any_target(|own| !own.node.is_empty()) && !main.target.node.is_empty() {
+        let is_named_by_pod = !has_pod && self.any_target(|own| own.instance == main.target.pod);
+        if !self.any_target(|own| !own.node.is_empty())
+            && !main.target.node.is_empty()
+            && !is_named_by_pod
+        {
             let with_node = |own: &Target| Target { node: main.target.node.clone(), ..own.clone() };
             self.member.targets = self.member.targets.iter().map(with_node).collect();
         }
@@ -349,13 +363,16 @@ impl Peers {
 
 fn to_cluster(mut members: Vec<Joined<'_>>) -> Option<Cluster> {
     members.order_by_key(|joined| joined.member.name.clone());
+
+    // Peers know a member by its id, and probes by its host.
+    let names = members.iter().flat_map(|Joined { member, hosts, .. }| {
+        let keys = hosts.iter().map(|host| (*host).to_owned()).chain([member.id.clone()]);
+        keys.map(|key| (key, member.name.name.clone()))
+    });
     Some(Cluster {
         store: members.first()?.store.into(),
         name: String::new(),
-        names: members
-            .iter()
-            .map(|joined| (joined.member.id.clone(), joined.member.name.name.clone()))
-            .collect(),
+        names: names.collect(),
         is_timed: true,
         range_ns: members.iter().map(|joined| joined.range_ns.clone()).reduce(hull)?,
         sampled_ns: members.iter().map(|joined| joined.sampled_ns.clone()).reduce(hull)?,

@@ -71,8 +71,9 @@ impl<'a> Source<'a> {
             signal.of.iter().any(|key| [PANEL_DURATION, PANEL_NUMBER].contains(&&**key));
         let mut curves: Vec<Curve<'a>> = Vec::new();
         for label in self.labels() {
-            let is_selected =
-                |own: &str| if signal.by_label { own == label } else { signal.has_label(own) };
+            let is_selected = |own: &str| {
+                if signal.by_label { signal.canonical(own) == label } else { signal.has_label(own) }
+            };
             curves.extend(
                 self.measure(&is_selected, turns)
                     .map(|measured| curve(label, is_unnamed, measured)),
@@ -102,7 +103,14 @@ impl<'a> Source<'a> {
             signal.of.iter().any(|own| key == own || key.strip_suffix("_count") == Some(own))
         };
         let series = member.series.keys().filter(|series| is_own(&series.key));
-        series.map(|series| &*series.label).filter(|label| signal.has_label(label)).collect()
+        let labels = series.map(|series| signal.canonical(&series.label));
+
+        // A host pings hosts of any kind.
+        let is_probe = signal.is_link && signal.of.iter().any(|key| is_of_host(key));
+        let is_peer = |label: &str| {
+            self.cluster.names.get(label).is_some_and(|name| *name != member.name.name)
+        };
+        labels.filter(|label| signal.has_label(label) && (!is_probe || is_peer(label))).collect()
     }
 
     fn measure(self, is_selected: &dyn Fn(&str) -> bool, turns: &[Restart]) -> Option<Measured> {

@@ -61,7 +61,7 @@ pub(crate) struct Cluster {
     /// What tells it from other clusters of the store; empty if there are none.
     pub(crate) name: String,
     pub(crate) members: Vec<Member>,
-    /// The names of members by the ids that their peers have for them.
+    /// The names of members by the ids that their peers have for them, and by their hosts.
     pub(crate) names: BTreeMap<String, ArcStr>,
     /// Whether the times are real; those of dumps only give their order.
     pub(crate) is_timed: bool,

@@ -6,6 +6,7 @@
 //! | measure | the value of each signal in each interval between scrapes | `measure.rs` |
 //! | find | when requests were slow or failed | `episodes.rs` |
 //! | compare | which signals changed then, on which member | `compare.rs` |
+//! | account | which stage of TiKV's reads grew | `budget.rs` |
 //! | propose | which rules have their conditions met | `causes.rs` |
 //! | test | whether such a candidate came first, is large enough, is in the right place, and is unusual | `trial.rs` |
 //! | divide | which part of an episode belongs to which cause | `divide.rs` |
@@ -14,6 +15,7 @@
 //! points without time, and so without rates or an order. A guideline is consulted only where nothing
 //! changed, and is at most a possible cause.
 
+mod budget;
 mod causes;
 mod compare;
 mod curve;

@@ -3,7 +3,7 @@
 use raftlens_formats::logs::metrics::{Metric, known_metrics};
 
 use super::curve::Curve;
-use super::signals::Measure;
+use super::signals::{Measure, exporter};
 
 /// The range of `rate`: four of the longest usual scrape intervals, as Prometheus recommends.
 const RANGE: &str = "2m";
@@ -12,15 +12,18 @@ const RANGE: &str = "2m";
 pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
     let signal = curve.signal;
     let own: Vec<&str> = if signal.by_label {
-        vec![curve.label]
+        let aliases = signal.aliases.iter().filter(|(_, canonical)| *canonical == curve.label);
+        [curve.label].into_iter().chain(aliases.map(|(alias, _)| &**alias)).collect()
     } else {
         signal.labels.iter().map(String::as_str).collect()
     };
     let per = if signal.by_label { &own[..] } else { &[] };
 
+    let except = if signal.by_label { &[][..] } else { &signal.except };
+
     let metric = |key: &str| {
         let is_own = |metric: &&Metric| {
-            metric.key == key && (metric.store == store || !metric.is_of_store())
+            metric.key == key && (metric.store == exporter(store) || !metric.is_of_store())
         };
         known_metrics().iter().find(is_own)
     };
@@ -35,7 +38,7 @@ pub(super) fn query(curve: &Curve<'_>, store: &str) -> String {
         let terms = keys.filter_map(|key| {
             suffixes
                 .iter()
-                .find_map(|suffix| term(function, &format!("{key}{suffix}"), &own, &signal.except))
+                .find_map(|suffix| term(function, &format!("{key}{suffix}"), &own, except))
         });
         match &terms.collect::<Vec<_>>()[..] {
             [] => None,

@@ -1,14 +1,17 @@
 //! The tables in `stores/`: the signals of each store, and the rules that name a cause.
 
+use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use raftlens_model::sorting::Order as _;
 use serde::Deserialize;
 
+use crate::account::logs::{ETCD, PD};
 use crate::results::causality::CauseTest;
 use crate::results::cause::Cause;
 use crate::results::changes::{MetricCause, Unit};
 use crate::results::finding_json::by_name;
+use crate::results::read_budget::ReadStage;
 
 const TABLES: [&str; 5] = [
     include_str!("stores/etcd.toml"),
@@ -43,6 +46,22 @@ pub(super) struct Table {
     pub(super) signals: Vec<Signal>,
     /// The rules, the most upstream first.
     pub(super) causes: Vec<Rule>,
+    pub(super) budgets: Vec<BudgetSignals>,
+}
+
+/// The ids of the signals that divide the time of one kind of read. Of each list, the first that a
+/// cluster has is used.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct BudgetSignals {
+    /// The kind of read, in the plural.
+    pub(super) requests: String,
+    pub(super) total: String,
+    pub(super) pool: Vec<String>,
+    /// A further wait for the pool, after the read has begun.
+    pub(super) suspended: Option<String>,
+    pub(super) snapshot: Vec<String>,
+    pub(super) engine: Vec<String>,
 }
 
 /// How far upstream of slow requests a signal or a rule is.
@@ -123,6 +142,8 @@ pub(super) struct Signal {
     /// The label values that count; all if there are none.
     pub(super) labels: Vec<String>,
     pub(super) except: Vec<String>,
+    /// Label values that count as another.
+    pub(super) aliases: BTreeMap<String, String>,
     /// The key of the divisor of a ratio.
     pub(super) per: String,
     /// Whether each label value has a curve of its own.
@@ -204,6 +225,8 @@ pub(super) struct Rule {
     pub(super) without: Option<String>,
     /// The change explains a rise in latency of at most this multiple of itself.
     pub(super) reach: Option<f64>,
+    /// The stages of a read that it delays. They must be the ones that grew, if reads slowed.
+    pub(super) stages: Vec<ReadStage>,
     #[serde(with = "by_name")]
     pub(super) cause: Option<Cause>,
     pub(super) kind: Option<MetricCause>,
@@ -249,6 +272,11 @@ impl Signal {
     pub(super) fn has_label(&self, label: &str) -> bool {
         let is_in = |labels: &[String]| labels.iter().any(|known| known == label);
         (self.labels.is_empty() || is_in(&self.labels)) && !is_in(&self.except)
+    }
+
+    /// Returns the label value that another counts as.
+    pub(super) fn canonical<'a>(&'a self, label: &'a str) -> &'a str {
+        self.aliases.get(label).map_or(label, String::as_str)
     }
 
     /// Returns whether a panel's legend, or the name of a recording rule, means this signal.
@@ -318,10 +346,15 @@ pub(crate) fn labels() -> impl Iterator<Item = &'static str> {
     tables().iter().flat_map(|table| &table.causes).filter_map(Rule::finding_label)
 }
 
+/// Returns the store whose metrics a program exports: PD has those of the etcd that it embeds.
+pub(super) fn exporter(store: &str) -> &str {
+    if store == PD { ETCD } else { store }
+}
+
 /// Returns the table of a store, or else that of series without a name.
 pub(super) fn table(store: &str) -> &'static Table {
     static EMPTY: OnceLock<Table> = OnceLock::new();
-    let known = tables().iter().find(|table| table.store == store);
+    let known = tables().iter().find(|table| table.store == exporter(store));
     known.or(tables().last()).unwrap_or_else(|| EMPTY.get_or_init(Table::default))
 }
 
@@ -361,6 +394,13 @@ mod tests {
                 );
                 let is_quotient = matches!(signal.measure, Measure::Ratio | Measure::Share);
                 assert_eq!(is_quotient, is_metric(&signal.per), "{signal:?}");
+            }
+            for budget in &table.budgets {
+                let stages = [&budget.pool, &budget.snapshot, &budget.engine].into_iter().flatten();
+                assert!(
+                    stages.chain(&budget.suspended).chain([&budget.total]).all(is_signal),
+                    "{budget:?}"
+                );
             }
             for rule in &table.causes {
                 let lists = [

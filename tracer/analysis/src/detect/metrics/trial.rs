@@ -5,6 +5,7 @@ use std::slice;
 
 use raftlens_model::sorting::Order as _;
 
+use super::budget;
 use super::causes::{self, Candidate};
 use super::compare::{Compared, Comparison};
 use super::curve::{Interval, median_length};
@@ -166,7 +167,8 @@ fn size(candidate: &Candidate<'_>, acting_ns: &[Period], comparison: &Comparison
         )
     });
 
-    let results: Vec<Outcome> = by_delay.into_iter().chain(by_time).collect();
+    let by_stage = budget::size(&rule.stages, comparison);
+    let results: Vec<Outcome> = by_stage.into_iter().chain(by_delay).chain(by_time).collect();
     if let Some(failed) = results.iter().find(|outcome| **outcome != Outcome::Passed) {
         return failed.clone();
     }

@@ -17,7 +17,7 @@ use crate::show::document::{Document, Table};
 use crate::show::incident::IncidentList;
 use crate::show::text::limits::Limits;
 use crate::show::text::log_facts::{self, is_dated};
-use crate::show::text::{Text, changes, sources};
+use crate::show::text::{Text, changes, read_budget, sources};
 
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;
@@ -60,6 +60,9 @@ pub(super) fn render(
     // The overview.
     add_summaries(document, found, &lists);
     log_facts::add(document, &found.facts, limits);
+    if let Some((first, _)) = findings.first() {
+        read_budget::add(document, first.read_budgets());
+    }
     let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
     if text.is_by_digest && found.digests.is_empty() {
         document.note("--group-by digest needs TiDB statements; the input has none");

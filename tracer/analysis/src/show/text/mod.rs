@@ -8,6 +8,7 @@ pub mod findings;
 mod limits;
 mod log_facts;
 mod logs;
+mod read_budget;
 mod sources;
 
 use std::fmt;

@@ -1,0 +1,183 @@
+//! Divides the mean time of TiKV's reads among their stages, and tests a cause against that.
+//!
+//! Each stage has a histogram of its own, and means add up where percentiles do not. Some histograms
+//! cover all requests of a store, so a stage is exact only if the kinds of read share its latency.
+
+use std::collections::BTreeSet;
+
+use raftlens_model::sorting::Order as _;
+
+use super::compare::Comparison;
+use super::curve::{Sum, total};
+use super::signals::{BudgetSignals, LATENCY};
+use crate::detect::causality;
+use crate::results::causality::Outcome;
+use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
+
+/// The signals of the branches of `async_snapshot`.
+const BRANCHES: [(ReadStage, &str); 3] = [
+    (ReadStage::LocalRead, "local_read"),
+    (ReadStage::ProposeWait, "read_wait"),
+    (ReadStage::Confirm, "read_confirm"),
+];
+/// A stage is marked only if the whole read takes this many times as long: less is the noise of a mean.
+const GROWTH_MIN: f64 = 1.5;
+
+/// The sums of one signal over some members, before the incident and during it.
+type Sums = [Sum; 2];
+
+/// The members whose reads a budget describes.
+struct Stores<'a, 'b> {
+    comparison: &'a Comparison<'b>,
+    names: BTreeSet<&'b str>,
+}
+
+/// Returns the budget of each kind of read that has a baseline and a stage, the most harmed first.
+pub(super) fn budgets(comparison: &Comparison<'_>) -> Vec<ReadBudget> {
+    let kinds = &comparison.curves.table.budgets;
+    if kinds.is_empty() || comparison.episode.is_standing {
+        return Vec::new();
+    }
+
+    let stores = Stores::affected(comparison, kinds);
+    let mut all: Vec<ReadBudget> = kinds.iter().filter_map(|kind| stores.budget(kind)).collect();
+    all.order_by(|one, other| other.excess_s().total_cmp(&one.excess_s()));
+    all
+}
+
+/// Tests that some stages have much of the rise in read latency; `None` if that cannot be measured.
+pub(super) fn size(stages: &[ReadStage], comparison: &Comparison<'_>) -> Option<Outcome> {
+    let has_slowed =
+        comparison.curves.table.budgets.iter().any(|kind| comparison.has_changed(&kind.total));
+    if stages.is_empty() || !has_slowed {
+        return None;
+    }
+
+    // The time of a stage without a metric is in the unexplained rest.
+    let (mut own_s, mut all_s) = (0.0, 0.0);
+    for budget in budgets(comparison).iter().filter(|budget| budget.excess_s() > 0.0) {
+        let rises =
+            stages.iter().map(|stage| budget.stage(*stage).map(|time| time.during - time.before));
+        let Some(rise_s) = rises.sum::<Option<f64>>() else { continue };
+        own_s += rise_s * budget.count as f64;
+        all_s += budget.excess_s();
+    }
+
+    let names: Vec<&str> = stages.iter().map(|stage| stage.name()).collect();
+    (all_s > 0.0).then(|| causality::size_by_stage(&names.join(" and "), own_s / all_s))
+}
+
+impl<'a, 'b> Stores<'a, 'b> {
+    /// Selects the members on which a read or its snapshot slowed or, without any, all of them.
+    fn affected(comparison: &'a Comparison<'b>, kinds: &[BudgetSignals]) -> Self {
+        let ids = kinds.iter().map(|kind| &*kind.total).chain([LATENCY]);
+        let changes = ids.flat_map(|id| comparison.changes_of(id));
+        let mut names: BTreeSet<&str> =
+            changes.map(|change| &*change.curve.member.name.name).collect();
+        if names.is_empty() {
+            names.extend(comparison.curves.cluster.members.iter().map(|member| &*member.name.name));
+        }
+        Stores { comparison, names }
+    }
+
+    /// Adds up a signal; `None` if none of the members has it.
+    fn sums(&self, id: &str) -> Option<Sums> {
+        let comparison = self.comparison;
+        let curves = comparison.curves.of(id);
+        let own = curves
+            .filter(|curve| !curve.is_computed && self.names.contains(&*curve.member.name.name));
+
+        // Two dumps have no earlier interval, but the first has the life of the process.
+        let of_curves = own.map(|curve| {
+            let baseline = comparison.baseline(curve);
+            let before = if baseline.is_empty() {
+                curve.lifetime.unwrap_or_default()
+            } else {
+                total(baseline)
+            };
+            [before, curve.sum_in(&comparison.periods_ns)]
+        });
+        of_curves.reduce(|sums, more| [0, 1].map(|at| sums[at].plus(more[at], 1.0)))
+    }
+
+    /// Returns the mean of a signal before and during the incident, in seconds.
+    fn means(&self, id: &str) -> Option<[f64; 2]> {
+        let [before, during] = self.sums(id)?;
+        Some([before.value()?, during.value()?])
+    }
+
+    fn budget(&self, kind: &'static BudgetSignals) -> Option<ReadBudget> {
+        let [before, during] = self.means(&kind.total)?;
+        let mut stages = self.stages(kind);
+        if stages.is_empty() {
+            return None;
+        }
+
+        // Stages that other requests share may add up to more than these take.
+        let main = || stages.iter().filter(|time| !time.stage.is_branch());
+        let rest = |all_s: f64, part: fn(&StageTime) -> f64| {
+            (all_s - main().map(part).sum::<f64>()).max(0.0)
+        };
+        let rest_s = [rest(before, |time| time.before), rest(during, |time| time.during)];
+        stages.push(stage_time(ReadStage::Unexplained, rest_s));
+
+        if during >= before * GROWTH_MIN {
+            mark_growth(&mut stages);
+        }
+        Some(ReadBudget {
+            requests: &kind.requests,
+            members: self.names.iter().map(|name| (*name).to_owned()).collect(),
+            count: self.sums(&kind.total)?[1].weight.round() as u64,
+            before,
+            during,
+            stages,
+        })
+    }
+
+    fn stages(&self, kind: &BudgetSignals) -> Vec<StageTime> {
+        let first = |ids: &[String]| ids.iter().find_map(|id| self.means(id));
+        let suspended_s = first(kind.suspended.as_slice()).unwrap_or_default();
+        let pool_s =
+            first(&kind.pool).map(|waits_s| [0, 1].map(|at| waits_s[at] + suspended_s[at]));
+
+        let mut stages = Vec::from_iter(pool_s.map(|times_s| stage_time(ReadStage::Pool, times_s)));
+        if let Some(snapshot_s) = first(&kind.snapshot) {
+            stages.push(stage_time(ReadStage::Snapshot, snapshot_s));
+            stages.extend(
+                BRANCHES.iter().filter_map(|(stage, id)| self.branch(*stage, id, snapshot_s)),
+            );
+        }
+        stages.extend(first(&kind.engine).map(|times_s| stage_time(ReadStage::Engine, times_s)));
+        stages
+    }
+
+    /// Gives a branch the part of `snapshot_s` that it has in all snapshots of the stores.
+    fn branch(&self, stage: ReadStage, id: &str, snapshot_s: [f64; 2]) -> Option<StageTime> {
+        let (own, all) = (self.sums(id)?, self.sums(LATENCY)?);
+        let share = |part: f64, whole: f64| if whole > 0.0 { (part / whole).min(1.0) } else { 0.0 };
+
+        let times_s = [0, 1].map(|at| snapshot_s[at] * share(own[at].amount, all[at].amount));
+        let shares = [0, 1].map(|at| share(own[at].weight, all[at].weight));
+        Some(StageTime { shares: Some(shares), ..stage_time(stage, times_s) })
+    }
+}
+
+fn stage_time(stage: ReadStage, [before, during]: [f64; 2]) -> StageTime {
+    StageTime { stage, before, during, shares: None, has_grown: false }
+}
+
+/// Marks the stage with the largest rise. A branch stands for `async_snapshot` if it has most of that rise.
+fn mark_growth(stages: &mut [StageTime]) {
+    let rise_s = |time: &StageTime| time.during - time.before;
+    let largest = |is_branch: bool| {
+        let own = stages.iter().enumerate().filter(|(_, time)| time.stage.is_branch() == is_branch);
+        own.max_by(|(_, one), (_, other)| rise_s(one).total_cmp(&rise_s(other)))
+    };
+    let Some((index, main)) = largest(false) else { return };
+
+    let branch = largest(true).filter(|(_, branch)| {
+        main.stage == ReadStage::Snapshot && rise_s(branch) * 2.0 >= rise_s(main)
+    });
+    let index = branch.map_or(index, |(index, _)| index);
+    stages[index].has_grown = true;
+}
