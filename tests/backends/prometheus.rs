@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use raftlens_test_support::prometheus::Prometheus;
+use raftlens_test_support::tikv_metrics::{self, HEALTHY, Store};
 use serde_json::Value;
 
 const RANGE: [&str; 4] = ["--since", "2026-03-01T14:00:00Z", "--until", "14:30"];
@@ -228,4 +229,26 @@ fn the_newest_values_of_victoriametrics_are_not_asked_for() {
         rest[..10].parse().unwrap()
     };
     assert_eq!(first("&time=") - first("&end="), 30);
+}
+
+#[test]
+#[ignore = "needs prometheus: make test-prometheus"]
+fn the_read_budget_of_tikv_is_in_the_json_and_in_the_picture() {
+    let directory = tempfile::tempdir().unwrap();
+    let slow_links = Store { read_index_share: 0.5, confirm_s: 0.03, ping_s: 0.03, ..HEALTHY };
+    let text = tikv_metrics::recording(slow_links);
+    let server = Prometheus::start(directory.path(), "{}", |out| out.write_all(text.as_bytes()));
+
+    let picture = directory.path().join("read-path.svg");
+    let options = ["--picture", "call-flow", "-o", picture.to_str().unwrap()];
+    let report = report(&server.url(), &[RANGE, options].concat());
+    assert_eq!(findings(&report), [("quorum_network", tikv_metrics::FAULTY)]);
+
+    let stages = report["read_budgets"][0]["stages"].as_array().unwrap().iter();
+    let grown: Vec<_> =
+        stages.filter(|time| time["has_grown"] == true).map(|time| &time["stage"]).collect();
+    assert_eq!(grown, ["confirm"]);
+
+    let svg = std::fs::read_to_string(picture).unwrap();
+    assert!(svg.contains("Peer::read_index") && svg.contains("→ 50% of reads"));
 }

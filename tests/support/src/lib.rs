@@ -10,6 +10,7 @@ pub mod realistic_spans;
 pub mod runner;
 pub mod synthetic_reads;
 pub mod synthetic_services;
+pub mod tikv_metrics;
 pub mod untidy;
 pub mod workload;
 

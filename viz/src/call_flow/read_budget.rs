@@ -3,14 +3,12 @@
 //! The functions are those of TiKV 8.5 in which each histogram is measured. Metrics have means and no
 //! calls, so each node has its time as a note.
 
-use raftlens_graph::internal::Mark;
-use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use raftlens_graph::internal::{Mark, ReportSummary};
+use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use raftlens_tracer::analysis::Finding;
 use raftlens_tracer::analysis::figures::{ReadBudget, ReadStage, StageTime};
 use raftlens_tracer::document::figures::percent;
 use raftlens_tracer::write_duration;
-
-use super::{CallFlowOptions, finding};
 
 /// Maximum number of stores that the subtitle names.
 const MEMBERS_MAX: usize = 3;
@@ -43,9 +41,9 @@ pub fn read_budget_chart(found: &Finding) -> Option<FlowGraph> {
     let rest = chart.add_wait(ReadStage::Unexplained, "");
     chart.connect(engine, rest, None);
 
-    let mut options = CallFlowOptions::default();
-    options.spans.title = subtitle(budget);
-    finding::describe(&mut chart.graph, Some(found), &options, None);
+    chart.graph.title = format!("{}: {}", found.label, found.headline);
+    let subtitle = format!("{} · {}", found.confidence.as_str(), subtitle(budget));
+    chart.graph.annotations.report = Some(Box::new(ReportSummary { subtitle, distribution: None }));
     Some(chart.graph)
 }
 
@@ -98,7 +96,7 @@ impl Chart<'_> {
 
         self.graph.node_mut(id).add_note(change(time.before, time.during));
         if time.has_grown {
-            self.graph.node_mut(id).add_note("grew the most".to_owned());
+            self.graph.node_mut(id).add_note("grew".to_owned());
             self.graph.emphasis.finding_nodes.insert(id);
             self.graph.emphasis.main_targets.insert(id);
         }
@@ -107,7 +105,6 @@ impl Chart<'_> {
 
     fn add_wait(&mut self, stage: ReadStage, owner: &str) -> NodeId {
         let id = self.add_stage(stage.name(), stage, owner);
-        self.graph.node_mut(id).kind = NodeKind::Variable;
         self.graph.annotations.marks.insert(stage.name().to_owned(), Mark::Wait);
         id
     }

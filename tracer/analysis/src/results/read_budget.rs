@@ -55,7 +55,7 @@ pub struct StageTime {
     pub during: f64,
     /// For a branch, the share of snapshots that took it before and during the incident.
     pub shares: Option<[f64; 2]>,
-    /// Whether it has most of the rise. Of `async_snapshot`, a branch does if that is known.
+    /// Whether its rise is the largest, or half of that. Known branches stand for `async_snapshot`.
     pub has_grown: bool,
 }
 

@@ -22,6 +22,8 @@ const BRANCHES: [(ReadStage, &str); 3] = [
 ];
 /// A stage is marked only if the whole read takes this many times as long: less is the noise of a mean.
 const GROWTH_MIN: f64 = 1.5;
+/// Further stages are marked from this fraction of the largest rise on, so that noise picks no winner.
+const NEAR_LARGEST: f64 = 0.5;
 
 /// The sums of one signal over some members, before the incident and during it.
 type Sums = [Sum; 2];
@@ -166,18 +168,22 @@ fn stage_time(stage: ReadStage, [before, during]: [f64; 2]) -> StageTime {
     StageTime { stage, before, during, shares: None, has_grown: false }
 }
 
-/// Marks the stage with the largest rise. A branch stands for `async_snapshot` if it has most of that rise.
+/// Marks the stages with the largest rise. The branches of `async_snapshot` stand for it if they are known.
 fn mark_growth(stages: &mut [StageTime]) {
     let rise_s = |time: &StageTime| time.during - time.before;
-    let largest = |is_branch: bool| {
-        let own = stages.iter().enumerate().filter(|(_, time)| time.stage.is_branch() == is_branch);
-        own.max_by(|(_, one), (_, other)| rise_s(one).total_cmp(&rise_s(other)))
+    let rise_of = |is_part: fn(ReadStage) -> bool| -> f64 {
+        stages.iter().filter(|time| is_part(time.stage)).map(rise_s).sum()
     };
-    let Some((index, main)) = largest(false) else { return };
+    let is_split =
+        rise_of(ReadStage::is_branch) * 2.0 > rise_of(|stage| stage == ReadStage::Snapshot);
+    let is_leaf = |time: &StageTime| match time.stage {
+        ReadStage::Snapshot => !is_split,
+        stage => is_split || !stage.is_branch(),
+    };
 
-    let branch = largest(true).filter(|(_, branch)| {
-        main.stage == ReadStage::Snapshot && rise_s(branch) * 2.0 >= rise_s(main)
-    });
-    let index = branch.map_or(index, |(index, _)| index);
-    stages[index].has_grown = true;
+    let largest_s = stages.iter().filter(|time| is_leaf(time)).map(rise_s).fold(0.0, f64::max);
+    for time in stages {
+        time.has_grown =
+            is_leaf(time) && largest_s > 0.0 && rise_s(time) >= largest_s * NEAR_LARGEST;
+    }
 }

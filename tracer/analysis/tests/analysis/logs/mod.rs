@@ -10,4 +10,5 @@ mod metric_evidence;
 mod metric_sources;
 mod store_logs;
 mod tidb_logs;
+mod tikv_metrics;
 mod time_series;
