@@ -453,7 +453,7 @@ impl Traces {
     /// Ends a trace, and emits it unless it may be a part of a later one.
     fn close(&mut self, mut open: OpenTrace, traces: &mut TraceSet) {
         open.leave();
-        self.has_emitted = true;
+        self.has_emitted |= !open.is_long_running();
         for complete in self.storage.add(open) {
             self.emit(complete, traces);
         }
