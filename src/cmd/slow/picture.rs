@@ -50,6 +50,14 @@ pub(crate) fn draw(
         return Ok(());
     }
 
+    // The same command must work on a day without an incident.
+    if is_cluster && !is_graph && first.is_none() && analysis.report().budgets.is_empty() {
+        crate::output::diagnostic(format_args!(
+            "no incident has a call flow, so the picture is the timeline"
+        ));
+        return write_timeline(path, &Incident::new(analysis, None, first));
+    }
+
     let has_window = analysis.report().first_finding().is_some_and(is_about_time);
     let kind = kind.or((has_window && !is_graph).then_some(Kind::Timeline));
 

@@ -23,6 +23,10 @@ pub struct Store {
     pub confirm_s: f64,
     /// The processing of a coprocessor request.
     pub scan_s: f64,
+    /// The time in ANALYZE requests, in cores.
+    pub analyze_cores: f64,
+    /// The wait for a gRPC thread.
+    pub grpc_s: f64,
     /// Returned keys.
     pub keys_per_scan: f64,
     /// Visited versions.
@@ -54,6 +58,8 @@ pub const HEALTHY: Store = Store {
     propose_s: 50e-6,
     confirm_s: 600e-6,
     scan_s: 0.001,
+    analyze_cores: 0.0,
+    grpc_s: 100e-6,
     keys_per_scan: 200.0,
     versions_per_scan: 210.0,
     tombstones_per_scan: 5.0,
@@ -81,8 +87,8 @@ impl Store {
         let (rpc, stage) =
             ("grpc_msg_duration_seconds", "storage_engine_async_request_duration_seconds");
         let histograms = [
-            (rpc, r#"type="kv_get","#, RATE, wait_s + 200e-6),
-            (rpc, r#"type="coprocessor","#, RATE, wait_s + self.scan_s + 100e-6),
+            (rpc, r#"type="kv_get","#, RATE, wait_s + 100e-6 + self.grpc_s),
+            (rpc, r#"type="coprocessor","#, RATE, wait_s + self.scan_s + self.grpc_s),
             (rpc, r#"type="kv_prewrite","#, RATE, write_s + self.flow_control_s),
             (rpc, r#"type="kv_check_txn_status","#, self.lock_checks, 0.001),
             (stage, r#"type="write","#, RATE, write_s),
@@ -111,6 +117,12 @@ impl Store {
                 r#"req="select",kind="total","#,
                 RATE,
                 self.versions_per_scan,
+            ),
+            (
+                "coprocessor_request_handle_seconds",
+                r#"req="analyze_table","#,
+                self.analyze_cores,
+                1.0,
             ),
             ("raftstore_append_log_duration_seconds", "", RATE, self.append_s),
             ("raftstore_commit_log_duration_seconds", "", RATE, self.append_s + self.ping_s),

@@ -64,7 +64,7 @@ pub struct StageTime {
 pub struct ReadBudget {
     /// The kind of read, in the plural.
     pub requests: &'static str,
-    /// The stores whose reads slowed, or else all.
+    /// The stores whose reads slowed, or else whose writes did, or else all.
     pub members: Vec<String>,
     /// The number of these reads during the incident.
     pub count: u64,

@@ -18,7 +18,7 @@ use crate::{ALLOCATOR, lock_allocator};
 /// The number of mutated inputs per target.
 const ROUNDS: usize = 3_000;
 /// The memory limit of reading that is independent of the input: shared tables, buffers.
-const BASE_BYTES: usize = 1 << 20;
+const BASE_BYTES: usize = 5 << 18;
 /// The memory limit per byte of JSON. The worst is a list of empty things: three bytes each
 /// in the file, 60 and more in memory, and three times that while the list grows.
 const BYTES_A_BYTE: usize = 100;

@@ -9,7 +9,7 @@ use raftlens_model::sorting::Order as _;
 
 use super::compare::Comparison;
 use super::curve::{Sum, total};
-use super::signals::{BudgetSignals, LATENCY};
+use super::signals::{BudgetSignals, LATENCY, Trigger};
 use crate::detect::causality;
 use crate::results::causality::Outcome;
 use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
@@ -70,12 +70,18 @@ pub(super) fn size(stages: &[ReadStage], comparison: &Comparison<'_>) -> Option<
 }
 
 impl<'a, 'b> Stores<'a, 'b> {
-    /// Selects the members on which a read or its snapshot slowed or, without any, all of them.
+    /// Selects the members on which a read or its snapshot slowed, or else a write, or else all.
     fn affected(comparison: &'a Comparison<'b>, kinds: &[BudgetSignals]) -> Self {
         let ids = kinds.iter().map(|kind| &*kind.total).chain([LATENCY]);
         let changes = ids.flat_map(|id| comparison.changes_of(id));
         let mut names: BTreeSet<&str> =
             changes.map(|change| &*change.curve.member.name.name).collect();
+        if names.is_empty() {
+            let others = comparison
+                .changed()
+                .filter(|change| change.curve.signal.trigger == Trigger::Latency);
+            names.extend(others.map(|change| &*change.curve.member.name.name));
+        }
         if names.is_empty() {
             names.extend(comparison.curves.cluster.members.iter().map(|member| &*member.name.name));
         }

@@ -106,8 +106,8 @@ pub(super) fn unexplained(
     rejected: Vec<Rejected>,
 ) -> Option<MeasuredIncident> {
     let symptom = symptom(comparison).filter(|_| !comparison.episode.is_guideline)?;
-    let is_slight =
-        comparison.curves.has_latency() && comparison.latency_rise_s() < UNEXPLAINED_RISE_S;
+    let least_s = comparison.curves.table.unexplained_rise.unwrap_or(UNEXPLAINED_RISE_S);
+    let is_slight = comparison.curves.has_latency() && comparison.latency_rise_s() < least_s;
     if is_slight && !has_events(comparison) {
         return None;
     }

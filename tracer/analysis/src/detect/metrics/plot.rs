@@ -118,7 +118,12 @@ pub(super) fn of_period(curves: &Curves<'_>, period_ns: &Period) -> Plot {
 
     Plot {
         time_ns: period_ns.clone(),
-        latency: plot(LATENCY),
+        latency: curves
+            .table
+            .budgets
+            .iter()
+            .find_map(|reads| plot(&reads.total))
+            .or_else(|| plot(LATENCY)),
         signal: plot(FSYNC).or_else(any),
         members: events(curves, period_ns, period_ns.start),
         changes: Vec::new(),

@@ -47,6 +47,8 @@ pub(super) struct Table {
     /// The rules, the most upstream first.
     pub(super) causes: Vec<Rule>,
     pub(super) budgets: Vec<BudgetSignals>,
+    /// The rise in mean latency that is an incident without a cause, in seconds, if not the usual one.
+    pub(super) unexplained_rise: Option<f64>,
 }
 
 /// The ids of the signals that divide the time of one kind of read. Of each list, the first that a

@@ -123,13 +123,9 @@ impl<'a> IncidentList<'a> {
 
     /// Returns the titles of the columns of the list.
     pub fn columns(&self) -> [&'a str; 5] {
-        [
-            "from",
-            "for",
-            self.cluster.latency.as_ref().map_or("latency", |own| &own.name),
-            "failed",
-            "cause",
-        ]
+        let first = self.cluster.incidents.iter().find_map(|incident| incident.latency.as_ref());
+        let latency = first.or(self.cluster.latency.as_ref());
+        ["from", "for", latency.map_or("latency", |own| &own.name), "failed", "cause"]
     }
 
     /// Returns the row of an incident. A figure that is not measured is `-`.

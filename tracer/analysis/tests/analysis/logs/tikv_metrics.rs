@@ -14,11 +14,13 @@ fn grown(analysis: &Analysis) -> Vec<ReadStage> {
 
 #[test]
 fn each_cause_is_found_with_its_store_and_the_stage_that_grew() {
-    use ReadStage::{Confirm, Engine, Pool, ProposeWait};
+    use ReadStage::{Confirm, Engine, Pool, ProposeWait, Unexplained};
     let scans = Store { scan_s: 0.04, ..HEALTHY };
     let rounds = Store { read_index_share: 0.5, ..HEALTHY };
 
-    let cases: [(Store, &str, &[ReadStage]); 13] = [
+    let cases: [(Store, &str, &[ReadStage]); 15] = [
+        (Store { analyze_cores: 4.0, pool_s: 0.02, ..HEALTHY }, "large_range", &[Pool]),
+        (Store { grpc_s: 0.007, ..HEALTHY }, "unknown", &[Unexplained]),
         (Store { keys_per_scan: 30e3, versions_per_scan: 31e3, ..scans }, "large_range", &[Engine]),
         (Store { versions_per_scan: 60e3, ..scans }, "many_revisions", &[Engine]),
         (Store { tombstones_per_scan: 80e3, ..scans }, "engine_tombstones", &[Engine]),
