@@ -168,6 +168,9 @@ pub struct RequestBreakdown {
     pub operations: Vec<Operation>,
     /// The operations whose names had IDs, each with its number of span names, most first.
     pub renamed: Vec<(String, usize)>,
+    /// If all these requests are the background work of a Raft store: each name with its longest
+    /// duration in nanoseconds, the longest first.
+    pub store_background_ns: Vec<(String, u64)>,
     /// The number of requests whose root span has a missing parent.
     pub without_root: usize,
     /// The number of requests with async work after their end.

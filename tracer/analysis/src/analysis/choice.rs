@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::analysis::Analysis;
 use crate::analysis::index::TraceSummary;
 use crate::requests::request::{Class, Request};
+use crate::results::budget::Population;
 use crate::results::finding::{Basis, Finding};
 
 /// A trace, and why it stands for its input.
@@ -87,7 +88,12 @@ impl Analysis {
 
     /// Returns the request that lost the most time, if that is more than all requests of a finding lost.
     pub(super) fn outlier(&self, finding: &Finding) -> Option<ChosenTrace> {
-        let candidates = self.requests.iter().filter(|request| request.class != Class::Normal);
+        // Nobody waits for the background work of a store.
+        let is_background = !self.breakdown().requests.store_background_ns.is_empty();
+        let candidates = self.requests.iter().filter(|request| {
+            request.class != Class::Normal
+                && !(is_background && request.population == Population::Requests)
+        });
         let worst =
             candidates.max_by_key(|request| (self.lost_ns(request), Reverse(request.trace_id)))?;
 

@@ -35,6 +35,7 @@ use crate::detect::store::read_totals::ReadTotals;
 use crate::prepare::attributes::{AttributeIds, NewAttributes};
 use crate::prepare::clocks::{Clocks, Shifts};
 use crate::prepare::defects::{self, Repair};
+use crate::prepare::processes::Processes;
 use crate::prepare::wanted::Wanted;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{Part, Parts};
@@ -402,6 +403,7 @@ impl Rounds {
         // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.has_store_requests || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
+        let processes = self.has_store_requests.then(|| Processes::new(assemblies));
         for parts in assemblies.chunks(PARTS_PER_CHUNK) {
             let mut parts: Vec<_> = parts
                 .iter()
@@ -421,6 +423,14 @@ impl Rounds {
                         && self.paths.number(assembly, request)
                 });
                 self.index_requests(assembly, requests);
+                for request in requests {
+                    match &processes {
+                        Some(processes) => {
+                            self.paths.background.add(assembly, request.ledger.path.root, processes)
+                        }
+                        None => self.paths.background.has_requests = true,
+                    }
+                }
             }
             let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
             self.paths.add(&parts, attributes, threads);

@@ -1,5 +1,9 @@
 //! Copies the totals of the detectors into a [`Breakdown`].
 
+use std::cmp::Reverse;
+
+use raftlens_model::sorting::Order as _;
+
 use crate::analysis::breakdown::{
     Breakdown, CauseSearch, InputBreakdown, NodeBreakdown, RecordCounts, RequestBreakdown,
     SlowGroup, SlowRequest, StoreBreakdown, StoreThreshold,
@@ -102,12 +106,20 @@ fn requests(paths: &PathTotals, is_baseline: bool) -> RequestBreakdown {
         durations: paths.durations().clone(),
         operations: paths.operations().into_iter().cloned().collect(),
         renamed: owned(paths.renamed()),
+        store_background_ns: store_background_ns(paths),
         without_root: paths.without_root(),
         with_async_work,
         async_work_ns,
         what_if: paths.outcomes().to_vec(),
         search,
     }
+}
+
+fn store_background_ns(paths: &PathTotals) -> Vec<(String, u64)> {
+    let all = paths.background.longest_ns.iter().filter(|_| !paths.background.has_requests);
+    let mut longest_ns: Vec<_> = all.map(|(name, ns)| (name.to_string(), *ns)).collect();
+    longest_ns.order_by_key(|(_, ns)| Reverse(*ns));
+    longest_ns
 }
 
 fn search(found: &Reasons) -> CauseSearch {

@@ -33,10 +33,15 @@ pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
         return report.clone();
     }
 
+    let mut on_requests = paths.reasons().findings.clone();
+    for finding in &mut on_requests {
+        finding.is_minor |= paths.background.has(finding);
+    }
+
     let mut findings = rank::rank([
         store::findings::findings(reads, writes),
         logged.map(|merged| merged.findings.clone()).unwrap_or_default(),
-        paths.reasons().findings.clone(),
+        on_requests,
     ]);
 
     for finding in &mut findings {
@@ -52,12 +57,15 @@ pub(crate) fn build(totals: &Totals, logged: Option<&Merged>) -> Report {
     }
 
     let is_selection = paths.is_export || budgets.iter().any(|budget| budget.is_tail_sampled);
-    // An export leaves spans out on purpose, and stalls matter only where a cause is in doubt.
+    // An export leaves spans out on purpose, and stalls and flushes matter only where a cause is in doubt.
     let is_in_doubt = findings
         .iter()
         .any(|finding| finding.is_on_store() && finding.confidence == Confidence::Possible);
     let mut gaps = reads.gaps.clone();
-    gaps.retain(|gap| !paths.is_export && (is_in_doubt || gap.kind != GapKind::NoStalls));
+    gaps.retain(|gap| {
+        !paths.is_export
+            && (is_in_doubt || !matches!(gap.kind, GapKind::NoStalls | GapKind::ShortFsyncs))
+    });
 
     Report {
         budgets,

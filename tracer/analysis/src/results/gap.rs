@@ -32,6 +32,8 @@ pub enum GapKind {
     NoFsyncs,
     /// No `raft.stall` span shows that stalls are recorded.
     NoStalls,
+    /// The `raft.persist` spans of a store are too short to include a flush.
+    ShortFsyncs,
     /// A backend failed, or has more traces than are fetched in one run.
     NotFetched,
     /// Data that an export embedded in its attributes is truncated or missing.
@@ -51,6 +53,9 @@ impl GapKind {
             }
             GapKind::NoFsyncs => "record a span raft.persist around each Raft log append",
             GapKind::NoStalls => "record raft.stall, for example with the adapter's watch_runtime",
+            GapKind::ShortFsyncs => {
+                "unless the log is in memory, end raft.persist in the flush callback, and not when the writer thread has the entries"
+            }
             GapKind::NotFetched => "retry, or narrow the period with --since and --until",
             GapKind::Damaged => {
                 "export again, and let the pipeline keep events and attributes of 2,048 bytes"
@@ -85,6 +90,9 @@ impl Gap {
             GapKind::ShortPeriod => format!("the spans of {names} cover only a part of the period"),
             GapKind::NoFsyncs => format!("the fsyncs of {names} are not in the input"),
             GapKind::NoStalls => format!("stalls of {names} would not be in the input"),
+            GapKind::ShortFsyncs => {
+                format!("the raft.persist spans of {names} are too short for a flush")
+            }
             GapKind::NotFetched => "the report is partial".to_owned(),
             GapKind::Damaged => "the export is damaged".to_owned(),
             GapKind::Sampled => {

@@ -7,12 +7,18 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use super::periods::{hull, length, overlap};
+
 /// A longer pause ends a burst, in nanoseconds: five of etcd's default election timeouts.
 pub(crate) const BURST_GAP_NS: u64 = 5_000_000_000;
 /// The binary logarithm of the first bucket width in nanoseconds: 268 ms, below the shortest pause.
 const FIRST_WIDTH_BITS: u32 = 28;
 /// Shorter pauses that end a burst if the bursts then recur regularly, in nanoseconds.
 const SHORT_GAPS_NS: [u64; 3] = [2_000_000_000, 1_000_000_000, 500_000_000];
+/// A pause of over a second also ends a burst, if this many intervals would have filled it at the rate on
+/// either side. A Poisson process leaves such a pause once in 22,000.
+const DENSE_COUNT: u64 = 10;
+const DENSE_GAP_NS: u64 = 1_000_000_000;
 /// Minimum number of bursts that show a period: three equal intervals are rarely chance.
 const MIN_PERIODIC: usize = 4;
 /// Maximum number of buckets, and so of bursts; a reader could not use more.
@@ -21,13 +27,36 @@ const MAX_BUCKETS: usize = 256;
 /// A set of intervals, in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Bursts {
-    hulls: BTreeMap<u64, Range<u64>>,
+    hulls: BTreeMap<u64, Hull>,
     doublings: u32,
+}
+
+/// The time from the first to the last of some intervals, and their number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Hull {
+    time_ns: Range<u64>,
+    count: u64,
+}
+
+impl Hull {
+    fn join(&mut self, other: &Hull) {
+        self.time_ns = hull(self.time_ns.clone(), other.time_ns.clone());
+        self.count = self.count.saturating_add(other.count);
+    }
+
+    /// Whether its intervals follow each other so closely that a pause of `gap_ns` is no chance.
+    fn rules_out(&self, gap_ns: u64) -> bool {
+        self.count >= DENSE_COUNT && length(&self.time_ns) / self.count <= gap_ns / DENSE_COUNT
+    }
 }
 
 impl Bursts {
     pub(crate) fn add(&mut self, time_ns: Range<u64>) {
-        self.insert(time_ns);
+        self.add_hull(Hull { time_ns, count: 1 });
+    }
+
+    fn add_hull(&mut self, hull: Hull) {
+        self.insert(hull);
 
         while self.hulls.len() > MAX_BUCKETS {
             self.doublings += 1;
@@ -37,44 +66,59 @@ impl Bursts {
         }
     }
 
-    fn insert(&mut self, time_ns: Range<u64>) {
-        let bucket = time_ns.start >> (FIRST_WIDTH_BITS + self.doublings);
-        let hull = self.hulls.entry(bucket).or_insert(time_ns.clone());
-        *hull = hull.start.min(time_ns.start)..hull.end.max(time_ns.end);
+    fn insert(&mut self, hull: Hull) {
+        let bucket = hull.time_ns.start >> (FIRST_WIDTH_BITS + self.doublings);
+        self.hulls.entry(bucket).and_modify(|known| known.join(&hull)).or_insert(hull);
     }
 
     pub(crate) fn merge(&mut self, other: &Bursts) {
         for hull in other.hulls.values() {
-            self.add(hull.clone());
+            self.add_hull(hull.clone());
         }
     }
 
     /// Returns the nanoseconds of a period that the intervals cover, at the resolution of a bucket.
     pub(crate) fn overlap_ns(&self, period: &Range<u64>) -> u64 {
-        self.split(0).iter().map(|hull| super::periods::overlap(hull, period)).sum()
+        self.split(0).iter().map(|hull| overlap(&hull.time_ns, period)).sum()
     }
 
     /// Returns the bursts in time order.
     pub(crate) fn windows_ns(&self) -> Vec<Range<u64>> {
+        let times =
+            |hulls: Vec<Hull>| -> Vec<_> { hulls.into_iter().map(|hull| hull.time_ns).collect() };
         let mut splits =
-            [BURST_GAP_NS].into_iter().chain(SHORT_GAPS_NS).map(|gap_ns| self.split(gap_ns));
-        splits
-            .find(|windows| period_ns(windows).is_some())
-            .unwrap_or_else(|| self.split(BURST_GAP_NS))
+            [BURST_GAP_NS].into_iter().chain(SHORT_GAPS_NS).map(|gap_ns| times(self.split(gap_ns)));
+        if let Some(regular) = splits.find(|windows| period_ns(windows).is_some()) {
+            return regular;
+        }
+
+        times(join(&self.split(DENSE_GAP_NS), |last, next, gap_ns| {
+            gap_ns <= BURST_GAP_NS && !(last.rules_out(gap_ns) && next.rules_out(gap_ns))
+        }))
     }
 
-    fn split(&self, gap_ns: u64) -> Vec<Range<u64>> {
-        let mut windows: Vec<Range<u64>> = Vec::new();
-        for hull in self.hulls.values() {
-            match windows.last_mut() {
-                Some(last) if hull.start.saturating_sub(last.end) <= gap_ns => {
-                    last.end = last.end.max(hull.end);
-                }
-                _ => windows.push(hull.clone()),
-            }
-        }
-        windows
+    fn split(&self, max_gap_ns: u64) -> Vec<Hull> {
+        join(self.hulls.values(), |_, _, gap_ns| gap_ns <= max_gap_ns)
     }
+}
+
+/// Joins each of the sorted hulls to the previous one if `continues` says so, given the pause between them.
+fn join<'a>(
+    hulls: impl IntoIterator<Item = &'a Hull>,
+    continues: impl Fn(&Hull, &Hull, u64) -> bool,
+) -> Vec<Hull> {
+    let mut joined: Vec<Hull> = Vec::new();
+    for hull in hulls {
+        match joined.last_mut() {
+            Some(last)
+                if continues(last, hull, hull.time_ns.start.saturating_sub(last.time_ns.end)) =>
+            {
+                last.join(hull)
+            }
+            _ => joined.push(hull.clone()),
+        }
+    }
+    joined
 }
 
 /// Returns the period of sorted bursts in nanoseconds, if four in five intervals between them are
@@ -116,6 +160,15 @@ mod tests {
         let regular = windows([10, 13, 16, 19]);
         assert_eq!((regular.len(), period_ns(&regular)), (4, Some(3 * S)));
         assert_eq!(windows([10, 13, 18, 22]).len(), 1);
+    }
+
+    #[test]
+    fn a_pause_of_seconds_divides_dense_bursts() {
+        let mut bursts = Bursts::default();
+        for start in [10 * S, 14 * S] {
+            (0..20).for_each(|at| bursts.add(start + at * S / 20..start + (at + 1) * S / 20));
+        }
+        assert_eq!(bursts.windows_ns(), [10 * S..11 * S, 14 * S..15 * S]);
     }
 
     #[test]

@@ -19,7 +19,7 @@ use raftlens_model::{TraceId, WaitState};
 
 use crate::account::logs;
 use crate::account::raft::facts::{Facts, acks};
-use crate::account::raft::sampling::Selection;
+use crate::account::raft::sampling::{Selection, ancestors};
 use crate::account::raft::stages::{Stages, sender};
 use crate::prepare::roles::{MessageKind, Role, neutral_role};
 
@@ -105,7 +105,8 @@ impl Attribution {
 /// The reads of a set: its spans `raft.read` and `async_snapshot`, in the order of the set.
 pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     let spans = assembly.traces().views().enumerate();
-    spans.filter(|(_, span)| is_read(*span)).map(|(index, _)| index).collect()
+    let reads = spans.filter(|(_, span)| is_read(*span)).map(|(index, _)| index);
+    reads.filter(|read| !is_forwarded(assembly, *read)).collect()
 }
 
 /// The reads of a set and its spans `raft.write` and `async_write`, in the order of the set.
@@ -115,7 +116,21 @@ pub fn reads_and_writes<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
         matches!(Role::from_span(span), Some(Role::Read | Role::Write)) || logs::is_request(span)
     };
     let spans = assembly.traces().views().enumerate();
-    spans.filter(|(_, span)| is_request(*span)).map(|(index, _)| index).collect()
+    let requests = spans.filter(|(_, span)| is_request(*span)).map(|(index, _)| index);
+    requests.filter(|request| !is_forwarded(assembly, *request)).collect()
+}
+
+/// Whether a `raft.read` or `raft.write` serves another of its kind, as a leader serves the request that a
+/// follower forwards. The outer span is the request: it has the caller's latency and outcome.
+fn is_forwarded<S: SpanSet>(assembly: &Assembly<'_, S>, request: usize) -> bool {
+    let role_at = |at: usize| neutral_role(assembly.traces().view(at)?.name());
+    let mut callers = ancestors(assembly, request).skip(1).peekable();
+    if callers.peek().is_none() {
+        return false;
+    }
+
+    let role = role_at(request);
+    role.is_some() && callers.any(|caller| role_at(caller) == role)
 }
 
 /// Whether a span stands for a traced write.

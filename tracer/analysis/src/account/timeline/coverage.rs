@@ -19,6 +19,11 @@ const MARKER_INTERVAL_NS: u64 = 10_000_000_000;
 /// A store without a span for this long may be outside its recording, in nanoseconds: ten of the
 /// usual heartbeat intervals.
 const SILENCE_NS: u64 = 1_000_000_000;
+/// A disk takes at least this long for one flush in ten, in nanoseconds: an NVMe drive with a protected
+/// cache needs about half of it for its fastest.
+const MIN_FLUSH_NS: u64 = 50_000;
+/// Minimum number of `raft.persist` spans that have such a tenth.
+const MIN_FLUSHES: u64 = 10;
 /// This many writes without an fsync can lie at the edges of a file or a window.
 const EDGE_WRITES: u64 = 2;
 
@@ -262,6 +267,13 @@ impl Timelines {
         let mut gaps: BTreeMap<GapKind, Vec<i64>> = BTreeMap::new();
         for sender in self.senders.iter().filter(|sender| !self.stores.contains_key(sender)) {
             gaps.entry(GapKind::NoSpans).or_default().push(*sender);
+        }
+
+        for Timeline { store, fsync_lengths, .. } in self.stores() {
+            let is_short = fsync_lengths.quantile_ns(0.9).is_some_and(|ns| ns < MIN_FLUSH_NS);
+            if is_short && fsync_lengths.count() >= MIN_FLUSHES {
+                gaps.entry(GapKind::ShortFsyncs).or_default().push(*store);
+            }
         }
 
         let recorded_ns = |seen: &Seen| seen.recorded.iter().map(length).sum::<u64>();

@@ -10,6 +10,7 @@
 //! | fsyncs, applies, stalls and handled messages | `store.rs`; inferred ones in `blockers.rs` |
 //! | transit times, and their normal value | `links.rs`; why they were slow in `holdups.rs` |
 //! | what could have been seen | `coverage.rs` |
+//! | leaders that vanished or stalled | `outages.rs` |
 //! | the request rate | `load.rs` |
 //! | a thinned copy of the whole input, for pictures | `history.rs` |
 //!
@@ -23,6 +24,7 @@ pub(crate) mod holdups;
 pub(crate) mod links;
 pub(crate) mod load;
 pub(crate) mod node_work;
+pub(crate) mod outages;
 pub(crate) mod store;
 pub(crate) mod write;
 
@@ -34,6 +36,7 @@ use raftlens_model::{SpanKind, TraceId};
 
 use self::links::Links;
 use self::load::Load;
+use self::outages::VanishedLeader;
 use self::store::Timeline;
 use crate::account::raft::attribution::Attribution;
 use crate::prepare::processes::Processes;
@@ -57,8 +60,12 @@ pub(crate) struct Timelines {
     pub(crate) load: Load,
     /// The stores that messages came from, whether or not they have spans.
     senders: BTreeSet<i64>,
+    /// The time buckets with a sign of life of each store: a span of its own, or a message from it.
+    heard: BTreeSet<(u64, i64)>,
     /// The leader, by region and time bucket.
     leaders: BTreeMap<(Option<i64>, u64), i64>,
+    /// The leaders that were replaced and not heard from again.
+    pub(crate) vanished: Vec<VanishedLeader>,
     /// When the client sent a request that was slow to reach its store, by trace and start.
     sent_ns: BTreeMap<(TraceId, u64), u64>,
     /// The store of each write without `raft.store_id`, from its process; by end time and trace.
@@ -126,9 +133,18 @@ impl Timelines {
             && let Some(voter) = span.number(Key::MessageFrom)
         {
             self.links.add_rpc((store, voter), span.start_ns()..span.end_ns());
+            self.add_heard(voter, span.start_ns());
         }
+        self.add_heard(store, span.start_ns());
         if self.stores.len() < MAX_STORES || self.stores.contains_key(&store) {
             self.stores.entry(store).or_insert_with(|| Timeline::new(store)).add(span, role);
+        }
+    }
+
+    fn add_heard(&mut self, store: i64, at_ns: u64) {
+        self.heard.insert((at_ns >> LEADER_BUCKET_BITS, store));
+        if self.heard.len() > MAX_KEYS {
+            self.heard.pop_first();
         }
     }
 
@@ -140,6 +156,7 @@ impl Timelines {
         if self.senders.len() < MAX_STORES {
             self.senders.insert(sender);
         }
+        self.add_heard(sender, step.start_ns());
         if matches!(
             MessageKind::from_span(step),
             Some(MessageKind::Heartbeat | MessageKind::Append)
@@ -190,6 +207,7 @@ impl Timelines {
     pub(crate) fn settle(&mut self) {
         self.load.settle();
         self.links.settle(&self.stores);
+        self.vanished = self.vanished_leaders();
     }
 
     /// Returns the timeline of a store that has recorded a span.

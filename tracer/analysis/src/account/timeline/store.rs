@@ -4,7 +4,7 @@
 //! both. Each nanosecond of a wait goes to the most specific activity that covers it. Routine fsyncs
 //! and short stalls do not count, because a busy store has those during any wait.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::ArcStr;
 use raftlens_model::sketch::Sketch;
@@ -27,6 +27,8 @@ const MIN_BUSY_INPUTS: usize = 3;
 /// A blocking fsync records a stall too, and a sampler keeps both equally often. So this many stalls
 /// without a slow fsync have another cause 15 times in 16.
 const MIN_SAMPLED_STALLS: usize = 4;
+/// Up to this many Raft groups of a store may each have a loop of their own, as in openraft.
+const MAX_LOOPS: usize = 8;
 
 /// The kind of an activity, the most specific first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,6 +99,8 @@ pub(crate) struct Timeline {
     handled: Vec<Handled>,
     /// The times at which it took a request from its mailbox at once.
     pub(super) prompt_ns: Vec<u64>,
+    /// The times at which it began to serve a request as leader.
+    led_ns: Vec<u64>,
     /// The lowest and the highest ID of its Raft groups.
     regions: Option<(i64, i64)>,
     /// The lengths of all fsyncs.
@@ -104,7 +108,9 @@ pub(crate) struct Timeline {
     /// The lengths of all applies.
     pub(crate) apply_lengths: Sketch,
     /// Whether it often handles messages during an fsync, which therefore runs on another thread.
-    pub(crate) has_async_fsync: bool,
+    has_async_fsync: bool,
+    /// The same for each of a few Raft groups; empty if there are many.
+    async_groups: BTreeMap<i64, bool>,
     pub(super) seen: Seen,
 }
 
@@ -140,6 +146,9 @@ impl Timeline {
                 self.backlogs.push(before)
             }
             Role::ReadIndex | Role::Commit => {
+                if span.text(Key::Role).is_some_and(|role| *role == *"leader") {
+                    self.led_ns.push(start_ns);
+                }
                 if let Some(queued_ns) = queued_ns {
                     self.add_request(
                         start_ns..start_ns.saturating_add(queued_ns),
@@ -176,24 +185,55 @@ impl Timeline {
         }
         keep_latest(&mut self.handled, limit);
         keep_latest(&mut self.prompt_ns, limit);
+        keep_latest(&mut self.led_ns, limit);
 
         periods::merge(&mut self.backlogs);
         self.backlogs.drain(..self.backlogs.len().saturating_sub(limit));
         self.seen.settle(limit);
 
+        self.has_async_fsync = self.works_during_fsyncs(None);
+        let mut groups = BTreeSet::new();
+        let are_few = self.handled.iter().filter_map(|input| input.region).all(|group| {
+            groups.insert(group);
+            groups.len() <= MAX_LOOPS
+        });
+        let groups = groups.into_iter().filter(|_| are_few);
+        self.async_groups =
+            groups.map(|group| (group, self.works_during_fsyncs(Some(group)))).collect();
+    }
+
+    /// Whether a Raft group, or else any, often handles inputs during a long fsync.
+    fn works_during_fsyncs(&self, group: Option<i64>) -> bool {
         let long = || {
             self.activities
                 .iter()
                 .filter(|it| it.kind == ActivityKind::Persist && it.length_ns() >= LONG_NS)
         };
-        let parallel = long().filter(|fsync| self.handled_count(&fsync.period()) > 0).count();
-        self.has_async_fsync = parallel >= MIN_BUSY_INPUTS && parallel * 3 >= long().count();
+        let parallel = long().filter(|fsync| self.has_handled(&fsync.period(), group)).count();
+        parallel >= MIN_BUSY_INPUTS && parallel * 3 >= long().count()
     }
 
-    /// Divides the `open` parts of a `wait` for this store among its activities, and leaves the rest.
-    pub(crate) fn account(&self, wait: &Period, open: &mut Vec<Period>) -> Vec<Occupied> {
+    fn has_handled(&self, period: &Period, group: Option<i64>) -> bool {
+        let mut inputs = self.handled_in(period).iter().take(MAX_COMPARED);
+        inputs.any(|input| group.is_none() || input.region == group)
+    }
+
+    /// Whether the loop of a Raft group goes on during fsyncs. One group may wait for them while another does not.
+    pub(crate) fn has_async_fsync(&self, group: Option<i64>) -> bool {
+        group
+            .and_then(|group| self.async_groups.get(&group).copied())
+            .unwrap_or(self.has_async_fsync)
+    }
+
+    /// Divides the `open` parts of a `wait` for a Raft group among the store's activities, and leaves the rest.
+    pub(crate) fn account(
+        &self,
+        wait: &Period,
+        group: Option<i64>,
+        open: &mut Vec<Period>,
+    ) -> Vec<Occupied> {
         let blocking =
-            ending_in(&self.activities, wait).filter(|activity| self.blocks(activity, wait));
+            ending_in(&self.activities, wait).filter(|activity| self.blocks(activity, wait, group));
         let mut candidates: Vec<Activity> =
             blocking.map(|activity| self.classified(activity.clone())).collect();
 
@@ -217,11 +257,11 @@ impl Timeline {
 
     /// Returns the nanoseconds of `wait` in which the Raft thread was not idle.
     pub(crate) fn occupied_ns(&self, wait: &Period) -> u64 {
-        self.account(wait, &mut vec![wait.clone()]).iter().map(|part| part.ns).sum()
+        self.account(wait, None, &mut vec![wait.clone()]).iter().map(|part| part.ns).sum()
     }
 
     /// Whether an activity can have held up `wait`.
-    fn blocks(&self, activity: &Activity, wait: &Period) -> bool {
+    fn blocks(&self, activity: &Activity, wait: &Period, group: Option<i64>) -> bool {
         if !self.is_significant(activity, wait) {
             return false;
         }
@@ -230,8 +270,9 @@ impl Timeline {
         }
 
         // An fsync on another thread delays only what waits for its end.
+        let group = group.filter(|group| self.async_groups.get(group) == Some(&false));
         let is_parallel =
-            activity.kind == ActivityKind::Persist && self.handled_count(&activity.period()) > 0;
+            activity.kind == ActivityKind::Persist && self.has_handled(&activity.period(), group);
         activity.has_resumed && !is_parallel
     }
 
@@ -280,6 +321,12 @@ impl Timeline {
         let later = &self.handled
             [self.handled.partition_point(|input| input.at_ns <= period.start + margin_ns)..];
         &later[..later.partition_point(|input| input.at_ns < period.end - margin_ns)]
+    }
+
+    /// Whether it began to serve a request as leader in a period.
+    pub(super) fn has_led(&self, period: &Period) -> bool {
+        let next_ns = self.led_ns.get(self.led_ns.partition_point(|at_ns| *at_ns < period.start));
+        next_ns.is_some_and(|at_ns| *at_ns < period.end)
     }
 
     /// Counts the requests and messages that were handled in a period.

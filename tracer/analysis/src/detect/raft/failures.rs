@@ -6,6 +6,7 @@ use raftlens_model::duration::write_duration;
 use super::blame::Blame;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::errors::{is_timeout, known_error};
+use crate::account::timeline::outages::VanishedLeader;
 use crate::detect::raft::evidence::{on_store, store_or, the_leader};
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::threads::mailbox_cause;
@@ -13,6 +14,8 @@ use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::explanation::Subject;
 use crate::requests::request::Leaders;
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::stats::periods::overlap;
 
 /// The verdict on a request whose client went away before it was slow.
 pub(crate) const CANCELLED: &str = "cancelled by the client";
@@ -52,6 +55,17 @@ pub(super) fn failure_cause(read: &Attribution, message: &str, context: &ReadBas
         None if is_timeout(error_type, message) => timeout_cause(read, context),
         None => Blame::new(Cause::Refused, "the request was rejected"),
     }
+}
+
+/// Explains a request that spent most of its time between a vanished leader and its successor.
+pub(super) fn vanished_leader(read: &Attribution, context: &ReadBaseline) -> Option<Blame> {
+    let is_during = |leader: &&VanishedLeader| {
+        overlap(&leader.leaderless, &(read.start_ns..read.end_ns())) > read.duration_ns / 2
+    };
+    let leader = context.around.spans.timelines.vanished.iter().find(is_during)?;
+
+    let blame = Blame::new(Cause::LeaderChange, leader.describe()).on(leader.store);
+    Some(blame.at_most(Confidence::Likely).advising(VanishedLeader::HELP))
 }
 
 fn timeout_cause(read: &Attribution, context: &ReadBaseline) -> Blame {

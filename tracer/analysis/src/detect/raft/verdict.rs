@@ -22,7 +22,7 @@ use crate::account::raft::facts::{Facts, ReadKind};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
-use crate::detect::raft::failures::{CANCELLED, failure_cause, was_slow};
+use crate::detect::raft::failures::{CANCELLED, failure_cause, vanished_leader, was_slow};
 use crate::detect::raft::surroundings::Surroundings;
 use crate::requests::explanation::{Explanation, Subject, label};
 use crate::results::cause::Cause;
@@ -161,6 +161,13 @@ pub(crate) fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Expl
         (_, Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
         _ => blame,
     };
+
+    // Where the leader's spans are lost, the wait itself shows nothing more specific.
+    if blame.cause.is_coarse()
+        || matches!(blame.cause, Cause::StillWaits | Cause::Deadline | Cause::Refused)
+    {
+        blame = vanished_leader(read, context).unwrap_or(blame);
+    }
 
     let cause = blame.cause;
     evidence.append(&mut blame.evidence);

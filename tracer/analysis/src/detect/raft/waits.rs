@@ -214,11 +214,12 @@ impl<'a> Wait<'a> {
     ) {
         let Some(timeline) = self.timelines.store(store) else { return };
 
-        for part in timeline.account(period, &mut vec![intersection(period, &self.period)]) {
+        let group = self.request.facts.region;
+        for part in timeline.account(period, group, &mut vec![intersection(period, &self.period)]) {
             // A read waits for no fsync on another thread, unless it plainly ended with one.
             let activity = &part.activity;
             let is_parallel = activity.kind == ActivityKind::Persist
-                && timeline.has_async_fsync
+                && timeline.has_async_fsync(group)
                 && activity.end_ns.abs_diff(period.end) > activity.length_ns() / 200;
             if is_parallel && !self.request.facts.is_write() && self.state != WaitState::ApplyLag {
                 continue;

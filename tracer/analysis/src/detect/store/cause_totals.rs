@@ -153,6 +153,9 @@ impl CauseTotals {
             Slowdown::Certain => self.tail.decide(),
             // CPU scheduling cannot imitate the size of a message.
             _ if explanation.subject == Some(Subject::LargeMessages) => self.tail.decide(),
+            Slowdown::Kept { threshold_ns } => {
+                self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
+            }
             Slowdown::Automatic { threshold_ns, distance_ns } => {
                 let latency_ns = read.duration_ns.saturating_sub(distance_ns);
                 self.tail.add(explanation.cause, latency_ns, Some(threshold_ns - distance_ns));

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 
-use super::placement;
+use super::{outages, placement};
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals, PlaceTotals};
 use crate::detect::store::read_totals::ReadTotals;
 use crate::results::budget::Population;
@@ -62,6 +62,16 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((time_ns, finding.affected)))
     });
     doubt_symptoms(&mut findings);
+    if reads.is_tail_sampled || writes.is_tail_sampled {
+        doubt_network(&mut findings);
+    }
+
+    let max_ns = |finding: &Finding| {
+        let all = populations.iter().flat_map(|(_, totals)| &totals.causes);
+        let own = all.filter(|(key, _)| key.label == finding.label);
+        own.map(|(_, totals)| totals.max_ns).max().unwrap_or(0)
+    };
+    outages::add(&mut findings, &reads.outages, max_ns);
     findings.extend(placement::finding(reads));
 
     if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
@@ -92,6 +102,24 @@ fn doubt_symptoms(findings: &mut [Finding]) {
                 format!("it occurs only during {}, and may be a symptom of that", first.label),
             );
         }
+    }
+}
+
+/// Weakens a finding on the network in a biased sample, if a larger one is on a store at an end of its
+/// links. The network is only what no span explains, and such a sample lacks the short spans of that store.
+fn doubt_network(findings: &mut [Finding]) {
+    let is_network = |finding: &Finding| finding.cause == Some(Cause::QuorumNetwork);
+    let Some(position) = findings.iter().position(is_network) else { return };
+    let (larger, [network, ..]) = findings.split_at_mut(position) else { return };
+
+    let ends: Vec<&Place> = network.at_fault.iter().flat_map(Place::ends).collect();
+    let is_at_end = |finding: &&Finding| finding.at_fault.iter().any(|place| ends.contains(&place));
+    let Some(other) = larger.iter().find(is_at_end) else { return };
+    if network.confidence > Confidence::Possible {
+        network.confidence = Confidence::Possible;
+        network
+            .evidence
+            .insert(1, format!("the input is a sample, so it may be more of {}", other.label));
     }
 }
 

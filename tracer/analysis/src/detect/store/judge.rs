@@ -9,7 +9,8 @@
 //! requests get them as [`Request`]s.
 //!
 //! A flight recorder keeps mostly slow reads. In its dumps only the baseline samples enter the
-//! medians, and a read that it kept for exceeding a latency threshold is slow.
+//! medians, and a read that it kept for exceeding a latency threshold is slow. If that threshold is
+//! near the median, its causes must still stand out from the tail.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -47,6 +48,8 @@ use crate::tuning::TUNING;
 const BLOCK_BYTES: usize = 32 << 20;
 /// The automatic threshold, as a multiple of the median latency of a kind of read.
 const SLOW: u64 = 3;
+/// The multiple of the median up to which a busy machine has a tail: twice the automatic threshold.
+const TAIL_RATIO: u64 = 2 * SLOW;
 /// The minimum automatic threshold, in nanoseconds.
 const MIN_NS: u64 = 1_000_000;
 
@@ -244,6 +247,8 @@ impl ReadJudge {
     pub(crate) fn finish(mut self, spans: &mut SpanContext) -> ReadTotals {
         self.judge_block(spans);
         self.totals.gaps = spans.timelines.gaps();
+        self.totals.outages = spans.timelines.outages();
+        self.totals.outages.keep_within(&self.period_ns);
         self.totals.finish();
         self.totals
     }
@@ -362,11 +367,13 @@ impl ReadJudge {
             super::history::add(history, read, verdict);
         }
 
-        // A run of one cause counts only among all reads, which neither an export nor a log has.
+        // A run of one cause counts only among all reads, which no export, dump or log has.
         let cause = verdict.map(|explanation| explanation.cause);
         self.totals.add_outcomes(read, cause, excess_ns);
         if read.facts.logged.is_none() {
-            results.runs.add(read, cause.filter(|_| self.stored_tail(&pending).is_none()));
+            let is_among_all = self.stored_tail(&pending).is_none()
+                && self.kept_tail_ns(read, selection).is_none();
+            results.runs.add(read, cause.filter(|_| is_among_all));
             results.samples.push(Sample {
                 period: read.start_ns..read.end_ns(),
                 cause,
@@ -496,10 +503,29 @@ impl ReadJudge {
             || is_retried(read)
             || selection.is_some_and(|selection| selection.is_slow) && norm.distance_ns == 0;
         if has_tail && !has_other_reason {
-            Slowdown::Automatic { threshold_ns: norm.threshold_ns, distance_ns: norm.distance_ns }
-        } else {
-            Slowdown::Certain
+            return Slowdown::Automatic {
+                threshold_ns: norm.threshold_ns,
+                distance_ns: norm.distance_ns,
+            };
         }
+
+        match self.kept_tail_ns(read, selection).filter(|_| has_tail) {
+            Some(threshold_ns) => Slowdown::Kept { threshold_ns },
+            None => Slowdown::Certain,
+        }
+    }
+
+    /// Returns the threshold of the flight recorder that kept a read, in nanoseconds, if it is so low that
+    /// the recorder keeps the ordinary tail too.
+    fn kept_tail_ns(&self, read: &Attribution, selection: Option<Selection>) -> Option<u64> {
+        if read.facts.error.is_some() || is_retried(read) || !selection?.is_slow {
+            return None;
+        }
+
+        let latencies = self.kinds.get(&read.facts.asked)?;
+        let threshold_ns = latencies.min_kept_slow_ns?;
+        (threshold_ns / TAIL_RATIO < latencies.representative.quantile_ns(0.5)?)
+            .then_some(threshold_ns)
     }
 
     /// Updates the slow threshold of each kind of read.

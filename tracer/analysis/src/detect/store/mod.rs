@@ -8,6 +8,7 @@ mod gains;
 mod history;
 pub(crate) mod judge;
 mod norms;
+mod outages;
 pub(crate) mod placement;
 pub mod read_totals;
 pub(crate) mod tail;

@@ -16,6 +16,7 @@ use crate::account::SpanKey;
 use crate::account::raft::attribution::Attribution;
 use crate::account::raft::facts::{Facts, ReadKind};
 use crate::account::timeline::history::History;
+use crate::account::timeline::outages::Outages;
 use crate::account::what_if::{Outcome, WhatIf};
 use crate::detect::logs::cluster::Logs;
 use crate::detect::store::cause_totals::{CauseKey, CauseTotals};
@@ -120,6 +121,8 @@ pub struct ReadTotals {
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
     pub(crate) gaps: Vec<Gap>,
+    /// The times in which a leader served nothing.
+    pub(crate) outages: Outages,
     /// The history of the stores, with their writes too.
     pub(crate) history: History,
     pub(crate) store_spans: StoreSpans,

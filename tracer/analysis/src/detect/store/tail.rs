@@ -66,6 +66,9 @@ pub(crate) enum Slowdown {
     Certain,
     /// The analysis of its source found it to be part of the ordinary tail.
     Tail,
+    /// A recorder kept it for a threshold within the ordinary tail. The tail test still applies, since
+    /// it looks only at the reads above that threshold.
+    Kept { threshold_ns: u64 },
     /// It reached the automatic threshold. Its normal round trips are not part of any tail.
     Automatic { threshold_ns: u64, distance_ns: u64 },
 }

@@ -16,7 +16,7 @@ use crate::account::timeline::store::{Activity, ActivityKind};
 use crate::analysis::{Explanation, Place, Subject};
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
-use crate::stats::periods::{length, overlap};
+use crate::stats::periods::{length, overlap, subtract};
 
 /// More intervals of one kind and store than this share one label.
 const MAX_LABELLED: usize = 3;
@@ -118,6 +118,11 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
     if total_ns < length(&window) / 4 {
         return;
     }
+
+    // The spans of several Raft groups overlap, and the diagram may show more than the request.
+    let mut open = vec![stores.read.start_ns..stores.read.end_ns()];
+    let within_request_ns: u64 = found.iter().map(|interval| subtract(&mut open, interval)).sum();
+
     // Ordinary work around the slow spans would only clutter the diagram.
     let longest_ns = found.iter().map(|interval| overlap(interval, &window)).max().unwrap_or(0);
     found.retain(|interval| overlap(interval, &window) >= longest_ns / 5);
@@ -137,7 +142,7 @@ fn draw_spans(stores: &mut Stores<'_>, (role, store): (Role, i64), work: &NodeWo
             ..=MAX_LABELLED => timed(name, time_ns).with(details),
             _ if at != found.len() / 2 => Label::default(),
             count => {
-                let total = write_duration(total_ns);
+                let total = write_duration(within_request_ns);
                 Label::new(format!("{name} ×{count}, {total} in total")).with([owner.to_owned()])
             }
         };

@@ -28,8 +28,11 @@ pub fn summary(document: &mut Document, budget: &Budget) {
     let percentile = |name: &str, ns: Option<u64>| {
         ns.map(|ns| format!("{name} {}", duration(ns))).unwrap_or_default()
     };
+    let sample = if budget.is_tail_sampled { "a sample of " } else { "" };
     document.summary([
-        count(budget.requests, noun(budget.population)) + &period.unwrap_or_default(),
+        sample.to_owned()
+            + &count(budget.requests, noun(budget.population))
+            + &period.unwrap_or_default(),
         percentile("p50", budget.p50_ns),
         percentile("p99", budget.p99_ns),
         format!("{} slow", budget.slow),

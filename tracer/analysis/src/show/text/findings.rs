@@ -75,7 +75,10 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize) {
 fn cause_block(document: &mut Document, finding: &Finding, is_first: bool, has_room: bool) {
     document.finding(format!("cause[{}]", finding.label), &finding.headline);
     let mut evidence = finding.evidence.iter();
-    let size = format!("explains {} of {}", percent(finding.share), finding.share_of);
+    let size = match finding.affected {
+        0 => "no traced request shows its cost".to_owned(),
+        _ => format!("explains {} of {}", percent(finding.share), finding.share_of),
+    };
     let parts = [status(finding), size].into_iter().chain(evidence.next().cloned());
     document.detail(parts.collect::<Vec<_>>().join("; "));
     if is_first || document.is_verbose() {

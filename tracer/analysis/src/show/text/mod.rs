@@ -293,6 +293,16 @@ impl Text<'_> {
         let requests = &self.analysis.breakdown().requests;
         let search = &requests.search;
 
+        if let Some((name, ns)) = requests.store_background_ns.first()
+            && self.is_one_screen(document)
+        {
+            let (spans, longest) = (count(budget.requests, "other root span"), duration(*ns));
+            document.note(format!(
+                "the stores have {spans}, the longest {name} ({longest}); see --verbose"
+            ));
+            return;
+        }
+
         // Repairs change the figures, so they follow the budget at once.
         budget::summary(document, budget);
         self.budget(document, budget);

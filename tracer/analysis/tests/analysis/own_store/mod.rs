@@ -1,6 +1,7 @@
 //! Verdicts on stores that follow the neutral span convention, in whole or in part.
 
 mod quorums;
+mod unedited;
 mod writes;
 
 use std::ops::Range;

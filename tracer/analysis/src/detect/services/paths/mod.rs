@@ -1,5 +1,6 @@
 //! Adds up the critical paths of the requests of any service.
 
+pub(crate) mod background;
 pub(crate) mod on_paths;
 pub(crate) mod operation_ids;
 pub mod path_totals;

@@ -24,6 +24,7 @@ use crate::detect::services::analyzer::{Analyzer, Attributes, Collector, Extract
 use crate::detect::services::census::Census;
 use crate::detect::services::extract::dataset::OperationName;
 use crate::detect::services::one_run::explain_profile;
+use crate::detect::services::paths::background::Background;
 use crate::detect::services::paths::on_paths::OnPaths;
 use crate::detect::services::paths::operation_ids::OperationIds;
 use crate::detect::services::paths::walked::WalkedRequest;
@@ -58,6 +59,7 @@ pub struct PathTotals {
     defects: Defects,
     /// The defects of each trace, if requests are retained.
     pub(crate) defects_by_trace: BTreeMap<TraceId, Defects>,
+    pub(crate) background: Background,
     thresholds: Thresholds,
     is_baseline: bool,
     keeps_requests: bool,

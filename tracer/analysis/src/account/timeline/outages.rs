@@ -1,0 +1,123 @@
+//! Finds the times in which a leader served nothing, because it had vanished or stalled.
+//!
+//! Its own spans cannot show what that cost: a killed process loses them, and a stalled one starts the
+//! span of a request only when it reads the socket again.
+
+use std::collections::BTreeMap;
+
+use raftlens_model::duration::write_duration;
+
+use super::store::{Activity, ActivityKind};
+use super::{LEADER_BUCKET_BITS, Timelines};
+use crate::stats::periods::{Period, length, overlap};
+
+/// A store has vanished if it is silent for this many nanoseconds after its successor began, or until the
+/// input ends: more than the interval of the empty stalls, which even an idle store records.
+const SILENCE_NS: u64 = 12_000_000_000;
+/// The last nanoseconds of an input, which show nothing: an RPC that was open then looks like a success.
+const EDGE_NS: u64 = 1_000_000_000;
+/// Minimum length of a stall that matters without a slow request, in nanoseconds: one period of Linux's
+/// CPU bandwidth control, as in the tail test.
+const MIN_STALL_NS: u64 = 100_000_000;
+
+/// A leader that was replaced, and of which the input then shows nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct VanishedLeader {
+    pub(crate) store: i64,
+    pub(crate) successor: i64,
+    /// From the last sign of its leadership to the first of its successor's.
+    pub(crate) leaderless: Period,
+}
+
+impl VanishedLeader {
+    /// The advice for its finding.
+    pub(crate) const HELP: &str = "check why that process ended or was cut off: its log, the OOM killer, or a restart of its host";
+
+    /// Returns the headline of its finding.
+    pub(crate) fn describe(&self) -> String {
+        let VanishedLeader { store, successor, .. } = self;
+        let gap = write_duration(length(&self.leaderless));
+        format!(
+            "the leader, store {store}, vanished; store {successor} was first seen to lead {gap} later"
+        )
+    }
+}
+
+/// The outages in an input.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Outages {
+    /// For each vanished store, the Raft group that was longest without a leader.
+    pub(crate) vanished: Vec<VanishedLeader>,
+    /// The long stalls of stores that served requests as leader just before and after.
+    pub(crate) stalls: Vec<Activity>,
+}
+
+impl Outages {
+    /// Drops those outside a period.
+    pub(crate) fn keep_within(&mut self, period: &Period) {
+        self.vanished.retain(|leader| overlap(&leader.leaderless, period) > 0);
+        self.stalls.retain(|stall| overlap(&stall.period(), period) > 0);
+    }
+}
+
+impl Timelines {
+    /// Returns the outages so far.
+    pub(crate) fn outages(&self) -> Outages {
+        let activities = self.stores().flat_map(|timeline| &timeline.activities);
+        let stalls = activities.filter(|activity| self.is_stall_of_serving_leader(activity));
+        Outages { vanished: self.vanished.clone(), stalls: stalls.cloned().collect() }
+    }
+
+    pub(super) fn vanished_leaders(&self) -> Vec<VanishedLeader> {
+        let mut by_store: BTreeMap<i64, VanishedLeader> = BTreeMap::new();
+
+        for (((region, last), store), ((next_region, first), successor)) in
+            self.leaders.iter().zip(self.leaders.iter().skip(1))
+        {
+            if region != next_region || store == successor {
+                continue;
+            }
+
+            let leaderless = (last + 1) << LEADER_BUCKET_BITS..first << LEADER_BUCKET_BITS;
+            let is_longest = by_store
+                .get(store)
+                .is_none_or(|known| length(&known.leaderless) < length(&leaderless));
+            if is_longest && !leaderless.is_empty() && self.is_silent_after(*store, &leaderless) {
+                by_store.insert(
+                    *store,
+                    VanishedLeader { store: *store, successor: *successor, leaderless },
+                );
+            }
+        }
+        by_store.into_values().collect()
+    }
+
+    /// Whether the other stores go on after a period without a sign of life from `store`.
+    fn is_silent_after(&self, store: i64, period: &Period) -> bool {
+        let Some(((first, _), (last, _))) = self.heard.first().zip(self.heard.last()) else {
+            return false;
+        };
+        let end_ns = (last << LEADER_BUCKET_BITS).saturating_sub(EDGE_NS);
+        let until_ns = end_ns.min(period.end.saturating_add(SILENCE_NS));
+        if until_ns <= period.end || period.end < first << LEADER_BUCKET_BITS {
+            return false;
+        }
+
+        let [from, until] = [period.end, until_ns].map(|ns| (ns >> LEADER_BUCKET_BITS, i64::MIN));
+        self.heard.range(from..until).all(|(_, heard)| *heard != store)
+    }
+
+    fn is_stall_of_serving_leader(&self, stall: &Activity) -> bool {
+        if stall.kind != ActivityKind::Stall || stall.length_ns() < MIN_STALL_NS {
+            return false;
+        }
+
+        // Requests on both sides, no farther away than it is long, show that more were due in between.
+        let Some(timeline) = self.store(stall.store) else { return false };
+        let before = stall.start_ns.saturating_sub(stall.length_ns())..stall.start_ns;
+        let after = stall.end_ns..stall.end_ns.saturating_add(stall.length_ns());
+        timeline.has_led(&before)
+            && timeline.has_led(&after)
+            && timeline.handled_count(&stall.period()) == 0
+    }
+}

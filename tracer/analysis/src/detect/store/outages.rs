@@ -1,0 +1,77 @@
+//! Reports the outages of a leader that no traced request accounts for.
+
+use raftlens_model::sorting::Order as _;
+
+use crate::account::timeline::outages::{Outages, VanishedLeader};
+use crate::account::timeline::store::Activity;
+use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
+use crate::results::figures::{count, duration};
+use crate::results::finding::Finding;
+use crate::results::place::Place;
+use crate::stats::periods::{length, touching};
+
+/// Adds the outages to the findings on a store. `max_ns` gives the longest request of a finding.
+pub(super) fn add(
+    findings: &mut Vec<Finding>,
+    outages: &Outages,
+    max_ns: impl Fn(&Finding) -> u64,
+) {
+    let vanished = outages.vanished.iter().filter(|leader| !is_reported(findings, leader));
+    let mut found: Vec<Finding> = vanished.map(vanished_leader).collect();
+    found.extend(stalls(findings, &outages.stalls));
+
+    // A request that arrived at its start would have waited for all of it.
+    for outage in found {
+        let longest_ns = outage.windows_ns.iter().map(length).max().unwrap_or(0);
+        let position = findings
+            .iter()
+            .position(|finding| finding.affected > 0 && max_ns(finding) < longest_ns);
+        findings.insert(position.unwrap_or(findings.len()), outage);
+    }
+}
+
+fn is_reported(findings: &[Finding], leader: &VanishedLeader) -> bool {
+    findings.iter().any(|finding| {
+        matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader))
+            && !touching(&finding.windows_ns, &leader.leaderless).is_empty()
+    })
+}
+
+fn vanished_leader(leader: &VanishedLeader) -> Finding {
+    let mut finding =
+        Finding::from_cause(Cause::LeaderChange, leader.describe(), Confidence::Likely);
+    finding.at_fault = vec![Place::Store(leader.store)];
+    finding.windows_ns = vec![leader.leaderless.clone()];
+    finding.evidence =
+        vec![format!("no span of store {} and no message from it follows", leader.store)];
+    finding.help = vec![VanishedLeader::HELP.to_owned()];
+    finding
+}
+
+/// Returns one finding for the stalls during which no request has a verdict.
+fn stalls(findings: &[Finding], all: &[Activity]) -> Option<Finding> {
+    let is_explained = |stall: &Activity| {
+        findings.iter().any(|finding| !touching(&finding.windows_ns, &stall.period()).is_empty())
+    };
+    let longest =
+        all.iter().filter(|stall| !is_explained(stall)).max_by_key(|stall| stall.length_ns())?;
+    let own = all.iter().filter(|stall| stall.store == longest.store && !is_explained(stall));
+    let mut windows_ns: Vec<_> = own.map(Activity::period).collect();
+    windows_ns.order_by_key(|window| window.start);
+
+    let headline = format!(
+        "the leader, store {}, stalled {} for up to {} (blocked worker, GC pause or CPU starvation)",
+        longest.store,
+        count(windows_ns.len(), "time"),
+        duration(longest.length_ns())
+    );
+    let mut finding = Finding::from_cause(Cause::RuntimeStall, headline, Confidence::Likely);
+    finding.at_fault = vec![Place::Store(longest.store)];
+    finding.windows_ns = windows_ns;
+    finding.evidence = vec![
+        "requests that arrived meanwhile waited in its socket, before their spans began".to_owned(),
+    ];
+    finding.help = vec![Cause::RuntimeStall.next_step().to_owned()];
+    Some(finding)
+}

@@ -1,0 +1,189 @@
+//! Stores as their own spans show them: with forwarded requests, several Raft groups, other work, a
+//! leader that is killed, and a recorder that keeps the ordinary tail.
+
+use raftlens_analysis::analysis::{Analysis, Confidence, GapKind, Population};
+
+use super::*;
+
+impl Cluster {
+    fn empty() -> Cluster {
+        Cluster { spans: Vec::new(), trace: 0 }
+    }
+
+    /// Adds a request that a leader served without recorded messages, and returns its root.
+    fn served(
+        &mut self,
+        (name, wait): (&str, &str),
+        (store, group): (u32, i64),
+        ms: Range<u64>,
+    ) -> usize {
+        self.background(name, store, ms.clone());
+        let root = self.spans.len() - 1;
+        self.span(wait, store, Some(self.spans[root].span_id), ms);
+        self.set("raft.role", Value::Str("leader".into()));
+        self.set("raft.region_id", Value::Int(group));
+        self.set("wait.mailbox_ns", Value::Int(0));
+        root
+    }
+
+    fn stall(&mut self, store: u32, ms: Range<u64>) {
+        self.background("raft.stall", store, ms.end..ms.end);
+        self.set("wait.mailbox_ns", Value::Int(((ms.end - ms.start) * MS) as i64));
+    }
+
+    fn keep(&mut self, root: usize, reason: &str) {
+        let value = Value::Str(reason.into());
+        self.spans[root].attributes.push(Attribute { key: "raftlens.kept".into(), value });
+    }
+
+    fn analysis(&self) -> Analysis {
+        analyzed(self.traces())
+    }
+}
+
+const READ: (&str, &str) = ("raft.read", "raft.read_index");
+const WRITE: (&str, &str) = ("raft.write", "raft.commit");
+
+#[test]
+fn a_forwarded_request_counts_once_and_fails_with_its_caller() {
+    let mut cluster = Cluster::empty();
+    for number in 0..20 {
+        let at = number * 10;
+        let inner = cluster.served(WRITE, (1, 1), at + 1..at + 3);
+        let outer = cluster.span("raft.write", 2, None, at..at + 4);
+        if number == 7 {
+            cluster.set("error.type", Value::Str("deadline_exceeded".into()));
+        }
+        cluster.spans[inner].parent_span_id = Some(outer);
+    }
+
+    let analysis = cluster.analysis();
+    let writes = analysis.report().budget(Population::Writes).unwrap();
+    assert_eq!((writes.requests, writes.failed, writes.time_ns), (20, 1, 80 * MS));
+}
+
+/// Store 1 leads for a second, and store 2 from three seconds later on.
+fn with_new_leader() -> Cluster {
+    let mut cluster = Cluster::empty();
+    for at in (0..T).step_by(50) {
+        cluster.background("raft.step", 2, at..at);
+        cluster.set("message.type", Value::Str("heartbeat".into()));
+        cluster.set("message.from_store", Value::Int(1));
+        cluster.set("raft.region_id", Value::Int(1));
+    }
+    for at in (4 * T..8 * T).step_by(50) {
+        cluster.served(READ, (2, 1), at..at + 2);
+    }
+    cluster
+}
+
+#[test]
+fn a_leader_that_vanishes_is_a_finding_without_its_spans() {
+    let analysis = with_new_leader().analysis();
+    let finding = analysis.report().first_finding().unwrap();
+    assert_eq!(
+        (finding.label, finding.at_fault[0].to_string()),
+        ("leader_change", "store 1".to_owned())
+    );
+
+    // A caller that waited meanwhile has that cause.
+    let mut waiting = with_new_leader();
+    waiting.background("raft.read", 2, T..4 * T);
+    let analysis = waiting.analysis();
+    let found: Vec<_> =
+        analysis.report().findings.iter().map(|found| (found.label, found.affected)).collect();
+    assert_eq!(found, [("leader_change", 1)]);
+
+    // A leader that hands over goes on as a follower.
+    let mut transfer = with_new_leader();
+    transfer.background("raft.persist", 1, 5 * T..5 * T + 1);
+    assert_eq!(findings(&transfer, None), [""; 0]);
+}
+
+#[test]
+fn a_stall_of_a_busy_leader_is_a_finding_without_a_slow_request() {
+    let with_stall_of = |store| {
+        let mut cluster = Cluster::empty();
+        for at in (0..2 * T).step_by(20).filter(|at| !(T - 10..T + 400).contains(at)) {
+            cluster.served(READ, (1, 1), at..at + 2);
+        }
+        cluster.stall(store, T..T + 400);
+        findings(&cluster, None)
+    };
+    assert_eq!(with_stall_of(1), ["runtime_stall"]);
+    assert_eq!(with_stall_of(3), [""; 0]);
+}
+
+#[test]
+fn another_group_that_works_during_an_fsync_does_not_make_it_asynchronous() {
+    let mut cluster = Cluster::empty();
+    for at in (0..T).step_by(20) {
+        cluster.served(READ, (1, 1), at..at + 2);
+    }
+    for at in (2 * T..6 * T).step_by(T as usize) {
+        cluster.served(READ, (1, 1), at - 1..at + 210);
+        cluster.background("raft.persist", 1, at..at + 100);
+        cluster.background("raft.persist", 1, at + 100..at + 200);
+        for other in [at + 50, at + 150] {
+            cluster.served(READ, (1, 2), other..other + 2);
+        }
+    }
+    assert_eq!(findings(&cluster, None), ["disk_sync"]);
+}
+
+#[test]
+fn the_other_spans_of_a_store_get_one_line() {
+    let mut cluster = Cluster::new();
+    for number in 0..60 {
+        let at = T + number * T;
+        cluster.background("join_cluster", 1, at..at + if number % 10 == 0 { 900 } else { 2 });
+    }
+    let analysis = cluster.analysis();
+    assert!(analysis.report().first_finding().is_none(), "{analysis}");
+    assert_eq!(analysis.to_string().matches("join_cluster").count(), 1, "{analysis}");
+
+    // A server span has a client that waits for it.
+    for span in cluster.spans.iter_mut().filter(|span| &*span.name == "join_cluster") {
+        span.kind = SpanKind::Server;
+    }
+    assert!(cluster.analysis().report().first_finding().is_some());
+}
+
+#[test]
+fn the_tail_that_a_low_threshold_keeps_is_no_slow_network() {
+    let dump = |extra_ms: u64| {
+        let mut cluster = Cluster::empty();
+        for number in 0..80 {
+            let (ms, reason) = match number % 8 {
+                0 => (3, "baseline"),
+                step => (7 + step + extra_ms * (step / 3), "slow"),
+            };
+            let root = cluster.read(number * 200, &[(2, ms - 1, ms)], 0);
+            cluster.keep(root.0 as usize - 1, reason);
+        }
+        cluster.stall(1, 0..0);
+        cluster.analysis()
+    };
+
+    let calm = dump(0);
+    assert!(calm.report().first_finding().is_none(), "{calm}");
+    assert!(calm.to_string().starts_with("a sample of 80 reads"), "{calm}");
+
+    let delayed = dump(40);
+    let finding = delayed.report().first_finding().unwrap();
+    assert_eq!((finding.label, finding.confidence), ("quorum_network", Confidence::Likely));
+}
+
+#[test]
+fn a_persist_span_that_cannot_include_a_flush_is_a_gap() {
+    let gaps = |persist_ns| {
+        let mut cluster = Cluster::new();
+        for at in (0..200).step_by(10) {
+            cluster.background("raft.persist", 1, at..at);
+            cluster.spans.last_mut().unwrap().end_ns += persist_ns;
+        }
+        let coverage = Coverage::new(&Assembly::new(&cluster.traces()));
+        coverage.gaps.iter().any(|gap| gap.kind == GapKind::ShortFsyncs)
+    };
+    assert!(gaps(8_000) && !gaps(400_000));
+}
