@@ -410,6 +410,7 @@ impl<'a> Collector<'a, '_> {
             module: location.module,
             owner,
             signature,
+            file: location.file,
             body,
             generics: Generics::new(),
             conditions: location.conditions.clone(),

@@ -14,6 +14,7 @@ use raftlens_model::sorting::Order as _;
 use super::cfg;
 use super::features::{self, Features};
 use super::manifest::Manifest;
+use super::skeleton::{self, Bodies};
 use super::{SkippedSource, SourceError};
 use super::{item_macros, parse};
 
@@ -30,6 +31,8 @@ pub(super) struct File {
     pub(super) path: Arc<str>,
     pub(super) syntax: syn::File,
     pub(super) text: String,
+    /// The function bodies that are empty in `syntax`.
+    pub(super) bodies: Bodies,
 }
 
 /// A `mod x;` declaration: its file, and the line and column of its name.
@@ -53,6 +56,8 @@ pub(super) struct Files {
     pub(super) declared_repeatedly: HashSet<usize>,
     pub(super) skipped: Vec<SkippedSource>,
     pub(super) lines: usize,
+    /// The files that are parsed at once, because one of their bodies is invalid.
+    whole: HashSet<Arc<str>>,
     /// Number of modules that each file backs.
     module_counts: HashMap<PathBuf, usize>,
 }
@@ -68,8 +73,12 @@ struct PendingModule {
 }
 
 impl Files {
-    pub(super) fn read(paths: &[PathBuf], selection: &Features) -> Result<Files, SourceError> {
-        let mut all = Files::default();
+    pub(super) fn read(
+        paths: &[PathBuf],
+        selection: &Features,
+        whole: &HashSet<Arc<str>>,
+    ) -> Result<Files, SourceError> {
+        let mut all = Files { whole: whole.clone(), ..Files::default() };
         let mut known_roots = HashSet::new();
         for path in paths {
             let mut roots = Vec::new();
@@ -190,10 +199,18 @@ impl Files {
                 return None;
             }
         };
-        match parse::file(&text) {
-            Ok(syntax) => {
+
+        // Only the whole file shows its first error.
+        let code = parse::code(&text);
+        let split = (!self.whole.contains(&name)).then(|| skeleton::split(code));
+        let declarations =
+            split.and_then(|(text, bodies)| Some((parse::file(&text).ok()?, bodies)));
+        match declarations
+            .map_or_else(|| parse::file(code).map(|syntax| (syntax, Bodies::new())), Ok)
+        {
+            Ok((syntax, bodies)) => {
                 self.lines += text.lines().count();
-                self.files.push(File { path: name, syntax, text });
+                self.files.push(File { path: name, syntax, text, bodies });
                 Some(self.files.len() - 1)
             }
             Err(error) => {
@@ -228,14 +245,36 @@ fn find_roots(dir: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Re
         // A symlink may point to an ancestor.
         let kind = entry.file_type()?;
         let is_own_source = is_package && name == "src";
-        let is_hidden = name.starts_with('.') || IGNORED_DIRS.contains(&name.as_str());
-        if kind.is_dir() && !is_hidden && !is_own_source && depth < MAX_DEPTH {
+        if kind.is_dir() && !is_ignored(&name) && !is_own_source && depth < MAX_DEPTH {
             find_roots(&path, depth + 1, roots)?;
         } else if kind.is_file() && name.ends_with(".rs") && name != "build.rs" {
             roots.push(path);
         }
     }
     Ok(())
+}
+
+/// Counts the bytes of Rust in a path, and stops at `enough`.
+pub(super) fn size_up_to(path: &Path, enough: u64, depth: usize) -> u64 {
+    let Ok(entries) = fs::read_dir(path) else {
+        let is_rust = path.extension().is_some_and(|extension| extension == "rs");
+        return fs::metadata(path).map_or(0, |file| if is_rust { file.len() } else { 0 });
+    };
+
+    let mut bytes = 0;
+    for entry in
+        entries.flatten().filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink()))
+    {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if bytes < enough && depth < MAX_DEPTH && !is_ignored(&name) {
+            bytes += size_up_to(&entry.path(), enough - bytes, depth + 1);
+        }
+    }
+    bytes
+}
+
+fn is_ignored(name: &str) -> bool {
+    name.starts_with('.') || IGNORED_DIRS.contains(&name)
 }
 
 /// Finds the binaries in a crate's `bin` directory.

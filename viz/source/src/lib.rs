@@ -7,6 +7,7 @@
 #[doc(hidden)]
 pub mod aliases;
 mod alternatives;
+mod bodies;
 #[doc(hidden)]
 pub mod cfg;
 mod collect;
@@ -19,6 +20,7 @@ mod features;
 mod files;
 mod item_macros;
 mod items;
+mod lexer;
 mod lookup;
 mod lower;
 mod macro_rules;
@@ -32,6 +34,7 @@ mod parse;
 mod read;
 mod resolve;
 mod signatures;
+mod skeleton;
 #[doc(hidden)]
 pub mod std_names;
 #[doc(hidden)]

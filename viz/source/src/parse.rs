@@ -16,13 +16,17 @@ pub(super) struct ParseError {
     pub(super) message: String,
 }
 
-/// The syntax of a file.
-pub(super) fn file(text: &str) -> Result<syn::File, ParseError> {
+/// Returns the text of a file from where its tokens begin.
+pub(super) fn code(text: &str) -> &str {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // A `#!/usr/bin/env` shebang is not an attribute. Its length is preserved, so that line numbers
     // stay correct.
     let has_shebang = text.starts_with("#!") && !text[2..].trim_start().starts_with('[');
-    let text = if has_shebang { text.find('\n').map_or("", |end| &text[end..]) } else { text };
+    if has_shebang { text.find('\n').map_or("", |end| &text[end..]) } else { text }
+}
+
+/// Parses the [`code`] of a file.
+pub(super) fn file(text: &str) -> Result<syn::File, ParseError> {
     let tokens = TokenStream::from_str(text).map_err(|error| {
         let location = error.span().start();
         let message = "not valid Rust: unmatched quote or bracket, or invalid character".to_owned();

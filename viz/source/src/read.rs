@@ -1,25 +1,36 @@
-//! Builds a [`Source`] from files in three passes over the syntax, on a thread whose stack is
+//! Builds a [`Source`] from files in three passes over the syntax, on threads whose stacks are
 //! large enough for the deepest accepted file.
+//!
+//! A syntax tree cannot leave its thread. So each thread reads the declarations of all files, and they
+//! share the bodies. Every body is walked, because a chart depends on all callers, senders and receivers.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::thread::{self, Scope, ScopedJoinHandle};
 
 use raftlens_model::sorting::Order as _;
 
+use super::bodies::{self, Share};
 use super::collect::collect;
 use super::declare::declare;
-use super::files::Files;
+use super::files::{self, Files};
 use super::outline::{Outlines, StepKind};
 use super::signatures::add_data_types;
 use super::tables::{Owner, Tables};
 use super::ty::Ty;
-use super::walk::{self, Collected};
+use super::walk::{Collected, MACRO_BUDGET};
 use super::{
     Call, External, Features, Function, Mention, Name, SkippedSource, SourceError, Unresolved,
 };
 
 /// Stack size of the analysis thread. Only the pages in use are committed.
 const STACK_BYTES: usize = 1 << 30;
+/// The bytes of source from which more threads are used. Less is read in a tenth of a second.
+const PARALLEL_BYTES: u64 = 2 << 20;
+/// Maximum number of threads. Each holds all declarations, so a further one costs more than it gains.
+const MAX_THREADS: usize = 2;
 
 /// Everything that was read. Indices of functions and names refer to its own lists.
 #[derive(Debug)]
@@ -49,37 +60,121 @@ pub struct Source {
 /// # Errors
 /// Fails if a path cannot be opened or contains no Rust.
 pub fn read(paths: &[PathBuf], features: &Features) -> Result<Source, SourceError> {
-    let (paths, features) = (paths.to_vec(), features.clone());
-    let first = paths.first().cloned().unwrap_or_default();
-    let thread = std::thread::Builder::new().name("source".to_owned()).stack_size(STACK_BYTES);
-    let handle = thread.spawn(move || analyze(&paths, &features));
-    match handle.map(std::thread::JoinHandle::join) {
-        Ok(Ok(result)) => result,
-        Ok(Err(_)) => {
-            let error = std::io::Error::other("the source reader panicked; please report this bug");
-            Err(SourceError::Io { path: first, error })
+    let bytes: u64 = paths.iter().map(|path| files::size_up_to(path, PARALLEL_BYTES, 0)).sum();
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    let threads = if bytes < PARALLEL_BYTES { 1 } else { cores.min(MAX_THREADS) };
+    Attempt::new(paths, features, threads).until_done()
+}
+
+/// One attempt to read a source.
+struct Attempt<'a> {
+    paths: &'a [PathBuf],
+    features: &'a Features,
+    threads: usize,
+    /// The files that are parsed with their bodies.
+    whole: HashSet<Arc<str>>,
+    /// The index of the next file whose bodies no thread has taken.
+    next_file: AtomicUsize,
+}
+
+enum Outcome {
+    Done(Box<Source>),
+    /// These files have an invalid body, so their declarations must not count either.
+    Invalid(Vec<Arc<str>>),
+    /// The macros exceed their budget. Which ones are then expanded must not depend on a race.
+    OverBudget,
+}
+
+type Spawned<'scope, T> = std::io::Result<ScopedJoinHandle<'scope, Result<T, SourceError>>>;
+
+fn spawn<'scope, T: Send + 'scope>(
+    scope: &'scope Scope<'scope, '_>,
+    work: impl FnOnce() -> Result<T, SourceError> + Send + 'scope,
+) -> Spawned<'scope, T> {
+    thread::Builder::new()
+        .name("source".to_owned())
+        .stack_size(STACK_BYTES)
+        .spawn_scoped(scope, work)
+}
+
+impl<'a> Attempt<'a> {
+    fn new(paths: &'a [PathBuf], features: &'a Features, threads: usize) -> Self {
+        Attempt { paths, features, threads, whole: HashSet::new(), next_file: AtomicUsize::new(0) }
+    }
+
+    /// Runs, and again with what it has learned until its result holds.
+    fn until_done(mut self) -> Result<Source, SourceError> {
+        loop {
+            match thread::scope(|scope| self.join(spawn(scope, || self.run())))? {
+                Outcome::Done(source) => return Ok(*source),
+                Outcome::Invalid(files) => self.whole.extend(files),
+                Outcome::OverBudget => self.threads = 1,
+            }
+            *self.next_file.get_mut() = 0;
         }
-        Err(error) => Err(SourceError::Io { path: first, error }),
+    }
+
+    fn join<T>(&self, spawned: Spawned<'_, T>) -> Result<T, SourceError> {
+        let panicked =
+            |_| std::io::Error::other("the source reader panicked; please report this bug");
+        let path = self.paths.first().cloned().unwrap_or_default();
+        spawned
+            .and_then(|handle| handle.join().map_err(panicked))
+            .map_err(|error| SourceError::Io { path, error })?
+    }
+
+    fn run(&self) -> Result<Outcome, SourceError> {
+        thread::scope(|scope| {
+            // A helper that cannot start leaves its files to the others.
+            let helpers = (1..self.threads).map(|_| spawn(scope, || self.help()));
+            let helpers: Vec<_> = helpers.filter(Result::is_ok).collect();
+
+            let mut files = Files::read(self.paths, self.features, &self.whole)?;
+            let mut skipped = std::mem::take(&mut files.skipped);
+            let tables = declarations(&files, &mut skipped);
+            let aliases = super::aliases::collect(&tables);
+
+            let mut shares = vec![Share::walk(&files, &tables, &self.next_file)];
+            for helper in helpers {
+                shares.push(self.join(helper)?);
+            }
+            if let Some(outcome) = retry(&shares) {
+                return Ok(outcome);
+            }
+
+            let mut collected = bodies::merge(shares, &tables.conditions);
+            collected.outlines.aliases = aliases;
+            add_data_types(&tables, &mut collected.outlines);
+            let mut source = renumber(tables, collected, skipped, files.lines);
+            source.outlines.texts =
+                files.files.into_iter().map(|file| (file.path, file.text)).collect();
+            Ok(Outcome::Done(Box::new(source)))
+        })
+    }
+
+    fn help(&self) -> Result<Share, SourceError> {
+        let files = Files::read(self.paths, self.features, &self.whole)?;
+        Ok(Share::walk(&files, &declarations(&files, &mut Vec::new()), &self.next_file))
     }
 }
 
-fn analyze(paths: &[PathBuf], features: &Features) -> Result<Source, SourceError> {
-    let mut files = Files::read(paths, features)?;
-    let mut skipped = std::mem::take(&mut files.skipped);
-    let mut tables = collect(&files, &mut skipped);
+fn declarations<'a>(files: &'a Files, skipped: &mut Vec<SkippedSource>) -> Tables<'a> {
+    let mut tables = collect(files, skipped);
     declare(&mut tables);
     assign_display_names(&mut tables);
     tables.alternatives = super::alternatives::find(&tables);
-    let mut collected = Collected::default();
-    collected.outlines.conditions.clone_from(&tables.conditions);
-    for index in 0..tables.functions.len() {
-        walk::function(&tables, index, &mut collected);
+    tables
+}
+
+/// Returns why the shares of an attempt cannot be used, if so.
+fn retry(shares: &[Share]) -> Option<Outcome> {
+    let invalid: Vec<_> = shares.iter().flat_map(|share| share.invalid.iter().cloned()).collect();
+    if !invalid.is_empty() {
+        return Some(Outcome::Invalid(invalid));
     }
-    collected.outlines.aliases = super::aliases::collect(&tables);
-    add_data_types(&tables, &mut collected.outlines);
-    let mut source = renumber(tables, collected, skipped, files.lines);
-    source.outlines.texts = files.files.into_iter().map(|file| (file.path, file.text)).collect();
-    Ok(source)
+
+    let expanded: usize = shares.iter().map(Share::expanded_tokens).sum();
+    (shares.len() > 1 && expanded > MACRO_BUDGET).then_some(Outcome::OverBudget)
 }
 
 /// Gives each function the name and the clusters that it is shown with.
@@ -220,5 +315,37 @@ fn renumber(
         skipped,
         lines,
         outlines,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    /// Returns what does not depend on the order of a source's lists.
+    fn contents(source: &Source) -> Vec<String> {
+        let mut calls: Vec<String> = source.calls.iter().map(|call| format!("{call:?}")).collect();
+        calls.order();
+
+        let Source { functions, names, skipped, outlines, .. } = source;
+        let rest = format!(
+            "{functions:?} {names:?} {skipped:?} {:?} {:?}",
+            outlines.functions, outlines.conditions
+        );
+        [calls, vec![rest]].concat()
+    }
+
+    #[test]
+    fn bodies_that_are_parsed_later_and_on_two_threads_give_the_same_source() {
+        let (paths, features) =
+            ([Path::new(env!("CARGO_MANIFEST_DIR")).join("src")], Features::default());
+        let split = Attempt::new(&paths, &features, 2).until_done().unwrap();
+
+        let whole = split.outlines.texts.keys().cloned().collect();
+        let at_once = Attempt { whole, ..Attempt::new(&paths, &features, 1) }.until_done().unwrap();
+        assert!(split.calls.len() > 1_000);
+        assert!(contents(&split) == contents(&at_once));
     }
 }

@@ -63,6 +63,7 @@ impl Tables<'_> {
 pub(super) fn signature(
     tables: &Tables<'_>,
     function: &FnDef<'_>,
+    body: Option<&syn::Block>,
     self_ty: Option<&Ty>,
 ) -> Outline {
     let local = |ty: &Ty| match ty {
@@ -75,7 +76,7 @@ pub(super) fn signature(
         Ty::Foreign(name, _) => name,
         _ => "",
     };
-    let is_one_expression = function.body.is_some_and(|body| match &body.stmts[..] {
+    let is_one_expression = body.is_some_and(|body| match &body.stmts[..] {
         [checks @ .., Stmt::Expr(expr, _)] if checks.iter().all(is_diagnostic) => !matches!(
             expr,
             Expr::Match(_) | Expr::If(_) | Expr::ForLoop(_) | Expr::While(_) | Expr::Loop(_)
@@ -90,13 +91,13 @@ pub(super) fn signature(
         constructs: local(&function.output)
             .filter(|id| !function.has_self && Some(*id) == self_type),
         self_type,
-        definition: function.body.map_or_else(TextRange::default, |body| {
+        definition: body.map_or_else(TextRange::default, |body| {
             TextRange::new(
                 function.signature.ident.span().end(),
                 body.brace_token.span.close().end(),
             )
         }),
-        body: function.body.map_or_else(TextRange::default, |body| {
+        body: body.map_or_else(TextRange::default, |body| {
             let braces = &body.brace_token.span;
             TextRange::new(braces.open().end(), braces.close().start())
         }),

@@ -143,6 +143,9 @@ pub(super) struct FnDef<'a> {
     pub(super) module: usize,
     pub(super) owner: Owner,
     pub(super) signature: &'a syn::Signature,
+    /// The index of its file.
+    pub(super) file: usize,
+    /// Its body, which is empty if the file has it among its `bodies`.
     pub(super) body: Option<&'a syn::Block>,
     pub(super) generics: Generics,
     /// The `cfg` conditions of the function and of the items around it, outermost first.

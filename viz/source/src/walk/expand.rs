@@ -15,7 +15,7 @@ const MAX_NESTING: usize = 16;
 /// Tokens that the macros of one function may expand to, and those of all functions. Beyond that,
 /// only the arguments of a macro and the paths that its body calls are read.
 pub(super) const FUNCTION_BUDGET: usize = 50_000;
-const TOTAL_BUDGET: usize = 5_000_000;
+pub(crate) const TOTAL_BUDGET: usize = 5_000_000;
 
 impl Walker<'_, '_> {
     /// Walks the expansion of the macro with this index, and returns its type; `None` if it cannot be

@@ -25,11 +25,12 @@ use super::cfg::{self, Condition, ConditionId};
 use super::data_flow::Origin;
 use super::declare::enclosing_scope;
 use super::lower::Scope;
-use super::outline::{Outlines, SelfType, StepContext, StepKind};
+use super::outline::{Outline, Outlines, SelfType, StepContext, StepKind};
 use super::signatures::signature;
 use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
 use super::{Call, CallKind, External, Mention, Unresolved, UnresolvedReason};
+pub(super) use expand::TOTAL_BUDGET as MACRO_BUDGET;
 use record::Recorder;
 use values::Values;
 
@@ -44,18 +45,23 @@ pub(super) struct Collected {
     pub(super) external: Vec<External>,
     pub(super) unresolved: Vec<Unresolved>,
     /// Number of tokens that macros have expanded to.
-    expanded_tokens: usize,
+    pub(super) expanded_tokens: usize,
     pub(super) outlines: Outlines,
 }
 
-/// Walks the body of one function.
-pub(super) fn function(tables: &Tables<'_>, index: usize, collected: &mut Collected) {
+/// Walks the body of one function, and returns its outline.
+pub(super) fn function(
+    tables: &Tables<'_>,
+    index: usize,
+    body: Option<&syn::Block>,
+    collected: &mut Collected,
+) -> Outline {
     let def = &tables.functions[index];
     let module = tables.blocks.get(&index).copied().unwrap_or(def.module);
     let (self_ty, _) = enclosing_scope(tables, def.owner);
     let mut recorder = Recorder::default();
-    recorder.outline = signature(tables, def, self_ty.as_ref());
-    let Some(body) = def.body else { return collected.outlines.functions.push(recorder.outline) };
+    recorder.outline = signature(tables, def, body, self_ty.as_ref());
+    let Some(body) = body else { return recorder.outline };
     let mut walker = Walker {
         recorder,
         values: Values::default(),
@@ -96,7 +102,8 @@ pub(super) fn function(tables: &Tables<'_>, index: usize, collected: &mut Collec
     outline.blocks[0].steps = 0..outline.steps.len();
     outline.steps.shrink_to_fit();
     outline.flows.shrink_to_fit();
-    collected.outlines.functions.push(outline);
+    outline.blocks.shrink_to_fit();
+    outline
 }
 
 /// A walk through one body.
